@@ -106,13 +106,16 @@ async function useSession({ call }: Visit): Promise<void> {
   }
 }
 
-/** Only the last part has a header. */
-async function streamRange({ call, cluster: { engine }, witness, prng, server }: Visit): Promise<void> {
+/** Only the last part has a header, and it has pairs if any part does. */
+async function streamRange(visit: Visit): Promise<void> {
+  const { call, cluster, witness, prng, server } = visit;
+  const { engine } = cluster;
   const operation = { kind: "range", key: FIRST_KEY, rangeEnd: OPEN_END, limit: pick(prng, [0, 0, 3]) } as const;
   const asked = { operation, isStale: nextChance(prng, 0.3), client: CLIENT, server, start: engine.now };
   const parts = (await call(KV.method.rangeStream, rangeRequest(operation, asked.isStale))).flatMap((part) => part.rangeResponse ?? []);
   const last = parts.at(-1);
   if (last?.header !== undefined) {
+    demand(visit, "whether the last part of a range has pairs", last.kvs.length > 0, last.count > 0n);
     witness.replied(engine.now, { ...asked, result: rangeResult({ ...last, kvs: parts.flatMap(({ kvs }) => kvs) }) });
   }
 }

@@ -29,7 +29,6 @@ import { needsLeader } from "../../rpc/require-leader.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
 import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
-import type { Failure } from "../../rpc/terms/failure.js";
 import type { CallBy, Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest, type Writable } from "./kv-requests.js";
@@ -149,9 +148,7 @@ class KvService {
 
   rangeStream(message: Uint8Array, stream: ServerStream, who: Who, deadline: number): void {
     const range = copyKeys(checkRange(readRange(fields.begin(message))));
-    if (!isInKeyOrder(range)) {
-      throw new Refusal(NOT_STREAMED);
-    }
+    checkStreamable(range);
     const waiter: ReadWaiter = {
       deadline,
       needsCoordinator: true,
@@ -278,16 +275,14 @@ class KvService {
   };
 }
 
-/** As in etcd: with another order nothing could be sent before all is read. */
-const NOT_STREAMED: Failure = {
-  status: GRPC_STATUS.UNIMPLEMENTED,
-  text: "etcdserver: RangeStream gives pairs in the order of their keys, without filters: use Range",
-  trailers: [],
-};
-
-function isInKeyOrder(range: RangeRequest): boolean {
+/** Refuses what etcd cannot stream, in its words. */
+function checkStreamable(range: RangeRequest): void {
   const { sortOrder, sortTarget = "key" } = range;
-  return sortOrder !== "descend" && sortTarget === "key" && !isFiltered(range);
+  const isSorted = sortOrder === "descend" || sortTarget !== "key";
+  if (isSorted || isFiltered(range)) {
+    const text = `RangeStream does not support ${isSorted ? "custom sort orders" : "revision filters"}`;
+    throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text, trailers: [] });
+  }
 }
 
 /** Whether a read of one key is the usual one: the whole pair as it is now. */

@@ -81,6 +81,30 @@ test("a long range: the same whole and as a stream, at one revision, with other 
   );
 });
 
+test("a stream is cut as etcd cuts it, but below 4 MiB, and its last pairs come with the header", async (t) => {
+  const { backend, stream } = await start(t);
+  for (let i = 0; i < 9; i++) {
+    backend.apply({ kind: "put", key: bytes(`large${i}`), value: new Uint8Array(1_000_000), lease: NO_LEASE });
+  }
+  const small = { key: bytes("key"), rangeEnd: bytes("kez") };
+  for (const [range, expected] of [
+    [{ ...small, limit: 500n }, "10, 20, 40, 80, 160, 190 of 20000 and more"],
+    [{ ...small, limit: 10n }, "10 of 20000 and more"],
+    [{ ...small, limit: 11n }, "10, 1 of 20000 and more"],
+    [small, `10, 20, 40, 80, 160, 320, 640, ${"1280, ".repeat(14)}810 of 20000`],
+    [{ ...small, countOnly: true }, "0 of 20000"],
+    [{ key: bytes("absent") }, "0 of 0"],
+    [{ key: bytes("large"), rangeEnd: bytes("largf") }, "4, 2, 2, 1 of 9"],
+  ] as const) {
+    const told: string[] = [];
+    await stream(range, (part) => {
+      const { kvs, header, count, more } = fromBinary(RangeStreamResponseSchema, part).rangeResponse ?? {};
+      told.push(`${kvs?.length}${header === undefined ? "" : ` of ${count}`}${more ? " and more" : ""}`);
+    }).end;
+    equal(told.join(", "), expected);
+  }
+});
+
 test("a stream goes no faster than its client, and a compaction meanwhile does not end it", async (t) => {
   const { backend, stream } = await start(t);
   const events = new EventEmitter();

@@ -4,15 +4,18 @@ import type { Server } from "../../../server/server.js";
 import type { CallOf } from "../../rpc/calls.js";
 import { pairsIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
-import { fixed, inRuns, items, message, nested } from "../../rpc/long/parts.js";
+import { fixed, inRuns, items, message, nested, type Run } from "../../rpc/long/parts.js";
 import type { Writing } from "../../rpc/long/piece.js";
 import { encodeResult, encodeShortRange } from "./kv-responses.js";
 
 /** The fields `kvs` of a RangeResponse, and `range_response` of a RangeStreamResponse. */
 const PAIRS = pairsIn(2);
 const RESPONSE = 1;
-/** The pairs of one part of a stream, unless a single one has more. */
-const PART_BYTES_MAX = 128 * 1024;
+/** etcd begins a stream with so many pairs in a message. Then it doubles or halves their number to come near a size. */
+const FIRST_PAIRS = 10;
+const AIM_BYTES = 1.5 * 1024 * 1024;
+/** gRPC's clients refuse more than 4 MiB by default. etcd may send that much; we do so only for a single pair. */
+const PAIRS_BYTES_MAX = 4 * 1024 * 1024 - 1024;
 
 /** Answers with a RangeResponse: at once if the range is short, as most are. Returns the bytes that were queued. */
 export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">, { responder, stream }: CallOf): number {
@@ -30,13 +33,24 @@ export function answerRange(range: PinnedRange, server: Pick<Server, "identity" 
   return short?.length ?? 0;
 }
 
-/** RangeStreamResponses, of which the last has all but the pairs. */
+/** RangeStreamResponses. Header, `more` and `count` come with the last pairs, because Kubernetes stops reading once its page is full. */
 export function streamedRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">): LongAnswer {
-  function* parts(): Writing {
-    yield* inRuns(range.slices(), PAIRS, PART_BYTES_MAX, (run) => message([nested(RESPONSE, [run])]));
-    yield* message([nested(RESPONSE, [fixed(restOf(range, server))])]);
+  let countMax = FIRST_PAIRS;
+  const isFull = ({ count, bytes }: Run, nextBytes: number): boolean => {
+    if (count < countMax && bytes + nextBytes <= PAIRS_BYTES_MAX) {
+      return false;
+    }
+    countMax = bytes < AIM_BYTES / 2 ? count * 2 : bytes > AIM_BYTES * 2 ? Math.floor(count / 2) : count;
+    return true;
+  };
+  function* responses(): Writing {
+    const runs = yield* inRuns(() => range.slices(), PAIRS, isFull);
+    const rest = fixed(restOf(range, server));
+    for (const run of runs) {
+      yield* message([nested(RESPONSE, run === runs.at(-1) ? [run, rest] : [run])]);
+    }
   }
-  return new LongAnswer(server, range, parts());
+  return new LongAnswer(server, range, responses());
 }
 
 function restOf(range: PinnedRange, server: Pick<Server, "identity">): Uint8Array {

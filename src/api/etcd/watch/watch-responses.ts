@@ -9,8 +9,8 @@ import type { Server } from "../../../server/server.js";
 import { eventsIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
 import { EVENT, pairBytesMax, writePair } from "../../rpc/long/pair-codec.js";
-import { fixed, inRuns, items, message } from "../../rpc/long/parts.js";
-import { piece, type Writing } from "../../rpc/long/piece.js";
+import { fixed, inRuns, message, type Run } from "../../rpc/long/parts.js";
+import type { Writing } from "../../rpc/long/piece.js";
 import { encode } from "../../rpc/messages.js";
 import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.js";
 
@@ -75,18 +75,13 @@ export class WatchResponses {
     const header = headerOf(this.server, revision);
     const lastHead = encode(WatchResponseSchema, { header, watchId });
     const head = encode(WatchResponseSchema, { header, watchId, fragment: true });
-    const all = items(() => events.slices(), LISTED_EVENTS);
+    const isFull = ({ bytes }: Run, nextBytes: number): boolean => head.length + bytes + nextBytes >= bytesMax;
     function* responses(): Writing {
-      let left = yield* all.measure();
-      if (lastHead.length + left >= bytesMax) {
-        yield* inRuns(events.slices(), LISTED_EVENTS, bytesMax - head.length - 1, (run, bytes) => {
-          left -= bytes;
-          return message([fixed(left === 0 ? lastHead : head), run]);
-        });
-      } else if (left > 0) {
-        piece.prefix(lastHead.length + left);
-        yield* fixed(lastHead).write();
-        yield* all.write();
+      const runs = yield* inRuns(() => events.slices(), LISTED_EVENTS, isFull);
+      for (const run of runs) {
+        if ((yield* run.measure()) > 0) {
+          yield* message([fixed(run === runs.at(-1) ? lastHead : head), run]);
+        }
       }
     }
     return new LongAnswer(this.server, events, responses());

@@ -377,7 +377,10 @@ test("a revision too large to copy reaches every watcher, whole or in fragments,
       answers.flatMap(({ events }) => events.map(describeEvent)),
       expected,
     );
-    equal(answers.length > 1, isFragmented);
+    deepEqual(
+      answers.map(({ events }) => events.length),
+      isFragmented ? [1, 3999, 1, 3999, 1, 3999] : [12_000],
+    );
     ok(!isFragmented || answers.every((one) => one.events.length === 1 || toBinary(WatchResponseSchema, one).length < FRAGMENT_BYTES));
   };
   const interest = { ...ALL, prevKv: true };

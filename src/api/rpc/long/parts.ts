@@ -2,6 +2,7 @@
  * The parts of a long message. Protobuf puts each length before its bytes, so a part is measured first and written later.
  * Neither step holds more of it than a piece.
  */
+import { present } from "../../../base/assert.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { fieldBytes } from "../../../base/field-writer.js";
 import type { PairList } from "../../../kv/model.js";
@@ -77,15 +78,9 @@ export function items(slices: () => Iterable<PairList>, form: Form): Part {
   return {
     *measure() {
       let bytes = 0;
-      for (const list of slices()) {
-        for (let index = 0; index < list.length; index += form.stride) {
-          bytes += form.bytesOf(list, index);
-          if (index % STEP_ITEMS === 0) {
-            yield;
-          }
-        }
-        yield;
-      }
+      yield* measureItems(slices(), form, (more) => {
+        bytes += more;
+      });
       return bytes;
     },
     *write() {
@@ -97,25 +92,59 @@ export function items(slices: () => Iterable<PairList>, form: Form): Part {
   };
 }
 
+/** Items that follow each other. */
+export type Run = { readonly count: number; readonly bytes: number };
+
 /**
- * Cuts items into runs of at most `bytesMax`, or of a single item. `send` makes a message of each run, and is told its bytes.
+ * Cuts the items of `slices` into runs, at least one. A run that has an item ends when `isFull` says so of the next item's bytes.
+ * The parts must be written in their order.
  */
-export function* inRuns(slices: Iterable<PairList>, form: Form, bytesMax: number, send: (run: Part, bytes: number) => Writing): Writing {
-  for (const list of slices) {
-    for (let from = 0, end = 0; from < list.length; from = end) {
-      let bytes = 0;
-      for (; end < list.length; end += form.stride) {
-        const more = form.bytesOf(list, end);
-        if (end > from && bytes + more > bytesMax) {
-          break;
+export function* inRuns(
+  slices: () => Iterable<PairList>,
+  form: Form,
+  isFull: (run: Run, nextBytes: number) => boolean,
+): Writing<readonly Part[]> {
+  let run = { count: 0, bytes: 0 };
+  const runs = [run];
+  yield* measureItems(slices(), form, (bytes) => {
+    if (run.count > 0 && isFull(run, bytes)) {
+      run = { count: 0, bytes: 0 };
+      runs.push(run);
+    }
+    run.count++;
+    run.bytes += bytes;
+  });
+  const lists = slices()[Symbol.iterator]();
+  let list: PairList | undefined;
+  let from = 0;
+  return runs.map(({ count, bytes }) => ({
+    // biome-ignore lint/correctness/useYield: it is measured already
+    *measure() {
+      return bytes;
+    },
+    *write() {
+      for (let left = count * form.stride; left > 0; ) {
+        if (list === undefined || from === list.length) {
+          list = present<PairList>(lists.next().value, "the slices have the same items each time");
+          from = 0;
         }
-        bytes += more;
+        const length = Math.min(left, list.length - from);
+        yield* writeItems(list, from, from + length, form);
+        from += length;
+        left -= length;
+        yield;
       }
-      // biome-ignore lint/correctness/useYield: it is measured already
-      const measure = function* (): Writing<number> {
-        return bytes;
-      };
-      yield* send({ measure, write: () => writeItems(list, from, end, form) }, bytes);
+    },
+  }));
+}
+
+function* measureItems(slices: Iterable<PairList>, form: Form, add: (bytes: number) => void): Writing {
+  for (const list of slices) {
+    for (let index = 0; index < list.length; index += form.stride) {
+      add(form.bytesOf(list, index));
+      if (index % STEP_ITEMS === 0) {
+        yield;
+      }
     }
     yield;
   }
