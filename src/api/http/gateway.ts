@@ -97,14 +97,16 @@ export class Gateway implements HttpHandler {
     this.maxTxnOps = site.config.maxTxnOps;
     this.limits = { ...DEFAULT_LIMITS, ...services.limits };
     this.bodyBytesMax = this.limits.messageBytesMax * JSON_SHARE;
-    const limits = {
+    const options = {
       maxHeaderSize: this.limits.headerListBytesMax,
       headersTimeout: this.limits.firstBytesMsMax,
       requestTimeout: REQUEST_MS_MAX,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
       keepAliveTimeout: 0, // the port has its own idle timeout
+      // An offer of HTTP/2 is served by HTTP/1. Node 26 takes the body of an upgrade for itself, so it must not count as one.
+      shouldUpgradeCallback: wantsWebSocket,
     };
-    this.http = createServer(limits, (request, response) => this.onRequest(request, response));
+    this.http = createServer(options, (request, response) => this.onRequest(request, response));
     this.http.on("upgrade", (request, _socket, head) => this.onUpgrade(request, head));
     this.http.on("clientError", (error, socket) => this.onUnreadable(error, socket as Socket));
     // It is given connections and never listens, but Node looks for late requests only from this event on.
@@ -208,7 +210,8 @@ export class Gateway implements HttpHandler {
     const connection = this.connections.get(socket);
     if (connection === undefined || !connection.isQuiet) {
       socket.destroy(); // no client pipelines an upgrade after other requests
-    } else if (headers.upgrade?.toLowerCase() !== "websocket") {
+    } else if (!wantsWebSocket(incoming)) {
+      // Node 20 has no `shouldUpgradeCallback`.
       socket.unshift(Buffer.concat([withoutUpgrade(incoming), head]));
       this.http.emit("connection", socket);
     } else {
@@ -263,6 +266,10 @@ export class Gateway implements HttpHandler {
     const clusterId = identity === null ? "" : formatClusterId(identity.clusterId);
     return secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
   }
+}
+
+function wantsWebSocket({ headers }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === "websocket";
 }
 
 /** The path and the query of a request. Clients of etcd 3.3 have /v3beta for /v3. */

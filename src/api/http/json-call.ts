@@ -14,7 +14,7 @@ import type { Failure } from "../rpc/terms/failure.js";
 import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
 import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
 import { JsonFlow, SHORT_BYTES } from "./long-answer.js";
-import type { HttpRequest } from "./request.js";
+import type { HttpRequest, HttpResponse } from "./request.js";
 import { StreamCall } from "./stream-call.js";
 import { type Outcome, UnaryCall } from "./unary-call.js";
 
@@ -119,7 +119,7 @@ function streamCall(
       response.writeHead(status, { "content-type": JSON_TYPE });
       response.flushHeaders();
     },
-    write: (text: string, endsMessage: boolean): void => void response.write(endsMessage ? `${text}\n` : text),
+    write: (text: string, endsMessage: boolean): void => writeChunk(response, endsMessage ? `${text}\n` : text),
     destroy: (): void => void response.destroy(),
     end: (): void => void response.end(),
     pause: (): void => {}, // the requests have already arrived
@@ -130,6 +130,16 @@ function streamCall(
   response.on("drain", () => call.drained());
   response.once("close", () => call.gone());
   return call;
+}
+
+/** Node 24 joins the writes of one tick into one chunk of HTTP/1, unless their socket is corked already. */
+function writeChunk(response: HttpResponse, text: string): void {
+  const { socket } = response;
+  if (socket?.writableCorked === 0) {
+    socket.cork();
+    process.nextTick(() => socket.uncork());
+  }
+  response.write(text);
 }
 
 /** Only a call that streams its requests may have several. */

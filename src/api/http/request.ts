@@ -14,6 +14,8 @@ export type ResponseHeaders = Readonly<Record<string, string | number>>;
 
 /** The part of Node's ServerResponse that handlers use. It emits `drain` and `close`. Names of headers are in lower case. */
 export interface HttpResponse extends EventEmitter {
+  /** Only in HTTP/1. */
+  readonly socket?: ServerResponse["socket"];
   readonly writableLength: number;
   readonly writableNeedDrain: boolean;
   setHeader(name: string, value: string): void;
