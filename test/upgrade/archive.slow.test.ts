@@ -1,4 +1,4 @@
-/** The archiver of the last release and this one take turns on one archive, and then run at once. Each must read what the other wrote. */
+/** The archiver of an earlier release and this one take turns on one archive, and then run at once. Each must read what the other wrote. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,15 +8,22 @@ import { readCatalog } from "../../src/archive/format/catalog.js";
 import { contentOf } from "../archive/extracted.js";
 import { withCluster } from "../support/cluster.js";
 import { ending, runProgram, SYNOD, spawnProgram, synod } from "../support/processes.js";
-import { buildOf, LAST_RELEASE } from "../support/release.js";
+import { buildOf, LAST_RELEASE, RELEASES } from "../support/release.js";
 import { pause, until } from "../support/wait.js";
 
-const OLD = await buildOf(LAST_RELEASE);
+// The bases of 0.3.0 lack fields, so this release saves one more.
+for (const [commit, bases] of [
+  [RELEASES[3], 2],
+  [LAST_RELEASE, 1],
+] as const) {
+  const { program = "", lack = false } = await buildOf(commit);
+  test(`an archive goes from ${commit} to this release and back in one timeline`, { skip: lack }, () => takeTurns(program, bases));
+}
 
-test("an archive goes from the last release to this one and back in one timeline", { skip: OLD.lack ?? false }, () =>
-  withCluster({ size: 1 }, async (cluster) => {
+function takeTurns(old: string, basesDue: number): Promise<void> {
+  return withCluster({ size: 1 }, async (cluster) => {
     const [url, at] = [join(cluster.folder, "archive"), ["--endpoints", cluster.endpoints.join()]];
-    const programs = { old: OLD.program ?? "", new: SYNOD };
+    const programs = { old, new: SYNOD };
     const catalog = async () => await readCatalog(await openBucket(url));
     let keys = 0;
     const record = async (...names: readonly (keyof typeof programs)[]): Promise<void> => {
@@ -59,8 +66,7 @@ test("an archive goes from the last release to this one and back in one timeline
     const { timelines } = await catalog();
     assert.deepEqual(
       timelines.map(({ bases }) => bases.length),
-      [2],
-      "this release saves one base, which has the new fields",
+      [basesDue],
     );
-  }),
-);
+  });
+}

@@ -9,7 +9,6 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "../../packages/client/src/index.js";
 import { rulesOf } from "../../src/base/levels.js";
-import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { startServer } from "../../src/embedded/index.js";
 import { LEASE_TIMING } from "../../src/kv/leases/beats.js";
 import { readVersion } from "../../src/main/package.js";
@@ -28,6 +27,7 @@ const SETTINGS = { snapshot_every_slots: 20, keep_slots: 0, keep_bytes: 0, segme
 const FIRST = { version: "0.1.0", level: 9, format: "7", ...(await buildOf(RELEASES[1])) };
 const SECOND = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(RELEASES[2])) };
 const THIRD = { version: "0.3.0", level: 11, format: "9", ...(await buildOf(RELEASES[3])) };
+const FOURTH = { version: "0.4.0", level: 12, format: "10", ...(await buildOf(RELEASES[4])) };
 const OURS = { version: readVersion(), level: 12, format: "10" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
@@ -184,14 +184,14 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   });
 }
 
-for (const release of [FIRST, SECOND, THIRD]) {
+for (const release of [FIRST, SECOND, THIRD, FOURTH]) {
   test(`from ${release.version}: one server at a time, back, and on to level ${OURS.level}`, needing(release), (t) =>
     upgradeFrom(release, t),
   );
 }
 
 test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgrade it can be repeated", {
-  skip: ONLY_IN_FULL || (THIRD.lack ?? false),
+  ...needing(THIRD),
 }, async () => {
   const builds: Builds = ["old", "new", "new"];
   await withBuilds(THIRD, builds, async (cluster) => {
@@ -217,7 +217,7 @@ test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgr
   });
 });
 
-test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[3]));
+test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[4]));
 
 for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
   test(`kill -9 while the upgrade is finished, round ${round + 1}`, needing(SECOND), async (t) => {

@@ -10,7 +10,7 @@ import { lost, readRecord, render } from "./record.js";
 import { typeFacts } from "./types.js";
 
 const REMEDY = "Programs written against a release rely on these. Keep them, and deprecate them (CONTRIBUTING.md).";
-const ONLY_ON_LINUX = /^metric process_(open|max)_fds$/;
+const ONLY_ON_LINUX = /^metric (process_(open|max)_fds$|os_fd_|process_virtual_)/;
 
 test("every export, type, command, flag, setting, variable, route, method and metric of the releases is still there", async () => {
   const recorded = readRecord().filter(([name]) => process.platform === "linux" || !ONLY_ON_LINUX.test(name));
