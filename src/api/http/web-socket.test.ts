@@ -1,6 +1,7 @@
 /** Watches by WebSocket, with a client that others wrote; and what becomes of requests for other protocols. Over real sockets. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";
+import { createServer } from "node:http";
 import { Module } from "node:module";
 import { createConnection } from "node:net";
 import { type TestContext, test } from "node:test";
@@ -139,16 +140,18 @@ test("a program that would like HTTP/2 is answered by HTTP/1", async (t) => {
   match(await say(socket, request), /^HTTP\/1.1 200 OK/, "and again");
 });
 
-test("a wish for another protocol right behind a request ends the connection, and nothing else", async (t) => {
+test("a wish for another protocol right behind a request ends the connection, unless Node lets us ignore it", async (t) => {
   const { port } = await serve(t);
-  for (const [path, protocol] of [
-    ["/nowhere", "websocket"],
-    ["/v3/watch", "websocket"],
-    ["/version", "h2c"],
-  ]) {
+  const bothAnswered = /^(HTTP\/1.1 200 OK\r\n(.+\r\n)*\r\n\{.*\}){2}$/;
+  for (const [path, protocol, expected] of [
+    ["/nowhere", "websocket", /^$/],
+    ["/v3/watch", "websocket", /^$/],
+    ["/version", "h2c", "shouldUpgradeCallback" in createServer() ? bothAnswered : /^$/],
+  ] as const) {
     const socket = createConnection({ port, host: "127.0.0.1" });
+    t.after(() => socket.destroy());
     const wish = `GET ${path} HTTP/1.1\r\nhost: x\r\nconnection: Upgrade\r\nupgrade: ${protocol}\r\n\r\n`;
-    equal(await say(socket, `${post("/v3/kv/range")}${wish}`), "");
+    match(await say(socket, `${post("/v3/kv/range")}${wish}`, bothAnswered), expected);
   }
   equal((await ask(port, "/v3/kv/range")).status, 200);
 });
