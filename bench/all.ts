@@ -61,7 +61,7 @@ const NAMES = PARTS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench -- all [options]
 
-Measures every table of docs/PERFORMANCE.md, in about 35 minutes. It needs etcd 3.5, kube-apiserver and Patroni.
+Measures every table of docs/PERFORMANCE.md, in about 35 minutes. It needs etcd 3.7, kube-apiserver and Patroni.
 
   --node PATH   the Node.js of the image, on which Synod is measured; some tables have the running Node.js beside it
   --write       write the page, the chart and the README's figures
@@ -80,7 +80,7 @@ const parts = (flags.only?.split(",") ?? NAMES).map(
 );
 const synods = [...(flags.node === undefined ? [] : [synodAt(ROOT, { node: flags.node })]), synodAt(ROOT)];
 const synod = synods[0] as System;
-const etcd = etcdIfAny().find(({ version }) => isRecent(version)) ?? fail("this needs etcd 3.5 or newer\ntry: set SYNOD_ETCD to its path");
+const etcd = etcdIfAny().find(({ version }) => isRecent(version)) ?? fail("this needs etcd 3.7 or newer\ntry: set SYNOD_ETCD to its path");
 
 function publish(mark: string, figures: string, page = "PERFORMANCE"): void {
   if (flags.write) {

@@ -146,7 +146,7 @@ async function main(): Promise<void> {
   }
   const systems = chooseSystems(values);
   if (values.write && !values.tls && !systems.some(({ kind, version }) => kind === "etcd" && isRecent(version))) {
-    fail("--write needs etcd 3.5 or newer to compare with\ntry: set SYNOD_ETCD to the path of that program");
+    fail("--write needs etcd 3.7 or newer to compare with\ntry: set SYNOD_ETCD to the path of that program");
   }
   const publish = (name: string, text: string): void => {
     console.log(`\n${text}`);

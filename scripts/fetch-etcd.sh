@@ -1,5 +1,5 @@
 #!/bin/sh
-# Unpacks the etcd of Debian sid into the folder $1, for `npm run bench` and `npm run check -- bad-days`: etcd is then $1/usr/bin/etcd.
+# Unpacks the etcd of Debian sid into the folder $1, for the tests that need 3.5: etcd is then $1/usr/bin/etcd.
 # It needs no root and installs nothing. apt takes the machine's own mirror, and checks the signatures with Debian's keyring.
 set -eu
 . /etc/os-release

@@ -31,7 +31,7 @@ function synod({ node }: Flags): Contender {
 function etcd({ write }: Flags): Contender {
   const { program, version } = etcdToCompare() ?? fail("--store etcd needs etcd");
   if (write && !isRecent(version)) {
-    fail(`--write needs etcd 3.5 or newer, not ${version}\ntry: set SYNOD_ETCD to the path of that program`);
+    fail(`--write needs etcd 3.7 or newer, not ${version}\ntry: set SYNOD_ETCD to the path of that program`);
   }
   return { kind: "etcd", label: "etcd", system: `etcd ${version}`, program: [program] };
 }

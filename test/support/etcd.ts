@@ -1,9 +1,9 @@
 /** Where etcd is, and the flags that start a member of it. */
 import { spawnSync } from "node:child_process";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { ROOT } from "./processes.js";
 
-const FETCHED = join(ROOT, "node_modules", ".cache", "etcd");
+const BUILT = join(ROOT, "node_modules", ".cache", "etcd", "etcd");
 
 /** An etcd that can be run. */
 export type Etcd = { readonly program: string; readonly version: string };
@@ -13,37 +13,39 @@ function etcdAt(program: string): Etcd | null {
   return version === undefined ? null : { program, version };
 }
 
-/** Whether figures may be published against this version. etcd 3.4 reads much slower than 3.5, which would flatter Synod. */
-export const isRecent = (version: string): boolean => version.localeCompare("3.5", "en", { numeric: true }) >= 0;
+/** Whether `version` is `release` or a later one. */
+const isAtLeast = (version: string, release: string): boolean => version.localeCompare(release, "en", { numeric: true }) >= 0;
+
+/** Whether this version is as new as the API that Synod reports. Figures against an older etcd would flatter Synod. */
+export const isRecent = (version: string): boolean => isAtLeast(version, "3.7");
 
 /** The reason to skip a test that needs etcd, or false. Tests take the one on the PATH, whatever its version. */
 export const LACKS_ETCD = etcdAt("etcd") === null && "etcd is not installed (Debian: etcd-server)";
 
 /**
- * The etcd that Synod is measured against: the program that SYNOD_ETCD names, or the one on the PATH if it is 3.5 or newer, or Debian
- * sid's, which is fetched once. Without one it says why and returns null.
+ * The etcd that Synod is measured against: the program that SYNOD_ETCD names, or the one on the PATH if it is 3.7 or newer, or the one
+ * of test/peer, which Go builds. Without one it says why and returns null.
  */
 export function etcdToCompare(): Etcd | null {
   const { SYNOD_ETCD: named } = process.env;
   const installed = etcdAt("etcd");
-  const fetched = join(FETCHED, "usr", "bin", "etcd");
-  const fetch = (): Etcd | null => {
-    console.error("Fetching etcd from Debian sid ...");
-    spawnSync("sh", [join(ROOT, "scripts", "fetch-etcd.sh"), FETCHED], { stdio: ["ignore", 2, 2] });
-    return etcdAt(fetched);
+  const build = (): Etcd | null => {
+    console.error("Building etcd with Go ...");
+    const { status } = spawnSync("sh", [join(ROOT, "scripts", "build-etcd.sh"), dirname(BUILT)], { stdio: ["ignore", 2, 2] });
+    return status === 0 ? etcdAt(BUILT) : null;
   };
-  const etcd = named ? etcdAt(named) : installed !== null && isRecent(installed.version) ? installed : (etcdAt(fetched) ?? fetch());
+  const etcd = named ? etcdAt(named) : installed !== null && isRecent(installed.version) ? installed : build();
   if (etcd === null) {
-    const cause = named ? `SYNOD_ETCD is ${named}, which does not run` : "there is no etcd 3.5 or newer";
-    console.error(`WARNING: ${cause}, so Synod runs alone. Put etcd on the PATH, or set SYNOD_ETCD to the path of the program.`);
+    const cause = named ? `SYNOD_ETCD is ${named}, which does not run` : "there is no etcd 3.7 or newer";
+    console.error(`WARNING: ${cause}, so Synod runs alone. Install Go, or set SYNOD_ETCD to the path of the program.`);
   }
   return etcd;
 }
 
-/** As `etcdToCompare`, but it fetches nothing, and takes only 3.5.30 or newer: older ones lack checks of users' rights. */
+/** As `etcdToCompare`, but it builds nothing, and takes any from 3.5.30 on: older ones lack checks of users' rights. */
 export function etcdWithAllChecks(): Etcd | undefined {
-  const found = [process.env["SYNOD_ETCD"] || "etcd", join(FETCHED, "usr", "bin", "etcd")].flatMap((program) => etcdAt(program) ?? []);
-  return found.find(({ version }) => version.localeCompare("3.5.30", "en", { numeric: true }) >= 0);
+  const found = [process.env["SYNOD_ETCD"] || "etcd", BUILT].flatMap((program) => etcdAt(program) ?? []);
+  return found.find(({ version }) => isAtLeast(version, "3.5.30"));
 }
 
 /** One founding member. Addresses are `host:port`. */
