@@ -1,14 +1,22 @@
 /**
  * The same random requests to Synod and to a real etcd, one after another: every answer must be the same, but for ids, terms and the seconds that a
- * lease has left. Throws at the first difference, with the request and both answers, since later ones may follow from it.
+ * lease has left. Streams are compared message by message. Throws at the first difference, with the request and both answers, since later
+ * ones may follow from it.
  */
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import { create, type JsonObject, type JsonValue, type MessageInitShape, toJson } from "@bufbuild/protobuf";
+import { create, type JsonObject, type JsonValue, type MessageInitShape } from "@bufbuild/protobuf";
 import { nextChance, seedPrng } from "../../src/base/prng.js";
-import { EventSchema } from "../../src/gen/etcd/data_pb.js";
-import { KV, WatchCreateRequest_FilterType, type WatchCreateRequestSchema, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
+import {
+  KV,
+  Maintenance,
+  WatchCreateRequest_FilterType,
+  type WatchCreateRequestSchema,
+  type WatchResponse,
+} from "../../src/gen/etcd/rpc_pb.js";
 import { ApiClient, type WatchStream } from "../support/api-client.js";
+import { isRecent } from "../support/etcd.js";
+import { until } from "../support/wait.js";
 import { RandomRequests, type Request, type Revisions } from "./random-requests.js";
 
 export type DifferentialOptions = {
@@ -34,6 +42,7 @@ export async function compareWithEtcd({ endpoints, seed, operations }: Different
   const prng = seedPrng(seed);
   const contest = new Contest(endpoints, new RandomRequests(prng));
   try {
+    await contest.begin();
     for (let i = 0; i < operations; i++) {
       await contest.step(nextChance(prng, WATCH_SHARE), nextChance(prng, UNWATCH_SHARE)).catch((error: unknown) => {
         throw new Error(`seed ${seed}, request ${i}: ${(error as Error).message}`, { cause: error });
@@ -52,10 +61,17 @@ class Contest {
   private readonly requests: RandomRequests;
   private revisions: Revisions = { revision: 1, compacted: 0 };
   private watcher: Watcher | undefined;
+  /** Whether etcd is 3.7 or newer. */
+  private isRecent = false;
 
   constructor(endpoints: readonly string[], requests: RandomRequests) {
     this.clients = endpoints.map((endpoint) => new ApiClient(endpoint));
     this.requests = requests;
+  }
+
+  async begin(): Promise<void> {
+    const statuses = await Promise.all(this.clients.map((client) => client.call(Maintenance.method.status, {})));
+    this.isRecent = statuses.every(({ version }) => isRecent(version));
   }
 
   async step(opensWatcher: boolean, closesWatcher: boolean): Promise<void> {
@@ -69,6 +85,9 @@ class Contest {
     // A compaction may overtake a watcher that etcd has not brought up to date yet.
     if (this.watcher === undefined || next.method.name !== KV.method.compact.name) {
       await this.ask(next);
+    }
+    if (this.isRecent && next.method.name === KV.method.range.name) {
+      await this.streamRange(next.request);
     }
   }
 
@@ -90,6 +109,8 @@ class Contest {
     this.watcher = { request, streams };
     if (ours?.canceled === true) {
       this.closeWatcher();
+    } else if (request.startRevision !== 0n && (request.startRevision ?? 0n) <= this.revisions.revision) {
+      await Promise.all(streams.map(caughtUp));
     }
   }
 
@@ -131,12 +152,26 @@ class Contest {
     }
   }
 
+  private async streamRange(request: Request["request"]): Promise<void> {
+    const answers = await Promise.all(this.clients.map((client) => streamedRange(client, request)));
+    this.count(KV.method.rangeStream.name, answers[0]?.at(-1));
+    compare(KV.method.rangeStream.name, request, answers);
+  }
+
+  private count(name: string, answer: object = {}): void {
+    const { asked = 0, refused = 0 } = this.tally.get(name) ?? {};
+    this.tally.set(name, { asked: asked + 1, refused: refused + ("code" in answer ? 1 : 0) });
+  }
+
   private async ask({ method, request }: Request): Promise<void> {
-    const answers = (await Promise.all(this.clients.map((client) => client.ask(method, request)))).map(comparable);
+    const answers = (await Promise.all(this.clients.map((client) => client.ask(method, request)))).map((answer) =>
+      comparable(this.isRecent ? withoutLeasesOfKeys(request, answer) : answer),
+    );
     const [ours] = answers as [JsonObject, JsonObject];
-    const counts = this.tally.get(method.name) ?? { asked: 0, refused: 0 };
-    this.tally.set(method.name, { asked: counts.asked + 1, refused: counts.refused + ("code" in ours ? 1 : 0) });
-    compare(method.name, create(method.input, request), answers);
+    this.count(method.name, ours);
+    if (!(this.isRecent && nameOtherFaults(method.name, answers))) {
+      compare(method.name, create(method.input, request), answers);
+    }
     const revision = Number((ours["header"] as JsonObject | undefined)?.["revision"] ?? 0);
     const isCompaction = method.name === KV.method.compact.name && !("code" in ours);
     this.revisions = {
@@ -176,11 +211,51 @@ export function comparable(answer: JsonValue): JsonValue {
   };
 }
 
-/** The events that a watcher saw up to `last`: how many come in one response depends on the moment. */
-function seenBy(responses: readonly WatchResponse[], last: bigint): JsonValue {
-  const events = responses.flatMap((response) => response.events).filter(({ kv }) => (kv?.modRevision ?? 0n) <= last);
-  const ends = responses
-    .filter(({ canceled }) => canceled)
-    .map(({ compactRevision, cancelReason }) => `${compactRevision} ${cancelReason}`);
-  return { events: events.map((event) => toJson(EventSchema, event)), ends };
+/** A transaction may have a put and a read that would each fail it. Synod names the put's fault, as etcd 3.5 does; 3.7 names the first. */
+function nameOtherFaults(method: string, answers: readonly JsonValue[]): boolean {
+  const [ours, theirs] = answers.map((answer) => String((answer as JsonObject)["message"]));
+  return method === KV.method.txn.name && /(lease|key) not found$/.test(ours ?? "") && /: required revision /.test(theirs ?? "");
+}
+
+/** Since 3.7, etcd leaves out the lease of a pair when only keys are asked for. Synod tells it, as earlier releases of both do. */
+export function withoutLeasesOfKeys(request: Request["request"], answer: JsonValue): JsonValue {
+  const { kvs, responses, succeeded } = answer as JsonObject;
+  if (request["keysOnly"] === true) {
+    for (const pair of (kvs ?? []) as JsonObject[]) {
+      delete pair["lease"];
+    }
+  }
+  const operations = request[succeeded === true ? "success" : "failure"] as { request: { value: Request["request"] } }[];
+  for (const [index, response] of ((responses ?? []) as JsonObject[]).entries()) {
+    withoutLeasesOfKeys(operations[index]?.request.value ?? {}, Object.values(response)[0] ?? {});
+  }
+  return answer;
+}
+
+/** The messages of a RangeStream without what must differ, and then its failure if it has one. */
+export async function streamedRange(client: ApiClient, request: Request["request"]): Promise<readonly object[]> {
+  const { messages, end } = await client.read(KV.method.rangeStream, request);
+  const parts = messages.map(({ rangeResponse: part }) => ({
+    ...part,
+    header: part?.header?.revision,
+    kvs: part?.kvs.map((pair) => (request["keysOnly"] === true ? { ...pair, lease: 0n } : pair)),
+  }));
+  return end.status === 0 ? parts : [...parts, { code: end.status, message: end.statusMessage }];
+}
+
+/** Waits until a watcher has its past, so that no later write can share a message with it. etcd ignores the question until then. */
+export async function caughtUp(stream: WatchStream): Promise<void> {
+  await until("a watcher to catch up", () => {
+    stream.send({ requestUnion: { case: "progressRequest", value: {} } });
+    return stream.responses.some((response) => response.canceled || isProgress(response)) || null;
+  });
+}
+
+const isProgress = ({ watchId, created }: WatchResponse): boolean => watchId === -1n && !created;
+
+/** The messages that a watcher got up to revision `last`, but for the answers to `caughtUp`. */
+export function seenBy(responses: readonly WatchResponse[], last: bigint): readonly object[] {
+  return responses
+    .filter((response) => !isProgress(response) && (response.events[0]?.kv?.modRevision ?? 0n) <= last)
+    .map((response) => ({ ...response, header: response.header?.revision }));
 }

@@ -1,9 +1,9 @@
 /**
- * `npm run check -- differential --operations N [--seed N] [--users]`: random requests of etcd's API to Synod and to the etcd that is
- * installed here, whose answers must be equal. Exits 1 at the first difference, and prints it. With --users several users ask, of etcd 3.5.
+ * `npm run check -- differential --operations N [--seed N] [--users]`: random requests of etcd's API to Synod and to etcd 3.7, whose
+ * answers must be equal. Exits 1 at the first difference, and prints it. With --users several users ask.
  */
 import { parseArgs } from "node:util";
-import { etcdToCompare, LACKS_ETCD } from "../support/etcd.js";
+import { etcdToCompare } from "../support/etcd.js";
 import { flagsOf, numberOf } from "../support/flags.js";
 import { withBoth } from "../support/stores.js";
 import { compareWithEtcd, type Tally } from "./differential.js";
@@ -25,10 +25,10 @@ async function main(): Promise<number> {
   const flags = flagsOf(read, usage);
   const operations = numberOf("operations", flags.operations, { min: 1, max: 100_000_000, isWhole: true });
   const first = numberOf("seed", flags.seed, { min: 0, max: 0xffff_ffff, isWhole: true });
-  const program = flags.users ? etcdToCompare()?.program : LACKS_ETCD ? undefined : "etcd";
+  const program = etcdToCompare()?.program;
   const compare = flags.users ? compareUsers : compareWithEtcd;
   if (program === undefined) {
-    console.error("etcd is not installed, so there is nothing to compare with. Debian: apt install etcd-server");
+    console.error("Without etcd there is nothing to compare with.");
     return 1;
   }
   for (let done = 0, seed = first; done < operations; done += OPERATIONS_A_SEED, seed++) {

@@ -1,12 +1,12 @@
 /**
- * The same random requests to Synod and to etcd 3.5, by several users whose rights keep changing: every answer, code and text must be the
+ * The same random requests to Synod and to etcd, by several users whose rights keep changing: every answer, code and text must be the
  * same, but for `EXCEPTIONS`. Throws at the first difference.
  */
 import { create, type JsonObject } from "@bufbuild/protobuf";
 import { nextChance, type Prng, seedPrng } from "../../src/base/prng.js";
 import { Auth, Watch } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../support/api-client.js";
-import { comparable, compare, type DifferentialOptions, type Tally } from "./differential.js";
+import { comparable, compare, type DifferentialOptions, type Tally, withoutLeasesOfKeys } from "./differential.js";
 import { call, pick, RandomRequests, type Request } from "./random-requests.js";
 import { RandomUsers, USERS } from "./random-users.js";
 import { EXCEPTIONS, hasEmptyRange } from "./users-exceptions.js";
@@ -85,7 +85,11 @@ class Contest {
       return this.count(`exception: ${exception.why}`, ours);
     }
     const shown = [ours, theirs].map((answer) =>
-      "code" in answer ? answer : ABOUT_THE_SERVER.test(method.name) ? {} : comparable({ ...answer, token: "" }),
+      "code" in answer
+        ? answer
+        : ABOUT_THE_SERVER.test(method.name)
+          ? {}
+          : comparable(withoutLeasesOfKeys(request, { ...answer, token: "" })),
     );
     compare(`${caller}: ${method.name}`, method.name === "Watch" ? request : create(method.input, request), shown);
     this.count(method.name, ours);

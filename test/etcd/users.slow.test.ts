@@ -1,4 +1,4 @@
-/** A short run of the comparison with etcd 3.5 while users are on; `npm run check -- differential --users` makes a long one. */
+/** A short run of the comparison with etcd while users are on; `npm run check -- differential --users` makes a long one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Auth } from "../../src/gen/etcd/rpc_pb.js";

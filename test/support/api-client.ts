@@ -103,6 +103,13 @@ export class ApiClient {
     method: DescMethodServerStreaming<I, O>,
     request: MessageInitShape<I>,
   ): Promise<readonly MessageShape<O>[]> {
+    const { messages, end } = await this.read(method, request);
+    assert.equal(end.status, 0, end.statusMessage);
+    return messages;
+  }
+
+  /** The same, and how the call ended. */
+  async read<I extends DescMessage, O extends DescMessage>(method: DescMethodServerStreaming<I, O>, request: MessageInitShape<I>) {
     const messages: MessageShape<O>[] = [];
     const end = await new Promise<CallStatus>((onEnd) => {
       const onMessage = (message: Uint8Array): void => void messages.push(fromBinary(method.output, message));
@@ -110,8 +117,7 @@ export class ApiClient {
       call.send(toBinary(method.input, create(method.input, request)));
       call.halfClose();
     });
-    assert.equal(end.status, 0, end.statusMessage);
-    return messages;
+    return { messages, end };
   }
 
   watch(metadata: Metadata = this.metadata): WatchStream {
