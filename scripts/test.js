@@ -7,6 +7,7 @@
  *   npm test -- PATTERN     the files whose path contains PATTERN, slow ones too, whole
  *
  *   --short   fewer rounds and seeds, and without the tests that only a full run has: as in the gate of CI
+ *   --node-apis, --moves   only that group of scripts/test/jobs.js, slow files too
  *   --record  notes what each process costs in test/costs.json, for later runs; needs Linux
  *
  * Prints one line for each process as it ends, then the failures and the skipped tests, and last the totals.
@@ -15,7 +16,7 @@ import { accessSync, constants, rmSync, statfsSync, writeFileSync } from "node:f
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { costOf, recordCosts } from "./test/costs.js";
-import { jobsOf, testFiles } from "./test/jobs.js";
+import { GROUPS, jobsOf, testFiles } from "./test/jobs.js";
 import { runJob } from "./test/run-job.js";
 import { runWeighted } from "./test/schedule.js";
 
@@ -75,10 +76,11 @@ async function runPhase(title, jobs, cores, result) {
 }
 
 const words = process.argv.slice(2);
-const patterns = words.filter((word) => !["--all", "--slow", "--short", "--record"].includes(word));
-const tier = words.includes("--slow") ? "slow" : words.includes("--all") || patterns.length > 0 ? "all" : "quick";
+const group = words.find((word) => Object.hasOwn(GROUPS, word));
+const patterns = words.filter((word) => !["--all", "--slow", "--short", "--record", group].includes(word));
+const tier = words.includes("--slow") ? "slow" : words.includes("--all") || group !== undefined || patterns.length > 0 ? "all" : "quick";
 const isShort = words.includes("--short") || tier === "quick";
-const { files, leftOut } = testFiles({ tier, patterns, isShort });
+const { files, leftOut } = testFiles({ tier, patterns, isShort, group });
 if (files.length === 0) {
   console.error(`Error: no test file matches ${patterns.join(" ")}`);
   process.exit(1);

@@ -19,11 +19,12 @@ jobs:
   linux:
     name: .ci/run on Node ${{ matrix.node }}
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24]
+        # --full chooses its own Nodes, so it runs once.
+        node: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '[24]' || '[20, 24]') }}
     # .ci/run needs root on Debian. The tests make network namespaces and mounts, and wait for orphaned processes to disappear.
     container:
       image: node:${{ matrix.node }}-bookworm

@@ -16,6 +16,15 @@ const NEEDS_OWN_PROCESS = /\bprocess\.(env\b[^\n;]*\] = |env, |chdir|exit|on\b|o
 /** These start real servers, and run when no compiler or simulation does. */
 const WITH_SERVERS = /^(test\/(?!house\/|package\/|releases\/surface\/)|src\/(cli|main)\/.*\.slow\.)/;
 
+/** The tests that `.ci/run` repeats with other versions, by the flag that chooses them. */
+export const GROUPS = {
+  // What lies directly on Node's sockets, HTTP, TLS, files, threads, processes and loader.
+  "--node-apis":
+    /^(src\/(adapters|api\/http|grpc|http2|main)\/|test\/(embedded\/|package\/compile-cache|cluster\/(json-gateway|tls-versions|up)\.))/,
+  // What carries data between etcd and Synod.
+  "--moves": /^test\/(real\/migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session)\.)/,
+};
+
 const isSlow = (file) => file.endsWith(".slow.test.ts");
 
 /** The source of a built file, relative to the checkout. */
@@ -35,12 +44,13 @@ export function onlyInFull() {
 }
 
 /** The sources of the tests to run, and how many more a full run would have. `tier` is "quick", "slow" or "all". */
-export function testFiles({ tier, patterns, isShort }) {
+export function testFiles({ tier, patterns, isShort, group }) {
   const chosen = ["test", "src", "packages", "console-logic", "sim"]
     .flatMap((folder) => readdirSync(join(ROOT, "dist", folder), { recursive: true }).map((name) => join("dist", folder, name)))
     .filter((path) => path.endsWith(".test.js") && patterns.every((pattern) => path.includes(pattern)))
     .map((path) => sourceOf(join(ROOT, path)))
     .filter((file) => tier === "all" || isSlow(file) === (tier === "slow"))
+    .filter((file) => group === undefined || GROUPS[group].test(file))
     .sort();
   const listed = isShort ? onlyInFull() : [];
   const files = chosen.filter((file) => !listed.includes(file));

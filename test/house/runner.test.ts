@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { ROOT } from "../support/processes.js";
 
 const load = (name: string) => import(pathToFileURL(join(ROOT, "scripts/test", name)).href);
-const { jobsOf, onlyInFull, testFiles } = await load("jobs.js");
+const { GROUPS, jobsOf, onlyInFull, testFiles } = await load("jobs.js");
 const { runWeighted } = await load("schedule.js");
 
 const filesOf = (tier: string, isShort: boolean): string[] => testFiles({ tier, patterns: [], isShort }).files;
@@ -28,6 +28,16 @@ test("each file is in one job, and a slow one has its process to itself", () => 
     sharing.filter((file) => file.includes(".slow.")),
     [],
   );
+});
+
+test("the groups that run with other versions have their tests, and not the simulator's", () => {
+  const groupsOf = (file: string): string[] =>
+    Object.keys(GROUPS).filter((group) => testFiles({ tier: "all", patterns: [], isShort: false, group }).files.includes(file));
+  assert.deepEqual(["src/api/http/gateway.test.ts", "test/real/migrate/manual.slow.test.ts", "sim/run.slow.test.ts"].map(groupsOf), [
+    ["--node-apis"],
+    ["--moves"],
+    [],
+  ]);
 });
 
 test("no test lets fast-check take its seed from the clock", () => {
