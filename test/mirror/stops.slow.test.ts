@@ -6,7 +6,7 @@ import { REMEDIES } from "../../packages/client/src/ctl/move/stops.js";
 import { fileOf } from "../../src/etcd-file/testing/files.js";
 import { leaseId } from "../../src/kv/model.js";
 import { Store as StateMachine } from "../../src/kv/store.js";
-import { LACKS_ETCD } from "../support/etcd.js";
+import { etcdWithAllChecks, isRecent, LACKS_ETCD } from "../support/etcd.js";
 import { runProgram } from "../support/processes.js";
 import type { Kind } from "../support/stores.js";
 import { until } from "../support/wait.js";
@@ -140,7 +140,10 @@ describe("the exact mirror stops", { skip: LACKS_ETCD, concurrency: 3 }, () => {
     };
     await using synod = await restored("Synod");
     await using plain = await restored("etcd");
-    await using advised = await restored("etcd", REMEDIES["lease-cut"].match(/--[\w-]+/g) ?? []);
+    await using advised = await restored(
+      "etcd",
+      REMEDIES["lease-cut"].match(isRecent(etcdWithAllChecks()?.version ?? "") ? /--feature\S+\w/g : /--experimental[\w-]+/g) ?? [],
+    );
     await new Run(synod, plain).ends("lease-cut", /not to 3600 s/);
     await (await following(synod, advised)).stop();
     await (await following(plain, synod)).stop();

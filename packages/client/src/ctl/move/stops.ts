@@ -19,7 +19,9 @@ export const REMEDIES = {
   "key-twice": ANEW,
   "lease-differs": `start the mirror again when that lease has ended, or take ${ANEW}`,
   "lease-too-short": `give the target the source's --election-timeout, and ${AGAIN}`,
-  "lease-cut": `give the target --experimental-enable-lease-checkpoint and --experimental-enable-lease-checkpoint-persist, and ${AGAIN}`,
+  "lease-cut":
+    `give the target --feature-gates=LeaseCheckpoint=true,LeaseCheckpointPersist=true, and ${AGAIN}\n` +
+    "Before etcd 3.6, the flags are --experimental-enable-lease-checkpoint and --experimental-enable-lease-checkpoint-persist.",
   "users-changed": `${ANEW}\nFirst make sure that the change was meant: anybody can change the users of a fenced etcd.`,
   "fence-lifted": `keep the clients on the source, and ${AGAIN}`,
   "early-write": `if you have switched the clients, stop every old server now: they serve stale reads, and renew locks\nIf not, lift the fence, and take ${ANEW}`,
