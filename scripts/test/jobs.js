@@ -21,8 +21,8 @@ export const GROUPS = {
   // What lies directly on Node's sockets, HTTP, TLS, files, threads, processes and loader.
   "--node-apis":
     /^(src\/(adapters|api\/http|grpc|http2|main)\/|test\/(embedded\/|package\/compile-cache|cluster\/(json-gateway|tls-versions|up)\.))/,
-  // What carries data between etcd and Synod.
-  "--moves": /^test\/(real\/migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session)\.)/,
+  // What carries data or scripts over from etcd, or back.
+  "--moves": /^test\/(real\/migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session|runbooks\/(runbooks|flags|discovery))\.)/,
 };
 
 const isSlow = (file) => file.endsWith(".slow.test.ts");

@@ -4,7 +4,7 @@ import { type DnsServer, startDnsServer } from "../../support/dns-server.js";
 import { networkTest } from "../../support/own-network.js";
 import { ending } from "../../support/processes.js";
 import { until } from "../../support/wait.js";
-import { type Host, LACKS_ETCD_35, play, type StoreName } from "./host.js";
+import { type Host, IS_35, LACKS_ETCD_35, play, type StoreName } from "./host.js";
 
 const PLAIN = "_etcd-server._tcp.db.test";
 const SECURE = "_etcd-server-ssl._tcp.db.test";
@@ -43,8 +43,8 @@ for (const store of ["etcd", "Synod"] as const) {
     dns.zone[name] = "SERVFAIL";
     dns.asked.length = 0;
     host.start(member(0, flags));
-    host.start(member(1, "--discovery http://127.0.0.1:1/gone"));
-    host.start(member(2, `${flags} --proxy on`));
+    host.start(member(1, IS_35 ? "--discovery http://127.0.0.1:1/gone" : flags));
+    host.start(member(2, IS_35 ? `${flags} --proxy on` : flags));
     await host.repeat([0, 1, 2].map((i) => `${ctl(i)} get city`).join(";"), /^(city\nParis\n){3}$/);
     assert.ok(!dns.asked.includes(name));
   });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { askHttp } from "../../support/http-ask.js";
 import { until } from "../../support/wait.js";
-import { LACKS_ETCD_35, play, type Runbook } from "./host.js";
+import { LACKS_ETCD_35, ONCE_EXPERIMENTAL, play, type Runbook } from "./host.js";
 
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
 
@@ -11,7 +11,7 @@ const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   async "odd values and flags of etcd 0.4"(host) {
     await host.serve(
       `etcd $N0 ${ALONE} --heartbeat-interval 2 --election-timeout 20 --bcrypt-cost 1 --quota-backend-bytes 100_000_000 --log-level= ` +
-        "--experimental-watch-progress-notify-interval 10ms --max-concurrent-streams 0 --peer-election-timeout=500 --host-whitelist '*.a'",
+        `${ONCE_EXPERIMENTAL}watch-progress-notify-interval 10ms --max-concurrent-streams 0 --peer-election-timeout=500 --host-whitelist '*.a'`,
     );
     await host.repeat("$REAL/etcdctl put city Paris", /OK/);
   },

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { etcdWithAllChecks } from "../../support/etcd.js";
+import { etcdWithAllChecks, isRecent } from "../../support/etcd.js";
 import { ending, freePorts, ROOT, type RunResult, runProgram } from "../../support/processes.js";
 import { Hopeless, pause, until, within } from "../../support/wait.js";
 import { Service } from "../start/service.js";
@@ -20,6 +20,10 @@ const etcd = etcdWithAllChecks();
 
 /** The reason to skip what needs the real etcd, or false. */
 export const LACKS_ETCD_35 = etcd === undefined && "there is no etcd 3.5.30 or newer: set SYNOD_ETCD (see scripts/fetch-etcd.sh)";
+/** Later releases dropped flags and commands of 3.5. Synod keeps them, and a script uses them where the real etcd can be its control. */
+export const IS_35 = !isRecent(etcd?.version ?? "");
+/** The beginning of a flag that was experimental in 3.5. */
+export const ONCE_EXPERIMENTAL = IS_35 ? "--experimental-" : "--";
 
 /**
  * Shell lines run in a folder of their own, and have these variables:

@@ -1,4 +1,4 @@
-/** Operators' scripts, each played unchanged on Synod and on etcd 3.5. The run on etcd shows that the script asks for nothing more. */
+/** Operators' scripts, each played unchanged on Synod and on etcd. The run on etcd shows that the script asks for nothing more. */
 import { test } from "node:test";
 import { ADDRESSES } from "./addresses.js";
 import { DIRECTORIES } from "./directories.js";

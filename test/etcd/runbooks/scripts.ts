@@ -1,8 +1,10 @@
 /** Runbooks that count on the habits of etcdctl. */
 import assert from "node:assert/strict";
-import type { Runbook } from "./host.js";
+import { IS_35, ONCE_EXPERIMENTAL, type Runbook } from "./host.js";
 
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
+/** With --hex, etcdctl 3.5 misspells this field, and so does ours: scripts rely on it. */
+const LATER_SPELLING = "clientURLs";
 
 export const SCRIPTS: Readonly<Record<string, Runbook>> = {
   "a script adds users while the server starts": async (host) => {
@@ -26,7 +28,7 @@ export const SCRIPTS: Readonly<Record<string, Runbook>> = {
     const found = /^a\nb\n$/;
     const lines: ReadonlyArray<readonly [line: string, output: RegExp]> = [
       ["etcdctl get a --cacert synod-certs/ca.crt --insecure-transport=false", found],
-      ["ETCDCTL_ENDPOINTS=127.0.0.1:$C0 etcdctl get a --insecure-skip-tls-verify", found],
+      ...(IS_35 ? ([["ETCDCTL_ENDPOINTS=127.0.0.1:$C0 etcdctl get a --insecure-skip-tls-verify", found]] as const) : []),
       [`ETCDCTL_ENDPOINTS='"'$ETCDCTL_ENDPOINTS/v3'"' etcdctl get a`, found],
       ["ETCDCTL_DIAL_TIMEOUT=0 etcdctl get a --keepalive-time 0s", found],
       ["etcdctl get a b c --rev -1 --limit -1 --keepalive-time 100ms --keepalive-timeout 100ms", found],
@@ -39,7 +41,10 @@ export const SCRIPTS: Readonly<Record<string, Runbook>> = {
       assert.match(await host.run(line), output, line);
     }
     for (const words of ["member list -w json --hex", "member list -w protobuf", "alarm list -w fields"]) {
-      assert.equal(await host.run(`synodctl --as-etcdctl ${words}`), await host.run(`$REAL/etcdctl ${words}`));
+      assert.equal(
+        await host.run(`synodctl --as-etcdctl ${words}`),
+        (await host.run(`$REAL/etcdctl ${words}`)).replace(LATER_SPELLING, "clientURLS"),
+      );
     }
     assert.match((await host.attempt("synodctl check perf --duration 100ms --auto-defrag")).stdout, /^Finished defragmenting/);
   },
@@ -52,7 +57,7 @@ export const SCRIPTS: Readonly<Record<string, Runbook>> = {
   },
 
   "a quiet watch prints its progress by the server's timer": async (host) => {
-    await host.serve(`etcd $N0 ${ALONE} --experimental-watch-progress-notify-interval 200ms`);
+    await host.serve(`etcd $N0 ${ALONE} ${ONCE_EXPERIMENTAL}watch-progress-notify-interval 200ms`);
     assert.equal(await host.run("etcdctl watch a --progress-notify | head -1"), "progress notify: 1\n");
   },
 };
