@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { ROOT } from "../support/processes.js";
-import { npmOnline, type Packed, run } from "./npm.js";
+import { NO_REGISTRY, npmOnline, pack, run } from "./npm.js";
 
 const COMPILERS = ["5.6.2", "7.1.2"];
 const { SYNOD_OTHER_NODE } = process.env;
@@ -41,12 +41,12 @@ void main();
 `;
 
 /** Packs a copy of the sources, because packing rebuilds the files from which other tests run synodctl. */
-function pack(copy: string, destination: string): Packed {
+function packCopy(copy: string, destination: string): string {
   for (const path of ["packages", "src/base", "src/grpc", "src/http2", "scripts", "LICENSE", "package.json", "tsconfig.base.json"]) {
     cpSync(join(ROOT, path), join(copy, path), { recursive: true });
   }
   symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"));
-  return JSON.parse(run(destination, "npm", "pack", "--json", "--silent", join(copy, "packages/client")))[0];
+  return pack({ source: join(copy, "packages/client"), destination });
 }
 
 test("synod-client works in a project of its own", (t) =>
@@ -59,18 +59,18 @@ test("synod-client works in a project of its own", (t) =>
     for (const [name, text] of Object.entries(files)) {
       writeFileSync(join(folder, name), text);
     }
-    const packed = pack(join(cluster.folder, "sources"), folder);
-    run(folder, "npm", "install", "--offline", "--no-audit", `./${packed.filename}`);
+    const tarball = packCopy(join(cluster.folder, "sources"), folder);
+    run(folder, "npm", "install", "--offline", "--no-audit", `./${tarball}`);
 
     await t.test("it is one package, of the server's version", () => {
       assert.deepEqual(readdirSync(join(folder, "node_modules")), [".bin", ".package-lock.json", "synod-client"]);
-      assert.equal(packed.filename, `synod-client-${JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version}.tgz`);
+      assert.equal(tarball, `synod-client-${JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version}.tgz`);
     });
 
     await t.test("synodctl works", () => {
       const synodctl = (...words: string[]) => run(folder, "node_modules/.bin/synodctl", "--endpoints", endpoint, ...words);
       assert.equal(synodctl("put", "city", "Paris") + synodctl("get", "city"), "OK\ncity\nParis\n");
-      assert.ok(synodctl("version").includes(packed.filename.slice("synod-client-".length, -".tgz".length)));
+      assert.ok(synodctl("version").includes(tarball.slice("synod-client-".length, -".tgz".length)));
     });
 
     const runBoth = (node: string): void => {
@@ -86,7 +86,7 @@ test("synod-client works in a project of its own", (t) =>
     for (const version of COMPILERS) {
       await t.test(`with TypeScript ${version}`, (sub) => {
         if (npmOnline(folder, "install", "--prefer-offline", "--no-audit", `typescript@${version}`) === undefined) {
-          return sub.skip("the npm registry cannot be reached");
+          return sub.skip(NO_REGISTRY);
         }
         run(folder, "node_modules/.bin/tsc");
         runBoth(process.execPath);

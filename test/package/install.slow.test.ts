@@ -1,25 +1,22 @@
 /**
- * The package as users get it: from a copy of the working tree, by each way to install, followed by a cluster, a put and a get. Also checks
- * its contents, the embedded server, and the manual's first programs. Needs git and the npm registry, and skips without them.
+ * The package as users get it: installed into a project by the README's command, from a copy of the working tree, and followed by a cluster,
+ * a put and a get. Also checks its contents, the embedded server, and the manual's first programs. ways.ts has the other ways to
+ * install with npm. Needs git and the npm registry, and skips without them.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { pathToFileURL } from "node:url";
 import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { freePorts, ROOT } from "../support/processes.js";
-import { until } from "../support/wait.js";
+import { ROOT } from "../support/processes.js";
 import { copyCheckout } from "./checkout.js";
-import { npmOnline, type Packed, run } from "./npm.js";
+import { useInstalled, whileUp } from "./installed.js";
+import { fillIn, installCommands, makeProject, userEnvironment, VERSION } from "./instructions.js";
+import { NO_REGISTRY, npmOnline, run, runOnline } from "./npm.js";
 
-const SERVERS = 2;
-const NO_REGISTRY = "the npm registry cannot be reached";
-const QUICK = ["--no-audit", "--no-fund", "--prefer-offline"];
 /** The last major version that runs on Node 20. */
 const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@10.34.10", "--"];
 /** Every file that the package may hold. */
@@ -60,32 +57,21 @@ test("the package installs and works", async (t) => {
   }
   const folder = mkdtempSync(join(tmpdir(), "synod-install-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const checkout = copyCheckout(join(folder, "checkout"));
-  const [packed] = JSON.parse(run(checkout, "npm", "pack", "--json", "--pack-destination", folder)) as [Packed];
+  const [checkout, project] = [copyCheckout(join(folder, "synod")), makeProject(join(folder, "project"))];
+  const command = installCommands("README.md").find((one) => !one.includes(" -g ")) ?? assert.fail("the README installs into no project");
+  const isInstalled = runOnline({ cwd: project, env: userEnvironment(folder) }, "sh", "-c", fillIn(command, checkout)) !== undefined;
+  const skip = !isInstalled && NO_REGISTRY;
+  const tarball = join(project, `synod-${VERSION}.tgz`);
   assert.equal(run(checkout, "git", "diff", "package.json"), "", "packing puts the script prepare back");
-  const [tarball, url] = [join(folder, packed.filename), `git+${pathToFileURL(checkout).href}`];
-  const global = ["install", "--global", "--prefix", "prefix", ...QUICK];
-  const ways = {
-    npm: ["install", ...QUICK, tarball],
-    "npm-global": [...global, tarball],
-    pnpm: [...PNPM, "add", "--prefer-offline", "--store-dir", "store", tarball],
-    "npm-from-git": ["install", ...QUICK, url],
-    "npm-global-from-git": [...global, url],
-  };
-  for (const [name, words] of Object.entries(ways)) {
-    await t.test(`${name}: a cluster, a put and a get`, { skip: name !== "npm" && ONLY_IN_FULL }, async (way) => {
-      const project = join(folder, name);
-      mkdirSync(project);
-      writeFileSync(join(project, "package.json"), JSON.stringify({ name: "empty-project", private: true, type: "module" }));
-      if (npmOnline(project, ...words) === undefined) {
-        return way.skip(NO_REGISTRY);
-      }
-      await useInstalled(project, join(project, words.includes("--global") ? "prefix/bin/synod" : "node_modules/.bin/synod"));
-    });
-  }
-  const project = join(folder, "npm");
-  const skip = !existsSync(join(project, "node_modules/synod")) && NO_REGISTRY;
-  await t.test("it holds the product, its manual and its licences", { skip }, () => checkContents(project, packed));
+  await t.test("npm: a cluster, a put and a get", { skip }, () => useInstalled(project, join(project, "node_modules/.bin/synod")));
+  await t.test("pnpm: a cluster, a put and a get", { skip: ONLY_IN_FULL || skip }, async (sub) => {
+    const other = makeProject(join(folder, "pnpm"));
+    if (npmOnline(other, ...PNPM, "add", "--prefer-offline", "--store-dir", "store", tarball) === undefined) {
+      return sub.skip(NO_REGISTRY);
+    }
+    await useInstalled(other, join(other, "node_modules/.bin/synod"));
+  });
+  await t.test("it holds the product, its manual and its licences", { skip }, () => checkContents(project, tarball));
   await t.test("a server is embedded by import and by require", { skip }, () => embed(project));
   await t.test("the manual's first programs run as printed against npm start", (sub) => runFirstPrograms(sub, checkout, project));
   await t.test("synod sim runs in a checkout, and elsewhere says that it needs one", { skip }, () => {
@@ -95,9 +81,12 @@ test("the package installs and works", async (t) => {
   });
 });
 
-function checkContents(project: string, { files }: Packed): void {
+function checkContents(project: string, tarball: string): void {
   const read = (path: string): string => readFileSync(join(project, "node_modules/synod", path), "utf8");
-  const paths = files.map(({ path }) => path);
+  const paths = run(project, "tar", "-tzf", tarball)
+    .trim()
+    .replaceAll(/^package\//gm, "")
+    .split("\n");
   for (const path of paths) {
     assert.match(path, SHIPPED);
   }
@@ -137,57 +126,6 @@ function embed(folder: string): void {
     assert.match(printed, /^red\nSettingError: log_level /, "classes keep their names");
     assert.match(printed, /\bat resolveServerConfig \(/, "so do functions");
   }
-}
-
-/** The command and the servers that it started begin with a large heap, which node takes on its command line only. Linux tells it. */
-function checkHeaps(pid: number): void {
-  if (process.platform !== "linux") {
-    return;
-  }
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim().split(" ");
-  assert.equal(children.length, SERVERS);
-  for (const one of [pid, ...children]) {
-    assert.match(readFileSync(`/proc/${one}/cmdline`, "utf8"), /\0--initial-old-space-size=\d+\0/);
-  }
-}
-
-/** Runs `body` while the command's cluster is up. */
-async function whileUp(
-  cwd: string,
-  [command = "", ...args]: readonly string[],
-  body: (pid: number) => Promise<void> | void,
-): Promise<void> {
-  const env = { ...process.env, HOME: cwd };
-  const up = spawn(command, args, { cwd, env, detached: true, stdio: ["ignore", "pipe", "inherit"] });
-  const closed = once(up, "close");
-  try {
-    let printed = "";
-    up.stdout.setEncoding("utf8").on("data", (text: string) => {
-      printed += text;
-    });
-    await until("the cluster", () => (printed.includes("Ready") ? true : null));
-    await body(up.pid ?? 0);
-  } finally {
-    if (up.pid !== undefined && up.exitCode === null) {
-      process.kill(-up.pid, "SIGINT"); // as Ctrl-C does: npm does not pass a signal on
-    }
-    await closed;
-  }
-}
-
-async function useInstalled(project: string, synod: string): Promise<void> {
-  const printed = run(project, synod, "certs");
-  assert.match(printed, /user-root\.crt/);
-  assert.doesNotMatch(printed, /\.pnpm/);
-  const ports = await freePorts(2 * SERVERS);
-  const endpoint = `127.0.0.1:${ports[0]}`;
-  await whileUp(project, [synod, "up", `${SERVERS}`, "--port", `${ports[0]}`, "--paxos-port", `${ports[SERVERS]}`], async (pid) => {
-    checkHeaps(pid);
-    const ask = (...words: string[]): string => run(project, synod, ...words, "--endpoints", endpoint, "--command-timeout", "60s");
-    assert.equal(ask("put", "city", "Paris") + ask("get", "city"), "OK\ncity\nParis\n");
-    assert.match(await (await fetch(`http://${endpoint}/main.js`)).text(), /document\./);
-    assert.match(await (await fetch(`http://${endpoint}/main.css`)).text(), /color:/);
-  });
 }
 
 async function runFirstPrograms(t: TestContext, checkout: string, project: string): Promise<void> {

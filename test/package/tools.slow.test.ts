@@ -9,13 +9,12 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ROOT } from "../support/processes.js";
 import { copyCheckout } from "./checkout.js";
-import { npmOnline, type Packed, run } from "./npm.js";
+import { NO_REGISTRY, npmOnline, pack, run } from "./npm.js";
 
 const INSTALL = ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
 const TOOLS = ["jest@30.5.2", "ts-jest@29.4.15", "typescript@6.0.3", "publint@0.3.25", "@arethetypeswrong/cli@0.18.5"];
 const NODES = ["20.19.0", "24.24.0", "26.15.1"];
 const MODULE_BY_RESOLUTION = { node10: "commonjs", node16: "node16", bundler: "esnext" };
-const NO_REGISTRY = "the npm registry cannot be reached";
 
 const FILES = {
   "package.json": "{}",
@@ -62,10 +61,7 @@ test("the packages work with their users' tools", { skip: !existsSync(join(ROOT,
   const folder = mkdtempSync(join(tmpdir(), "synod-tools-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const [checkout, project] = [copyCheckout(join(folder, "checkout")), join(folder, "project")];
-  const tarballs = [checkout, join(checkout, "packages/client")].map((source) => {
-    const [packed] = JSON.parse(run(source, "npm", "pack", "--json", "--silent", "--pack-destination", folder)) as [Packed];
-    return join(folder, packed.filename);
-  });
+  const tarballs = [checkout, join(checkout, "packages/client")].map((source) => join(folder, pack({ source, destination: folder })));
   cpSync(join(ROOT, "test/package/jest"), project, { recursive: true });
   for (const [name, text] of Object.entries(FILES)) {
     writeFileSync(join(project, name), text);
