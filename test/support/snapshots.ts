@@ -1,6 +1,6 @@
 /** Saves and restores snapshots with the commands that operators use. */
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
+import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { runProgram, SYNOD } from "./processes.js";
 import { type Kind, Servers, type StoreOptions } from "./stores.js";
@@ -8,10 +8,10 @@ import { type Kind, Servers, type StoreOptions } from "./stores.js";
 /** Enough for the largest store on a slow disk. */
 const TOOL_MS_MAX = 1_800_000;
 
-/** The tool that came with the program `etcd`. Before 3.5, etcdctl did the work of etcdutl. */
+/** The tool that came with the program `etcd`, which is a path or a name on the PATH. Before 3.5, etcdctl did the work of etcdutl. */
 export function toolOf(etcd: string, name: "etcdctl" | "etcdutl"): string {
   const beside = join(dirname(etcd), name);
-  return existsSync(beside) ? beside : "etcdctl";
+  return spawnSync(beside, ["version"]).error === undefined ? beside : "etcdctl";
 }
 
 /** Runs a command that must succeed, and returns all that it printed. */
