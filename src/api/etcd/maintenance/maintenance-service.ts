@@ -88,6 +88,7 @@ function statusFields(status: ServerStatus) {
     dbSize: BigInt(Math.max(1, store.dataBytes)),
     dbSizeInUse: BigInt(store.liveBytes),
     dbSizeQuota: BigInt(store.quotaBytes),
+    downgradeInfo: {},
     leader: leader === undefined ? 0n : memberIdOf(replica.clusterId, leader.replica),
     raftIndex: BigInt(replica.decided),
     raftAppliedIndex: BigInt(applied),
