@@ -310,7 +310,7 @@ const snapshotRestore: Command = {
 
 const snapshotStatus: Command = {
   name: "status",
-  summary: "verify a snapshot or a backup, and show its hash, revision, keys and size",
+  summary: "verify a snapshot or a backup, and show its hash, revision, keys, size and version",
   args: { "<file>": "a snapshot or a backup, also in gzip or zip; - is stdin" },
   flags: IGNORED_CONNECTION_FLAGS,
   formats: ["simple", "json", "fields", "table"],

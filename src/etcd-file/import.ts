@@ -57,6 +57,11 @@ export async function importStore(bolt: BoltReader, options: ImportOptions): Pro
   return { store, warnings: orphans > 0 ? [orphaned, ...warnings] : warnings, missingRevision };
 }
 
+/** The release that the file names. Empty if etcd before 3.6, or Synod, has written it. */
+export async function storageVersionOf(bolt: BoltReader): Promise<string> {
+  return byteString(new Map(await listOf(bolt, "meta", named)).get(STORAGE_VERSION) ?? new Uint8Array());
+}
+
 /** Fills `load`, and returns the rest of the database. */
 export async function readDatabase(bolt: BoltReader, load: Load, options: ImportOptions) {
   if (!bolt.bucketNames.includes("key") || !bolt.bucketNames.includes("meta")) {

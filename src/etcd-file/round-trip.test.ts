@@ -17,8 +17,9 @@ import { randomCommand } from "../kv/testing/generate.js";
 import { bytes, chunksOf, eventsOf, keysOfLease, leasesOf, put, restoreFrom, run } from "../kv/testing/kit.js";
 import { manage, randomChange, runAs } from "../kv/testing/users.js";
 import type { Entry } from "./bolt-format.js";
+import { storageVersionOf } from "./import.js";
 import { EtcdFileRefused, writeLease, writeStamp, writeUser, writeVersion } from "./records.js";
-import { boltOf, fileOf, importOf } from "./testing/files.js";
+import { boltOf, fileOf, importOf, openBolt } from "./testing/files.js";
 
 const SEEDS = Number(process.env["SYNOD_SEEDS"] ?? sized({ short: 6, full: 20 }));
 
@@ -181,6 +182,11 @@ test("what etcd 3.5 to 3.7 add is accepted, and what is left out is warned of", 
   assert.match(await warningsOf("", { "more\x1b": [] }), /left out: more%1B\./);
   assert.match(await warningsOf("", {}, [entry("\x08\x01\x10\x02")]), /alarm CORRUPT/);
   assert.equal(await warningsOf("", {}, [FENCE]), "");
+});
+
+test("the release that wrote a file is read, if the file names it", async () => {
+  const versionOf = async (meta: Entry[]): Promise<string> => await storageVersionOf(await openBolt(boltOf({ key: [], meta })));
+  assert.deepEqual([await versionOf([{ key: bytes("storageVersion"), value: bytes("3.7.0") }]), await versionOf([])], ["3.7.0", ""]);
 });
 
 test("a gap in the history is found", async () => {

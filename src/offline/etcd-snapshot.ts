@@ -3,7 +3,7 @@ import { equalBytes, MalformedBytes } from "../base/bytes.js";
 import { sha256 } from "../base/native.js";
 import { formatBytes } from "../base/quantities.js";
 import { BoltReader } from "../etcd-file/bolt-reader.js";
-import { importStore } from "../etcd-file/import.js";
+import { importStore, storageVersionOf } from "../etcd-file/import.js";
 import { statusHashOf } from "../etcd-file/status-hash.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { QUOTA_BYTES_DEFAULT } from "../kv/limits.js";
@@ -74,15 +74,17 @@ export async function openEtcdSnapshot(
   };
 }
 
-/** The hash and the size that etcd's `snapshot status` shows. */
+/** The hash, size and version that etcd's `snapshot status` shows. */
 export async function statusOfEtcdSnapshot(
   fileSystem: FileSystem,
   path: string,
-): Promise<{ readonly hash: number; readonly bytes: number }> {
+): Promise<{ readonly hash: number; readonly bytes: number; readonly version: string }> {
   const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
   try {
-    const bolt = await BoltReader.open((position, length) => file.read(position, length), await file.size());
-    return { hash: await statusHashOf(bolt), bytes: bolt.bytes };
+    // A reader gives each page only once.
+    const open = async (): Promise<BoltReader> => BoltReader.open((position, length) => file.read(position, length), await file.size());
+    const bolt = await open();
+    return { hash: await statusHashOf(bolt), bytes: bolt.bytes, version: await storageVersionOf(await open()) };
   } finally {
     await file.close();
   }

@@ -41,6 +41,7 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       assert.match(await output("synod backup --verify <(gzip -dc etcd.gz)"), facts);
       assert.match(await output("mkfifo fifo; synod backup fifo & synod backup --verify fifo; wait $!"), facts);
       assert.match(await output("cat etcd.gz | synod snapshot status -"), /^\w+, 3, 1, /);
+      assert.match(await output("synod snapshot status etcd.gz -w json"), /,"version":""}\n/);
       assert.match(await output("gzip -dc etcd.gz | synod snapshot restore /dev/stdin --data-dir a"), /revision 3, 1 key\./);
       assert.match(await output("synod restore - --to b --address 127.0.0.1:1 < own.gz"), facts);
     });

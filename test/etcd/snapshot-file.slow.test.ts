@@ -120,7 +120,7 @@ async function moveThereAndBack(t: TestContext, etcd: string, origin: Servers): 
     JSON.parse(/{"hash.*}/.exec(await runTool([tool, "snapshot", "status", path("back.db"), "-w", "json"]))?.[0] ?? "");
   const status = await statusBy(toolOf(etcd, "etcdutl"));
   assert.equal(BigInt(status.revision), expected.revision);
-  assert.deepEqual(await statusBy(SYNOD), { ...status, totalKey: expected.kvs.length });
+  assert.deepEqual(await statusBy(SYNOD), { version: "", ...status, totalKey: expected.kvs.length });
 
   const back = await restore("etcd", "back.db");
   assert.deepEqual(await contentOf(back.client, compacted), expected);

@@ -5,13 +5,13 @@ import { inputPath, reading, told, warn } from "./file-work.js";
 /** Resolves to the exit status. */
 export async function runSnapshotStatus(file: string, flags: Flags): Promise<number> {
   const { inspectSnapshot } = await import("../../main/files/last-resort.js");
-  const { hash, revision, keys, bytes, warnings } = await told(inspectSnapshot(inputPath(file), reading()));
-  const row = [hash.toString(16), revision, keys, sizeText(bytes)];
+  const { hash, revision, keys, bytes, version, warnings } = await told(inspectSnapshot(inputPath(file), reading()));
+  const row = [hash.toString(16), revision, keys, sizeText(bytes), version];
   const result = {
     simple: () => [row.join(", ")],
-    json: () => ({ hash, revision, totalKey: keys, totalSize: bytes }),
-    fields: () => fieldLines({ Hash: hash, Revision: revision, Keys: keys, Size: bytes }),
-    table: () => framedTable(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE"], [row]),
+    json: () => ({ hash, revision, totalKey: keys, totalSize: bytes, version }),
+    fields: () => fieldLines({ Hash: hash, Revision: revision, Keys: keys, Size: bytes, Version: version }),
+    table: () => framedTable(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "VERSION"], [row]),
   };
   await show(result, textFlag(flags, "writeOut"));
   warn(warnings);

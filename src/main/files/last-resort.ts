@@ -150,11 +150,14 @@ async function inspect({ fileSystem }: Tools, path: string, options: OpenOptions
 }
 
 /** `inspectBackup` with a hash of 32 bits: etcd's for a file in its format, and otherwise half of the state hash. */
-export function inspectSnapshot(path: string, options: Reading): Promise<BackupFacts & { readonly hash: number }> {
+export function inspectSnapshot(
+  path: string,
+  options: Reading,
+): Promise<BackupFacts & { readonly hash: number; readonly version: string }> {
   return withTools({ ...options, input: path }, async (tools) => {
     const facts = await inspect(tools, path, options);
     if (facts.kind === "synod") {
-      return { ...facts, hash: lowWord(hash64(facts.stateHash)) >>> 0 };
+      return { ...facts, hash: lowWord(hash64(facts.stateHash)) >>> 0, version: "" };
     }
     return { ...facts, ...(await aboutBackup(path, () => statusOfEtcdSnapshot(tools.fileSystem, path))) };
   });
