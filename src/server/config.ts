@@ -176,7 +176,7 @@ export const SETTING_TABLE = {
   logRotateKeep: number("count", [0, 0, 1_000_000], "rotated log files to keep; 0: all"),
   logRotateKeepMs: number("duration", [0, 0, 36_500 * DAY], "age at which rotated log files are deleted; 0: never"),
   logRotateGzip: choice(["true", "false"], "false", "whether rotated log files are compressed"),
-  metricsDetail: choice(["basic", "extensive"], "basic", "extensive: also time each call, for grpc_server_handling_seconds"),
+  metricsDetail: choice(["basic", "extensive"], "basic", "extensive: also time each call, for the histograms of calls and requests"),
   pingMs: number("duration", [10, 100, MINUTE], "heartbeat interval"),
   grantMs: number("duration", [50, 600, 10 * MINUTE], "coordinator lease: no other server takes over within this time after a heartbeat"),
   suspectMs: number(

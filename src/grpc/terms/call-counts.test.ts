@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { connect } from "../client.js";
 import { GrpcServer } from "../server.js";
 import { testServices } from "../testing/services.js";
-import { CallCounts, HANDLING_BOUNDS_US } from "./call-counts.js";
+import { CallCounts, CallTimes, HANDLING_BOUNDS_US } from "./call-counts.js";
 import { GRPC_STATUS } from "./status.js";
 
 const nothing = (): void => {};
@@ -52,9 +52,13 @@ test("each call is counted once when it begins and once when it ends, however it
     counts.of("/test.Service/Hold").ended.reduce((sum, count) => sum + count),
     counts.of("/test.Service/Hold").started,
   );
+  const timesOf = (method: string) => {
+    const { succeeded, failed } = counts.of(`/test.Service/${method}`);
+    return CallTimes.sum([succeeded, failed], HANDLING_BOUNDS_US);
+  };
   for (const method of ["Raw", "Hold"]) {
-    const { buckets, totalUs } = counts.of(`/test.Service/${method}`).handling;
+    const { buckets, totalUs } = timesOf(method);
     deepEqual([buckets[HANDLING_BOUNDS_US.indexOf(now)], totalUs], [1, now], method);
   }
-  equal(counts.of("/test.Service/Echo").handling.buckets[0], 3);
+  equal(timesOf("Echo").buckets[0], 3);
 });

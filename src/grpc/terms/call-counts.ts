@@ -3,6 +3,38 @@ import { GRPC_STATUS, type GrpcStatus } from "./status.js";
 
 /** The upper bounds of etcd's buckets, which queries name. Microseconds. */
 export const HANDLING_BOUNDS_US = [5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, Number.POSITIVE_INFINITY].map((ms) => ms * 1000);
+/** The same for `etcd_server_request_duration_seconds`. */
+export const REQUEST_BOUNDS_US = doubling(1000, 14);
+/** The same for `etcd_server_range_duration_seconds`. */
+export const RANGE_BOUNDS_US = doubling(100, 20);
+/** A call is counted once, in buckets so fine that each of those histograms can be summed from them. */
+const BOUNDS_US = [...new Set([...HANDLING_BOUNDS_US, ...REQUEST_BOUNDS_US, ...RANGE_BOUNDS_US])].sort((a, b) => a - b);
+
+function doubling(firstUs: number, count: number): readonly number[] {
+  return [...Array.from({ length: count }, (_, i) => firstUs * 2 ** i), Number.POSITIVE_INFINITY];
+}
+
+/** How long calls took. */
+export class CallTimes {
+  private readonly buckets = new Float64Array(BOUNDS_US.length);
+  private totalUs = 0;
+
+  add(micros: number): void {
+    const bucket = BOUNDS_US.findIndex((bound) => micros <= bound);
+    this.buckets[bucket] = (this.buckets[bucket] ?? 0) + 1;
+    this.totalUs += micros;
+  }
+
+  /** One histogram of `all`. `boundsUs` is one of the lists of this file. */
+  static sum(all: readonly CallTimes[], boundsUs: readonly number[]) {
+    const buckets = new Float64Array(boundsUs.length);
+    for (const [fine, fineBound] of BOUNDS_US.entries()) {
+      const bucket = boundsUs.findIndex((bound) => fineBound <= bound);
+      buckets[bucket] = all.reduce((count, times) => count + (times.buckets[fine] ?? 0), buckets[bucket] ?? 0);
+    }
+    return { buckets, boundsUs, totalUs: all.reduce((us, times) => us + times.totalUs, 0) };
+  }
+}
 
 /** Calls that a handler got. */
 export class MethodCounts {
@@ -13,8 +45,9 @@ export class MethodCounts {
   received = 0;
   receivedBytes = 0;
   sent = 0;
-  /** How long the timed calls took, by `HANDLING_BOUNDS_US`. */
-  readonly handling = { buckets: new Float64Array(HANDLING_BOUNDS_US.length), totalUs: 0 };
+  /** The timed calls that ended with OK, and the others. */
+  readonly succeeded = new CallTimes();
+  readonly failed = new CallTimes();
   private readonly nowMicros: (() => number) | undefined;
 
   constructor(nowMicros?: () => number) {
@@ -35,15 +68,8 @@ export class MethodCounts {
   end(status: GrpcStatus, begunAt?: number): void {
     this.ended[status] = (this.ended[status] ?? 0) + 1;
     if (begunAt !== undefined && this.nowMicros !== undefined) {
-      this.took(this.nowMicros() - begunAt);
+      (status === GRPC_STATUS.OK ? this.succeeded : this.failed).add(this.nowMicros() - begunAt);
     }
-  }
-
-  private took(micros: number): void {
-    const { handling } = this;
-    const bucket = HANDLING_BOUNDS_US.findIndex((bound) => micros <= bound);
-    handling.buckets[bucket] = (handling.buckets[bucket] ?? 0) + 1;
-    handling.totalUs += micros;
   }
 }
 

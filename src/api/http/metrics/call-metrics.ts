@@ -1,7 +1,7 @@
 /** The metrics of calls, as etcd's gRPC server has them. As there, calls by JSON count too. */
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Watch } from "../../../gen/etcd/rpc_pb.js";
-import { HANDLING_BOUNDS_US, MethodCounts } from "../../../grpc/terms/call-counts.js";
+import { CallTimes, HANDLING_BOUNDS_US, MethodCounts } from "../../../grpc/terms/call-counts.js";
 import { pathOf } from "../../../grpc/terms/path.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { FILES } from "../../rpc/catalog.js";
@@ -38,7 +38,7 @@ export function callMetrics({ calls, clients }: Facts): readonly Family[] {
   // Operators' calls scan the store or wait for members, and would set off etcd's alert for slow requests.
   const times = rows
     .filter(({ labels }) => !labels.grpc_service.startsWith("synod."))
-    .map(({ of, labels }) => ({ labels, value: { ...of.handling, boundsUs: HANDLING_BOUNDS_US } }));
+    .map(({ of, labels }) => ({ labels, value: CallTimes.sum([of.succeeded, of.failed], HANDLING_BOUNDS_US) }));
   const bytesIn = rows.reduce((sum, { of, isUnary }) => sum + (isUnary ? 0 : of.receivedBytes), clients.bytesIn);
   const watches = calls.of(pathOf(Watch.method.watch));
   const watching = watches.ended.reduce((open, count) => open - count, watches.started);

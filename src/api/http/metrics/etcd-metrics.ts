@@ -2,24 +2,50 @@
  * The metrics of etcd that its dashboards and alerts use, with what they mean in Synod. A name that is missing here is explained in
  * docs/METRICS.md.
  */
+import { lowestLevel } from "../../../base/levels.js";
+import { AlarmType } from "../../../gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { memberIdOf } from "../../etcd/header.js";
-import { ETCD_VERSION } from "../../etcd/maintenance/maintenance-service.js";
+import { alarmsOf, ETCD_VERSION } from "../../etcd/maintenance/maintenance-service.js";
 import { callMetrics } from "./call-metrics.js";
 import type { Facts, PeerTraffic } from "./facts.js";
 import { counter, type Family, gauge, histogram, type Labels, type Sample } from "./family.js";
+import { requestMetrics } from "./request-metrics.js";
+
+/** etcd's feature gates, by their stage. Synod has no gates, and shows these as enabled where it does what they turn on. */
+const FEATURES = {
+  ALPHA: [
+    "CompactHashCheck",
+    "InitialCorruptCheck",
+    "LeaseCheckpoint",
+    "LeaseCheckpointPersist",
+    "PriorityRequest",
+    "SetMemberLocalAddr",
+    "StopGRPCServiceOnDefrag",
+  ],
+  BETA: ["FastLeaseKeepAlive", "TxnModeWriteWithSharedBuffer"],
+};
 
 export function etcdMetrics(facts: Facts): readonly Family[] {
-  return [identity, agreement, health, store, operations, network, callMetrics].flatMap((familiesOf) => familiesOf(facts));
+  return [identity, agreement, health, store, operations, network, callMetrics, requestMetrics].flatMap((familiesOf) => familiesOf(facts));
 }
 
 function identity({ status: { replica } }: Facts): readonly Family[] {
   const labelled = (name: string, labels: Labels): Family => gauge(name, "Always 1; the label has the value.", [{ labels, value: 1 }]);
+  const keepsAge = replica.level >= (lowestLevel(({ hasBeats }) => hasBeats) ?? 0);
+  const features = Object.entries(FEATURES).flatMap(([stage, names]) =>
+    names.map((name) => ({ labels: { name, stage }, value: Number(keepsAge && name.startsWith("LeaseCheckpoint")) })),
+  );
   return [
     labelled("etcd_server_version", { server_version: ETCD_VERSION }),
     labelled("etcd_cluster_version", { cluster_version: ETCD_VERSION.replace(/\.\d+$/, "") }),
     labelled("etcd_server_id", { server_id: memberIdOf(replica.clusterId, replica.replica).toString(16) }),
     gauge("etcd_server_is_learner", "1 if this server holds the data and does not vote.", replica.role === "observer"),
+    gauge(
+      "etcd_server_feature_enabled",
+      "1 for those of etcd's feature gates whose effect Synod has: long leases keep their age.",
+      features,
+    ),
   ];
 }
 
@@ -38,10 +64,15 @@ function agreement({ status: { replica, applied }, counts: { work, waiting, fail
   ];
 }
 
-function health({ calls: counts }: Facts): readonly Family[] {
+function health({ calls: counts, status }: Facts): readonly Family[] {
   const { ended } = counts.of("/health");
   const healthy = ended[GRPC_STATUS.OK] ?? 0;
+  const alarms = alarmsOf(status).map(({ memberID, alarm }) => ({
+    labels: { server_id: memberID.toString(16), alarm_type: AlarmType[alarm] },
+    value: 1,
+  }));
   return [
+    gauge("etcd_debugging_server_alarms", "1 for each alarm that `alarm list` shows.", alarms),
     counter("etcd_server_health_success", "Answers of /health that said yes.", healthy),
     counter("etcd_server_health_failures", "Answers of /health that said no.", ended.reduce((sum, count) => sum + count) - healthy),
   ];
@@ -89,7 +120,11 @@ function network({ status, counts, peers }: Facts): readonly Family[] {
   const active = members
     .filter(({ replica }) => replica !== self)
     .map(({ address, live }) => ({ labels: { ...local, ...labelled("Remote", address) }, value: Number(live) }));
+  const known = members
+    .filter(({ kind }) => kind !== "other")
+    .map(({ replica }) => ({ labels: { ...local, Remote: memberIdOf(clusterId, replica).toString(16) }, value: 1 }));
   return [
+    gauge("etcd_network_known_peers", "1 for each member that `member list` shows, this server included.", known),
     gauge("etcd_network_active_peers", "1 if another member answers this server.", active),
     histogram("etcd_network_peer_round_trip_time_seconds", "Time to another server and back.", trips),
     counter(
