@@ -75,6 +75,22 @@ export const LINES: readonly Line[] = [
   { words: "endpoint hashkv -w json" },
 ];
 
+/** Flags of etcdctl 3.6 and 3.7. They follow `LINES`, and change nothing. */
+export const RECENT_LINES: readonly Line[] = [
+  { words: "get '' --prefix --stream -w json" },
+  { words: "get '' --prefix --stream --count-only -w fields" },
+  { words: "get missing --stream -w json" },
+  { words: "get a --stream --rev 1" },
+  { words: "get a --stream --order DESCEND" },
+  { words: "get a --stream --min-mod-rev 2" },
+  { words: "get '' --prefix --min-mod-rev 2 --max-create-rev 2 -w json" },
+  { words: "get '' --prefix --max-mod-rev 2 --min-create-rev 2 -w json" },
+  { words: "get a --max-recv-bytes 10" },
+  { words: "put a too-long --max-request-bytes 10" },
+  { words: "member list --consistency l" },
+  { words: "member list --consistency s" },
+];
+
 /** The syntax, formats and mistakes that a replacement of etcdctl has to get right. They follow `LINES`. */
 export const SYNTAX_LINES: readonly Line[] = [
   { words: "-w=json --command-timeout 20s --keepalive-time=9s put -- -k -v" },

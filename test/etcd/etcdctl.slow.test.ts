@@ -1,19 +1,24 @@
 /** `etcdctl` prints the same whether it asks Synod or a real etcd, and `synodctl` prints what `etcdctl` prints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { COMMANDS } from "../../packages/client/src/ctl/commands.js";
+import { CONNECTION_FLAGS } from "../../packages/client/src/ctl/connect/options.js";
+import { member } from "../../packages/client/src/ctl/etcdctl/member.js";
+import { ownFlags } from "../../packages/client/src/ctl/frame/command.js";
 import { withCluster } from "../support/cluster.js";
 import { LACKS_ETCD } from "../support/etcd.js";
 import { runProgram, SYNODCTL } from "../support/processes.js";
 import { withBoth } from "../support/stores.js";
 import { until } from "../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL, type Line, Synodctl } from "./etcdctl.js";
-import { AUTH_LINES, LINES, SYNTAX_LINES } from "./etcdctl-lines.js";
+import { Etcdctl, LACKS_ETCDCTL, LACKS_RECENT_ETCDCTL, type Line, Synodctl } from "./etcdctl.js";
+import { asSynodctlPrints } from "./etcdctl-changes.js";
+import { AUTH_LINES, LINES, RECENT_LINES, SYNTAX_LINES } from "./etcdctl-lines.js";
 
-const SKIP = LACKS_ETCDCTL || LACKS_ETCD;
+const SKIP = LACKS_RECENT_ETCDCTL || LACKS_ETCD;
 
 test("etcdctl prints what it prints against etcd", { skip: SKIP }, async () => {
   await withBoth(async (endpoints) => {
-    await compare(endpoints, (etcdctl) => runAll(etcdctl, LINES));
+    await compare(endpoints, (etcdctl) => runAll(etcdctl, [...LINES, ...RECENT_LINES]));
     await compare(endpoints, async (etcdctl) => [
       await etcdctl.run({ words: "lock hall printenv ETCD_LOCK_KEY ETCD_LOCK_REV" }),
       await etcdctl.run({ words: "lock hall false" }),
@@ -29,13 +34,13 @@ test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP },
     const [synod, etcd] = endpoints;
     await t.test("ours on Synod, theirs on etcd", async () => {
       const session = async (ctl: Etcdctl): Promise<readonly string[]> => [
-        ...(await runAll(ctl, [...LINES, ...SYNTAX_LINES])),
+        ...(await runAll(ctl, [...LINES, ...RECENT_LINES, ...SYNTAX_LINES])),
         await ctl.run({ words: "lock hall printenv ETCD_LOCK_KEY ETCD_LOCK_REV" }),
         await ctl.run({ words: "lock hall false" }),
         ...(await contend(ctl, "elect mayor ann", "SIGINT")),
       ];
       const [ours, theirs] = await Promise.all([session(new Synodctl(synod)), session(new Etcdctl(etcd))]);
-      assertSame(ours.map(withoutErrorText), theirs.map(withoutErrorText));
+      assertSame(ours.map(withoutErrorText), theirs.map(asSynodctlPrints).map(withoutErrorText));
     });
     await t.test("reads of the same server, with nothing masked", async () => {
       const lines = ["get q --prefix -w protobuf", "get q --prefix -w json", "member list -w table", "member list -w fields"];
@@ -46,7 +51,7 @@ test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP },
           const [before, between, after] = [await run("etcdctl"), await run(SYNODCTL), await run("etcdctl")];
           return before.stdout === after.stdout ? [between, after] : null;
         });
-        assert.deepEqual(ours, theirs);
+        assert.deepEqual(ours, { ...theirs, stdout: asSynodctlPrints(theirs.stdout) });
       }
     });
     await t.test("each waits for the other's lock, and sees the other's leader", async () => {
@@ -67,9 +72,29 @@ test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP },
       const theirs = await runAll(new Etcdctl(etcd), AUTH_LINES);
       // Both write to the same store, one after the other.
       const masked = (shown: string): string => withoutErrorText(shown).replace(/(?<="revision" ?: ?)\d+/gi, "N");
-      assertSame((await runAll(new Synodctl(etcd), AUTH_LINES)).map(masked), theirs.map(masked));
+      assertSame((await runAll(new Synodctl(etcd), AUTH_LINES)).map(masked), theirs.map(asSynodctlPrints).map(masked));
     });
   });
+});
+
+test("our commands take every flag that the help of etcdctl lists for them", { skip: LACKS_RECENT_ETCDCTL }, async () => {
+  const namesIn = (terms: readonly string[]) => terms.flatMap((term) => term.match(/(?<=^| )-[\w-]+/g) ?? []);
+  const flagsOf = async (words: readonly string[]) => {
+    const { stdout, stderr } = await runProgram("etcdctl", words);
+    return namesIn((stdout + stderr).match(/^\s+(-\w, )?--[\w-]+/gm) ?? []);
+  };
+  const global = await flagsOf(["options"]);
+  assert.ok(global.includes("--endpoints"));
+  const lacking: string[] = [];
+  for (const parent of [member, ...Object.values(COMMANDS).flat()]) {
+    for (const command of ("run" in parent ? [parent] : parent.commands).filter(({ connects }) => connects)) {
+      const path = command === parent ? [command.name] : [parent.name, command.name];
+      const ours = namesIn(Object.keys({ ...ownFlags(command), ...CONNECTION_FLAGS }));
+      const theirs = [...global, ...(await flagsOf([...path, "--help"]))];
+      lacking.push(...theirs.filter((flag) => !ours.includes(flag)).map((flag) => [...path, flag].join(" ")));
+    }
+  }
+  assert.deepEqual(lacking, []);
 });
 
 test("a lock is held, and a watch goes on, while the servers that they talk to are killed in turn", { skip: LACKS_ETCDCTL }, async (t) => {

@@ -6,6 +6,11 @@ import { until } from "../support/wait.js";
 /** Says what is missing, where it is. */
 export const LACKS_ETCDCTL = spawnSync("etcdctl", ["version"]).status === 0 ? false : "etcdctl is not installed (Debian: etcd-client)";
 
+/** The reason to skip a test that needs the flags and output of etcdctl 3.7, or false. */
+export const LACKS_RECENT_ETCDCTL =
+  !/^API version: 3\.([7-9]|\d\d)/m.test(spawnSync("etcdctl", ["version"], { encoding: "utf8" }).stdout ?? "") &&
+  "needs etcdctl 3.7 or newer on the PATH";
+
 /** One command line. */
 export type Line = {
   /** Words after `etcdctl`, parted by spaces; `''` is an empty one, and LEASE the lease that was granted last. */
@@ -95,17 +100,24 @@ const NAMES: ReadonlyArray<readonly [RegExp, string]> = [
   [/^\{"level":.*\n/gm, ""],
   [/\bhttps?:\/\/127\.0\.0\.1:\d+/g, "URL"],
   [/\b127\.0\.0\.1:\d+/g, "ADDRESS"],
-  [/"(cluster_id|member_id|raft_term|ID|id|leader|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|hash|lease)":[1-9]\d*/g, '"$1":N'],
+  [
+    /"(cluster_id|member_id|raft_term|ID|id|leader|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|dbSizeQuota|hash|lease)":[1-9]\d*/g,
+    '"$1":N',
+  ],
   [/"(ClusterID|MemberID|RaftTerm|Lease|ID)" : [1-9]\d*/g, '"$1" : N'],
-  [/"version":"\d+\.\d+\.\d+"/g, '"version":"VERSION"'],
+  [/"(version|storageVersion)":"\d+\.\d+\.\d+"/g, '"$1":"VERSION"'],
   [/"name":"[^"]+"/g, '"name":"NAME"'],
   [/^[0-9a-f]+, started, [^, ]+, /gm, "ID, started, NAME, "],
   [
     /, [0-9a-f]+, \d+\.\d+\.\d+, \d+(\.\d+)? [kM]?B, (true|false), (true|false), \d+, \d+, \d+, /g,
     ", ID, VERSION, SIZE, $2, $3, N, N, N, ",
   ],
+  [
+    /, [0-9a-f]+, [\d.]+, [\d.]+, [\d.]+ \w+, [\d.]+ \w+, \d+%, [\d.]+ \w+, (\w+, \w+), \d+, \d+, \d+, /g,
+    ", ID, VERSION, VERSION, SIZE, SIZE, N%, SIZE, $1, N, N, N, ",
+  ],
   [/\b[0-9a-f]{10,16}\b/g, "ID"],
-  [/took = [\d.]+[mµ]?s/g, "took = TIME"],
+  [/(took(?: =)?) [\d.]+[mµ]?s/g, "$1 TIME"],
   [/remaining\(\d+s\)/g, "remaining(TIME)"],
 ];
 

@@ -37,7 +37,7 @@ test("etcd's Maintenance service", { skip: LACKS_ETCDCTL }, async (t) => {
     await cluster.step(t, "a saved snapshot has the size and checksum that etcd's tools expect, and is a backup", async () => {
       for (const ctl of [etcdctl, new Synodctl(first.clientAddress)]) {
         const file = join(cluster.folder, `${ctl.constructor.name}.db`);
-        assert.match(await ctl.run({ words: `snapshot save ${file}` }), /Snapshot saved at .*\n\[0\]/);
+        assert.match(await ctl.run({ words: `snapshot save ${file}` }), /Snapshot saved at .*\n(Server version 3\.7\.0\n)?\[0\]/);
         const bytes = readFileSync(file);
         assert.equal(bytes.length % 512, 32);
         assert.deepEqual(createHash("sha256").update(bytes.subarray(0, -32)).digest(), bytes.subarray(-32));
@@ -52,6 +52,9 @@ test("etcd's Maintenance service", { skip: LACKS_ETCDCTL }, async (t) => {
       await Promise.all(cluster.others(0).map((server) => server.kill()));
       await cluster.awaitStatus(0, "no coordinator", ({ coordinator }) => coordinator === "");
       assert.match(await etcdctl.run({ words: `snapshot save ${file}` }), /\[0\]/);
+      const list = (flags: string) => new Synodctl(first.clientAddress).run({ words: `member list${flags}` });
+      assert.match(await list(""), /started.*\[0\]/s);
+      assert.match(await list(" --consistency l --command-timeout 200ms"), /Error: .*\[1\]/s);
       await first.kill();
 
       const saved = readFileSync(file);

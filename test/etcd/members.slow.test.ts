@@ -12,6 +12,7 @@ import { setTimeout } from "node:timers/promises";
 import { LACKS_ETCD } from "../support/etcd.js";
 import { ending, freePorts, ROOT, runProgram, SYNODCTL, startProgram, synod } from "../support/processes.js";
 import { LACKS_ETCDCTL } from "./etcdctl.js";
+import { asSynodctlPrints } from "./etcdctl-changes.js";
 
 const NAMES = ["a", "b", "c", "d"];
 const SYNOD_SERVER = [join(ROOT, "bin", "synod"), "server"];
@@ -184,6 +185,6 @@ test("etcd's runbooks work on Synod, by etcdctl and by synodctl", { skip: LACKS_
   deepEqual(mixed.shown, theirs.shown);
   // synodctl prints Synod's own reason where there is one.
   const withoutErrorText = (shown: string): string => shown.replace(/etcdserver: .*(?=\[)/, "");
-  deepEqual(ours.shown.map(withoutErrorText), theirs.shown.map(withoutErrorText));
+  deepEqual(ours.shown.map(withoutErrorText), theirs.shown.map(asSynodctlPrints).map(withoutErrorText));
   await useOtherTools(ours);
 });

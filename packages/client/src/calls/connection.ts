@@ -22,14 +22,17 @@ function withOthers(metadata: Metadata, { hasOthers }: AttemptBounds): Metadata 
 export class Connection {
   readonly endpoint: string;
   private readonly line: Line;
+  private readonly requestBytesMax: number;
 
   constructor(endpoint: string, settings: LineSettings) {
     this.endpoint = endpoint;
     this.line = new Line(endpoint, settings);
+    this.requestBytesMax = settings.requestBytesMax;
   }
 
   /** Sends one encoded request and reads its response. Rejects with a `StoreError`. */
   async unary<O>(method: Method<never, O>, request: Uint8Array, bounds: AttemptBounds, metadata: Metadata = EMPTY_METADATA): Promise<O> {
+    this.checkSize(request);
     for (let isFirst = true; ; isFirst = false) {
       while (this.line.ready === undefined) {
         await this.line.wait(bounds);
@@ -59,6 +62,14 @@ export class Connection {
       events.onEnd(end);
     };
     return { channel, stream: channel.open(path, { ...events, onEnd }, { signal: bounds.signal, metadata: withOthers(metadata, bounds) }) };
+  }
+
+  /** Throws a `StoreError` if this client may not send so much. */
+  checkSize({ length }: Uint8Array): void {
+    if (length > this.requestBytesMax) {
+      const text = `the request of ${length} bytes was not sent: this client's limit is ${this.requestBytesMax} bytes`;
+      throw new StoreError(text, { code: "too-large", outcome: "not-applied" });
+    }
   }
 
   /** Reads a response of this server. Throws a `StoreError` if it is malformed. */

@@ -8,13 +8,10 @@ import { connect } from "../../../../src/grpc/client.js";
 import { DIAL_AGAIN, type Security } from "../../../../src/grpc/tls/client.js";
 import { StoreError, type StoreErrorCode } from "../error.js";
 import { type Bounds, redial, waitFor, within } from "../waiting.js";
-import type { Settings } from "./settings.js";
+import { MESSAGE_BYTES_MAX, type Settings } from "./settings.js";
 
 /** The settings that concern one connection. */
-export type LineSettings = Pick<Settings, "dialTimeoutMs" | "security" | "observe">;
-
-/** The limit of etcd's own client. All events of a revision come in one message, however many they are. */
-const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
+export type LineSettings = Pick<Settings, "dialTimeoutMs" | "security" | "observe" | "requestBytesMax" | "responseBytesMax">;
 
 /** Plain words for the system's error codes. */
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
@@ -125,7 +122,7 @@ export class Line {
     if (this.channel?.usable === true) {
       return; // another call dialled while this one waited for certificates
     }
-    const limits = { messageBytesMax: MESSAGE_BYTES_MAX, streamQueueBytesMax: MESSAGE_BYTES_MAX };
+    const limits = { messageBytesMax: this.settings.responseBytesMax, streamQueueBytesMax: MESSAGE_BYTES_MAX };
     const channel = connect(
       { ...splitAddress(this.endpoint), ...limits, security, connectTimeoutMs: this.settings.dialTimeoutMs, keepsProcessAlive: false },
       {

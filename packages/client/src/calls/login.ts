@@ -6,6 +6,7 @@ import { StoreError } from "../error.js";
 import { type Bounds, within } from "../waiting.js";
 import { Auth } from "../wire/etcd.js";
 import type { Servers } from "./servers.js";
+import { type CallerOptions, isToken } from "./settings.js";
 import { Shared } from "./shared.js";
 
 type Credentials = NonNullable<ConnectOptions["login"]>;
@@ -14,8 +15,10 @@ export class Login {
   /** The metadata that calls carry; empty while the store has authentication turned off. */
   readonly token: Shared<Metadata>;
 
-  constructor(servers: Servers, credentials: Credentials) {
-    this.token = new Shared("the login", (bounds) => authenticate(servers, credentials, bounds));
+  constructor(servers: Servers, login: NonNullable<CallerOptions["login"]>) {
+    this.token = new Shared<Metadata>("the login", (bounds) =>
+      isToken(login) ? Promise.resolve([["token", login.token]]) : authenticate(servers, login, bounds),
+    );
   }
 
   /** Runs `send` with a token, and once more with a new one if that was refused. */

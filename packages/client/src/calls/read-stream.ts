@@ -48,6 +48,8 @@ export async function* readStream<I, O>(
   { silenceMs, signal, metadata }: Limits & { readonly metadata?: Metadata | undefined },
 ): AsyncGenerator<O, void> {
   const { endpoint } = connection;
+  const message = method.encode(request);
+  connection.checkSize(message);
   const bounds = (): Bounds => ({ endsAt: performance.now() + silenceMs, signal });
   const arrived: Array<Uint8Array | CallStatus> = [];
   let wake = (): void => {};
@@ -60,7 +62,7 @@ export async function* readStream<I, O>(
   };
   const { stream } = await keepAlive(connection.open(method.path, { onMessage: arrive, onEnd: arrive }, bounds(), metadata));
   try {
-    stream.send(method.encode(request));
+    stream.send(message);
     stream.halfClose();
     for (;;) {
       if (arrived.length === 0) {

@@ -15,9 +15,17 @@ export const DEFAULT_DIAL_TIMEOUT_MS = 2000;
 const DEFAULT_SILENCE_MS = 10_000;
 /** The least `ConnectOptions.silenceMs`. */
 export const SILENCE_MS_MIN = 500;
+/** The limit of etcd's own client. All events of a revision come in one message, however many they are. */
+export const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
 /** The public options, and more for Synod's own commands. */
-export type CallerOptions = ConnectOptions & {
+export type CallerOptions = Omit<ConnectOptions, "login"> & {
+  /** A user's password, or a token from an earlier login or another issuer. */
+  readonly login?: ConnectOptions["login"] | { readonly token: string; readonly user?: undefined };
+  /** Larger requests are not sent. By default only the server limits them. */
+  readonly requestBytesMax?: number | undefined;
+  /** A larger message from a server fails its call. */
+  readonly responseBytesMax?: number | undefined;
   /** The text of the cluster's secret file, for calls that operate servers. */
   readonly secret?: string | undefined;
   /** Gives up once every server has failed, instead of asking again until the timeout. Repeatable writes still go on. */
@@ -35,6 +43,8 @@ export type Settings = {
   readonly silenceMs: number;
   readonly security: SecuritySource;
   readonly failsFast: boolean;
+  readonly requestBytesMax: number;
+  readonly responseBytesMax: number;
   readonly observe?: ((event: ClientEvent) => void) | undefined;
 };
 
@@ -42,8 +52,9 @@ export type Settings = {
 export function settingsOf(endpoints: string | readonly string[], options: CallerOptions): Settings {
   const given = listOf(endpoints);
   const { observe, login } = options;
-  if (login !== undefined && typeof login?.user !== "string") {
-    throw invalid("login.user", login?.user, "a string");
+  const user: unknown = login?.user;
+  if (login !== undefined && !isToken(login) && typeof user !== "string") {
+    throw invalid("login.user", user, "a string");
   }
   if (observe !== undefined && typeof observe !== "function") {
     throw invalid("observe", observe, "a function");
@@ -56,9 +67,16 @@ export function settingsOf(endpoints: string | readonly string[], options: Calle
     silenceMs: checkMs("silenceMs", options.silenceMs ?? DEFAULT_SILENCE_MS, SILENCE_MS_MIN),
     security: securityOf(options.tls ?? (given.some(asksForTls) ? {} : undefined), options.secret),
     failsFast: options.failsFast === true,
+    requestBytesMax: options.requestBytesMax ?? MESSAGE_BYTES_MAX,
+    responseBytesMax: options.responseBytesMax ?? MESSAGE_BYTES_MAX,
     // Deferred, so that an observer that throws or calls the client never meets it halfway through a change.
     observe: observe === undefined ? undefined : (event) => queueMicrotask(() => observe(event)),
   };
+}
+
+/** Whether a login needs no password. */
+export function isToken(login: CallerOptions["login"]): login is { readonly token: string } {
+  return typeof login === "object" && login !== null && login.user === undefined && "token" in login;
 }
 
 function listOf(endpoints: unknown): readonly string[] {

@@ -5,7 +5,7 @@ import type { Command, Group, Program } from "./frame/command.js";
 import { EXIT } from "./frame/errors.js";
 import { print, warn } from "./output/print.js";
 
-/** The release of etcdctl that the tests compare with. */
+/** The release of etcdctl whose columns are printed. Scripts choose by it which column to read. */
 const VERSION_LINES = ["etcdctl version: 3.5.30", "API version: 3.5"];
 /** etcdctl's `put` ignores them too, and so stores a part of a value. */
 const IGNORE_EXTRA_ARGUMENTS = ["get", "list", "health", "status", "hashkv", "defrag", "perf"];

@@ -52,20 +52,21 @@ export async function writeInBatches(
   caller: Caller,
   changes: readonly Change[],
   onWritten: (batch: readonly Change[]) => unknown,
+  keysMax = BATCH_KEYS_MAX,
 ): Promise<void> {
-  for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after))) {
+  for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after), keysMax)) {
     await caller.write(KV.txn, { success: batch.map((change) => requestFor(change)) });
     await onWritten(batch);
   }
 }
 
 /** Cuts `items` into batches that a server with the default limits accepts as one transaction each. */
-export function* batchesOf<T>(items: Iterable<T>, sizeOf: (item: T) => number): Generator<readonly T[], void> {
+export function* batchesOf<T>(items: Iterable<T>, sizeOf: (item: T) => number, keysMax = BATCH_KEYS_MAX): Generator<readonly T[], void> {
   let batch: T[] = [];
   let batchBytes = 0;
   for (const item of items) {
     const bytes = sizeOf(item);
-    if (batch.length === BATCH_KEYS_MAX || (batch.length > 0 && batchBytes + bytes > BATCH_BYTES_MAX)) {
+    if (batch.length === keysMax || (batch.length > 0 && batchBytes + bytes > BATCH_BYTES_MAX)) {
       yield batch;
       [batch, batchBytes] = [[], 0];
     }

@@ -22,8 +22,8 @@ import { edit } from "./tools/edit.js";
 import { diff, history, revert } from "./tools/history.js";
 import { exportKeys, importKeys } from "./tools/transfer.js";
 
-/** The release of etcdctl that the tests compare with. */
-const API_VERSION = "3.4";
+/** The release of etcdctl whose flags the commands take. */
+const API_VERSION = "3.7";
 
 const version: Command = {
   name: "version",

@@ -166,7 +166,7 @@ export const Member = message({
 export const MemberList = message({ header, members: [2, Member, "repeated"] });
 
 export const Cluster = {
-  memberList: method("/etcdserverpb.Cluster/MemberList", Empty, MemberList),
+  memberList: method("/etcdserverpb.Cluster/MemberList", message({ linearizable: [1, "bool"] }), MemberList),
 };
 
 export const StatusResponse = message({
@@ -180,6 +180,9 @@ export const StatusResponse = message({
   errors: [8, "string", "repeated"],
   dbSizeInUse: [9, "number"],
   isLearner: [10, "bool"],
+  storageVersion: [11, "string"],
+  dbSizeQuota: [12, "number"],
+  downgradeInfo: [13, message({ enabled: [1, "bool"], targetVersion: [2, "string"] }), "optional"],
 });
 
 export const Maintenance = { status: method("/etcdserverpb.Maintenance/Status", Empty, StatusResponse) };

@@ -23,6 +23,9 @@ export const HINTS: Hints = {
     [/no certificate to show|no TLS|not speak TLS/, "the same without https:// and --cacert, or set cert and key on the server"],
     [/^tls\b/, "--cacert, --cert and --key with files in PEM form that belong together"],
     [/--(cacert|cert|secret-file)\b/, undefined], // the server has named the remedy
+    [/this client's limit is/, "a higher --max-request-bytes"],
+    [/: message of \d+ bytes is above the limit/, "a higher --max-recv-bytes, or fewer keys at a time"],
+    [/RangeStream/, "the same without --stream"],
     [/The store is fenced/, undefined],
     [/corrupt cluster/, "synod alarm list\nafter 'synod fence', 'synod fence --lift' lets writes in again"],
     [/key is not provided/, "a key; --prefix with an empty one means all keys"],

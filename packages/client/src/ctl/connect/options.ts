@@ -8,7 +8,7 @@ import { withoutLogin } from "../../../../../src/base/passwords.js";
 import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SILENCE_MS_MIN } from "../../calls/settings.js";
 import type { StoreError } from "../../error.js";
 import { badArgument, reasonOf } from "../frame/errors.js";
-import { camelCase, type Environment, type Flags, parseSwitch, parseTimeout, textFlag, variable } from "../frame/flags.js";
+import { camelCase, type Environment, type Flags, parseSwitch, parseTimeout, textFlag, variable, wholeNumber } from "../frame/flags.js";
 import { readPassword } from "../frame/stdin.js";
 import { decodeText } from "../input/decode.js";
 import { readPath } from "../input/path.js";
@@ -33,6 +33,9 @@ export const CONNECTION_FLAGS = {
   "--insecure-skip-tls-verify": "use TLS without verifying the servers, for tests",
   "--user <name[:password]>": "log in; asks for the password if none is given",
   "--password <password>": "password of --user",
+  "--auth-jwt-token <token>": "log in with this token, in place of --user",
+  "--max-request-bytes <n>": "do not send a larger request",
+  "--max-recv-bytes <n>": "do not accept a larger answer",
   "--debug": "log connections and requests to stderr",
   "--insecure-transport": "",
   "--keepalive-time <duration>": "",
@@ -82,7 +85,7 @@ export function settingLookup(flags: Flags, environment: Environment, nearby?: G
   }
   const context = contextNamed(readContexts(environment), chosen);
   // Beside ETCDCTL_USER, ETCDCTL_PASSWORD is part of the login to another cluster.
-  const ofContext = [...CONTEXT_SETTINGS, "discovery-srv", ...(fromVariable("user") === undefined ? [] : ["password"])];
+  const ofContext = [...CONTEXT_SETTINGS, "discovery-srv", "auth-jwt-token", ...(fromVariable("user") === undefined ? [] : ["password"])];
   return (name) => (ofContext.includes(name) ? (fromFlag(name) ?? givenAt(`the context '${chosen}'`, context[name])) : direct(name));
 }
 
@@ -99,7 +102,7 @@ export async function connectionOptions(lookup: Lookup, defaultPort: number): Pr
   };
   const wantsTls = splitList(endpoints.text).some(asksForTls) || switchOf(lookup("insecure-transport")) === false;
   const [timeoutMs, dialTimeoutMs] = [duration("command-timeout", DEFAULT_TIMEOUT_MS), duration("dial-timeout", DEFAULT_DIAL_TIMEOUT_MS)];
-  const logsIn = Boolean(lookup("user")?.text);
+  const logsIn = Boolean(lookup("user")?.text) && !lookup("auth-jwt-token")?.text;
   return {
     endpoints: parseEndpoints(endpoints, defaultPort),
     typedEndpoints: named && splitList(endpoints.text),
@@ -111,8 +114,15 @@ export async function connectionOptions(lookup: Lookup, defaultPort: number): Pr
     silenceMs: Math.max(SILENCE_MS_MIN, duration("keepalive-time", KEEPALIVE.timeMs) + duration("keepalive-timeout", KEEPALIVE.timeoutMs)),
     tls: found?.tls === undefined ? (tlsOf(lookup) ?? (wantsTls ? {} : undefined)) : { ...tlsOf(lookup), ...found.tls },
     login: await loginOf(lookup),
+    requestBytesMax: limitOf(lookup("max-request-bytes")),
+    responseBytesMax: limitOf(lookup("max-recv-bytes")),
     observe: switchOf(lookup("debug")) ? (event) => process.stderr.write(`${JSON.stringify(event)}\n`) : undefined,
   };
+}
+
+/** etcdctl takes a zero as "not set". */
+function limitOf(given: Given | undefined): number | undefined {
+  return given && (wholeNumber(given.text, given.where, `${given.where}=1048576`) || undefined);
 }
 
 /** Tells each reason once: on a terminal at once, and in a log when the wait has become long. */
@@ -171,7 +181,15 @@ function readPem({ text, where }: Given): string {
   }
 }
 
+/** As in etcdctl, a token wins over a user. */
 async function loginOf(lookup: Lookup): Promise<CallerOptions["login"]> {
+  const token = lookup("auth-jwt-token");
+  if (token?.text) {
+    if (!/^[!-~]+$/.test(token.text)) {
+      throw badArgument(`${token.where} is not a token; expected ASCII without spaces or line ends`, "the token alone, without 'Bearer'");
+    }
+    return { token: token.text };
+  }
   const [name, separate] = [lookup("user")?.text, lookup("password")?.text];
   if (!name) {
     return undefined;

@@ -18,7 +18,9 @@ type Health = { readonly endpoint: string; readonly health: boolean; readonly to
 const formats = ["simple", "json", "fields", "table"];
 /** The flag that `endpointsOf` reads. */
 export const CLUSTER_FLAG = { "--cluster": "ask all members, not only --endpoints" };
+/** The columns of etcdctl 3.5. Later releases put more between them, which would break the scripts that count ours. */
 const STATUS_HEADINGS = "ENDPOINT,ID,VERSION,DB SIZE,IS LEADER,IS LEARNER,RAFT TERM,RAFT INDEX,RAFT APPLIED INDEX,ERRORS".split(",");
+const HASH_NAMES = { compactRevision: "compact_revision", hashRevision: "hash_revision" };
 
 const health = storeCommand({
   name: "health",
@@ -59,7 +61,7 @@ const status = storeCommand({
     const { all, exitCode } = await askAll(job, "status", (endpoint) => askAt(job, endpoint, Maintenance.status, {}));
     await job.show({
       ...rowsResult(STATUS_HEADINGS, all.map(statusRow)),
-      json: () => all.map(({ endpoint, ...rest }) => ({ Endpoint: endpoint, Status: goMessage(rest, {}) })),
+      json: () => all.map(statusJson),
       fields: () => all.flatMap(statusFields),
     });
     return exitCode;
@@ -79,9 +81,12 @@ const hashkv = storeCommand({
         ["ENDPOINT", "HASH"],
         all.map(({ endpoint, hash }) => [endpoint, hash]),
       ),
-      json: () =>
-        all.map(({ endpoint, ...rest }) => ({ Endpoint: endpoint, HashKV: goMessage(rest, { compactRevision: "compact_revision" }) })),
-      fields: () => all.flatMap(({ endpoint, header, hash }) => [...headerLines(header, { Endpoint: quote(endpoint), Hash: hash }), ""]),
+      json: () => all.map(({ endpoint, ...rest }) => ({ Endpoint: endpoint, HashKV: goMessage(rest, HASH_NAMES) })),
+      fields: () =>
+        all.flatMap(({ endpoint, header, hash, hashRevision }) => [
+          ...headerLines(header, { Endpoint: quote(endpoint), Hash: hash, HashRevision: hashRevision }),
+          "",
+        ]),
     });
     return exitCode;
   },
@@ -156,11 +161,19 @@ function statusRow({ endpoint, header: { memberId }, version, dbSize, leader, is
   return [endpoint, memberId.toString(16), version, sizeText(dbSize), leader === memberId, isLearner, ...progress, errors.join(", ")];
 }
 
-function statusFields({ endpoint, header, version, dbSize, leader, isLearner, errors, ...raft }: Status): readonly string[] {
+/** Go shows `downgradeInfo` whenever the server has sent it, even if it is empty. */
+function statusJson({ endpoint, downgradeInfo, ...rest }: Status): object {
+  return { Endpoint: endpoint, Status: { ...goMessage(rest, {}), downgradeInfo: downgradeInfo && goMessage(downgradeInfo) } };
+}
+
+function statusFields({ endpoint, header, leader, isLearner, errors, downgradeInfo, ...rest }: Status): readonly string[] {
   return [
-    ...headerLines(header, { Version: quote(version), DBSize: dbSize, Leader: leader, IsLearner: isLearner }),
-    ...fieldLines({ Index: raft.raftIndex, Term: raft.raftTerm, AppliedIndex: raft.raftAppliedIndex }, "Raft"),
+    ...headerLines(header, { Version: quote(rest.version), StorageVersion: quote(rest.storageVersion) }),
+    ...fieldLines({ Size: rest.dbSize, SizeInUse: rest.dbSizeInUse, SizeQuota: rest.dbSizeQuota }, "DB"),
+    ...fieldLines({ Leader: leader, IsLearner: isLearner }),
+    ...fieldLines({ Index: rest.raftIndex, Term: rest.raftTerm, AppliedIndex: rest.raftAppliedIndex }, "Raft"),
     ...fieldLines({ Errors: `[${errors.join(" ")}]`, Endpoint: quote(endpoint) }),
+    ...fieldLines({ TargetVersion: quote(downgradeInfo?.targetVersion ?? ""), Enabled: downgradeInfo?.enabled ?? false }, "Downgrade"),
     "",
   ];
 }

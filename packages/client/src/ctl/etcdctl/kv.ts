@@ -1,5 +1,8 @@
 /** `get`, `put`, `del`, `txn` and `compaction`. In a pipe they must print nothing that etcdctl does not print. */
-import { KV } from "../../wire/etcd.js";
+import type { Caller } from "../../calls/caller.js";
+import { streamFromAny } from "../../calls/read-stream.js";
+import { StoreError } from "../../error.js";
+import { KV, type RangeRequest, type RangeResponse } from "../../wire/etcd.js";
 import { changesBetween, readPairs } from "../changes.js";
 import { badArgument } from "../frame/errors.js";
 import { isSet, textFlag, wholeNumber } from "../frame/flags.js";
@@ -10,25 +13,45 @@ import { note, print } from "../output/print.js";
 import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.js";
 import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.js";
 import { readTxn } from "./txn-text.js";
+import { rangeStream } from "./wire.js";
 
 /** A missing key is not an error. */
 export const get = storeCommand({
   name: "get",
   summary: "print keys and their values",
   args: GET.args,
-  flags: { ...GET.flags, "--print-value-only": "print only the values", ...HEX_FLAG },
+  flags: {
+    ...GET.flags,
+    "--print-value-only": "print only the values",
+    "--stream": "read in parts, by RangeStream; not with sorting or filters",
+    ...HEX_FLAG,
+  },
   formats: [...FORMATS, "table"],
   async run({ args, flags, caller, show }) {
     if (isSet(flags, "printValueOnly") && textFlag(flags, "writeOut") !== "simple") {
       throw badArgument("--print-value-only works only with --write-out simple", "the command with one of the two flags");
     }
-    const response = await caller.read(KV.range, rangeOf({ args, flags }));
+    const request = rangeOf({ args, flags });
+    const response = await (isSet(flags, "stream") ? readInParts(caller, request) : caller.read(KV.range, request));
     await show(rangeResult(response, flags));
     if (response.count === 0 && process.stdout.isTTY && !isSet(flags, "countOnly")) {
       note("Key not found.");
     }
   },
 });
+
+/** The last part has all but the pairs of the others. Servers of Synod 0.4 put no pairs into it. */
+async function readInParts(caller: Caller, request: RangeRequest): Promise<RangeResponse> {
+  const parts: RangeResponse[] = [];
+  for await (const { rangeResponse } of streamFromAny(caller, rangeStream, request, { silenceMs: caller.settings.timeoutMs })) {
+    parts.push(rangeResponse);
+  }
+  const last = parts.at(-1);
+  if (last === undefined) {
+    throw new StoreError(`${caller.endpoint} ended the stream without an answer`, { code: "internal" });
+  }
+  return { ...last, kvs: parts.flatMap(({ kvs }) => kvs) };
+}
 
 /** A value from stdin keeps its trailing newline. */
 export const put = storeCommand({

@@ -3,7 +3,7 @@ import { Cluster, Maintenance, type Member, MemberList, type ResponseHeader } fr
 import { type Decoded, encode } from "../../wire/protobuf.js";
 import type { Group } from "../frame/command.js";
 import { badArgument } from "../frame/errors.js";
-import { isSet, textFlag } from "../frame/flags.js";
+import { isSet, oneOf, textFlag } from "../frame/flags.js";
 import { type Job, storeCommand } from "../job.js";
 import { fieldLines, goMessage, headerLines } from "../output/go.js";
 import type { Result } from "../output/print.js";
@@ -18,9 +18,11 @@ const PEER_URLS_FLAG = { "--peer-urls <urls>": "the URLs at which other servers 
 const list = storeCommand({
   name: "list",
   summary: "list the members",
+  flags: { "--consistency <level>": "s: from one server, even without a quorum (default); l: linearizable" },
   formats: [...formats, "fields", "table", "protobuf"],
   async run({ caller, connection, flags, show }) {
-    const { header, members } = await caller.read(Cluster.memberList, {});
+    const linearizable = oneOf(textFlag(flags, "consistency") ?? "s", "--consistency", ["l", "s"]) === "l";
+    const { header, members } = await caller.read(Cluster.memberList, { linearizable });
     await show({
       ...rowsResult(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], members.map(memberRow)),
       json: () => (connection.isEtcdctl && isSet(flags, "hex") ? withHexIds(header, members) : goMessage({ header, members })),

@@ -33,6 +33,7 @@ export const makeMirror = storeCommand({
     "--dest-prefix <prefix>": "replace --prefix by this at the destination",
     "--no-dest-prefix": "remove --prefix at the destination",
     "--rev <revision>": "skip the first copy, and begin with the changes of this revision",
+    "--max-txn-ops <n>": "write at most this many keys in one transaction (default 128)",
     ...DESTINATION_FLAGS,
     ...DRY_RUN_FLAG,
   },
@@ -47,6 +48,7 @@ export const makeMirror = storeCommand({
     }
     const prefix = textFlag(flags, "prefix") ?? "";
     const newPrefix = destinationPrefix(flags) ?? prefix;
+    const keysMax = numberFlag(flags, "max-txn-ops", 1);
     const span = prefixSpan(bytesOf(prefix));
     const copyOf = ({ key, value }: KeyValue): Change => ({
       key: newPrefix + textOf(key.subarray(bytesOf(prefix).length)),
@@ -70,14 +72,14 @@ export const makeMirror = storeCommand({
     let startRevision = numberFlag(flags, "rev");
     if (!startRevision) {
       for await (const { pairs, revision } of readPages(caller, span, {})) {
-        await writeInBatches(destination, pairs.map(copyOf), count);
+        await writeInBatches(destination, pairs.map(copyOf), count, keysMax);
         startRevision = revision + 1;
       }
     }
     for await (const { events } of client.core.watches.follow({ ...span, startRevision })) {
       for (const revision of byRevision(events)) {
         const changes = revision.map(({ type, kv }) => (type === EVENT_TYPE.put ? copyOf(kv) : { key: copyOf(kv).key }));
-        await writeInBatches(destination, changes, count);
+        await writeInBatches(destination, changes, count, keysMax);
       }
     }
   },

@@ -27,6 +27,10 @@ export const GET = {
     "--limit <n>": "print at most this many keys",
     "--order <order>": "ASCEND or DESCEND",
     "--sort-by <field>": "KEY, VERSION, CREATE, MODIFY or VALUE",
+    "--min-mod-rev <revision>": "only keys that were last changed at this revision or later",
+    "--max-mod-rev <revision>": "only keys that were last changed at this revision or earlier",
+    "--min-create-rev <revision>": "only keys that were created at this revision or later",
+    "--max-create-rev <revision>": "only keys that were created at this revision or earlier",
     "--keys-only": "leave out the values",
     "--count-only": "print only the number of keys",
     "--consistency <level>": "l: linearizable (default); s: from one server, possibly stale",
@@ -63,11 +67,22 @@ export function spanOf({ args: [key = "", rangeEnd], flags }: Words): Required<S
 
 /** To etcd, a negative revision or limit means none. */
 function boundOf(flags: Flags, name: string): number | undefined {
-  return /^-\d+$/.test(textFlag(flags, name) ?? "") ? undefined : numberFlag(flags, name);
+  return /^-\d+$/.test(textFlag(flags, camelCase(name)) ?? "") ? undefined : numberFlag(flags, name);
+}
+
+/** The two ends of a filter by revisions. 0 means none. */
+function filterOf(flags: Flags, kind: "mod" | "create"): readonly [min: number, max: number] {
+  const [min = 0, max = 0] = ["min", "max"].map((end) => boundOf(flags, `${end}-${kind}-rev`));
+  if (max > 0 && min > max) {
+    throw badArgument(`--min-${kind}-rev is above --max-${kind}-rev, so no key can match`, "the command with the two numbers swapped");
+  }
+  return [min, max];
 }
 
 /** The request of a `get`. */
 export function rangeOf({ args, flags }: Words): RangeRequest {
+  const [minModRevision, maxModRevision] = filterOf(flags, "mod");
+  const [minCreateRevision, maxCreateRevision] = filterOf(flags, "create");
   return {
     ...spanOf({ args, flags }),
     revision: boundOf(flags, "rev"),
@@ -77,6 +92,10 @@ export function rangeOf({ args, flags }: Words): RangeRequest {
     serializable: choiceIndex(flags, "consistency", ["l", "s"]) === 1,
     keysOnly: isSet(flags, "keysOnly"),
     countOnly: isSet(flags, "countOnly"),
+    minModRevision,
+    maxModRevision,
+    minCreateRevision,
+    maxCreateRevision,
   };
 }
 

@@ -85,7 +85,13 @@ export function watchResult({ header, events }: WatchResponse, flags: Flags): Re
   ];
   return {
     simple: () => events.flatMap((event) => [typeOf(event), ...pairLines([event.prevKv, event.kv], flags)]),
-    json: () => ({ ...goMessage({ Header: header, Events: events }), CompactRevision: 0, Canceled: false, Created: false }),
+    json: () => ({
+      ...goMessage({ Header: header, Events: events }),
+      CompactRevision: 0,
+      Canceled: false,
+      Created: false,
+      CancelReason: "",
+    }),
     fields: () => [...headerLines(header), ...events.flatMap(fieldsOf)],
     protobuf: () => encode(WatchResponse, { header, events }),
   };

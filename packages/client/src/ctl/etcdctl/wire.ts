@@ -1,5 +1,5 @@
-/** The methods of etcd's API that only the command line calls: users, roles and upkeep. The library must never import this file. */
-import { Empty, header, Member } from "../../wire/etcd.js";
+/** The methods of etcd's API that only the command line calls, such as users and upkeep. The library must never import this file. */
+import { Empty, header, Member, RangeRequest, RangeResponse } from "../../wire/etcd.js";
 import { type Decoded, type Message, message, method } from "../../wire/protobuf.js";
 
 /** The names of `Permission.permType`, in the order of their numbers. */
@@ -50,6 +50,9 @@ export const Roles = {
   revokePermission: auth("RoleRevokePermission", message({ name, key: [2, "bytes"], rangeEnd: [3, "bytes"] }), Done),
 };
 
+/** A range in parts. Only the last has the header, `more` and `count`. */
+export const rangeStream = method("/etcdserverpb.KV/RangeStream", RangeRequest, message({ rangeResponse: [1, RangeResponse] }));
+
 /** One member's alarm. */
 export const Alarm = message({ memberID: [1, "uint64"], alarm: [2, "number"] });
 /** The action that ends an alarm. A request without an action lists the alarms of all members. */
@@ -68,7 +71,7 @@ export const Upkeep = {
   hashKv: method(
     `${MAINTENANCE}/HashKV`,
     message({ revision: [1, "number"] }),
-    message({ header, hash: [2, "number"], compactRevision: [3, "number"] }),
+    message({ header, hash: [2, "number"], compactRevision: [3, "number"], hashRevision: [4, "number"] }),
   ),
   snapshot: method(`${MAINTENANCE}/Snapshot`, Empty, message({ remainingBytes: [2, "number"], blob: [3, "bytes"] })),
 };

@@ -11,7 +11,7 @@ import { PACE } from "./mirror.js";
 import { type MirrorStatus, mirrorMetrics, newMirrorStatus } from "./status.js";
 import { stop } from "./stops.js";
 
-const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "dry-run"];
+const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "max-txn-ops", "dry-run"];
 
 export async function runExactMirror(job: Job): Promise<void> {
   const other = PLAIN_FLAGS.find((name) => job.flags[camelCase(name)]);
