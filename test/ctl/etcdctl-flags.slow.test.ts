@@ -28,8 +28,8 @@ test("get filters by revisions", async () => {
 });
 
 test("get --stream prints what get prints, and reads it in messages that --max-recv-bytes lets in", async () => {
-  await user.fill(Object.fromEntries(Array.from({ length: 6 }, (_, at) => [`s/${at}`, "v".repeat(100_000)])));
-  for (const words of ["s/ --prefix", "s/ --prefix --limit 5", "s/ --prefix --count-only", "missing"]) {
+  await user.fill(Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`s/${at}`, "v".repeat(30_000)])));
+  for (const words of ["s/ --prefix", "s/ --prefix --limit 12", "s/ --prefix --count-only", "missing"]) {
     equal(await user.output(`get ${words} -w json --stream --max-recv-bytes 400000`), await user.output(`get ${words} -w json`), words);
   }
   match(await refusal("get s/ --prefix --max-recv-bytes 400000"), /above the limit of 400000 bytes\ntry: a higher --max-recv-bytes/);
