@@ -26,7 +26,7 @@ export async function buildOf(commit: string): Promise<Build> {
   if (ONLY_IN_FULL && commit !== LAST_RELEASE) {
     return { lack: ONLY_IN_FULL };
   }
-  const kept = join(cache(), commit);
+  const kept = join(buildCache(), commit);
   const program = join(kept, "bin", "synod");
   if (existsSync(program)) {
     return { program };
@@ -49,7 +49,8 @@ export async function buildOf(commit: string): Promise<Build> {
   return { program };
 }
 
-function cache(): string {
+/** The folder in which builds are kept from one run to the next. */
+export function buildCache(): string {
   const { uid } = userInfo();
   const folder = join(DISK_TMPDIR, `synod-builds-${uid}`);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
