@@ -1,48 +1,17 @@
-"""How two Patroni agree on a leader, without their PostgreSQL, against the server at the port that is given. Ends with status 0 if all holds."""
-import json
+"""Patroni logs in at the server at the port that is given, writes and reads. Ends with status 0 if that works."""
 import os
 import sys
 
 from patroni.dcs import get_dcs
 
-TTL = 5
-LOGIN = dict(zip(["username", "password"], sys.argv[2:]))
-if "use_proxies" in sys.argv[4:]:
-    LOGIN["use_proxies"] = True  # otherwise it asks for the members before it logs in
-
-
-def start(name):
-    return get_dcs({
-        "etcd3": {"hosts": ["127.0.0.1:" + sys.argv[1]], **LOGIN},
-        "scope": "demo", "name": name, "ttl": TTL, "loop_wait": 1, "retry_timeout": 10,
-    })
-
-
-def wait(one, holds):
-    """Sleeps as Patroni does until its watch tells of a change."""
-    while not holds(one.get_cluster()):
-        one.event.wait(1)
-        one.event.clear()
-
-
-ann, bob = start("ann"), start("bob")
-assert ann.initialize(create_new=True) and not bob.initialize(create_new=True)
-assert ann.set_config_value(json.dumps({"ttl": TTL}))
-for one in [ann, bob]:
-    one.get_cluster()
-    assert one.touch_member({"role": "replica", "name": "café"})
-assert ann.attempt_to_acquire_leader() and not bob.attempt_to_acquire_leader()
-wait(bob, lambda seen: seen.leader and seen.leader.name == "ann" and len(seen.members) == 2)
-
-config = bob.get_cluster().config
-assert bob.set_config_value("{}", config.index) and not ann.set_config_value("{}", config.index)
-assert ann.update_leader(4711)
-wait(bob, lambda seen: seen.last_lsn == 4711)
-
-# Ann's heart stops: her keys end with her lease, and Bob, whose heart goes on, takes over.
-wait(bob, lambda seen: bob.touch_member({"role": "replica"}) and seen.is_unlocked())
-assert bob.attempt_to_acquire_leader() and not ann.attempt_to_acquire_leader()
-assert ann.delete_cluster()
-wait(bob, lambda seen: not seen.members and not seen.initialize)
-sys.stdout.flush()
-os._exit(0)  # threads of both watch on
+port, username, password, *options = sys.argv[1:]
+ann = get_dcs({
+    "etcd3": {"hosts": ["127.0.0.1:" + port], "username": username, "password": password, "use_proxies": "use_proxies" in options},
+    "scope": "demo", "name": "ann", "ttl": 30, "loop_wait": 1, "retry_timeout": 10,
+})
+assert ann.attempt_to_acquire_leader()
+while ann.get_cluster().is_unlocked():
+    ann.event.wait(1)
+    ann.event.clear()
+assert ann.get_cluster().leader.name == "ann"
+os._exit(0)  # its thread watches on

@@ -1,7 +1,23 @@
 """What OpenStack's services do with tooz over gRPC, against the server at the port that is given. Ends with status 0 if all of it holds."""
+import sys
+
 from tooz import coordination
 
-from tooz_client import refuses, start
+
+def start(name):
+    """A program that coordinates with others as `name`; its membership ends two seconds after its last heartbeat."""
+    url = "etcd3://127.0.0.1:%s?timeout=20&membership_timeout=2" % sys.argv[1]
+    one = coordination.get_coordinator(url, name)
+    one.start()
+    return one
+
+
+def refuses(error, future):
+    try:
+        future.get()
+    except error:
+        return True
+    return False
 
 
 def groups(ann, bob):
@@ -40,7 +56,7 @@ def locks(ann, bob):
     assert wanted.acquire(blocking=False) and not held.acquired and wanted.release()
 
 
-pair = start("etcd3", b"ann"), start("etcd3", b"bob")
+pair = start(b"ann"), start(b"bob")
 for part in [groups, locks]:
     print(part.__name__, flush=True)
     part(*pair)

@@ -1,5 +1,6 @@
 /**
- * Programs on Debian's python-etcd3, and OpenStack's tooz by gRPC and by JSON, and Patroni, run on Synod. Their steps are in the scripts.
+ * What only Debian's older Python clients do: python-etcd3, tooz by gRPC, and the login of Patroni 3.0. Their steps are in the scripts.
+ * test/clients/ has the current releases.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -18,9 +19,9 @@ function lacks(module: string): string | false {
 }
 
 /** `login` is a user, a password, and what else the script takes. */
-function run(t: TestContext, servers: Servers, [program = "", module = program]: readonly string[], ...login: string[]): Promise<void> {
+function run(t: TestContext, servers: Servers, program: string, ...login: string[]): Promise<void> {
   const [, port = ""] = servers.endpoint(0).split(":");
-  return t.test(program, { skip: lacks(module) }, async () => {
+  return t.test(program, { skip: lacks(program) }, async () => {
     const { status, stdout, stderr } = await runProgram(PYTHON, ["-B", join(ROOT, "test", "etcd", `python-${program}.py`), port, ...login]);
     assert.equal(status, 0, stdout + stderr);
   });
@@ -28,7 +29,7 @@ function run(t: TestContext, servers: Servers, [program = "", module = program]:
 
 test("Python", (t) =>
   withServers("Synod", {}, async (servers) => {
-    await Promise.all([["etcd3"], ["tooz"], ["etcd3gw", "tooz"], ["patroni"]].map((program) => run(t, servers, program)));
+    await Promise.all(["etcd3", "tooz"].map((program) => run(t, servers, program)));
   }));
 
 const pem = (name: string): string => join(ROOT, "src", "grpc", "testdata", `${name}.pem`);
@@ -41,19 +42,19 @@ const WITH_TLS = {
 
 testOnBoth("python-etcd3 with a password", WITH_TLS, async (servers, t) => {
   await servers.enableUsers();
-  await run(t, servers, ["etcd3"], "root", ROOT_PASSWORD, pem("ca")); // it compacts, which needs root
+  await run(t, servers, "etcd3", "root", ROOT_PASSWORD, pem("ca")); // it compacts, which needs root
 });
 
-/** Patroni has the right to its own keys only. */
+/** Patroni 3.0 asks for the members before it logs in, unless it has `use_proxies`. It has the right to its own keys only. */
 async function runPatroni(t: TestContext, servers: Servers, ...options: string[]): Promise<void> {
   await servers.enableUsers();
   await servers.addUser("patroni", "pass:word", "/service/demo/");
-  await run(t, servers, ["patroni"], "patroni", "pass:word", ...options);
+  await run(t, servers, "patroni", "patroni", "pass:word", ...options);
 }
 
-testOnBoth("Patroni with a password and use_proxies", CHEAP_LOGINS, (servers, t) => runPatroni(t, servers, "use_proxies"));
+testOnBoth("Patroni 3.0 with a password and use_proxies", CHEAP_LOGINS, (servers, t) => runPatroni(t, servers, "use_proxies"));
 
-test("Patroni with a password alone, under open_member_list, which opens nothing else", (t) =>
+test("Patroni 3.0 with a password alone, under open_member_list, which opens nothing else", (t) =>
   withServers("Synod", { settings: { ...CHEAP_LOGINS.settings, open_member_list: "true" } }, async (servers) => {
     await runPatroni(t, servers);
     servers.token = "";
