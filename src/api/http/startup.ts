@@ -5,6 +5,7 @@ import { pathOf } from "../../grpc/terms/path.js";
 import type { GrpcServices, UnaryHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Admission, barAt } from "../rpc/access.js";
+import { OUTCOME_TRAILERS } from "../rpc/terms/synod-errors.js";
 import { SERVICE_UNAVAILABLE, sendJson } from "./answers.js";
 import type { Page } from "./pages.js";
 import { PROBE_PATHS, showProbe } from "./probes.js";
@@ -14,7 +15,8 @@ const STARTING = "This server is starting.";
 
 /** `progress` gives a sentence. */
 export function startupServices(admission: Admission, progress: () => string): GrpcServices {
-  const status: UnaryHandler = (_message, responder, stream) => responder.fail(stream, GRPC_STATUS.UNAVAILABLE, progress());
+  const status: UnaryHandler = (_message, responder, stream) =>
+    responder.fail(stream, GRPC_STATUS.UNAVAILABLE, progress(), OUTCOME_TRAILERS["not-applied"]);
   const open = [KV.method.range, Admin.method.status];
   const bar = barAt(
     admission,
