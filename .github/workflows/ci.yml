@@ -55,3 +55,18 @@ jobs:
         with:
           node-version: 24
       - run: npm test
+
+  pins:
+    name: Newer releases of the pinned clients
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: test/clients/go/go.mod
+          cache: false
+      - run: node scripts/newer-clients.js
