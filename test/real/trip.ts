@@ -116,7 +116,7 @@ function runInside(): never {
   if (spawnSync("kubeadm", ["version"]).status !== 0) {
     fail(`kubeadm cannot be run\ntry: ${remedy}`);
   }
-  const etcd = etcdToCompare() ?? fail("the round trip needs etcd 3.5 or newer, with etcdctl and etcdutl beside it");
+  const etcd = etcdToCompare() ?? fail("the round trip needs etcd, with etcdctl and etcdutl beside it");
   const path = spawnSync("sh", ["-c", 'command -v "$0"', etcd.program], { encoding: "utf8" }).stdout.trim();
   console.log(`kube-apiserver ${kubernetes}, etcd ${etcd.version}, Synod on Node ${process.versions.node}\n`);
   const [command, ...args] = UNSHARE;
