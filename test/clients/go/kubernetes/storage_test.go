@@ -141,7 +141,9 @@ var listTests = []storageTest{
 	{"ConsistentList", func(ctx context.Context, t *testing.T, s *store) {
 		suite.RunTestConsistentList(ctx, t, s, s.raiseRevision, false, true, false)
 	}},
-	{"WatchSemantics", plain(suite.RunWatchSemantics)},
+	{"WatchSemantics", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunWatchSemantics(ctx, t, &unhurried{Interface: s})
+	}},
 	{"WatchSemanticInitialEventsExtended", plain(suite.RunWatchSemanticInitialEventsExtended)},
 	{"WatchListMatchSingle", plain(suite.RunWatchListMatchSingle)},
 }
