@@ -118,6 +118,7 @@ const NAMES: ReadonlyArray<readonly [RegExp, string]> = [
   ],
   [/\b[0-9a-f]{10,16}\b/g, "ID"],
   [/(took(?: =)?) [\d.]+[mµ]?s/g, "$1 TIME"],
+  [/(received message larger than max) \(\d+/g, "$1 (SIZE"], // the ids in its header vary in length
   [/remaining\(\d+s\)/g, "remaining(TIME)"],
 ];
 
