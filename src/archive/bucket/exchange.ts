@@ -4,7 +4,7 @@
  */
 import { type ClientRequest, request as http, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { request as https, type RequestOptions } from "node:https";
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { checkServerIdentity } from "node:tls";
 import type { AwsSettings } from "./aws-settings.js";
 import { hostOf, proxyFor } from "./proxy.js";
@@ -67,6 +67,17 @@ async function open({ url, method, headers, signal }: Request, route: Route, end
   }
   const { HttpsProxyAgent } = await import("./libraries.js");
   const agent = new HttpsProxyAgent(proxy.origin, { headers: proxy.headers, ca: route.authorities, signal: ended });
+  const connect = agent.connect.bind(agent);
+  agent.connect = async (request, target) => asUnused(await connect(request, target));
   // In a tunnel to an IP address, Node would compare the certificate with the proxy's name.
   return https(url, { ...options, agent, checkServerIdentity: (_, certificate) => checkServerIdentity(hostOf(url), certificate) });
+}
+
+/**
+ * Node 24 drops a socket that has unread bytes when a request gets it, since they could be a forged answer on a reused one. A new tunnel
+ * has such bytes if the server answers the TLS handshake quickly, and no option turns the check off.
+ */
+function asUnused(socket: Socket): Socket {
+  Object.assign(Reflect.get(socket, "_handle") ?? {}, { hasPendingRead: () => false });
+  return socket;
 }
