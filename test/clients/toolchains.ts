@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { isAtLeast } from "../support/etcd.js";
 import { ROOT, runProgram } from "../support/processes.js";
 import { buildCache } from "../support/release.js";
 
@@ -37,8 +38,7 @@ function outputOf([program, ...args]: Command, cwd = ROOT): string {
 /** The reason to skip unless `command` prints a version of at least `versionMin`, or false. */
 export function lacksVersion(name: string, versionMin: string, command: Command, cwd = ROOT): string | false {
   const version = /\d+(\.\d+)*/.exec(stripVTControlCharacters(outputOf(command, cwd)))?.[0];
-  const isRecent = version !== undefined && version.localeCompare(versionMin, "en", { numeric: true }) >= 0;
-  return !isRecent && `it needs ${name} ${versionMin} or newer, and the PATH has ${version ?? "none"}`;
+  return !isAtLeast(version ?? "", versionMin) && `it needs ${name} ${versionMin} or newer, and the PATH has ${version ?? "none"}`;
 }
 
 /** Its build has a test program for each package. Beside go.mod, Go 1.21 and newer fetch the release of Go that it asks for. */

@@ -70,8 +70,7 @@ class Contest {
   }
 
   async begin(): Promise<void> {
-    const statuses = await Promise.all(this.clients.map((client) => client.call(Maintenance.method.status, {})));
-    this.isRecent = statuses.every(({ version }) => isRecent(version));
+    this.isRecent = await areRecent(this.clients);
   }
 
   async step(opensWatcher: boolean, closesWatcher: boolean): Promise<void> {
@@ -181,6 +180,12 @@ class Contest {
   }
 }
 
+/** Whether all stores report version 3.7 or a newer one. */
+export async function areRecent(clients: readonly ApiClient[]): Promise<boolean> {
+  const statuses = await Promise.all(clients.map((client) => client.call(Maintenance.method.status, {})));
+  return statuses.every(({ version }) => isRecent(version));
+}
+
 /** Throws unless both answers are equal. */
 export function compare(name: string, request: unknown, answers: readonly unknown[]): void {
   const [ours, theirs] = answers;
@@ -212,7 +217,7 @@ export function comparable(answer: JsonValue): JsonValue {
 }
 
 /** A transaction may have a put and a read that would each fail it. Synod names the put's fault, as etcd 3.5 does; 3.7 names the first. */
-function nameOtherFaults(method: string, answers: readonly JsonValue[]): boolean {
+export function nameOtherFaults(method: string, answers: readonly JsonValue[]): boolean {
   const [ours, theirs] = answers.map((answer) => String((answer as JsonObject)["message"]));
   return method === KV.method.txn.name && /(lease|key) not found$/.test(ours ?? "") && /: required revision /.test(theirs ?? "");
 }

@@ -6,7 +6,15 @@ import { create, type JsonObject } from "@bufbuild/protobuf";
 import { nextChance, type Prng, seedPrng } from "../../src/base/prng.js";
 import { Auth, Watch } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../support/api-client.js";
-import { comparable, compare, type DifferentialOptions, type Tally, withoutLeasesOfKeys } from "./differential.js";
+import {
+  areRecent,
+  comparable,
+  compare,
+  type DifferentialOptions,
+  nameOtherFaults,
+  type Tally,
+  withoutLeasesOfKeys,
+} from "./differential.js";
 import { call, pick, RandomRequests, type Request } from "./random-requests.js";
 import { RandomUsers, USERS } from "./random-users.js";
 import { EXCEPTIONS, hasEmptyRange } from "./users-exceptions.js";
@@ -20,6 +28,7 @@ const ABOUT_THE_SERVER = /^(Status|MemberList|Hash|HashKV|Defragment)$/;
 export async function compareUsers({ endpoints, seed, operations }: DifferentialOptions): Promise<Tally> {
   const contest = new Contest(endpoints, seedPrng(seed));
   try {
+    await contest.begin();
     for (let i = 0; i < operations; i++) {
       await contest.step().catch((error: unknown) => {
         throw new Error(`seed ${seed}, request ${i}: ${(error as Error).message}`, { cause: error });
@@ -41,12 +50,18 @@ class Contest {
   private readonly tokens = new Map<string, readonly string[]>([["forger", ["forged.1", "forged.1"]]]);
   private revision = 1;
   private compacted = 0;
+  /** Whether etcd is 3.7 or newer. */
+  private isRecent = false;
 
   constructor(endpoints: readonly string[], prng: Prng) {
     this.prng = prng;
     this.data = new RandomRequests(prng);
     this.users = new RandomUsers(prng, this.data);
     this.clients = endpoints.map((endpoint) => new ApiClient(endpoint));
+  }
+
+  async begin(): Promise<void> {
+    this.isRecent = await areRecent(this.clients);
   }
 
   async step(): Promise<void> {
@@ -84,13 +99,12 @@ class Contest {
     if (exception !== undefined) {
       return this.count(`exception: ${exception.why}`, ours);
     }
-    const shown = [ours, theirs].map((answer) =>
-      "code" in answer
-        ? answer
-        : ABOUT_THE_SERVER.test(method.name)
-          ? {}
-          : comparable(withoutLeasesOfKeys(request, { ...answer, token: "" })),
-    );
+    if (this.isRecent && nameOtherFaults(method.name, [ours, theirs])) {
+      return this.count(method.name, ours);
+    }
+    const shown = [ours, theirs]
+      .map((answer) => (this.isRecent ? (withoutLeasesOfKeys(request, answer) as JsonObject) : answer))
+      .map((answer) => ("code" in answer ? answer : ABOUT_THE_SERVER.test(method.name) ? {} : comparable({ ...answer, token: "" })));
     compare(`${caller}: ${method.name}`, method.name === "Watch" ? request : create(method.input, request), shown);
     this.count(method.name, ours);
     if (!("code" in ours)) {

@@ -27,12 +27,6 @@ export const EXCEPTIONS: readonly Exception[] = [
     etcd: OK,
     only: ({ rangeEnd }) => Buffer.compare(rangeEnd as Uint8Array, OPEN_END) === 0,
   },
-  {
-    why: "of a put and a read that would each fail a transaction, the put is named; etcd 3.7 names the first",
-    call: /^Txn$/,
-    synod: /(lease|key) not found$/,
-    etcd: /: required revision /,
-  },
   { why: "AuthStatus needs no login; etcd wants root", call: /^AuthStatus$/, synod: OK, etcd: NO_RIGHT },
   { why: "Status needs any user; etcd wants root", call: /^Status$/, synod: OK, etcd: /: permission denied$/ },
   {

@@ -14,7 +14,7 @@ function etcdAt(program: string): Etcd | null {
 }
 
 /** Whether `version` is `release` or a later one. */
-const isAtLeast = (version: string, release: string): boolean => version.localeCompare(release, "en", { numeric: true }) >= 0;
+export const isAtLeast = (version: string, release: string): boolean => version.localeCompare(release, "en", { numeric: true }) >= 0;
 
 /** Whether this version is as new as the API that Synod reports. Figures against an older etcd would flatter Synod. */
 export const isRecent = (version: string): boolean => isAtLeast(version, "3.7");
