@@ -1,67 +1,108 @@
-/** One connection from a server to a peer, from its dial to its end, as both ends and the link between them see it. Plain state. */
+/** One connection from a server to a peer, from its dial to its end. The production link (`src/links`) sends on it. */
 import type { Build } from "../../src/base/levels.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Header, Message } from "../../src/paxos/terms/message.js";
+import type { InboundStream, PeerLinks } from "../../src/links/peer-links.js";
+import type { TimerHandle } from "../../src/ports/clock.js";
+import type { OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/ports/peer-transport.js";
 import type { Host } from "../engine/host.js";
-
-/** The stream that dialled a connection, which the link informs of the result. */
-export interface Dialler {
-  readonly host: Host;
-  /** The peer took the connection. */
-  onOpen(connection: Connection): void;
-  /** Nobody listens there. */
-  onRefused(connection: Connection): void;
-  /** The connection ended. */
-  onClosed(connection: Connection): void;
-}
-
-/** The receiver's own stream back to the sender of a connection. */
-export interface ReturnStream {
-  /** A message of the peer came. */
-  heard(): void;
-  /** The peer said Hello. `isNewStream`: on a stream that it has just dialled. */
-  greeted(isNewStream: boolean): void;
-}
+import type { Link } from "./link.js";
 
 /** One life of a server that can be dialled. */
-export interface Receiver {
+export interface Receiver extends Pick<PeerLinks, "accept"> {
   readonly host: Host;
-  /** Its own stream to `peer`; null for one that it was not started with. */
-  streamTo(peer: Address): ReturnStream | null;
-  /** A message came on the stream of `peer`. */
-  deliver(peer: Address, header: Header, message: Message): void;
-  /** A piece of a message came. */
-  transfer(peer: Address): void;
-  /** Something malformed came on the stream of `peer`, which ended with it. */
-  refuse(peer: Address, reason: string): void;
 }
 
+export type ConnectionOptions = {
+  /** The dialler. */
+  readonly host: Host;
+  readonly link: Link;
+  readonly events: StreamEvents;
+  /** The build of the dialler, which travels in the headers of the stream. */
+  readonly build: () => Build | undefined;
+};
+
 /** Shared by the dialler, the link and the receiver. */
-export class Connection {
-  /** The stream that dialled it. */
-  readonly stream: Dialler;
+export class Connection implements OutboundStream {
+  readonly host: Host;
+  readonly build: () => Build | undefined;
+  private readonly link: Link;
+  /** Null once the dialler knows of the end. */
+  private events: StreamEvents | null;
+  /** Ends the wait for an answer. */
+  timeout: TimerHandle | null = null;
+  isOpen = false;
   /** Whether the dial has reached a machine where a process listens, which may be paused. */
   hasReached = false;
   /** The life that took it; null before. */
   receiver: Receiver | null = null;
+  /** Its other end, once a Hello has arrived there. */
+  inbound: InboundStream | null = null;
   /** Whether the Hello was written. Random loss spares it, because a stream without one is useless. */
   hasSpoken = false;
-  /** The build of the dialler, which travels in the headers of the stream. */
-  build: Build | undefined;
-  /** The address that its Hello named, once that arrived. */
-  name: Address | null = null;
-  /** The receiver's own stream to that address. */
-  back: ReturnStream | null = null;
   /** Written and not yet taken by the receiver. */
-  bytes = 0;
+  queuedBytes = 0;
   /** The end of the connection: later bytes are lost. */
   isBroken = false;
   /** The dialler knows, or will learn, that it is broken. */
   isReported = false;
-  /** The dialler has closed it. */
-  isGivenUp = false;
+  /** The receiver has ended the stream, and reads no more of it. */
+  isTurnedAway = false;
 
-  constructor(stream: Dialler) {
-    this.stream = stream;
+  constructor({ host, link, events, build }: ConnectionOptions) {
+    this.host = host;
+    this.link = link;
+    this.events = events;
+    this.build = build;
+  }
+
+  /** Whether the dialler is done with it. */
+  get isGivenUp(): boolean {
+    return this.events === null;
+  }
+
+  /** A simulated frame is one envelope. */
+  send([bytes]: PeerFrame, length = bytes.length): void {
+    if (this.host.crosses("send")) {
+      this.link.send(this, bytes, length);
+      this.host.crossed("send");
+    }
+  }
+
+  sendPiece(frame: PeerFrame, from: number, end: number): void {
+    if (this.host.alive) {
+      this.link.sendPiece(this, end - from);
+    }
+    if (end === frame[0].length) {
+      this.send(frame, 0);
+    }
+  }
+
+  askReceipt(): void {
+    this.link.askReceipt(this, () => this.events?.onReceipt());
+  }
+
+  close(): void {
+    this.events = null;
+    this.isOpen = false;
+    this.timeout?.cancel();
+    this.link.close(this);
+  }
+
+  abort(): void {
+    this.close();
+    this.link.abort(this);
+  }
+
+  /** The link: the peer took the connection. */
+  onOpen(): void {
+    this.timeout?.cancel();
+    this.isOpen = true;
+    this.events?.onOpen();
+  }
+
+  /** The link, or the timeout: the connection has ended. */
+  onEnd(end: StreamEnd): void {
+    const { events } = this;
+    this.close();
+    events?.onEnd(end);
   }
 }

@@ -5,8 +5,9 @@
 import { MalformedBytes } from "../../src/base/bytes.js";
 import { LEVEL_MIN } from "../../src/base/levels.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import type { InboundStream } from "../../src/links/peer-links.js";
 import { decodeEnvelope, type Envelope, encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
-import { type Address, clusterId, diskId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
+import { clusterId, diskId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { Hello, Message } from "../../src/paxos/terms/message.js";
 import type { Engine } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
@@ -36,8 +37,8 @@ export class Intruder {
   private readonly options: IntruderOptions;
   /** The Hello that it copies. */
   private hello: (Envelope & { readonly message: Hello }) | null = null;
-  /** The process that took its connection and its Hello. */
-  private greeted: Receiver | null = null;
+  /** Its stream, and the process that took it. */
+  private open: { readonly victim: Receiver; readonly stream: InboundStream } | null = null;
 
   constructor(options: IntruderOptions) {
     this.options = options;
@@ -61,31 +62,33 @@ export class Intruder {
       return;
     }
     victim.host.enter(() => {
-      if (this.greeted !== victim) {
-        this.greeted = victim;
-        this.say(victim, hello.message.address, this.disguised(hello));
+      if (this.open?.victim !== victim) {
+        const end = (): void => {
+          this.open = null;
+        };
+        this.open = { victim, stream: victim.accept({ from: "intruder:0", build: undefined, end }) };
+        this.say(this.disguised(hello));
       }
-      if (this.greeted === victim) {
-        this.say(victim, hello.message.address, this.disguised(heard));
-      }
+      this.say(this.disguised(heard));
     });
   }
 
-  /** Delivers bytes as the victim's network would: malformed ones end the connection. */
-  private say(victim: Receiver, name: Address, bytes: Uint8Array): void {
+  /** Delivers bytes as the victim's transport would: malformed ones end the stream. */
+  private say(bytes: Uint8Array): void {
     const { tally, disguise } = this.options;
+    const stream = this.open?.stream;
+    if (stream === undefined) {
+      return;
+    }
     try {
-      const { header, message } = decodeEnvelope(bytes);
-      victim.streamTo(name)?.heard();
-      tally.add(`intruder heard: ${disguise}`);
-      victim.deliver(name, header, message);
+      stream.receive(bytes, bytes.length);
+      tally.add(`intruder ${this.open === null ? "turned away" : "heard"}: ${disguise}`);
     } catch (error) {
       if (!(error instanceof MalformedBytes)) {
         throw error;
       }
       tally.add(`intruder cut off: ${disguise}`);
-      this.greeted = null;
-      victim.refuse(name, error.message);
+      stream.refuse(error.message);
     }
   }
 

@@ -4,9 +4,10 @@
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import type { InboundStream } from "../../src/links/peer-links.js";
 import { decodeEnvelope } from "../../src/paxos/codec/message-codec.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
+import type { StreamEnd } from "../../src/ports/peer-transport.js";
 import type { Engine } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
 import type { Speeds } from "../scenario/scenario.js";
@@ -24,8 +25,6 @@ export interface Fabric {
   readonly engine: Engine;
   readonly speeds: Speeds;
   readonly tally: Tally;
-  /** Bytes under way on one stream above which messages are dropped. */
-  readonly queueBytesMax: number;
   readonly onLost: ((from: number, to: number, message: Message) => void) | null;
   /** The life of a server that can be dialled now. */
   listener(index: number): Receiver | null;
@@ -61,10 +60,6 @@ export class Link implements PipeEnd {
     this.pipe = new Pipe(fabric.engine, this);
   }
 
-  get queueBytesMax(): number {
-    return this.fabric.queueBytesMax;
-  }
-
   get isClogged(): boolean {
     return this.trouble.isClogged;
   }
@@ -77,18 +72,18 @@ export class Link implements PipeEnd {
   /** Carries `length` bytes of a message, which is sent after its last piece. Faults act on that message alone. */
   sendPiece(connection: Connection, length: number): void {
     this.occupy(length);
-    this.signal(connection, (receiver, name) => this.trouble.isCut || receiver.transfer(name));
+    this.fabric.tally.add("net paced");
+    this.signal(connection, () => this.trouble.isCut || connection.inbound?.onPiece());
   }
 
   /** Calls `then` in the sender once the receiver has read all earlier bytes. Only the end of the connection loses a receipt. */
   askReceipt(connection: Connection, then: () => void): void {
-    this.signal(connection, () => this.fabric.engine.after(this.back.leastLatency, () => connection.stream.host.enter(then)));
+    this.signal(connection, () => this.fabric.engine.after(this.back.leastLatency, () => connection.host.enter(then)));
   }
 
-  private signal(connection: Connection, work: (receiver: Receiver, name: Address) => unknown): void {
+  private signal(connection: Connection, work: () => unknown): void {
     const read = (): void => {
-      const { receiver } = connection;
-      receiver?.host.enter(() => connection.isBroken || connection.name === null || work(receiver, connection.name));
+      connection.receiver?.host.enter(() => connection.isBroken || connection.inbound === null || work());
     };
     this.pipe.push(connection, read, this.occupy(0) + this.leastLatency);
   }
@@ -114,10 +109,6 @@ export class Link implements PipeEnd {
       this.reportBroken(connection);
       return;
     }
-    if (connection.bytes > this.fabric.queueBytesMax) {
-      this.lose(bytes, "net full");
-      return;
-    }
     this.occupy(length);
     if (this.trouble.calm) {
       this.enqueue(connection, bytes, this.freeAt + this.latency());
@@ -129,15 +120,14 @@ export class Link implements PipeEnd {
   /** The dialler closes the connection; messages under way still arrive. */
   close(connection: Connection): void {
     connection.isBroken = true;
-    connection.isGivenUp = true;
     if (this.current === connection) {
       this.current = null;
     }
   }
 
-  /** The dialler aborts the connection; messages under way are lost. */
+  /** The dialler gives up a connection that it has closed; messages under way are lost. */
   abort(connection: Connection): void {
-    this.close(connection);
+    this.fabric.tally.add("net given up");
     this.discard(connection, 0);
   }
 
@@ -145,7 +135,7 @@ export class Link implements PipeEnd {
   senderLeft(): void {
     if (this.current !== null) {
       const { current } = this;
-      this.close(current);
+      current.close();
       this.breakOff(current);
     }
   }
@@ -258,10 +248,10 @@ export class Link implements PipeEnd {
 
   /** Delivers a copy out of order. */
   private stray(connection: Connection, bytes: Uint8Array, at: number): void {
-    connection.bytes += bytes.length;
+    connection.queuedBytes += bytes.length;
     this.fabric.engine.schedule(at, () => {
       if (this.trouble.isClogged) {
-        connection.bytes -= bytes.length;
+        connection.queuedBytes -= bytes.length;
         this.enqueue(connection, bytes, this.fabric.engine.now);
       } else {
         this.arrive(connection, bytes);
@@ -272,21 +262,21 @@ export class Link implements PipeEnd {
   /** Delivers an old message on the current stream, if there is one. */
   private replay(bytes: Uint8Array): void {
     const { current } = this;
-    if (current !== null && current.name !== null && !current.isBroken) {
+    if (current !== null && current.inbound !== null && !current.isBroken) {
       this.fabric.tally.add("net replay");
       this.stray(current, bytes, this.fabric.engine.now);
     }
   }
 
   private enqueue(connection: Connection, bytes: Uint8Array, due: number): void {
-    connection.bytes += bytes.length;
+    connection.queuedBytes += bytes.length;
     this.pipe.push(connection, bytes, due);
   }
 
   /** A copy is at the other machine. */
   arrive(connection: Connection, bytes: Uint8Array): void {
     if (this.trouble.isCut) {
-      connection.bytes -= bytes.length;
+      connection.queuedBytes -= bytes.length;
       this.loseToCut(bytes);
       return;
     }
@@ -306,34 +296,34 @@ export class Link implements PipeEnd {
 
   /** The receiver reads `bytes`. They are read again for each receiver, so that no two share an object. */
   private hand(connection: Connection, receiver: Receiver, bytes: Uint8Array): void {
-    connection.bytes -= bytes.length;
-    const { header, message } = decodeEnvelope(bytes);
-    if (message.kind === "hello") {
-      this.name(connection, receiver, message.address);
-    }
-    if (connection.name === null) {
-      // Its Hello was lost to a cut: a stream without one is refused, and opened again.
+    connection.queuedBytes -= bytes.length;
+    if (connection.isTurnedAway) {
+      this.lose(bytes, "net closed");
+    } else if (connection.inbound === null && decodeEnvelope(bytes).message.kind !== "hello") {
+      // A cut has taken the Hello, as TCP never would: the connection breaks instead.
       this.lose(bytes, "net unnamed");
       connection.isBroken = true;
       this.reportBroken(connection);
-      return;
+    } else {
+      connection.inbound ??= this.accept(connection, receiver);
+      this.delivered++;
+      connection.inbound.receive(bytes, bytes.length);
     }
-    connection.back?.heard();
-    this.delivered++;
-    const { build } = connection;
-    receiver.deliver(connection.name, header, message.kind === "hello" && build !== undefined ? { ...message, build } : message);
   }
 
-  private name(connection: Connection, receiver: Receiver, address: Address): void {
-    const isNewStream = connection.name === null;
-    connection.name = address;
-    connection.back = receiver.streamTo(address);
-    connection.back?.greeted(isNewStream);
+  private accept(connection: Connection, receiver: Receiver): InboundStream {
+    const end = (reason: string): void => {
+      this.fabric.tally.add("net turned away");
+      connection.isTurnedAway = true;
+      connection.isBroken = true;
+      this.reportBroken(connection, { kind: "turned-away", reason });
+    };
+    return receiver.accept({ from: `n${this.from + 1}:0`, build: connection.build(), end });
   }
 
   /** The dial reaches the other machine. A lost one is repeated while the dialler waits. */
   private knock(connection: Connection): void {
-    if (connection.isGivenUp || !connection.stream.host.alive) {
+    if (connection.isGivenUp || !connection.host.alive) {
       return;
     }
     const { trouble, fabric } = this;
@@ -348,7 +338,7 @@ export class Link implements PipeEnd {
       if (listener !== null) {
         fabric.tally.add("net refuse");
       }
-      this.answer(connection, () => connection.stream.onRefused(connection));
+      this.answer(connection, () => connection.onEnd({ kind: "refused" }));
     } else {
       connection.hasReached = true;
       // The connection counts as open with the first words of the process, which may be paused.
@@ -365,19 +355,19 @@ export class Link implements PipeEnd {
       return;
     }
     if (this.fabric.listener(this.to) !== connection.receiver || this.trouble.isRefused) {
-      connection.stream.onClosed(connection);
+      connection.onEnd({ kind: "lost" });
       return;
     }
     this.current = connection;
-    connection.stream.onOpen(connection);
+    connection.onOpen();
   }
 
   private answer(connection: Connection, work: () => void): void {
-    this.fabric.engine.after(this.latency(), () => connection.stream.host.enter(work));
+    this.fabric.engine.after(this.latency(), () => connection.host.enter(work));
   }
 
   /** Tells the sender once that its connection is broken, unless a fault hides that. */
-  private reportBroken(connection: Connection): void {
+  private reportBroken(connection: Connection, end: StreamEnd = { kind: "lost" }): void {
     const { trouble, fabric } = this;
     if (connection.isReported || connection.isGivenUp || trouble.isBlocked || this.back.trouble.isBlocked) {
       return;
@@ -387,12 +377,7 @@ export class Link implements PipeEnd {
       return;
     }
     connection.isReported = true;
-    this.answer(connection, () => {
-      if (this.current === connection) {
-        this.current = null;
-      }
-      connection.stream.onClosed(connection);
-    });
+    this.answer(connection, () => connection.onEnd(end));
   }
 
   /** Half of the time all messages under way arrive, otherwise only the first ones. */
@@ -404,7 +389,7 @@ export class Link implements PipeEnd {
   /** Loses the messages under way on `connection`, except the first `kept`. */
   private discard(connection: Connection, kept: number): void {
     for (const bytes of this.pipe.discard(connection, kept)) {
-      connection.bytes -= bytes.length;
+      connection.queuedBytes -= bytes.length;
       this.lose(bytes, "net under way");
     }
     this.freeAt = this.pipe.length === 0 ? 0 : this.freeAt;

@@ -1,27 +1,25 @@
 /**
- * The PeerNetwork port of one life of a server. Its callbacks run in the server's process: never once it is dead, and later if it is
- * paused.
+ * The PeerNetwork port of one life of a server: the production links, on simulated connections. Its callbacks run in the server's process:
+ * never once it is dead, and later if it is paused.
  */
-import { assert } from "../../src/base/assert.js";
+import { EMPTY_BYTES } from "../../src/base/bytes.js";
+import type { Build } from "../../src/base/levels.js";
+import { PeerLinks } from "../../src/links/peer-links.js";
 import { encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Header, Message } from "../../src/paxos/terms/message.js";
-import type { PeerEvents, PeerNetwork } from "../../src/ports/peer-network.js";
-import type { Engine } from "../engine/engine.js";
+import type { Clock } from "../../src/ports/clock.js";
+import type { PeerEvents } from "../../src/ports/peer-network.js";
+import type { PeerTransport } from "../../src/ports/peer-transport.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
-import type { Tally } from "../engine/tally.js";
-import type { Receiver } from "./connection.js";
-import type { Link } from "./link.js";
-import { PeerStream } from "./peer-stream.js";
+import { Connection, type Receiver } from "./connection.js";
+import type { Fabric, Link } from "./link.js";
 
-/** How long `stop` lets queued messages leave, as in production. */
-export const FAREWELL_MICROS = 50_000;
+type LinkClock = Pick<Clock, "nowMicros" | "after">;
 
 /** The port's process and its access to the network. */
-export type SimPortOptions = {
-  readonly engine: Engine;
+export type SimPortOptions = Pick<Fabric, "engine" | "tally"> & {
   readonly host: Host;
-  readonly tally: Tally;
   readonly suspectMs: number;
   /** The link to `peer`. */
   readonly linkTo: (peer: Address) => Link;
@@ -29,117 +27,76 @@ export type SimPortOptions = {
   readonly listen: (port: SimPort) => void;
 };
 
-/** Owns the server's outgoing streams and receives from its peers. */
-export class SimPort implements PeerNetwork, Receiver {
+export class SimPort extends PeerLinks implements Receiver {
   readonly host: Host;
-  private readonly options: SimPortOptions;
-  private readonly streams = new Map<Address, PeerStream>();
-  private events: PeerEvents | null = null;
+  private readonly sim: SimPortOptions;
 
   constructor(options: SimPortOptions) {
-    this.options = options;
+    const clock = trueTime(options);
+    super({ transport: transportOf(options, clock), clock, suspectMs: options.suspectMs, onLookup: () => {} });
+    this.sim = options;
     this.host = options.host;
   }
 
-  start(peers: readonly Address[], events: PeerEvents): Promise<void> {
-    const { host } = this.options;
-    if (!host.alive) {
-      return new Promise(() => {});
-    }
-    assert(this.events === null && this.streams.size === 0, "one life starts its network once");
-    this.events = events;
-    this.options.listen(this);
-    for (const peer of peers) {
-      this.dial(peer);
-    }
-    this.options.engine.stir();
-    return Promise.resolve();
-  }
-
-  dial(peer: Address): void {
-    const { events, host } = this;
-    const { engine, tally, suspectMs, linkTo } = this.options;
-    if (events === null || this.streams.has(peer) || !host.alive) {
-      return;
-    }
-    const stream = new PeerStream({
-      engine,
-      host,
-      link: linkTo(peer),
-      tally,
-      suspectMs,
-      onConnected: () => events.onConnected(peer),
-      onGone: () => events.onGone(peer),
-      onTransfer: () => this.transfer(peer),
-    });
-    this.streams.set(peer, stream);
-    stream.dial();
-  }
-
-  forget(peer: Address): void {
-    this.streams.get(peer)?.stop();
-    this.streams.delete(peer);
-  }
-
-  send(to: readonly Address[], header: Header, message: Message): void {
-    const { host } = this;
-    const isHello = message.kind === "hello";
-    let bytes: Uint8Array | null = null;
-    for (const peer of to) {
-      const stream = this.streams.get(peer);
-      if (!host.alive) {
-        return;
-      }
-      if (stream?.takes(isHello)) {
-        if (!host.crosses("send")) {
-          return;
-        }
-        if (stream.pacer?.take(header, message) !== true) {
-          bytes ??= encodeEnvelope(header, message);
-          stream.send(bytes, isHello ? message.build : undefined);
-        }
-        host.crossed("send");
-      }
-    }
-  }
-
-  batchBytes(peer: Address): number {
-    return this.streams.get(peer)?.pacer?.batchBytes ?? Number.POSITIVE_INFINITY;
-  }
-
-  stop(): Promise<void> {
+  override start(peers: readonly Address[], events: PeerEvents): Promise<void> {
+    const { engine, tally, listen } = this.sim;
     if (!this.host.alive) {
       return new Promise(() => {});
     }
-    for (const stream of this.streams.values()) {
-      stream.stop();
-    }
-    this.events = null;
-    this.options.engine.stir();
-    return new Promise((resolve) => {
-      this.host.after(FAREWELL_MICROS, () => {
-        resolve();
-        this.options.engine.stir();
-      });
+    listen(this);
+    engine.stir();
+    return super.start(peers, {
+      onConnected: (peer) => events.onConnected(peer),
+      onMessage: (peer, header, message) => events.onMessage(peer, header, message),
+      onTransfer: (peer) => events.onTransfer?.(peer),
+      onRefused: (peer, reason) => events.onRefused(peer, reason),
+      onGone: (peer) => {
+        tally.add("net gone");
+        events.onGone(peer);
+      },
     });
   }
 
-  /** Our own stream to `peer`; null for one that we were not started with. */
-  streamTo(peer: Address): PeerStream | null {
-    return this.streams.get(peer) ?? null;
+  override stop(): Promise<void> {
+    this.sim.engine.stir();
+    return this.host.alive ? super.stop() : new Promise(() => {});
   }
+}
 
-  /** A message came on the stream of `peer`. */
-  deliver(peer: Address, header: Header, message: Message): void {
-    this.events?.onMessage(peer, header, message);
-  }
+function transportOf({ host, linkTo }: SimPortOptions, clock: LinkClock): PeerTransport {
+  let build: Build | undefined;
+  return {
+    encode(header, message) {
+      build = message.kind === "hello" ? message.build : build;
+      return [encodeEnvelope(header, message), EMPTY_BYTES];
+    },
+    lookUp: (peer, done) => done([peer]),
+    open({ peer, timeoutMs }, events) {
+      const link = linkTo(peer);
+      const connection = new Connection({ host, link, events, build: () => build });
+      connection.timeout = clock.after(timeoutMs, () => connection.onEnd({ kind: connection.hasReached ? "slow" : "unreached" }));
+      link.dial(connection);
+      return connection;
+    },
+  };
+}
 
-  transfer(peer: Address): void {
-    this.events?.onTransfer?.(peer);
-  }
-
-  /** Something malformed came on the stream of `peer`, which ended with it. */
-  refuse(peer: Address, reason: string): void {
-    this.events?.onRefused(peer, reason);
-  }
+/** A callback that a pause has held may come after its cancellation: it must not run then. */
+function trueTime({ engine, host }: SimPortOptions): LinkClock {
+  return {
+    nowMicros: () => engine.now,
+    after(millis, callback) {
+      let isDue = true;
+      host.after(millis * MICROS_A_MILLI, () => {
+        if (isDue) {
+          engine.stir();
+          callback();
+        }
+      });
+      const cancel = (): void => {
+        isDue = false;
+      };
+      return { cancel };
+    },
+  };
 }

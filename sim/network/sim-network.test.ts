@@ -1,11 +1,9 @@
 /** Tests the network without faults: the order of messages, streams that close and reopen, and the detection of dead peers. */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import * as waits from "./peer-stream.js";
-import { REDIAL_MS_LAST, SILENCE_MS_MIN } from "./peer-stream.js";
-import { FAREWELL_MICROS } from "./port.js";
-import { bulk, connected, HEADER, numbers, pair, ping, TestNetwork } from "./testing/test-network.js";
+import { REDIAL_MS_LAST, SILENCE_MS_MIN } from "../../src/links/peer-link.js";
+import { FLUSH_MS } from "../../src/links/peer-links.js";
+import { connected, HEADER, numbers, pair, ping, TestNetwork } from "./testing/test-network.js";
 
 test("every server opens a stream to every other, and says Hello on it", async () => {
   const world = new TestNetwork(3);
@@ -79,7 +77,6 @@ test("a process that dies is found gone, once, and met again in its next life", 
   world.start(1);
   await world.run(REDIAL_MS_LAST);
   deepEqual(world.of(0).slice(1).sort(), ["connected 1", "hears 1 hello"]);
-  equal(world.tally.of("net redialled"), 1);
   world.send(0, [1], ping(1));
   await world.run(5);
   deepEqual(world.heard(1, 0), [1]);
@@ -216,20 +213,10 @@ test("stopping lets queued messages leave, and then tells nobody anything", asyn
   await world.run(1000);
   deepEqual(world.heard(1, 0), [1]);
   deepEqual(world.heard(0, 1), []);
-  equal(stopped - begun, FAREWELL_MICROS);
+  equal(stopped - begun, FLUSH_MS * 1000);
   world.kill(0);
   await world.run(1000);
   deepEqual(world.of(1, "gone"), ["gone 0"]);
-});
-
-test("messages for a full queue are dropped; a large one still finds an empty one", async () => {
-  const world = await pair({ queueBytesMax: 100 });
-  for (const i of numbers(1, 20)) {
-    world.send(0, [1], bulk(i, 100));
-  }
-  await world.run(10);
-  deepEqual(world.heard(1, 0), [1]);
-  equal(world.tally.of("net full"), 19);
 });
 
 test("faults of one link move nothing on another", async () => {
@@ -243,13 +230,4 @@ test("faults of one link move nothing on another", async () => {
     return world.log.filter((line) => !line.includes(" 1 hears 0 "));
   };
   deepEqual(await logOf(true), await logOf(false));
-});
-
-test("the waits are those of production", () => {
-  const production = readFileSync(new URL("../../../src/adapters/peer-link.ts", import.meta.url), "utf8");
-  const names = Object.entries(waits).filter(([, value]) => typeof value === "number");
-  equal(names.length, 9);
-  for (const [name, value] of names) {
-    ok(production.includes(`export const ${name} = ${value};`), name);
-  }
 });

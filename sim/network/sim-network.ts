@@ -16,9 +16,6 @@ import { type Fabric, Link } from "./link.js";
 import { beginNetworkFault } from "./network-faults.js";
 import { SimPort } from "./port.js";
 
-/** Bytes under way on one stream above which messages are dropped, as in production. */
-export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
-
 /** The servers, latencies and limits of a network. */
 export type SimNetworkOptions = {
   readonly engine: Engine;
@@ -31,8 +28,6 @@ export type SimNetworkOptions = {
   readonly onLost?: (from: number, to: number, message: Message) => void;
   /** How long a server may be silent before the protocol suspects it, for the watch on silent streams. Milliseconds; 600 by default. */
   readonly suspectMs?: number;
-  /** PEER_QUEUE_BYTES_MAX by default. */
-  readonly queueBytesMax?: number;
 };
 
 const SUSPECT_MS_DEFAULT = 600;
@@ -42,7 +37,6 @@ export class SimNetwork implements Fabric {
   readonly engine: Engine;
   readonly speeds: Speeds;
   readonly tally: Tally;
-  readonly queueBytesMax: number;
   readonly onLost: ((from: number, to: number, message: Message) => void) | null;
   readonly intruderPrng: Prng;
   private readonly indexes: ReadonlyMap<Address, number>;
@@ -58,7 +52,6 @@ export class SimNetwork implements Fabric {
     this.tally = options.tally;
     this.onLost = options.onLost ?? null;
     this.suspectMs = options.suspectMs ?? SUSPECT_MS_DEFAULT;
-    this.queueBytesMax = options.queueBytesMax ?? PEER_QUEUE_BYTES_MAX;
     this.indexes = new Map(addresses.map((address, index) => [address, index]));
     this.listeners = addresses.map(() => null);
     this.links = addresses.map((_, from) => addresses.map((_, to) => new Link(this, splitPrng(options.prng), { from, to })));

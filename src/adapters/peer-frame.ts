@@ -6,6 +6,7 @@ import { uncleared } from "../base/native.js";
 import { encodeHead } from "../paxos/codec/message-codec.js";
 import { BATCH_PAYLOAD_MAX } from "../paxos/terms/batch.js";
 import type { Header, Message } from "../paxos/terms/message.js";
+import type { PeerFrame } from "../ports/peer-transport.js";
 
 const PAYLOAD_FIELD = 1;
 const TAG = bytesTag(PAYLOAD_FIELD);
@@ -18,9 +19,6 @@ const PIECE_TAG = 0x1a;
 const PIECE_HEAD_BYTES_MAX = 2 * HEAD_BYTES_MAX;
 /** The largest batch, and what is around it. */
 const JOINED_BYTES_MAX = BATCH_PAYLOAD_MAX + 1024 * 1024;
-
-/** A frame in two pieces that follow each other; the second may be empty. */
-export type PeerFrame = readonly [Uint8Array, Uint8Array];
 
 /**
  * `message` in a PeerFrame. The second piece is the payload of a Propose itself, and the frame's own bytes go into room that the codec leaves

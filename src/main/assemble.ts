@@ -2,12 +2,10 @@
  * Puts one server together: sockets, peers and services around the server layer. `synod server` and embedded servers share it.
  * It must never handle a signal, end the process, or make a decision that tests of the layers below cannot see.
  */
-import { buildHeaders } from "../adapters/build-headers.js";
-import { GrpcPeerNetwork } from "../adapters/grpc-peer-network.js";
+import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX } from "../adapters/grpc-peer-transport.js";
 import { lookUp } from "../adapters/name-lookup.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
-import { PEER_MESSAGE_BYTES_MAX } from "../adapters/peer-link.js";
 import { Gateway, type GatewayOptions } from "../api/http/gateway.js";
 import { metricsPage } from "../api/http/metrics/metrics-page.js";
 import { pagesOf } from "../api/http/pages.js";
@@ -20,6 +18,7 @@ import { connect } from "../grpc/client.js";
 import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
 import type { GrpcServices } from "../grpc/terms/service.js";
+import { PeerLinks } from "../links/peer-links.js";
 import { address } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
 import type { ServerConfig } from "../server/config.js";
@@ -92,13 +91,11 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     ended = resolve;
   });
   const clock = new NodeClock();
-  const network = new GrpcPeerNetwork({
-    connect,
-    metadata: buildHeaders(buildOf(given.config)),
-    security: (refusals) => credentials.securityAfter(refusals),
+  const security = (refusals: number) => credentials.securityAfter(refusals);
+  const network = new PeerLinks({
+    transport: grpcPeerTransport({ connect, lookUp, build: buildOf(given.config), security, clock }),
     clock,
     suspectMs: given.config.suspectMs,
-    lookUp,
     onLookup: (isFailing, text) => log.log(isFailing ? "warn" : "info", "dns", text),
   });
   const { server, config } = await loadServer({
@@ -219,7 +216,7 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
 function portsOf(
   { disk, config, credentials, log, supervisor }: Parts,
   server: Server,
-  network: GrpcPeerNetwork,
+  network: PeerLinks,
   users: Users & UserParts,
 ): AllPorts {
   const services = {
@@ -228,7 +225,7 @@ function portsOf(
     users,
     random: new NodeRandom(),
     memoryBytes: () => process.memoryUsage.rss(),
-    call: peerCaller(network),
+    call: peerCaller(network, credentials),
     trial: supervisor?.call ?? null,
     isInMember: disk.isInMember,
     proofs: {
@@ -237,7 +234,7 @@ function portsOf(
       warnings: (isRoot: boolean) => [...users.rootPassword.warnings(isRoot), ...credentials.warnings],
     },
   };
-  const peers = { exchange: network.onExchange, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
+  const peers = { exchange: exchangeHandler(network), messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const warnOfPressure = (port: string) => (pressure: Pressure) =>
     log.log("warn", "connections", pressureText(port, pressure), { ...pressure });
   const forClients = clientServices(services);
@@ -300,10 +297,10 @@ function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnd
 }
 
 /** Makes each unary call over a new connection. This is for operators' requests, never for the hot path. */
-function peerCaller(network: GrpcPeerNetwork): ServicesOptions["call"] {
+function peerCaller(network: PeerLinks, credentials: Credentials): ServicesOptions["call"] {
   return async (peer, path, message, metadata) => {
     const nothing = (): void => {};
-    const options = { ...splitAddress(peer), security: network.securityFor(address(peer)) };
+    const options = { ...splitAddress(peer), security: credentials.securityAfter(network.traffic.get(address(peer))?.refusals ?? 0) };
     const channel = connect(options, { onConnected: nothing, onRefused: nothing, onClosed: nothing });
     const reply = await channel.unary(path, message, { timeoutMs: PEER_CALL_MS, metadata });
     channel.close();

@@ -5,7 +5,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { NodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { decodePeerFrame, encodePeerFrame, PieceJoiner } from "../../src/adapters/peer-frame.js";
-import { EXCHANGE_PATH } from "../../src/adapters/peer-link.js";
+import { EXCHANGE_PATH } from "../../src/adapters/grpc-peer-transport.js";
 import { splitAddress } from "../../src/base/address.js";
 import { concatBytes } from "../../src/base/bytes.js";
 import { chainHash } from "../../src/base/hash64.js";

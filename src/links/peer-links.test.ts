@@ -1,18 +1,15 @@
 /** Tests which streams of peers the network accepts, greets and refuses. The test plays the connections and streams. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../sim/testing/test-clock.js";
 import { present } from "../base/assert.js";
-import { concatBytes } from "../base/bytes.js";
-import type { ChannelEvents } from "../grpc/channel.js";
-import { callerOf } from "../grpc/terms/caller.js";
-import { EMPTY_METADATA } from "../grpc/terms/metadata.js";
-import type { ServerStream } from "../grpc/terms/service.js";
+import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
+import { encodeEnvelope } from "../paxos/codec/message-codec.js";
 import { address, clusterId, diskId, replicaId, slot } from "../paxos/terms/ids.js";
 import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../paxos/terms/message.js";
-import { GrpcPeerNetwork } from "./grpc-peer-network.js";
-import { encodePeerFrame } from "./peer-frame.js";
+import type { StreamEvents } from "../ports/peer-transport.js";
 import { DEAF_CHECKS, SILENCE_CHECKS } from "./peer-link.js";
+import { PeerLinks } from "./peer-links.js";
 
 const PEER = address("127.0.0.1:9001");
 const HEADER: Header = { clusterId: clusterId(1n), lineage: { number: 1, random: 2n }, from: replicaId(2), epoch: 0 };
@@ -42,31 +39,20 @@ const PING: Message = {
 async function harness() {
   const clock = new TestClock();
   const seen: string[] = [];
-  const dials: ChannelEvents[] = [];
-  const network = new GrpcPeerNetwork({
+  const dials: StreamEvents[] = [];
+  const nothing = (): void => {};
+  const network = new PeerLinks({
     clock,
     suspectMs: 600,
-    lookUp: () => Promise.reject(new Error("not used")),
-    onLookup: () => {},
-    connect: (_, events) => {
-      seen.push("dial");
-      dials.push(events);
-      return {
-        usable: true,
-        hasRoom: true,
-        unary: () => Promise.reject(new Error("not used")),
-        open: () => ({
-          closed: false,
-          queuedBytes: 0,
-          send: () => true,
-          halfClose: () => {},
-          cancel: () => {},
-          pause: () => {},
-          resume: () => {},
-        }),
-        close: () => seen.push("close"),
-        abort: () => seen.push("abort"),
-      };
+    onLookup: nothing,
+    transport: {
+      encode: () => [EMPTY_BYTES, EMPTY_BYTES],
+      lookUp: (_, done) => done(["127.0.0.1"]),
+      open(_, events) {
+        dials.push(events);
+        const [close, abort] = [() => seen.push("close"), () => seen.push("abort")];
+        return { isOpen: true, queuedBytes: 0, send: nothing, sendPiece: nothing, askReceipt: nothing, close, abort };
+      },
     },
   });
   await network.start([PEER], {
@@ -75,35 +61,14 @@ async function harness() {
     onMessage: (from, _, message) => seen.push(`${message.kind} of ${from}`),
     onRefused: (from) => seen.push(`refused ${from}`),
   });
-  present(dials[0], "the network dials").onConnected();
+  present(dials[0], "the network dials").onOpen();
   return { clock, seen, network, stream: () => streamOf(network, seen) };
 }
 
 /** Opens a stream as a peer would; returns the means to send on it. */
-function streamOf(network: GrpcPeerNetwork, seen: string[]): (message: Message) => void {
-  let receive: (frame: Uint8Array) => void = () => {};
-  const nothing = (): void => {};
-  const stream: ServerStream = {
-    sendLong: () => false,
-    metadata: EMPTY_METADATA,
-    caller: callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 }),
-    closed: false,
-    writable: true,
-    deadlineMs: () => undefined,
-    sendHeaders: nothing,
-    send: () => true,
-    onMessage: (callback) => {
-      receive = callback;
-    },
-    onHalfClose: nothing,
-    onCancel: nothing,
-    onDrain: nothing,
-    pause: nothing,
-    resume: nothing,
-    end: (_, reason) => seen.push(`end ${reason}`),
-  };
-  network.onExchange(stream);
-  return (message) => receive(concatBytes(encodePeerFrame(HEADER, message)));
+function streamOf(network: PeerLinks, seen: string[]): (message: Message) => void {
+  const stream = network.accept({ from: "127.0.0.1:7", build: undefined, end: (reason) => seen.push(`end ${reason}`) });
+  return (message) => stream.receive(encodeEnvelope(HEADER, message), 1);
 }
 
 test("a peer that speaks keeps our stream, one that falls silent loses it", async () => {
@@ -139,7 +104,6 @@ test("the first Hello of a stream tells of a peer that came back, a later one do
 });
 
 test("a stream that does not begin with a Hello is refused", async () => {
-  const { seen, stream } = await harness();
-  stream()(PING);
-  deepEqual(seen.slice(1), ["end a stream between servers begins with a Hello", "refused null"]);
+  const { stream } = await harness();
+  throws(() => stream()(PING), MalformedBytes);
 });

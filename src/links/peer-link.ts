@@ -7,22 +7,12 @@
  *
  * Slow is not dead: each timeout makes the next one longer, and they shrink again while the peer is heard.
  */
-import { isIP } from "node:net";
-import { splitAddress } from "../base/address.js";
-import { EMPTY_BYTES } from "../base/bytes.js";
-import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../grpc/channel.js";
-import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
-import { EMPTY_METADATA, type Metadata } from "../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../grpc/terms/status.js";
-import { NOT_PROVED, type Security } from "../grpc/tls/client.js";
-import { Pacer, PIECE_BYTES_MAX } from "../links/pacer.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
-import { encodePeerFrame, type PeerFrame, piecesOf } from "./peer-frame.js";
+import type { OutboundStream, PeerFrame, PeerTransport, StreamEnd } from "../ports/peer-transport.js";
+import { Pacer, PIECE_BYTES_MAX } from "./pacer.js";
 import { PeerName, type PeerNameOptions } from "./peer-name.js";
-
-export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
 
 /** The wait before a redial doubles from the first value to the last. It starts short, so a restarted peer is found at once. */
 export const REDIAL_MS_FIRST = 20;
@@ -43,26 +33,16 @@ export const CALM_CHECKS = 8;
 export const SILENCE_CHECKS = 4;
 /** If the peer opens a new stream after this many silent checks, our own stream is presumed dead. */
 export const DEAF_CHECKS = 2;
-/** If a stream ends as if its connection were lost, the link waits this long for the connection to close too. */
-export const STRAY_END_MS = 100;
 /** Bytes queued to one peer above which messages to it are dropped: it gets them by catch-up. */
 export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
-/** The largest frame between servers: a batch or a snapshot chunk of 4 MiB, and what is around it. Larger batches go in pieces. */
-export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 /** How soon a stream that was busy is looked at again. */
 const POLL_MS = 1;
 
-export type Connect = (options: ConnectOptions, events: ChannelEvents) => Channel;
-
-export type PeerLinkOptions = Pick<PeerNameOptions, "lookUp" | "onLookup"> & {
+export type PeerLinkOptions = Pick<PeerNameOptions, "onLookup"> & {
   readonly peer: Address;
-  readonly connect: Connect;
-  /** The headers of each stream. */
-  readonly metadata?: Metadata;
-  /** How this server and its peers prove who they are; read for each connection. */
-  readonly security?: (refusals: number) => Security;
-  readonly clock: Clock;
+  readonly transport: PeerTransport;
+  readonly clock: Pick<Clock, "nowMicros" | "after">;
   /** How long a server may be silent before the protocol suspects it. Milliseconds. */
   readonly suspectMs: number;
   readonly onConnected: () => void;
@@ -74,17 +54,16 @@ export type PeerLinkOptions = Pick<PeerNameOptions, "lookUp" | "onLookup"> & {
 
 export class PeerLink {
   private readonly options: PeerLinkOptions;
-  private channel: Channel | null = null;
-  private stream: ClientStream | null = null;
+  /** Dialled or open. */
+  private stream: OutboundStream | null = null;
   private pacer: Pacer | null = null;
   private helloSent = false;
   private stopped = false;
   private wasConnected = false;
   private redialMs = REDIAL_MS_FIRST;
-  /** The wait before dialling again, or for a connection's end. */
+  /** The wait before dialling again. */
   private timer: TimerHandle | null = null;
-  /** Null if the peer is listed by its IP address. */
-  private readonly name: PeerName | null;
+  private readonly name: PeerName;
   private patience = 1;
   private calmChecks = 0;
   /** Checks since our stream was opened. */
@@ -106,12 +85,11 @@ export class PeerLink {
 
   constructor(options: PeerLinkOptions) {
     this.options = options;
-    const { host } = splitAddress(options.peer);
     const onMoved = (): void => {
       this.renew();
       this.dial();
     };
-    this.name = isIP(host) === 0 ? new PeerName({ ...options, host, onMoved }) : null;
+    this.name = new PeerName({ ...options, onMoved });
   }
 
   private get timeoutMs(): number {
@@ -119,35 +97,26 @@ export class PeerLink {
   }
 
   get connected(): boolean {
-    return this.stream !== null;
+    return this.stream?.isOpen === true;
   }
 
   dial(): void {
-    if (this.stopped || this.channel !== null) {
+    if (this.stopped || this.stream !== null) {
       return;
     }
     this.timer?.cancel();
     this.timer = null;
-    this.name?.refresh();
-    if (this.name?.addresses.length === 0) {
-      return; // until the first one is found
+    this.name.refresh(); // which may dial
+    const { ips } = this.name;
+    if (ips.length === 0 || this.stream !== null) {
+      return;
     }
-    const { host, port } = splitAddress(this.options.peer);
-    const settings = {
-      host,
-      port,
-      addresses: this.name?.addresses,
-      security: this.options.security?.(this.refusals),
-      connectTimeoutMs: this.timeoutMs,
-      messageBytesMax: PEER_MESSAGE_BYTES_MAX,
-      streamQueueBytesMax: Number.POSITIVE_INFINITY, // `send` and the pacer keep the limit: a piece must not be dropped
-    };
-    const channel = this.options.connect(settings, {
-      onConnected: () => this.onConnected(),
-      onRefused: () => this.onLost(true),
-      onClosed: (reason, code) => (code === NOT_PROVED ? this.onTurnedAway(reason) : this.onClosed(code)),
-    });
-    this.channel = channel;
+    const { transport, peer } = this.options;
+    const stream = transport.open(
+      { peer, ips, timeoutMs: this.timeoutMs, refusals: this.refusals },
+      { onOpen: () => this.onOpen(stream), onReceipt: () => this.pacer?.onReceipt(), onEnd: (end) => this.onEnd(end) },
+    );
+    this.stream = stream;
   }
 
   /**
@@ -176,7 +145,7 @@ export class PeerLink {
    * took it and its machine was then reset. Only the timeout would end that dial, so one with a long timeout is replaced.
    */
   greeted(isNewStream: boolean): void {
-    if (this.channel === null) {
+    if (this.stream === null) {
       this.redialMs = REDIAL_MS_FIRST;
       this.dial();
     } else if (isNewStream && this.silentChecks >= DEAF_CHECKS) {
@@ -189,7 +158,7 @@ export class PeerLink {
 
   /** Reopens the stream, so that the peer authenticates again. */
   renew(): void {
-    if (this.channel !== null) {
+    if (this.stream !== null) {
       this.giveUp();
     }
   }
@@ -204,13 +173,14 @@ export class PeerLink {
   }
 
   /** Queues a frame. Drops it without an open stream, before the Hello on it, or if the queue is full. */
-  send([head, payload]: PeerFrame, isHello: boolean): void {
-    if (this.stream === null || !(this.helloSent || isHello)) {
+  send(frame: PeerFrame, isHello: boolean): void {
+    if (this.stream?.isOpen !== true || !(this.helloSent || isHello)) {
       return;
     }
     this.helloSent = true;
-    if (this.stream.queuedBytes <= PEER_QUEUE_BYTES_MAX && this.stream.send(head, payload)) {
-      this.sentBytes += head.length + payload.length;
+    if (this.stream.queuedBytes <= PEER_QUEUE_BYTES_MAX) {
+      this.stream.send(frame);
+      this.sentBytes += frame[0].length + frame[1].length;
     } else {
       this.dropped++;
     }
@@ -218,45 +188,25 @@ export class PeerLink {
 
   stop(): void {
     this.stopped = true;
-    this.name?.stop();
+    this.name.stop();
     this.timer?.cancel();
     this.watch?.cancel();
-    const { channel, stream } = this;
-    this.channel = null;
+    this.stream?.close();
     this.stream = null;
-    stream?.halfClose();
-    channel?.close();
   }
 
-  private onConnected(): void {
-    const channel = this.channel;
-    if (channel === null || this.stopped) {
-      return;
-    }
+  private onOpen(stream: OutboundStream): void {
     this.wasConnected = true;
     this.redialMs = REDIAL_MS_FIRST;
     this.helloSent = false;
-    this.stream = channel.open(
-      EXCHANGE_PATH,
-      {
-        onMessage: () => pacer.onReceipt(), // all else comes on the peer's own stream
-        onEnd: (end) => {
-          if (this.channel === channel) {
-            this.onStreamEnd(end);
-          }
-        },
-      },
-      { metadata: this.options.metadata ?? EMPTY_METADATA },
-    );
-    const pacer = this.pacerFor(this.stream);
-    this.pacer = pacer;
+    this.pacer = this.pacerFor(stream);
     this.age = 0;
     this.look(0);
     this.options.onConnected();
   }
 
-  private pacerFor(stream: ClientStream): Pacer {
-    const { clock, onTransfer = () => {} } = this.options;
+  private pacerFor(stream: OutboundStream): Pacer {
+    const { clock, transport, onTransfer = () => {} } = this.options;
     const whenWritten = (then: () => void): void => {
       if (this.stream === stream) {
         clock.after(POLL_MS, () => (stream.queuedBytes < PIECE_BYTES_MAX ? then() : whenWritten(then)));
@@ -266,36 +216,31 @@ export class PeerLink {
       clock,
       bytesMax: PEER_QUEUE_BYTES_MAX,
       encode: (header, message) => {
-        const frame = encodePeerFrame(header, message);
+        const frame = transport.encode(header, message);
         const send = (from: number, end: number): void => {
-          for (const [head, piece] of piecesOf(frame, from, end)) {
-            this.sentBytes += stream.send(head, piece) ? piece.length : 0;
-          }
+          stream.sendPiece(frame, from, end);
+          this.sentBytes += end - from;
         };
         return { length: frame[0].length + frame[1].length, send };
       },
-      askReceipt: () => stream.send(EMPTY_BYTES),
+      askReceipt: () => stream.askReceipt(),
       whenWritten,
       onTransfer,
       onDropped: () => this.dropped++,
     });
   }
 
-  private onStreamEnd({ status, statusMessage }: CallStatus): void {
-    this.stream = null;
-    if (status !== GRPC_STATUS.UNAVAILABLE) {
-      this.onTurnedAway(statusMessage);
-      return;
+  private onEnd(end: StreamEnd): void {
+    if (end.kind === "slow" || end.kind === "unreached") {
+      this.beMorePatient(end.kind === "slow" ? PATIENCE_MAX : PATIENCE_UNREACHED);
+    } else if (end.kind === "turned-away") {
+      this.refusals++;
+      this.options.onRefused(end.reason);
     }
-    // Either the connection was lost, which the channel will report, or just the stream ended, because of a limit or a proxy.
-    this.timer = this.options.clock.after(STRAY_END_MS, () => this.redialLater());
-  }
-
-  private onClosed(code: string | undefined): void {
-    if (code === TOO_SLOW || code === UNREACHED) {
-      this.beMorePatient(code === TOO_SLOW ? PATIENCE_MAX : PATIENCE_UNREACHED);
+    if (end.kind === "turned-away" || end.kind === "reset") {
+      this.redialMs = REDIAL_MS_LAST; // the peer is there, and an operator may have to mend the cause
     }
-    this.onLost(false);
+    this.onLost(end.kind === "refused");
   }
 
   private beMorePatient(max: number): void {
@@ -303,23 +248,9 @@ export class PeerLink {
     this.calmChecks = 0;
   }
 
-  /** One side refused the other. We retry later, because an operator may fix it. */
-  private onTurnedAway(reason: string): void {
-    this.refusals++;
-    this.options.onRefused(reason);
-    this.redialLater();
-  }
-
-  /** Closes a connection that is alive but useless, and redials after a wait. */
-  private redialLater(): void {
-    this.channel?.close(); // after which the channel reports nothing
-    this.redialMs = REDIAL_MS_LAST;
-    this.onLost(false);
-  }
-
   /** Drops a connection whose other end is gone, and dials again at once. */
   private giveUp(): void {
-    this.channel?.abort(); // the queued messages are stale by now
+    this.stream?.abort(); // the queued messages are stale by now
     this.redialMs = REDIAL_MS_FIRST;
     this.onLost(false);
   }
@@ -343,7 +274,6 @@ export class PeerLink {
   }
 
   private onLost(refused: boolean): void {
-    this.channel = null;
     this.stream = null;
     this.pacer = null;
     this.timer?.cancel();

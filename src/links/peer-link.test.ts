@@ -4,49 +4,51 @@ import { test } from "node:test";
 import { TestClock } from "../../sim/testing/test-clock.js";
 import { present } from "../base/assert.js";
 import { EMPTY_BYTES } from "../base/bytes.js";
-import type { Channel, ChannelEvents, ClientStreamEvents } from "../grpc/channel.js";
-import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
 import { address } from "../paxos/terms/ids.js";
-import { CALM_CHECKS, PeerLink, REDIAL_MS_LAST, SILENCE_CHECKS, SILENCE_MS_MIN, STRAY_END_MS, SUSPECTS_SILENT } from "./peer-link.js";
+import type { StreamEvents } from "../ports/peer-transport.js";
+import {
+  CALM_CHECKS,
+  PEER_QUEUE_BYTES_MAX,
+  PeerLink,
+  REDIAL_MS_LAST,
+  SILENCE_CHECKS,
+  SILENCE_MS_MIN,
+  SUSPECTS_SILENT,
+} from "./peer-link.js";
 
 function harness(suspectMs = 600, peer = "[::1]:9001") {
-  const timeouts: (number | undefined)[] = [];
-  const lookups: ((address: string | null) => void)[] = [];
+  const timeouts: number[] = [];
+  const lookups: ((found: string[] | Error) => void)[] = [];
   const clock = new TestClock();
   const seen: string[] = [];
-  const dials: ChannelEvents[] = [];
-  let stream: ClientStreamEvents | null = null;
-  let full = false;
+  const dials: (StreamEvents & { stream: { queuedBytes: number } })[] = [];
   const link = new PeerLink({
     peer: address(peer),
-    lookUp: () =>
-      new Promise((resolve, reject) => {
-        lookups.push((found) => (found === null ? reject(new Error("EAI_AGAIN")) : resolve([{ address: found, family: 4 }])));
-      }),
     onLookup: (_isFailing, text) => seen.push(text),
     clock,
     suspectMs,
-    connect: ({ host, port, addresses, connectTimeoutMs }, events): Channel => {
-      seen.push(`dial ${addresses?.[0]?.address ?? host} ${port}`);
-      timeouts.push(connectTimeoutMs);
-      dials.push(events);
-      return {
-        usable: true,
-        hasRoom: true,
-        unary: () => Promise.reject(new Error("not used")),
-        open: (_path, events) => {
-          stream = events;
-          const send = (message: Uint8Array): boolean => {
-            if (!full) {
-              seen.push(`send ${message[0]}`);
-            }
-            return !full;
-          };
-          return { closed: false, queuedBytes: 0, send, halfClose: () => {}, cancel: () => {}, pause: () => {}, resume: () => {} };
-        },
-        close: () => seen.push("close"),
-        abort: () => seen.push("abort"),
-      };
+    transport: {
+      encode: () => [EMPTY_BYTES, EMPTY_BYTES],
+      lookUp: (_, done) => (peer.startsWith("[") ? done(["::1"]) : lookups.push(done)),
+      open({ ips, timeoutMs }, events) {
+        seen.push(`dial ${ips[0]} 9001`);
+        timeouts.push(timeoutMs);
+        const stream = {
+          isOpen: false,
+          queuedBytes: 0,
+          send: ([bytes]: readonly Uint8Array[]) => seen.push(`send ${bytes?.[0]}`),
+          sendPiece: () => {},
+          askReceipt: () => {},
+          close: () => seen.push("close"),
+          abort: () => seen.push("abort"),
+        };
+        const onOpen = () => {
+          stream.isOpen = true;
+          events.onOpen();
+        };
+        dials.push({ ...events, onOpen, stream });
+        return stream;
+      },
     },
     onConnected: () => seen.push("connected"),
     onGone: () => seen.push("gone"),
@@ -60,15 +62,8 @@ function harness(suspectMs = 600, peer = "[::1]:9001") {
     timeouts,
     lookups,
     /** Ends the oldest lookup; null: without an address. */
-    answer: async (found: string | null) => {
-      present(lookups.shift(), "a lookup runs")(found);
-      await Promise.resolve();
-    },
+    answer: (found: string | null) => present(lookups.shift(), "a lookup runs")(found === null ? new Error("EAI_AGAIN") : [found]),
     last: () => present(dials.at(-1), "the link has dialled"),
-    stream: () => present(stream, "a stream is open"),
-    fill: () => {
-      full = true;
-    },
   };
 }
 
@@ -76,7 +71,7 @@ test("a peer that never answered is dialled again at growing intervals, and is n
   const { clock, seen, last } = harness();
   const waits: (number | undefined)[] = [];
   for (let i = 0; i < 7; i++) {
-    last().onRefused();
+    last().onEnd({ kind: "refused" });
     waits.push(clock.next());
   }
   deepEqual(waits, [20, 40, 80, 160, 320, 500, 500]);
@@ -86,14 +81,14 @@ test("a peer that never answered is dialled again at growing intervals, and is n
 test("nothing leaves before a Hello, and a Hello is needed again on the next stream", () => {
   const { clock, seen, link, last } = harness();
   link.send([Uint8Array.of(1), EMPTY_BYTES], false);
-  last().onConnected();
+  last().onOpen();
   link.send([Uint8Array.of(2), EMPTY_BYTES], false);
   link.send([Uint8Array.of(3), EMPTY_BYTES], true);
   link.send([Uint8Array.of(4), EMPTY_BYTES], false);
-  last().onClosed("reset");
+  last().onEnd({ kind: "lost" });
   link.send([Uint8Array.of(5), EMPTY_BYTES], false);
   equal(clock.next(), 0);
-  last().onConnected();
+  last().onOpen();
   link.send([Uint8Array.of(6), EMPTY_BYTES], false);
   link.send([Uint8Array.of(7), EMPTY_BYTES], true);
   deepEqual(seen, ["dial ::1 9001", "connected", "send 3", "send 4", "dial ::1 9001", "connected", "send 7"]);
@@ -101,40 +96,31 @@ test("nothing leaves before a Hello, and a Hello is needed again on the next str
 
 test("a connection that broke is dialled at once; when that is refused the peer is gone, once", () => {
   const { clock, seen, last } = harness();
-  last().onConnected();
-  last().onClosed("reset");
+  last().onOpen();
+  last().onEnd({ kind: "lost" });
   equal(clock.next(), 0);
-  last().onRefused();
+  last().onEnd({ kind: "refused" });
   clock.next();
-  last().onRefused();
+  last().onEnd({ kind: "refused" });
   deepEqual(
     seen.filter((line) => line === "gone"),
     ["gone"],
   );
 });
 
-test("the end of the stream that a lost connection brings is not taken for a refusal", () => {
-  const { clock, seen, last, stream } = harness();
-  last().onConnected();
-  stream().onEnd({ status: 14, statusMessage: "the connection was closed", trailers: [], ending: "lost" });
-  last().onClosed("the connection was closed");
-  equal(clock.next(), 0);
-  deepEqual(seen, ["dial ::1 9001", "connected", "dial ::1 9001"]);
-});
-
 test("a peer that is only unreachable is not gone", () => {
   const { clock, seen, last } = harness();
-  last().onConnected();
-  last().onClosed("no route to host");
+  last().onOpen();
+  last().onEnd({ kind: "lost" });
   clock.next();
-  last().onClosed("no answer within 2000 ms");
+  last().onEnd({ kind: "lost" });
   clock.next();
   equal(seen.includes("gone"), false);
 });
 
 test("a peer that was heard from is dialled without waiting", () => {
   const { seen, link, last } = harness();
-  last().onRefused();
+  last().onEnd({ kind: "refused" });
   link.greeted(false);
   link.greeted(true);
   equal(seen.filter((line) => line.startsWith("dial")).length, 2);
@@ -142,7 +128,7 @@ test("a peer that was heard from is dialled without waiting", () => {
 
 test("a stream whose peer is silent for too long is replaced, at once and as often as it takes", () => {
   const { clock, seen, last, link } = harness();
-  last().onConnected();
+  last().onOpen();
   const checkMs = SILENCE_MS_MIN / SILENCE_CHECKS;
   for (let checks = 0; checks < 3 * SILENCE_CHECKS; checks++) {
     equal(clock.next(), checkMs);
@@ -156,7 +142,7 @@ test("a stream whose peer is silent for too long is replaced, at once and as oft
   deepEqual(seen.slice(2), ["abort"]);
   equal(clock.next(), 0);
   deepEqual(seen.slice(2), ["abort", "dial ::1 9001"]);
-  last().onConnected(); // the new stream gets as many checks
+  last().onOpen(); // the new stream gets as many checks
   for (let checks = 0; checks < SILENCE_CHECKS; checks++) {
     clock.next();
   }
@@ -168,13 +154,13 @@ test("a stream whose peer is silent for too long is replaced, at once and as oft
 test("where servers ping seldom, silence is longer", () => {
   const suspectMs = 5000;
   const { clock, last } = harness(suspectMs);
-  last().onConnected();
+  last().onOpen();
   equal(clock.next(), (SUSPECTS_SILENT * suspectMs) / SILENCE_CHECKS);
 });
 
 test("a new stream of a peer that was silent replaces ours of before; one of a peer that spoke does not", () => {
   const { clock, seen, last, link } = harness();
-  last().onConnected();
+  last().onOpen();
   clock.next();
   link.greeted(true); // at a start both sides dial
   clock.next();
@@ -192,7 +178,7 @@ test("a new stream of a peer that was silent replaces ours of before; one of a p
 
 test("a peer that must prove itself again loses the old connection, and gets a new one at once", () => {
   const { clock, seen, last, link } = harness();
-  last().onConnected();
+  last().onOpen();
   link.renew();
   equal(seen.at(-1), "abort");
   link.renew(); // nothing is left to end
@@ -200,45 +186,32 @@ test("a peer that must prove itself again loses the old connection, and gets a n
   deepEqual(seen.slice(2), ["abort", "dial ::1 9001"]);
 });
 
-test("a stream that ends as if the connection were lost, while that lives on, does not stay ended", () => {
-  const { clock, seen, link, last, stream } = harness();
-  last().onConnected();
-  link.send([Uint8Array.of(1), EMPTY_BYTES], true);
-  stream().onEnd({ status: 14, statusMessage: "the server ended the stream with HTTP/2 error 7", trailers: [], ending: "untouched" });
-  equal(link.connected, false);
-  equal(clock.next(), STRAY_END_MS);
-  deepEqual(seen.slice(3), ["close"]);
-  equal(clock.next(), REDIAL_MS_LAST);
-  last().onConnected();
-  link.send([Uint8Array.of(2), EMPTY_BYTES], true);
-  deepEqual(seen.slice(4), ["dial ::1 9001", "connected", "send 2"]);
-});
-
-test("a peer that ends our stream says why, and is left alone for a while", () => {
-  const { clock, seen, last, stream } = harness();
-  last().onConnected();
-  stream().onEnd({ status: 9, statusMessage: "Hello of protocol version 2", trailers: [], ending: "answered" });
-  deepEqual(seen.slice(2), ["refused Hello of protocol version 2", "close"]);
-  equal(clock.next(), REDIAL_MS_LAST);
+test("a peer that ends our stream is left alone for a while, and its reason is passed on", () => {
+  const { clock, seen, last } = harness();
+  for (const end of [{ kind: "reset" }, { kind: "turned-away", reason: "Hello of protocol version 2" }] as const) {
+    last().onOpen();
+    last().onEnd(end);
+    equal(clock.next(), REDIAL_MS_LAST);
+  }
+  deepEqual(seen.slice(-2), ["refused Hello of protocol version 2", "dial ::1 9001"]);
 });
 
 test("messages for a full queue are dropped and counted; a stopped link does nothing more", () => {
-  const { clock, seen, link, last, fill } = harness();
-  last().onConnected();
+  const { clock, seen, link, last } = harness();
+  last().onOpen();
   link.send([Uint8Array.of(1), EMPTY_BYTES], true);
-  fill();
+  last().stream.queuedBytes = PEER_QUEUE_BYTES_MAX + 1;
   link.send([Uint8Array.of(2), EMPTY_BYTES], false);
   equal(link.dropped, 1);
   link.stop();
-  last().onClosed("closed");
   equal(clock.next(), undefined);
   deepEqual(seen, ["dial ::1 9001", "connected", "send 1", "close"]);
 });
 
 test("the time to connect grows for a slow server, and only a little for a machine that does not answer", () => {
   const { clock, last, timeouts } = harness();
-  for (const code of [...Array(6).fill(TOO_SLOW), UNREACHED, UNREACHED]) {
-    last().onClosed("no answer", code);
+  for (const kind of [...Array(6).fill("slow"), "unreached", "unreached"]) {
+    last().onEnd({ kind });
     clock.next();
   }
   deepEqual(timeouts, [2000, 4000, 8000, 16_000, 32_000, 64_000, 64_000, 4000, 4000]);
@@ -249,7 +222,7 @@ test("a new stream of the peer replaces a dial with a long timeout, and leaves t
   const { clock, seen, last, link, timeouts } = harness();
   for (let dial = 0; dial < 2; dial++) {
     link.greeted(true); // at a start both sides dial
-    last().onClosed("no answer", TOO_SLOW);
+    last().onEnd({ kind: "slow" });
     clock.next();
   }
   link.greeted(false);
@@ -258,22 +231,22 @@ test("a new stream of the peer replaces a dial with a long timeout, and leaves t
   equal(seen.at(-1), "abort");
   clock.next();
   deepEqual(timeouts, [2000, 4000, 8000, 8000]);
-  last().onConnected();
+  last().onOpen();
   link.greeted(true);
   equal(seen.at(-1), "connected");
 });
 
 test("each stream that is replaced gives the next more time, which shrinks while the peer is heard", () => {
   const { clock, last, link, timeouts } = harness();
-  last().onConnected();
+  last().onOpen();
   while (timeouts.length === 1) {
     clock.next();
   }
-  last().onConnected();
+  last().onOpen();
   deepEqual([clock.next(), clock.next()], [1000, 1000]);
   link.greeted(true);
   clock.next();
-  last().onConnected();
+  last().onOpen();
   const checks = Array.from({ length: 3 * CALM_CHECKS + 1 }, () => {
     link.heard(1);
     return clock.next();
@@ -281,39 +254,39 @@ test("each stream that is replaced gives the next more time, which shrinks while
   deepEqual([...new Set(checks)], [2000, 1000, 500]);
 });
 
-test("while DNS does not answer the last address is dialled, with one lookup at a time, and the log says so once", async () => {
+test("while DNS does not answer the last address is dialled, with one lookup at a time, and the log says so once", () => {
   const { clock, seen, last, lookups, answer } = harness(600, "peer.test:9001");
   deepEqual(seen, []);
-  await answer("10.0.0.1");
+  answer("10.0.0.1");
   for (let i = 0; i < 3; i++) {
-    last().onRefused();
+    last().onEnd({ kind: "refused" });
     clock.next();
   }
   deepEqual([seen.splice(0), lookups.length], [Array(4).fill("dial 10.0.0.1 9001"), 1]);
-  await answer(null);
+  answer(null);
   clock.next();
-  await answer(null);
+  answer(null);
   deepEqual(seen, ["DNS gives no address for peer.test (EAI_AGAIN). Its last address, 10.0.0.1, is used meanwhile."]);
 });
 
-test("a connection to an address that the name has lost is replaced", async () => {
+test("a connection to an address that the name has lost is replaced", () => {
   const { clock, seen, last, lookups, answer } = harness(600, "peer.test:9001");
-  await answer("10.0.0.1");
-  last().onRefused();
+  answer("10.0.0.1");
+  last().onEnd({ kind: "refused" });
   clock.next();
-  last().onConnected();
-  await answer(null);
+  last().onOpen();
+  answer(null);
   while (lookups.length === 0) {
     clock.next();
   }
-  await answer("10.0.0.2");
+  answer("10.0.0.2");
   deepEqual([seen.slice(-3), lookups], [["DNS gives an address for peer.test now.", "abort", "dial 10.0.0.2 9001"], []]);
 });
 
 test("a new run of the peer is a clone while the old one answers at its address, and is admitted once that is silent or closed", () => {
   for (const ending of ["silent", "closed"]) {
     const { clock, last, link } = harness();
-    last().onConnected();
+    last().onOpen();
     equal(link.admits("first"), true);
     for (let checks = 0; checks < SILENCE_CHECKS; checks++) {
       link.heard(1);
@@ -321,9 +294,9 @@ test("a new run of the peer is a clone while the old one answers at its address,
     }
     deepEqual([link.admits("second"), link.admits("first")], [false, true]);
     if (ending === "closed") {
-      last().onClosed("reset");
+      last().onEnd({ kind: "lost" });
       clock.next();
-      last().onConnected();
+      last().onOpen();
     } else {
       clock.next();
     }

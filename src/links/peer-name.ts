@@ -1,17 +1,17 @@
 /** The addresses of a peer's host name. The last ones that were found stay in use while DNS does not answer. */
 
-import type { LookupAddress } from "node:dns";
-import { messageOf } from "../base/errors.js";
+import { splitAddress } from "../base/address.js";
+import type { Address } from "../paxos/terms/ids.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
-import type { LookUp } from "./name-lookup.js";
+import type { PeerTransport } from "../ports/peer-transport.js";
 
 /** The wait after a failed lookup. */
 export const LOOKUP_AGAIN_MS = 500;
 
 export type PeerNameOptions = {
-  readonly host: string;
-  readonly clock: Clock;
-  readonly lookUp: LookUp;
+  readonly peer: Address;
+  readonly clock: Pick<Clock, "after">;
+  readonly transport: Pick<PeerTransport, "lookUp">;
   /** The first addresses were found, or one of the known ones is the peer's no more. */
   readonly onMoved: () => void;
   /** Lookups have begun to fail, or work again. */
@@ -20,7 +20,7 @@ export type PeerNameOptions = {
 
 export class PeerName {
   /** Empty until a lookup has succeeded. */
-  addresses: readonly LookupAddress[] = [];
+  ips: readonly string[] = [];
   private readonly options: PeerNameOptions;
   private state: "idle" | "asking" | "stopped" = "idle";
   private isFailing = false;
@@ -37,9 +37,8 @@ export class PeerName {
     }
     this.state = "asking";
     this.timer?.cancel();
-    this.options.lookUp(this.options.host).then(
-      (addresses) => this.settle(() => this.onFound(addresses)),
-      (error: unknown) => this.settle(() => this.onFailed(error)),
+    this.options.transport.lookUp(this.options.peer, (found) =>
+      this.settle(() => (found instanceof Error ? this.onFailed(found) : this.onFound(found))),
     );
   }
 
@@ -55,26 +54,26 @@ export class PeerName {
     }
   }
 
-  private onFound(addresses: readonly LookupAddress[]): void {
-    const { host, onLookup, onMoved } = this.options;
-    const known = this.addresses;
-    this.addresses = addresses;
+  private onFound(ips: readonly string[]): void {
+    const { peer, onLookup, onMoved } = this.options;
+    const known = this.ips;
+    this.ips = ips;
     if (this.isFailing) {
       this.isFailing = false;
-      onLookup(false, `DNS gives an address for ${host} now.`);
+      onLookup(false, `DNS gives an address for ${splitAddress(peer).host} now.`);
     }
-    if (known.length === 0 || known.some((old) => !addresses.some(({ address }) => address === old.address))) {
+    if (known.length === 0 || known.some((old) => !ips.includes(old))) {
       onMoved();
     }
   }
 
-  private onFailed(error: unknown): void {
-    const { host, clock, onLookup } = this.options;
+  private onFailed(error: Error): void {
+    const { peer, clock, onLookup } = this.options;
     if (!this.isFailing) {
       this.isFailing = true;
-      const last = this.addresses[0]?.address;
+      const [last] = this.ips;
       const meanwhile = last === undefined ? "That server cannot be dialled until it does" : `Its last address, ${last}, is used meanwhile`;
-      onLookup(true, `DNS gives no address for ${host} (${messageOf(error)}). ${meanwhile}.`);
+      onLookup(true, `DNS gives no address for ${splitAddress(peer).host} (${error.message}). ${meanwhile}.`);
     }
     this.timer = clock.after(LOOKUP_AGAIN_MS, () => this.refresh());
   }

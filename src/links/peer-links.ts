@@ -1,0 +1,164 @@
+/**
+ * The streams to and from the other servers. Each server opens one to each other server, and sends only on its own. A message for several
+ * peers is encoded once. It must never repeat or judge a message.
+ */
+import { MalformedBytes } from "../base/bytes.js";
+import type { Build } from "../base/levels.js";
+import { decodeEnvelope } from "../paxos/codec/message-codec.js";
+import type { Address } from "../paxos/terms/ids.js";
+import type { Header, Message } from "../paxos/terms/message.js";
+import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
+import type { PeerFrame } from "../ports/peer-transport.js";
+import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
+
+/** How long `stop` lets queued messages leave. */
+export const FLUSH_MS = 50;
+
+export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "suspectMs" | "onLookup">;
+
+/** A stream that another server has opened. */
+export type Call = {
+  /** The other end of its connection, for people. */
+  readonly from: string;
+  readonly build: Build | undefined;
+  /** Ends it, and tells the caller why. */
+  readonly end: (reason: string) => void;
+};
+
+/** Takes what arrives on one such stream. */
+export type InboundStream = {
+  /** Whether its Hello has come. */
+  readonly isNamed: boolean;
+  /** Takes an envelope that took `frameBytes` on the wire. Throws MalformedBytes. */
+  receive(envelope: Uint8Array, frameBytes: number): void;
+  /** A piece of a message came. */
+  onPiece(): void;
+  /** Ends a stream that cannot be read. */
+  refuse(reason: string): void;
+};
+
+export class PeerLinks implements PeerNetwork {
+  private readonly options: PeerLinksOptions;
+  private readonly links = new Map<Address, PeerLink>();
+  private events: PeerEvents | null = null;
+
+  constructor(options: PeerLinksOptions) {
+    this.options = options;
+  }
+
+  /** Dials every peer. It does not listen: its owner passes the streams of peers to `accept`. */
+  async start(peers: readonly Address[], events: PeerEvents): Promise<void> {
+    this.events = events;
+    for (const peer of peers) {
+      this.dial(peer);
+    }
+  }
+
+  dial(peer: Address): void {
+    if (this.events === null || this.links.has(peer)) {
+      return;
+    }
+    const link = new PeerLink({
+      ...this.options,
+      peer,
+      onConnected: () => this.events?.onConnected(peer),
+      onGone: () => this.events?.onGone(peer),
+      onTransfer: () => this.events?.onTransfer?.(peer),
+      onRefused: (reason) => this.events?.onRefused(peer, reason),
+    });
+    this.links.set(peer, link);
+    link.dial();
+  }
+
+  forget(peer: Address): void {
+    this.links.get(peer)?.stop();
+    this.links.delete(peer);
+  }
+
+  send(to: readonly Address[], header: Header, message: Message): void {
+    let frame: PeerFrame | null = null;
+    for (const peer of to) {
+      const link = this.links.get(peer);
+      if (link?.connected === false) {
+        link.unsent++;
+      } else if (link !== undefined && !link.paces(header, message)) {
+        frame ??= this.options.transport.encode(header, message);
+        link.send(frame, message.kind === "hello");
+      }
+    }
+  }
+
+  batchBytes(peer: Address): number {
+    return this.links.get(peer)?.batchBytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Reports that `caller` failed to authenticate as one of our servers. */
+  turnedAway(caller: string, reason: string): void {
+    const host = caller.slice(0, caller.lastIndexOf(":")); // omit the port, so that repeated attempts are logged once
+    this.events?.onRefused(null, `${reason} (from ${host})`);
+  }
+
+  /** Reopens all streams, so that the peers authenticate again: their old credentials may be revoked. */
+  renew(): void {
+    for (const link of this.links.values()) {
+      link.renew();
+    }
+  }
+
+  /** What each link has counted. */
+  get traffic(): ReadonlyMap<Address, Readonly<Pick<PeerLink, "sentBytes" | "receivedBytes" | "dropped" | "unsent" | "refusals">>> {
+    return this.links;
+  }
+
+  /** Serves the stream of a peer. Its first message must be a Hello, which names it. */
+  accept(call: Call): InboundStream {
+    const { build } = call;
+    let peer: Address | null = null;
+    const receive = (envelope: Uint8Array, frameBytes: number): void => {
+      const { header, message } = decodeEnvelope(envelope);
+      if (message.kind === "hello") {
+        const isNewStream = peer === null;
+        peer = message.address;
+        const link = this.links.get(peer);
+        if (link?.admits(`${message.diskId} ${message.boot} ${message.beginning.start}`) === false) {
+          this.refuseClone(call, peer);
+          return;
+        }
+        link?.greeted(isNewStream);
+      } else if (peer === null) {
+        throw new MalformedBytes("a stream between servers begins with a Hello");
+      }
+      this.links.get(peer)?.heard(frameBytes);
+      this.events?.onMessage(peer, header, message.kind === "hello" && build !== undefined ? { ...message, build } : message);
+    };
+    return {
+      get isNamed() {
+        return peer !== null;
+      },
+      receive,
+      onPiece: () => peer !== null && this.events?.onTransfer?.(peer),
+      refuse: (reason) => {
+        call.end(reason);
+        this.events?.onRefused(peer, `${reason} (from ${call.from})`);
+      },
+    };
+  }
+
+  async stop(): Promise<void> {
+    for (const link of this.links.values()) {
+      link.stop();
+    }
+    this.events = null;
+    if (this.links.size > 0) {
+      await new Promise<void>((resolve) => {
+        this.options.clock.after(FLUSH_MS, resolve);
+      });
+    }
+  }
+
+  private refuseClone(call: Call, peer: Address): void {
+    const reason = `a second server calls itself ${peer}, where the first still answers. Stop the copy, or give it addresses of its own`;
+    call.end(reason);
+    this.turnedAway(call.from, reason);
+  }
+}
