@@ -34,7 +34,7 @@ const flags = new Command(SIM)
   .option("--servers <n>", "servers of the cluster, 1 to 7 (default drawn)")
   .option(
     "--faults <list>",
-    "kinds of faults or families (network,disk,process,clock,members,attacks), with commas; or none (default drawn)",
+    "kinds of faults or families (network,disk,process,clock,members,attacks,names), with commas; or none (default drawn)",
   )
   .option("--policy <name>", "the servers' setting `quorum`: shrinking, majority, or mixed (default drawn)")
   .option("--storm", "short runs with several faults in each second")

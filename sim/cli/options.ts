@@ -11,6 +11,7 @@ import {
   FAULT_KINDS,
   type FaultKind,
   MEMBER_FAULTS,
+  NAME_FAULTS,
   NETWORK_FAULTS,
   PROCESS_FAULTS,
 } from "../scenario/faults.js";
@@ -70,6 +71,7 @@ export const FAMILIES: Readonly<Record<string, readonly FaultKind[]>> = {
   clock: CLOCK_FAULTS,
   members: MEMBER_FAULTS,
   attacks: ATTACKS,
+  names: NAME_FAULTS,
 };
 
 /** The options, or a CliError that says which flag is wrong. */

@@ -2,7 +2,7 @@
 import type { Build } from "../../src/base/levels.js";
 import type { InboundStream, PeerLinks } from "../../src/links/peer-links.js";
 import type { TimerHandle } from "../../src/ports/clock.js";
-import type { OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/ports/peer-transport.js";
+import type { Dial, OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/ports/peer-transport.js";
 import type { Host } from "../engine/host.js";
 import type { Link } from "./link.js";
 
@@ -14,7 +14,11 @@ export interface Receiver extends Pick<PeerLinks, "accept"> {
 export type ConnectionOptions = {
   /** The dialler. */
   readonly host: Host;
-  readonly link: Link;
+  readonly dial: Dial;
+  /** Null if no server of the run has the IP address that is dialled. */
+  readonly link: Link | null;
+  /** Whether the address has passed to another server than the one that is meant. */
+  readonly isMisdirected: boolean;
   readonly events: StreamEvents;
   /** The build of the dialler, which travels in the headers of the stream. */
   readonly build: () => Build | undefined;
@@ -24,7 +28,9 @@ export type ConnectionOptions = {
 export class Connection implements OutboundStream {
   readonly host: Host;
   readonly build: () => Build | undefined;
-  private readonly link: Link;
+  readonly dial: Dial;
+  readonly isMisdirected: boolean;
+  private readonly link: Link | null;
   /** Null once the dialler knows of the end. */
   private events: StreamEvents | null;
   /** Ends the wait for an answer. */
@@ -47,9 +53,11 @@ export class Connection implements OutboundStream {
   /** The receiver has ended the stream, and reads no more of it. */
   isTurnedAway = false;
 
-  constructor({ host, link, events, build }: ConnectionOptions) {
+  constructor({ host, dial, link, isMisdirected, events, build }: ConnectionOptions) {
     this.host = host;
+    this.dial = dial;
     this.link = link;
+    this.isMisdirected = isMisdirected;
     this.events = events;
     this.build = build;
   }
@@ -62,14 +70,14 @@ export class Connection implements OutboundStream {
   /** A simulated frame is one envelope. */
   send([bytes]: PeerFrame, length = bytes.length): void {
     if (this.host.crosses("send")) {
-      this.link.send(this, bytes, length);
+      this.link?.send(this, bytes, length);
       this.host.crossed("send");
     }
   }
 
   sendPiece(frame: PeerFrame, from: number, end: number): void {
     if (this.host.alive) {
-      this.link.sendPiece(this, end - from);
+      this.link?.sendPiece(this, end - from);
     }
     if (end === frame[0].length) {
       this.send(frame, 0);
@@ -77,26 +85,30 @@ export class Connection implements OutboundStream {
   }
 
   askReceipt(): void {
-    this.link.askReceipt(this, () => this.events?.onReceipt());
+    this.link?.askReceipt(this, () => this.events?.onReceipt());
   }
 
   close(): void {
     this.events = null;
     this.isOpen = false;
     this.timeout?.cancel();
-    this.link.close(this);
+    this.link?.close(this);
   }
 
   abort(): void {
     this.close();
-    this.link.abort(this);
+    this.link?.abort(this);
   }
 
   /** The link: the peer took the connection. */
   onOpen(): void {
     this.timeout?.cancel();
-    this.isOpen = true;
+    this.isOpen = !this.isGivenUp;
     this.events?.onOpen();
+  }
+
+  onAnswer(run: string): void {
+    this.events?.onAnswer(run);
   }
 
   /** The link, or the timeout: the connection has ended. */

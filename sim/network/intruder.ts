@@ -66,7 +66,7 @@ export class Intruder {
         const end = (): void => {
           this.open = null;
         };
-        this.open = { victim, stream: victim.accept({ from: "intruder:0", build: undefined, end }) };
+        this.open = { victim, stream: victim.accept({ from: "intruder:0", answer: () => {}, end }) };
         this.say(this.disguised(hello));
       }
       this.say(this.disguised(heard));

@@ -7,11 +7,12 @@ import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import type { InboundStream } from "../../src/links/peer-links.js";
 import { decodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import type { Message } from "../../src/paxos/terms/message.js";
-import type { StreamEnd } from "../../src/ports/peer-transport.js";
+import type { Refusal, StreamEnd } from "../../src/ports/peer-transport.js";
 import type { Engine } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
 import type { Speeds } from "../scenario/scenario.js";
 import type { Connection, Receiver } from "./connection.js";
+import type { Names } from "./names.js";
 import { Pipe, type PipeEnd } from "./pipe.js";
 import { Trouble } from "./trouble.js";
 
@@ -25,6 +26,7 @@ export interface Fabric {
   readonly engine: Engine;
   readonly speeds: Speeds;
   readonly tally: Tally;
+  readonly names: Names;
   readonly onLost: ((from: number, to: number, message: Message) => void) | null;
   /** The life of a server that can be dialled now. */
   listener(index: number): Receiver | null;
@@ -48,8 +50,8 @@ export class Link implements PipeEnd {
   private readonly to: number;
   private readonly fabric: Fabric;
   private readonly prng: Prng;
-  /** The open connection, as `from` sees it. */
-  private current: Connection | null = null;
+  /** The open connections, as `from` sees them. At most one is meant for `to`. */
+  private readonly open = new Set<Connection>();
   private readonly pipe: Pipe;
 
   constructor(fabric: Fabric, prng: Prng, ends: { readonly from: number; readonly to: number }) {
@@ -110,7 +112,7 @@ export class Link implements PipeEnd {
       return;
     }
     this.occupy(length);
-    if (this.trouble.calm) {
+    if (this.trouble.calm || connection.isMisdirected) {
       this.enqueue(connection, bytes, this.freeAt + this.latency());
     } else {
       this.sendInTrouble(connection, bytes, isFirst);
@@ -120,9 +122,7 @@ export class Link implements PipeEnd {
   /** The dialler closes the connection; messages under way still arrive. */
   close(connection: Connection): void {
     connection.isBroken = true;
-    if (this.current === connection) {
-      this.current = null;
-    }
+    this.open.delete(connection);
   }
 
   /** The dialler gives up a connection that it has closed; messages under way are lost. */
@@ -133,33 +133,30 @@ export class Link implements PipeEnd {
 
   /** The sender's process ended. Its machine still delivers all or the first of the messages under way. */
   senderLeft(): void {
-    if (this.current !== null) {
-      const { current } = this;
-      current.close();
-      this.breakOff(current);
+    for (const connection of this.open) {
+      connection.close();
+      this.breakOff(connection);
     }
   }
 
   /** The process of `to` ended. */
   receiverLeft(): void {
-    const { current } = this;
-    if (current !== null) {
-      current.isBroken = true;
-      this.discard(current, 0);
-      this.reportBroken(current);
+    for (const connection of this.open) {
+      connection.isBroken = true;
+      this.discard(connection, 0);
+      this.reportBroken(connection);
     }
   }
 
-  /** Ends the connection in the middle of what it was carrying; `from` learns of it. False: there was none. */
+  /** Ends the connections in the middle of what they were carrying; `from` learns of it. False: there was none. */
   reset(): boolean {
-    const { current } = this;
-    if (current === null || current.isBroken) {
-      return false;
+    const whole = [...this.open].filter(({ isBroken }) => !isBroken);
+    for (const connection of whole) {
+      connection.isBroken = true;
+      this.breakOff(connection);
+      this.reportBroken(connection);
     }
-    current.isBroken = true;
-    this.breakOff(current);
-    this.reportBroken(current);
-    return true;
+    return whole.length > 0;
   }
 
   clog(): void {
@@ -261,8 +258,8 @@ export class Link implements PipeEnd {
 
   /** Delivers an old message on the current stream, if there is one. */
   private replay(bytes: Uint8Array): void {
-    const { current } = this;
-    if (current !== null && current.inbound !== null && !current.isBroken) {
+    const current = [...this.open].find(({ isMisdirected }) => !isMisdirected);
+    if (current !== undefined && current.inbound !== null && !current.isBroken) {
       this.fabric.tally.add("net replay");
       this.stray(current, bytes, this.fabric.engine.now);
     }
@@ -312,13 +309,15 @@ export class Link implements PipeEnd {
   }
 
   private accept(connection: Connection, receiver: Receiver): InboundStream {
-    const end = (reason: string): void => {
-      this.fabric.tally.add("net turned away");
+    const end = (refusal: Refusal): void => {
+      this.fabric.tally.add(`net ${refusal.kind}`);
       connection.isTurnedAway = true;
       connection.isBroken = true;
-      this.reportBroken(connection, { kind: "turned-away", reason });
+      this.reportBroken(connection, refusal);
     };
-    return receiver.accept({ from: `n${this.from + 1}:0`, build: connection.build(), end });
+    const answer = (run: string): void => this.answer(connection, () => connection.onAnswer(run));
+    const { peer, run } = connection.dial;
+    return receiver.accept({ from: `n${this.from + 1}:0`, to: peer, run, build: connection.build(), answer, end });
   }
 
   /** The dial reaches the other machine. A lost one is repeated while the dialler waits. */
@@ -358,7 +357,7 @@ export class Link implements PipeEnd {
       connection.onEnd({ kind: "lost" });
       return;
     }
-    this.current = connection;
+    this.open.add(connection);
     connection.onOpen();
   }
 

@@ -8,6 +8,7 @@ import type { Links, NetworkFault } from "../scenario/faults.js";
 import type { Receiver } from "./connection.js";
 import { Intruder } from "./intruder.js";
 import type { Link } from "./link.js";
+import type { Names } from "./names.js";
 
 /** The parts of the network that faults use. */
 export interface FaultyNetwork {
@@ -15,7 +16,10 @@ export interface FaultyNetwork {
   readonly tally: Tally;
   /** The intruders' random stream. */
   readonly intruderPrng: Prng;
+  readonly names: Names;
   link(from: number, to: number): Link;
+  /** Resets all connections from and to a server. */
+  disconnect(index: number): void;
   listener(index: number): Receiver | null;
 }
 
@@ -44,6 +48,16 @@ export function beginNetworkFault(network: FaultyNetwork, fault: NetworkFault): 
       return onEach(({ trouble }) => trouble.enter(trouble.large, fault.bytes));
     case "intruder":
       return intrude(network, fault);
+    case "readdress":
+      for (const server of fault.servers) {
+        network.disconnect(server);
+      }
+      return network.names.move(fault.servers, fault.old);
+    case "lookup": {
+      const lookups = { ...fault.links, micros: micros(fault.byMs), fails: fault.fails };
+      network.names.lookupFaults.add(lookups);
+      return () => void network.names.lookupFaults.delete(lookups);
+    }
     case "flap":
       return flap(network, links, micros(fault.byMs));
     case "cut":
@@ -130,6 +144,8 @@ function flap({ engine }: FaultyNetwork, links: readonly Link[], byMicros: numbe
 /** The ordered pairs of servers that a fault touches, each once. */
 function pairsOf(fault: NetworkFault): Pair[] {
   switch (fault.kind) {
+    case "readdress":
+      return [];
     case "split":
       return fault.groups.flatMap((group, i) => fault.groups.flatMap((other, j) => (i === j ? [] : pairsBetween(group, other))));
     case "star":

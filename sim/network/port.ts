@@ -13,16 +13,18 @@ import type { PeerTransport } from "../../src/ports/peer-transport.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 import { Connection, type Receiver } from "./connection.js";
-import type { Fabric, Link } from "./link.js";
+import type { Fabric } from "./link.js";
 
 type LinkClock = Pick<Clock, "nowMicros" | "after">;
 
 /** The port's process and its access to the network. */
-export type SimPortOptions = Pick<Fabric, "engine" | "tally"> & {
+export type SimPortOptions = {
+  readonly fabric: Fabric;
   readonly host: Host;
+  readonly self: Address;
   readonly suspectMs: number;
-  /** The link to `peer`. */
-  readonly linkTo: (peer: Address) => Link;
+  /** The number of the server that has this name. */
+  readonly indexOf: (peer: Address) => number;
   /** From now on the server can be dialled. */
   readonly listen: (port: SimPort) => void;
 };
@@ -33,17 +35,18 @@ export class SimPort extends PeerLinks implements Receiver {
 
   constructor(options: SimPortOptions) {
     const clock = trueTime(options);
-    super({ transport: transportOf(options, clock), clock, suspectMs: options.suspectMs, onLookup: () => {} });
+    const { host, self, suspectMs } = options;
+    super({ transport: transportOf(options, clock), clock, suspectMs, self, run: `${host.index} ${host.life}`, log: () => {} });
     this.sim = options;
     this.host = options.host;
   }
 
   override start(peers: readonly Address[], events: PeerEvents): Promise<void> {
-    const { engine, tally, listen } = this.sim;
+    const { engine, tally } = this.sim.fabric;
     if (!this.host.alive) {
       return new Promise(() => {});
     }
-    listen(this);
+    this.sim.listen(this);
     engine.stir();
     return super.start(peers, {
       onConnected: (peer) => events.onConnected(peer),
@@ -58,31 +61,47 @@ export class SimPort extends PeerLinks implements Receiver {
   }
 
   override stop(): Promise<void> {
-    this.sim.engine.stir();
+    this.sim.fabric.engine.stir();
     return this.host.alive ? super.stop() : new Promise(() => {});
   }
 }
 
-function transportOf({ host, linkTo }: SimPortOptions, clock: LinkClock): PeerTransport {
+function transportOf({ fabric, host, indexOf }: SimPortOptions, clock: LinkClock): PeerTransport {
+  const { names, tally, speeds } = fabric;
   let build: Build | undefined;
   return {
     encode(header, message) {
       build = message.kind === "hello" ? message.build : build;
       return [encodeEnvelope(header, message), EMPTY_BYTES];
     },
-    lookUp: (peer, done) => done([peer]),
-    open({ peer, timeoutMs }, events) {
-      const link = linkTo(peer);
-      const connection = new Connection({ host, link, events, build: () => build });
-      connection.timeout = clock.after(timeoutMs, () => connection.onEnd({ kind: connection.hasReached ? "slow" : "unreached" }));
-      link.dial(connection);
+    lookUp(peer, done) {
+      const { found, micros } = names.lookUp(host.index, indexOf(peer));
+      if (found instanceof Error) {
+        tally.add("net lookup failed");
+      }
+      micros === 0 ? done(found) : clock.after(micros / MICROS_A_MILLI, () => done(found));
+    },
+    open(dial, events) {
+      const occupant = names.occupantOf(dial.ips[0] ?? "");
+      const link = typeof occupant === "number" ? fabric.link(host.index, occupant) : null;
+      const connection = new Connection({ host, dial, link, isMisdirected: occupant !== indexOf(dial.peer), events, build: () => build });
+      connection.timeout = clock.after(dial.timeoutMs, () => connection.onEnd({ kind: connection.hasReached ? "slow" : "unreached" }));
+      link?.dial(connection);
+      if (occupant === "stranger") {
+        // The worst kind: it has our secret and the name that was dialled, so it takes the stream.
+        tally.add("net stranger");
+        host.after(2 * speeds.linkMax, () => {
+          connection.onOpen();
+          connection.onAnswer("stranger");
+        });
+      }
       return connection;
     },
   };
 }
 
 /** A callback that a pause has held may come after its cancellation: it must not run then. */
-function trueTime({ engine, host }: SimPortOptions): LinkClock {
+function trueTime({ fabric: { engine }, host }: SimPortOptions): LinkClock {
   return {
     nowMicros: () => engine.now,
     after(millis, callback) {

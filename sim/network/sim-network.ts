@@ -13,6 +13,7 @@ import type { Tally } from "../engine/tally.js";
 import type { NetworkFault } from "../scenario/faults.js";
 import type { Speeds } from "../scenario/scenario.js";
 import { type Fabric, Link } from "./link.js";
+import { Names } from "./names.js";
 import { beginNetworkFault } from "./network-faults.js";
 import { SimPort } from "./port.js";
 
@@ -39,6 +40,7 @@ export class SimNetwork implements Fabric {
   readonly tally: Tally;
   readonly onLost: ((from: number, to: number, message: Message) => void) | null;
   readonly intruderPrng: Prng;
+  readonly names: Names;
   private readonly indexes: ReadonlyMap<Address, number>;
   private readonly suspectMs: number;
   /** By sender, then by receiver. */
@@ -55,6 +57,7 @@ export class SimNetwork implements Fabric {
     this.indexes = new Map(addresses.map((address, index) => [address, index]));
     this.listeners = addresses.map(() => null);
     this.links = addresses.map((_, from) => addresses.map((_, to) => new Link(this, splitPrng(options.prng), { from, to })));
+    this.names = new Names(addresses.length);
     this.intruderPrng = splitPrng(options.prng);
   }
 
@@ -62,11 +65,11 @@ export class SimNetwork implements Fabric {
   portOf(host: Host, self: Address): PeerNetwork {
     assert(this.indexes.get(self) === host.index, "a server has its own address");
     return new SimPort({
-      engine: this.engine,
+      fabric: this,
       host,
-      tally: this.tally,
+      self,
       suspectMs: this.suspectMs,
-      linkTo: (peer) => this.link(host.index, present(this.indexes.get(peer), "a peer is of this run")),
+      indexOf: (peer) => present(this.indexes.get(peer), "a peer is of this run"),
       listen: (port) => {
         assert(this.listeners[host.index] === null, "the former life of a server has left before the next one starts");
         this.listeners[host.index] = port;
@@ -78,10 +81,15 @@ export class SimNetwork implements Fabric {
   left(index: number): void {
     this.listeners[index] = null;
     for (let other = 0; other < this.links.length; other++) {
-      if (other !== index) {
-        this.link(index, other).senderLeft();
-        this.link(other, index).receiverLeft();
-      }
+      this.link(index, other).senderLeft();
+      this.link(other, index).receiverLeft();
+    }
+  }
+
+  disconnect(index: number): void {
+    for (let other = 0; other < this.links.length; other++) {
+      this.link(index, other).reset();
+      this.link(other, index).reset();
     }
   }
 

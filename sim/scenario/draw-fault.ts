@@ -2,7 +2,7 @@
 import { unreachable } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import type { Boundary } from "../engine/host.js";
-import { DISGUISES, type DiskFault, type Fault, type FaultKind, type Links, type Victim } from "./faults.js";
+import { DISGUISES, type DiskFault, type Fault, type FaultKind, type Links, READDRESSINGS, type Victim } from "./faults.js";
 import type { Frame } from "./frame.js";
 import { pick, range, shuffled } from "./random.js";
 
@@ -52,6 +52,10 @@ export function drawFault(prng: Prng, kind: FaultKind, frame: Frame): Fault | nu
       return nextChance(prng, INTRUDER_CHANCE)
         ? { kind, ...when, links: drawLinks(prng, frame), disguise: pick(prng, DISGUISES), chance: pick(prng, [0.05, 0.5]) }
         : null;
+    case "readdress":
+      return { kind, ...when, servers: shuffled(prng, range(machines)).slice(0, pick(prng, [1, 2, 2, 3])), old: pick(prng, READDRESSINGS) };
+    case "lookup":
+      return { kind, ...when, links: drawLinks(prng, frame), byMs: pick(prng, [0, 300, 3000]), fails: nextChance(prng, 0.5) };
     case "clog":
     case "cut":
     case "unnoticed":

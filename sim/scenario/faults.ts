@@ -15,6 +15,11 @@ export const DISGUISES = ["other cluster", "copy", "older program"] as const;
 /** One of DISGUISES. */
 export type Disguise = (typeof DISGUISES)[number];
 
+/** What becomes of the IP addresses that servers leave: nobody has them, those servers swap them, or another cluster takes them. */
+export const READDRESSINGS = ["free", "swapped", "taken"] as const;
+/** One of READDRESSINGS. */
+export type Readdressing = (typeof READDRESSINGS)[number];
+
 /** When: milliseconds of true time from the beginning. Faults with `forMs` last that long, 0 for an instant. */
 type Window = { readonly at: number; readonly forMs: number };
 
@@ -28,6 +33,8 @@ type Window = { readonly at: number; readonly forMs: number };
  * - reset: the streams close and open again.
  * - refuse: connections are refused, so a live peer is reported gone.
  * - unnoticed: a dead peer is not reported gone.
+ * - readdress: `servers` get other IP addresses and lose their connections. DNS is stale until the fault ends.
+ * - lookup: looking a name up takes `byMs`, and may fail.
  * - intruder: an outsider repeats messages (network/intruder.ts).
  */
 export type NetworkFault = Window &
@@ -38,6 +45,8 @@ export type NetworkFault = Window &
     | { readonly kind: "large"; readonly links: Links; readonly bytes: number }
     | { readonly kind: "intruder"; readonly links: Links; readonly disguise: Disguise; readonly chance: number }
     | { readonly kind: "clog" | "cut" | "reset" | "refuse" | "unnoticed"; readonly links: Links }
+    | { readonly kind: "readdress"; readonly servers: readonly number[]; readonly old: Readdressing }
+    | { readonly kind: "lookup"; readonly links: Links; readonly byMs: number; readonly fails: boolean }
     /** split: `groups` cannot reach each other. star: all reach only the first of `order`. chain, ring: only their neighbours. */
     | { readonly kind: "split"; readonly groups: readonly (readonly number[])[] }
     | { readonly kind: "star" | "chain" | "ring"; readonly order: readonly number[] }
@@ -183,6 +192,9 @@ export const MEMBER_FAULTS = [
 /** These are network faults too. They come last in FAULT_KINDS, whose order decides what each seed draws. */
 export const ATTACKS = ["intruder"] as const satisfies readonly NetworkFault["kind"][];
 
+/** The family `names`: network faults too, and last for the same reason. */
+export const NAME_FAULTS = ["readdress", "lookup"] as const satisfies readonly NetworkFault["kind"][];
+
 /** All kinds. Changing their order changes every seed. */
 export const FAULT_KINDS: readonly FaultKind[] = [
   ...NETWORK_FAULTS,
@@ -191,11 +203,12 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ...CLOCK_FAULTS,
   ...MEMBER_FAULTS,
   ...ATTACKS,
+  ...NAME_FAULTS,
 ];
 
 /** Whether the network injects this fault. */
 export function isNetworkFault(fault: Fault): fault is NetworkFault {
-  return ([...NETWORK_FAULTS, ...ATTACKS] as readonly string[]).includes(fault.kind);
+  return ([...NETWORK_FAULTS, ...ATTACKS, ...NAME_FAULTS] as readonly string[]).includes(fault.kind);
 }
 
 /** Whether a disk injects this fault. */

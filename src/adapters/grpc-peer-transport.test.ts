@@ -28,8 +28,8 @@ function dial() {
       return { open, close: () => void seen.push("close") } as Channel;
     },
   }).open(
-    { peer: address("127.0.0.1:9001"), ips: ["127.0.0.1"], timeoutMs: 2000, refusals: 0 },
-    { onOpen: () => {}, onReceipt: () => {}, onEnd: (end) => seen.push(Object.values(end).join(": ")) },
+    { peer: address("127.0.0.1:9001"), run: "own", ips: ["127.0.0.1"], timeoutMs: 2000, refusals: 0 },
+    { onOpen: () => {}, onAnswer: () => {}, onReceipt: () => {}, onEnd: (end) => seen.push(Object.values(end).join(": ")) },
   );
   const channel = present(played.channel, "it dials");
   const endCall = (status: GrpcStatus): void => {
@@ -65,7 +65,10 @@ test("a stream that ends as if the connection were lost, while that lives on, cl
 });
 
 test("a peer that ends the stream with an error says why", () => {
-  const { seen, endCall } = dial();
-  endCall(GRPC_STATUS.FAILED_PRECONDITION);
-  deepEqual(seen, ["close", "turned-away: why"]);
+  const ends = [GRPC_STATUS.FAILED_PRECONDITION, GRPC_STATUS.NOT_FOUND].flatMap((status) => {
+    const { seen, endCall } = dial();
+    endCall(status);
+    return seen;
+  });
+  deepEqual(ends, ["close", "turned-away: why", "close", "misdirected: why"]);
 });

@@ -5,6 +5,7 @@ import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import type { Build } from "../base/levels.js";
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../grpc/channel.js";
 import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
+import { type Metadata, metadataGet } from "../grpc/terms/metadata.js";
 import type { StreamHandler } from "../grpc/terms/service.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { NOT_PROVED, type Security } from "../grpc/tls/client.js";
@@ -20,6 +21,10 @@ export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
 export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 /** If a stream ends as if its connection were lost, the connection has this long to close too. */
 export const STRAY_END_MS = 100;
+
+/** Headers of a stream. Servers that do not know them ignore them. */
+const TO = "synod-to";
+const RUN = "synod-run";
 
 export type GrpcPeerTransportOptions = {
   readonly connect: (options: ConnectOptions, events: ChannelEvents) => Channel;
@@ -51,7 +56,10 @@ export function exchangeHandler(links: Pick<PeerLinks, "accept">): StreamHandler
     const inbound = links.accept({
       from: stream.caller.address,
       build: buildInHeaders(stream.metadata),
-      end: (reason) => stream.end(GRPC_STATUS.FAILED_PRECONDITION, reason),
+      to: metadataGet(stream.metadata, TO)?.toString(),
+      run: metadataGet(stream.metadata, RUN)?.toString(),
+      answer: (run) => stream.sendHeaders([[RUN, run]]),
+      end: ({ kind, reason }) => stream.end(kind === "misdirected" ? GRPC_STATUS.NOT_FOUND : GRPC_STATUS.FAILED_PRECONDITION, reason),
     });
     const joiner = new PieceJoiner();
     const receive = (bytes: Uint8Array): void => {
@@ -88,7 +96,7 @@ class ExchangeCall implements OutboundStream {
   private events: StreamEvents | null;
   private call: ClientStream | null = null;
 
-  constructor(options: GrpcPeerTransportOptions, { peer, ips, timeoutMs, refusals }: Dial, events: StreamEvents) {
+  constructor(options: GrpcPeerTransportOptions, { peer, run, ips, timeoutMs, refusals }: Dial, events: StreamEvents) {
     this.options = options;
     this.events = events;
     const settings = {
@@ -100,7 +108,7 @@ class ExchangeCall implements OutboundStream {
       streamQueueBytesMax: Number.POSITIVE_INFINITY, // the link keeps the limit: a piece must not be dropped
     };
     this.channel = options.connect(settings, {
-      onConnected: () => this.onConnected(),
+      onConnected: () => this.onConnected([...buildHeaders(options.build), [TO, peer], [RUN, run]]),
       onRefused: () => this.report({ kind: "refused" }),
       onClosed: (reason, code) => this.report(endOfConnection(reason, code)),
     });
@@ -139,19 +147,25 @@ class ExchangeCall implements OutboundStream {
     this.channel.abort();
   }
 
-  private onConnected(): void {
+  private onConnected(metadata: Metadata): void {
     const events = {
+      onHeaders: (headers: Metadata) => {
+        const run = metadataGet(headers, RUN);
+        if (run !== undefined) {
+          this.events?.onAnswer(run.toString());
+        }
+      },
       onMessage: () => this.events?.onReceipt(), // all else comes on the peer's own stream
       onEnd: (end: CallStatus) => this.onCallEnd(end),
     };
-    this.call = this.channel.open(EXCHANGE_PATH, events, { metadata: buildHeaders(this.options.build) });
+    this.call = this.channel.open(EXCHANGE_PATH, events, { metadata });
     this.events?.onOpen();
   }
 
   private onCallEnd({ status, statusMessage: reason }: CallStatus): void {
     this.call = null;
     if (status !== GRPC_STATUS.UNAVAILABLE) {
-      this.closeAndReport({ kind: "turned-away", reason });
+      this.closeAndReport({ kind: status === GRPC_STATUS.NOT_FOUND ? "misdirected" : "turned-away", reason });
     } else if (this.events !== null) {
       // Either the connection was lost, which the channel will report, or just the stream ended.
       this.options.clock.after(STRAY_END_MS, () => this.closeAndReport({ kind: "reset" }), "background");

@@ -44,7 +44,7 @@ export const LOG_CODES = {
   "memory-high": "The data nears what the memory holds. Delete keys, or add memory.",
   "memory-history": "`history_max_bytes` does not fit the memory. Lower it, or add memory.",
   "memory-quota": "The quota does not fit the memory. Lower it, or add memory.",
-  moved: "This server's address is not the listed one. Unless it is the only member, run `synodctl member update`.",
+  moved: "This server's address is not the listed one. If it does not vote, correct DNS or run `synodctl member update`.",
   "no-secret": "There is no secret, and none can be made. Set `SYNOD_SECRET`.",
   "old-disk": "A peer runs on an old copy of its directory. Reset that peer.",
   "open-to-all": "Other machines may read and write without a login. Turn on users or `client_ca`.",
@@ -92,6 +92,7 @@ export const LOG_CODES = {
   "unlisted-peer": "A server calls that `replica` does not list. Give all founders the same list.",
   "unreadable-commands": "A peer sent commands that cannot be read. Compare the versions.",
   "users-off": "A root password was given, but users are off. Run `synod auth enable`.",
+  "wrong-server": "A peer's address leads to another server. If that lasts, correct DNS or the spelling of the address.",
 } as const;
 
 export type LogCode = keyof typeof LOG_CODES;

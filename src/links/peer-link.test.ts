@@ -15,21 +15,29 @@ import {
   SILENCE_MS_MIN,
   SUSPECTS_SILENT,
 } from "./peer-link.js";
+import { LOOKUP_AGAIN_MS } from "./peer-name.js";
 
 function harness(suspectMs = 600, peer = "[::1]:9001") {
   const timeouts: number[] = [];
   const lookups: ((found: string[] | Error) => void)[] = [];
+  /** An IP address is found at once. The timer for its next lookup is left out, so that `clock.next` shows those of the link. */
+  let isLookingUp = false;
   const clock = new TestClock();
   const seen: string[] = [];
   const dials: (StreamEvents & { stream: { queuedBytes: number } })[] = [];
   const link = new PeerLink({
     peer: address(peer),
-    onLookup: (_isFailing, text) => seen.push(text),
-    clock,
+    run: "own",
+    log: (_level, _code, text) => seen.push(text),
+    clock: { nowMicros: () => clock.nowMicros(), after: (ms, then) => (isLookingUp ? { cancel() {} } : clock.after(ms, then)) },
     suspectMs,
     transport: {
       encode: () => [EMPTY_BYTES, EMPTY_BYTES],
-      lookUp: (_, done) => (peer.startsWith("[") ? done(["::1"]) : lookups.push(done)),
+      lookUp(_, done) {
+        isLookingUp = peer.startsWith("[");
+        isLookingUp ? done(["::1"]) : lookups.push(done);
+        isLookingUp = false;
+      },
       open({ ips, timeoutMs }, events) {
         seen.push(`dial ${ips[0]} 9001`);
         timeouts.push(timeoutMs);
@@ -281,6 +289,34 @@ test("a connection to an address that the name has lost is replaced", () => {
   }
   answer("10.0.0.2");
   deepEqual([seen.slice(-3), lookups], [["DNS gives an address for peer.test now.", "abort", "dial 10.0.0.2 9001"], []]);
+});
+
+test("a name is looked up until the process that answers our stream is the one that is heard", () => {
+  for (const [answered, heard, isAskedAgain] of [
+    ["a", "a", false],
+    ["stranger", "a", true],
+    [undefined, undefined, true],
+  ] as const) {
+    const { clock, link, last, lookups, answer } = harness(600, "peer.test:9001");
+    answer("10.0.0.1");
+    last().onOpen();
+    answered === undefined || last().onAnswer(answered);
+    link.greeted(true, heard);
+    lookups.shift()?.(["10.0.0.1"]);
+    clock.advance(LOOKUP_AGAIN_MS);
+    equal(lookups.length, isAskedAgain ? 1 : 0, `${answered} answers`);
+  }
+});
+
+test("a server at the wrong address is logged once, and is not taken for the peer that refuses us", () => {
+  const { clock, seen, link, last } = harness();
+  for (let i = 0; i < 3; i++) {
+    last().onOpen();
+    last().onEnd({ kind: "misdirected", reason: "it calls itself b:1" });
+    equal(clock.next(), REDIAL_MS_LAST);
+  }
+  const said = seen.filter((line) => !/^(dial|connected)/.test(line));
+  deepEqual([said.map((line) => line.split(".")[0]), link.refusals], [["[::1]:9001 leads to another server: it calls itself b:1"], 0]);
 });
 
 test("a new run of the peer is a clone while the old one answers at its address, and is admitted once that is silent or closed", () => {

@@ -5,9 +5,11 @@
  * The stream to a silent peer is replaced, because after an outage TCP would back off for about as long again. The link must never repeat a
  * message: the protocol does that.
  *
+ * An address may have passed to another server. So the peer's name is looked up again until the process that answers our stream is the one
+ * that we hear on the peer's.
+ *
  * Slow is not dead: each timeout makes the next one longer, and they shrink again while the peer is heard.
  */
-import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
 import type { OutboundStream, PeerFrame, PeerTransport, StreamEnd } from "../ports/peer-transport.js";
@@ -39,8 +41,9 @@ export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 /** How soon a stream that was busy is looked at again. */
 const POLL_MS = 1;
 
-export type PeerLinkOptions = Pick<PeerNameOptions, "onLookup"> & {
-  readonly peer: Address;
+export type PeerLinkOptions = Pick<PeerNameOptions, "peer" | "log"> & {
+  /** Tells this process from every other. */
+  readonly run: string;
   readonly transport: PeerTransport;
   readonly clock: Pick<Clock, "nowMicros" | "after">;
   /** How long a server may be silent before the protocol suspects it. Milliseconds. */
@@ -64,6 +67,11 @@ export class PeerLink {
   /** The wait before dialling again. */
   private timer: TimerHandle | null = null;
   private readonly name: PeerName;
+  /** The run that answered our stream, and the one that last greeted us as the peer. */
+  private answeredRun: string | undefined;
+  private heardRun: string | undefined;
+  /** The last complaint of a wrong server that was logged. */
+  private misdirection = "";
   private patience = 1;
   private calmChecks = 0;
   /** Checks since our stream was opened. */
@@ -89,11 +97,15 @@ export class PeerLink {
       this.renew();
       this.dial();
     };
-    this.name = new PeerName({ ...options, onMoved });
+    this.name = new PeerName({ ...options, onMoved, isRight: () => this.isRight });
   }
 
   private get timeoutMs(): number {
     return this.patience * Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * this.options.suspectMs);
+  }
+
+  private get isRight(): boolean {
+    return this.answeredRun !== undefined && this.answeredRun === this.heardRun;
   }
 
   get connected(): boolean {
@@ -111,10 +123,17 @@ export class PeerLink {
     if (ips.length === 0 || this.stream !== null) {
       return;
     }
-    const { transport, peer } = this.options;
+    const { transport, peer, run } = this.options;
     const stream = transport.open(
-      { peer, ips, timeoutMs: this.timeoutMs, refusals: this.refusals },
-      { onOpen: () => this.onOpen(stream), onReceipt: () => this.pacer?.onReceipt(), onEnd: (end) => this.onEnd(end) },
+      { peer, run, ips, timeoutMs: this.timeoutMs, refusals: this.refusals },
+      {
+        onOpen: () => this.onOpen(stream),
+        onAnswer: (answered) => {
+          this.answeredRun = answered;
+        },
+        onReceipt: () => this.pacer?.onReceipt(),
+        onEnd: (end) => this.onEnd(end),
+      },
     );
     this.stream = stream;
   }
@@ -144,7 +163,12 @@ export class PeerLink {
    * If it was silent before that, our own stream predates the outage and is dead. A pending dial can be dead too, if a hung process
    * took it and its machine was then reset. Only the timeout would end that dial, so one with a long timeout is replaced.
    */
-  greeted(isNewStream: boolean): void {
+  greeted(isNewStream: boolean, run?: string): void {
+    this.heardRun = run;
+    this.misdirection = this.isRight ? "" : this.misdirection;
+    if (!this.isRight) {
+      this.name.refresh();
+    }
     if (this.stream === null) {
       this.redialMs = REDIAL_MS_FIRST;
       this.dial();
@@ -236,9 +260,13 @@ export class PeerLink {
     } else if (end.kind === "turned-away") {
       this.refusals++;
       this.options.onRefused(end.reason);
+    } else if (end.kind === "misdirected" && end.reason !== this.misdirection) {
+      this.misdirection = end.reason;
+      const advice = "If DNS is not just late, correct it, or spell each address in the same way on every server";
+      this.options.log("warn", "wrong-server", `${this.options.peer} leads to another server: ${end.reason}. ${advice}.`);
     }
-    if (end.kind === "turned-away" || end.kind === "reset") {
-      this.redialMs = REDIAL_MS_LAST; // the peer is there, and an operator may have to mend the cause
+    if ("reason" in end || end.kind === "reset") {
+      this.redialMs = REDIAL_MS_LAST; // somebody is there, and would do the same again
     }
     this.onLost(end.kind === "refused");
   }
@@ -276,6 +304,7 @@ export class PeerLink {
   private onLost(refused: boolean): void {
     this.stream = null;
     this.pacer = null;
+    this.answeredRun = undefined;
     this.timer?.cancel();
     this.watch?.cancel();
     this.silentChecks = 0;

@@ -9,7 +9,7 @@ import { address, clusterId, diskId, replicaId, slot } from "../paxos/terms/ids.
 import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../paxos/terms/message.js";
 import type { StreamEvents } from "../ports/peer-transport.js";
 import { DEAF_CHECKS, SILENCE_CHECKS } from "./peer-link.js";
-import { PeerLinks } from "./peer-links.js";
+import { type Call, PeerLinks } from "./peer-links.js";
 
 const PEER = address("127.0.0.1:9001");
 const HEADER: Header = { clusterId: clusterId(1n), lineage: { number: 1, random: 2n }, from: replicaId(2), epoch: 0 };
@@ -44,7 +44,9 @@ async function harness() {
   const network = new PeerLinks({
     clock,
     suspectMs: 600,
-    onLookup: nothing,
+    self: address("127.0.0.1:9000"),
+    run: "own",
+    log: nothing,
     transport: {
       encode: () => [EMPTY_BYTES, EMPTY_BYTES],
       lookUp: (_, done) => done(["127.0.0.1"]),
@@ -62,12 +64,12 @@ async function harness() {
     onRefused: (from) => seen.push(`refused ${from}`),
   });
   present(dials[0], "the network dials").onOpen();
-  return { clock, seen, network, stream: () => streamOf(network, seen) };
+  return { clock, seen, network, stream: (call: Partial<Call> = {}) => streamOf(network, seen, call) };
 }
 
 /** Opens a stream as a peer would; returns the means to send on it. */
-function streamOf(network: PeerLinks, seen: string[]): (message: Message) => void {
-  const stream = network.accept({ from: "127.0.0.1:7", build: undefined, end: (reason) => seen.push(`end ${reason}`) });
+function streamOf(network: PeerLinks, seen: string[], call: Partial<Call>): (message: Message) => void {
+  const stream = network.accept({ from: "127.0.0.1:7", answer: () => {}, end: ({ kind }) => seen.push(`end ${kind}`), ...call });
   return (message) => stream.receive(encodeEnvelope(HEADER, message), 1);
 }
 
@@ -106,4 +108,21 @@ test("the first Hello of a stream tells of a peer that came back, a later one do
 test("a stream that does not begin with a Hello is refused", async () => {
   const { stream } = await harness();
   throws(() => stream()(PING), MalformedBytes);
+});
+
+test("a stream that is meant for another address is ended, and only the Hello of a peer or of this process is passed on", async () => {
+  const { seen, stream } = await harness();
+  const stranger = { ...HELLO, address: address("elsewhere:1") };
+  stream({ to: "127.0.0.1:9002" })(HELLO);
+  stream({ to: "127.0.0.1:9002" })(stranger);
+  stream({ to: "127.0.0.1:9002", run: "own" })(stranger);
+  deepEqual(seen, ["end misdirected", `hello of ${PEER}`, "end misdirected", "end misdirected", "hello of elsewhere:1"]);
+});
+
+test("a server takes streams for each address that it has gone by", async () => {
+  const { seen, network, stream } = await harness();
+  network.send([PEER], HEADER, { ...HELLO, address: address("name:9000") });
+  stream({ to: "name:9000" })(HELLO);
+  stream({ to: "127.0.0.1:9000" })(HELLO);
+  deepEqual(seen, [`hello of ${PEER}`, `hello of ${PEER}`]);
 });

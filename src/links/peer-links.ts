@@ -6,23 +6,30 @@ import { MalformedBytes } from "../base/bytes.js";
 import type { Build } from "../base/levels.js";
 import { decodeEnvelope } from "../paxos/codec/message-codec.js";
 import type { Address } from "../paxos/terms/ids.js";
-import type { Header, Message } from "../paxos/terms/message.js";
+import type { Header, Hello, Message } from "../paxos/terms/message.js";
 import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
-import type { PeerFrame } from "../ports/peer-transport.js";
+import type { PeerFrame, Refusal } from "../ports/peer-transport.js";
 import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
 
 /** How long `stop` lets queued messages leave. */
 export const FLUSH_MS = 50;
 
-export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "suspectMs" | "onLookup">;
+export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "suspectMs" | "log" | "run"> & {
+  /** The address that this server was started with. */
+  readonly self: Address;
+};
 
-/** A stream that another server has opened. */
+/** A stream that another server has opened. One of 0.4.0 or before names neither `to` nor `run`. */
 export type Call = {
   /** The other end of its connection, for people. */
   readonly from: string;
-  readonly build: Build | undefined;
-  /** Ends it, and tells the caller why. */
-  readonly end: (reason: string) => void;
+  /** The address that it was dialled by. */
+  readonly to?: string | undefined;
+  readonly run?: string | undefined;
+  readonly build?: Build | undefined;
+  /** Tells the caller our run. */
+  readonly answer: (run: string) => void;
+  readonly end: (refusal: Refusal) => void;
 };
 
 /** Takes what arrives on one such stream. */
@@ -37,13 +44,18 @@ export type InboundStream = {
   refuse(reason: string): void;
 };
 
+type Greeting = { readonly header: Header; readonly hello: Hello; readonly isNewStream: boolean; readonly frameBytes: number };
+
 export class PeerLinks implements PeerNetwork {
   private readonly options: PeerLinksOptions;
   private readonly links = new Map<Address, PeerLink>();
+  /** The addresses that this server has gone by. */
+  private readonly spellings: Set<string>;
   private events: PeerEvents | null = null;
 
   constructor(options: PeerLinksOptions) {
     this.options = options;
+    this.spellings = new Set([options.self]);
   }
 
   /** Dials every peer. It does not listen: its owner passes the streams of peers to `accept`. */
@@ -76,6 +88,9 @@ export class PeerLinks implements PeerNetwork {
   }
 
   send(to: readonly Address[], header: Header, message: Message): void {
+    if (message.kind === "hello") {
+      this.spellings.add(message.address);
+    }
     let frame: PeerFrame | null = null;
     for (const peer of to) {
       const link = this.links.get(peer);
@@ -112,25 +127,21 @@ export class PeerLinks implements PeerNetwork {
 
   /** Serves the stream of a peer. Its first message must be a Hello, which names it. */
   accept(call: Call): InboundStream {
-    const { build } = call;
     let peer: Address | null = null;
     const receive = (envelope: Uint8Array, frameBytes: number): void => {
       const { header, message } = decodeEnvelope(envelope);
       if (message.kind === "hello") {
         const isNewStream = peer === null;
         peer = message.address;
-        const link = this.links.get(peer);
-        if (link?.admits(`${message.diskId} ${message.boot} ${message.beginning.start}`) === false) {
-          this.refuseClone(call, peer);
-          return;
-        }
-        link?.greeted(isNewStream);
+        this.onHello(call, { header, hello: message, isNewStream, frameBytes });
       } else if (peer === null) {
         throw new MalformedBytes("a stream between servers begins with a Hello");
+      } else {
+        this.links.get(peer)?.heard(frameBytes);
+        this.events?.onMessage(peer, header, message);
       }
-      this.links.get(peer)?.heard(frameBytes);
-      this.events?.onMessage(peer, header, message.kind === "hello" && build !== undefined ? { ...message, build } : message);
     };
+    call.answer(this.options.run);
     return {
       get isNamed() {
         return peer !== null;
@@ -138,7 +149,7 @@ export class PeerLinks implements PeerNetwork {
       receive,
       onPiece: () => peer !== null && this.events?.onTransfer?.(peer),
       refuse: (reason) => {
-        call.end(reason);
+        call.end({ kind: "turned-away", reason });
         this.events?.onRefused(peer, `${reason} (from ${call.from})`);
       },
     };
@@ -156,9 +167,33 @@ export class PeerLinks implements PeerNetwork {
     }
   }
 
+  /**
+   * A stream that is meant for another address is ended, because its answers could pass for answers to us. The Hello of a peer holds
+   * whomever it was meant for, and may show that the address is a spelling of ours (`membership/moving.ts`). So may our own.
+   */
+  private onHello(call: Call, { header, hello, isNewStream, frameBytes }: Greeting): void {
+    const { to, run, build } = call;
+    const peer = hello.address;
+    const link = this.links.get(peer);
+    if (link?.admits(`${hello.diskId} ${hello.boot} ${hello.beginning.start}`) === false) {
+      this.refuseClone(call, peer);
+      return;
+    }
+    const isOurs = to === undefined || this.spellings.has(to);
+    if (isOurs) {
+      link?.greeted(isNewStream, run);
+      link?.heard(frameBytes);
+    } else {
+      call.end({ kind: "misdirected", reason: `it calls itself ${this.options.self}` });
+    }
+    if (isOurs || link !== undefined || run === this.options.run) {
+      this.events?.onMessage(peer, header, { ...hello, ...(build && { build }), ...(to !== undefined && { to }) });
+    }
+  }
+
   private refuseClone(call: Call, peer: Address): void {
     const reason = `a second server calls itself ${peer}, where the first still answers. Stop the copy, or give it addresses of its own`;
-    call.end(reason);
+    call.end({ kind: "turned-away", reason });
     this.turnedAway(call.from, reason);
   }
 }

@@ -1,21 +1,24 @@
-/** The addresses of a peer's host name. The last ones that were found stay in use while DNS does not answer. */
+/** The IP addresses of a peer's host. The last ones that were found stay in use while DNS does not answer. */
 
 import { splitAddress } from "../base/address.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
 import type { PeerTransport } from "../ports/peer-transport.js";
 
-/** The wait after a failed lookup. */
+/** The wait between two lookups. */
 export const LOOKUP_AGAIN_MS = 500;
+
+export type LinkLog = (level: "info" | "warn", code: "dns" | "wrong-server", text: string) => void;
 
 export type PeerNameOptions = {
   readonly peer: Address;
   readonly clock: Pick<Clock, "after">;
   readonly transport: Pick<PeerTransport, "lookUp">;
+  readonly log: LinkLog;
+  /** Whether the link is known to end at the peer. */
+  readonly isRight: () => boolean;
   /** The first addresses were found, or one of the known ones is the peer's no more. */
   readonly onMoved: () => void;
-  /** Lookups have begun to fail, or work again. */
-  readonly onLookup: (isFailing: boolean, text: string) => void;
 };
 
 export class PeerName {
@@ -30,16 +33,21 @@ export class PeerName {
     this.options = options;
   }
 
-  /** Looks the name up until that succeeds, even if an old address answers meanwhile: it may be another server's by now. */
+  /** Looks the name up now, and again until the link is right: an address that answers may be another server's by now. */
   refresh(): void {
     if (this.state !== "idle") {
       return;
     }
+    const { transport, peer, clock, isRight } = this.options;
     this.state = "asking";
     this.timer?.cancel();
-    this.options.transport.lookUp(this.options.peer, (found) =>
-      this.settle(() => (found instanceof Error ? this.onFailed(found) : this.onFound(found))),
-    );
+    transport.lookUp(peer, (found) => {
+      if (this.state === "asking") {
+        found instanceof Error ? this.onFailed(found) : this.onFound(found); // a dial that follows does not ask again
+        this.state = "idle";
+        this.timer = clock.after(LOOKUP_AGAIN_MS, () => (this.isFailing || !isRight()) && this.refresh());
+      }
+    });
   }
 
   stop(): void {
@@ -47,20 +55,13 @@ export class PeerName {
     this.timer?.cancel();
   }
 
-  private settle(goOn: () => void): void {
-    if (this.state === "asking") {
-      goOn(); // still asking, so that a dial that follows does not ask again
-      this.state = this.state === "asking" ? "idle" : this.state;
-    }
-  }
-
   private onFound(ips: readonly string[]): void {
-    const { peer, onLookup, onMoved } = this.options;
+    const { peer, log, onMoved } = this.options;
     const known = this.ips;
     this.ips = ips;
     if (this.isFailing) {
       this.isFailing = false;
-      onLookup(false, `DNS gives an address for ${splitAddress(peer).host} now.`);
+      log("info", "dns", `DNS gives an address for ${splitAddress(peer).host} now.`);
     }
     if (known.length === 0 || known.some((old) => !ips.includes(old))) {
       onMoved();
@@ -68,13 +69,12 @@ export class PeerName {
   }
 
   private onFailed(error: Error): void {
-    const { peer, clock, onLookup } = this.options;
+    const { peer, log } = this.options;
     if (!this.isFailing) {
       this.isFailing = true;
       const [last] = this.ips;
       const meanwhile = last === undefined ? "That server cannot be dialled until it does" : `Its last address, ${last}, is used meanwhile`;
-      onLookup(true, `DNS gives no address for ${splitAddress(peer).host} (${error.message}). ${meanwhile}.`);
+      log("warn", "dns", `DNS gives no address for ${splitAddress(peer).host} (${error.message}). ${meanwhile}.`);
     }
-    this.timer = clock.after(LOOKUP_AGAIN_MS, () => this.refresh());
   }
 }

@@ -2,6 +2,7 @@
  * Puts one server together: sockets, peers and services around the server layer. `synod server` and embedded servers share it.
  * It must never handle a signal, end the process, or make a decision that tests of the layers below cannot see.
  */
+import { randomUUID } from "node:crypto";
 import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX } from "../adapters/grpc-peer-transport.js";
 import { lookUp } from "../adapters/name-lookup.js";
 import { NodeClock } from "../adapters/node-clock.js";
@@ -96,7 +97,9 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     transport: grpcPeerTransport({ connect, lookUp, build: buildOf(given.config), security, clock }),
     clock,
     suspectMs: given.config.suspectMs,
-    onLookup: (isFailing, text) => log.log(isFailing ? "warn" : "info", "dns", text),
+    self: address(given.config.paxosAddress),
+    run: randomUUID(),
+    log: (level, code, text) => log.log(level, code, text),
   });
   const { server, config } = await loadServer({
     ...given,

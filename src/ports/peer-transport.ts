@@ -10,6 +10,8 @@ export type PeerFrame = readonly [Uint8Array, Uint8Array];
 
 export type Dial = {
   readonly peer: Address;
+  /** Tells the dialling process from every other. */
+  readonly run: string;
   /** The IP addresses of its host, to be tried in turn. */
   readonly ips: readonly string[];
   /** From dialling to an answer. */
@@ -24,15 +26,21 @@ export type Dial = {
  * - `unreached`, `slow`: the timeout passed before the machine answered, or after that.
  * - `lost`: the connection broke.
  * - `reset`: only the stream ended, because of a limit or a proxy.
+ * - `misdirected`: another server has that address; `reason` names it.
  * - `turned-away`: one side does not accept the other, for `reason`.
  */
 export type StreamEnd =
   | { readonly kind: "refused" | "unreached" | "slow" | "lost" | "reset" }
-  | { readonly kind: "turned-away"; readonly reason: string };
+  | { readonly kind: "misdirected" | "turned-away"; readonly reason: string };
+
+/** An end that the other side has chosen. */
+export type Refusal = Extract<StreamEnd, { readonly reason: string }>;
 
 /** All calls come from the event loop. None follows `onEnd`, `close` or `abort`. */
 export interface StreamEvents {
   onOpen(): void;
+  /** The process that took the stream has named its run. Those of 0.4.0 and before do not. */
+  onAnswer(run: string): void;
   /** The peer has read all that was sent before the oldest open `askReceipt`. */
   onReceipt(): void;
   onEnd(end: StreamEnd): void;

@@ -51,6 +51,8 @@ export type Hello = {
   readonly peerVersion: number;
   /** It travels in the headers of the stream, because a Hello of level 9 cannot grow. Absent from a server of that level's release. */
   readonly build?: Build;
+  /** The address that the sender dialled. It travels in those headers too, from 0.5.0 on. */
+  readonly to?: string;
   readonly diskId: DiskId;
   /** How often the server started on this disk. */
   readonly boot: number;
