@@ -148,7 +148,7 @@ export function clientRpcs({
     raw(method.compareAndSet, { access: "writer", needs: "caught-up" }, compareAndSet),
     ...sessionService(server, { random, requestTimeoutMs: config.requestTimeoutMs }),
     ...statusService(() => server.status(), { memoryBytes, isBreakable: trial !== null, isInMember, proofs }),
-    ...memberService({ server, call, self: addressOf(config.paxosAddress), waitMsMax: config.requestTimeoutMs }),
+    ...memberService({ server, call, waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),
     ...clientsService(server),
@@ -198,7 +198,7 @@ export function paxosRpcs({ server, config, call }: ServicesOptions, exchange: S
   const { get, put, del } = keyValueHandlers(server, config);
   const { method } = MultiPaxos;
   return [
-    ...multiPaxosService({ server, call, self: addressOf(config.paxosAddress) }),
+    ...multiPaxosService({ server, call }),
     raw(method.getValue, { access: "server", needs: "caught-up" }, get),
     raw(method.putPair, { access: "server", needs: "caught-up" }, put),
     raw(method.deletePair, { access: "server", needs: "caught-up" }, del),

@@ -149,7 +149,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     stop: () => void stop(parts, { server, ports, shut }),
     fail: (error) => server.fatal(error),
     reload: () => credentials.reload(),
-    elect: () => void server.elect(address(config.paxosAddress)),
+    elect: () => void server.elect(server.address),
     awaitCoordinator: () => awaitCoordinator(server, clock, config),
     closed,
   };

@@ -14,6 +14,7 @@ import { onChange, onChangeReply, pumpChanges } from "./membership/change-reques
 import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
 import { foundsAlone, isCall, onCallerHello, onCallerReply } from "./membership/lone-founder.js";
+import { takeListedAddress } from "./membership/moving.js";
 import { hearSettled } from "./membership/reconfiguration.js";
 import { onSettleAck } from "./membership/settling.js";
 import { admitStranger } from "./membership/strangers.js";
@@ -36,6 +37,12 @@ type Received = { readonly address: Address; readonly header: Header; readonly m
 
 /** Handles a message. Returns false if it is refused, in which case it has no consequences. */
 export function onReceive(state: ReplicaState, out: Outbox, { address, header, message }: Received): boolean {
+  if (message.kind === "hello") {
+    takeListedAddress(state, out, header, message);
+    if (message.diskId === state.durable.diskId && message.beginning.start === state.beginning.start) {
+      return true; // our own: a name has led back to this server
+    }
+  }
   const peer = state.peers.get(address) ?? (message.kind === "hello" ? admitStranger(state, out, address, header) : undefined);
   if (peer === undefined) {
     return onUnknownSender(state, out, { address, header, message });

@@ -390,6 +390,11 @@ export class Server {
     return this.coordinatorLostAt === null ? 0 : (this.clock.nowMicros() - this.coordinatorLostAt) / MICROS_A_MILLI;
   }
 
+  /** The Paxos address that this server goes by: its setting, or the members' spelling of that. */
+  get address(): Address {
+    return this.driver.replica.options.address;
+  }
+
   /** The coordinator this server follows, its own address included. */
   get coordinator(): Address | null {
     return this.replicaStatus().coordinator;
@@ -402,7 +407,7 @@ export class Server {
     }
     if (this.proposals.coordinates) {
       this.life.guard(() => this.driver.deliver({ kind: "handover", successor }));
-    } else if (successor === this.driver.replica.options.address) {
+    } else if (successor === this.address) {
       this.life.guard(() => this.driver.deliver({ kind: "nominate" }));
     }
   }
@@ -465,13 +470,13 @@ export class Server {
 
   status(): ServerStatus {
     const { config, storage } = this.options;
-    const { version, clientAddress, paxosAddress, dataDir, failRate } = config;
+    const { version, clientAddress, dataDir, failRate } = config;
     const removeAfterMs = config.quorum === "majority" ? 0 : config.removeAfterMs;
     const replica = this.replicaStatus();
     const disk = this.disk.problem;
     const refusals = this.notices.refusals(this.nowMicros());
     return {
-      ...{ version, clientAddress, paxosAddress, dataDir, failRate, removeAfterMs },
+      ...{ version, clientAddress, paxosAddress: this.address, dataDir, failRate, removeAfterMs },
       replica,
       applied: this.applier.applied,
       store: this.store.stats(),

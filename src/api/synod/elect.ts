@@ -18,14 +18,12 @@ export const ASKED_BY_SERVER = "synod-asked-by";
 type ReplicaView = ReturnType<Server["replicaStatus"]>;
 
 /** The part of a server that an election uses. */
-export type ElectServer = Pick<Server, "coordinator" | "elect" | "waitForCoordinator"> & {
+export type ElectServer = Pick<Server, "address" | "coordinator" | "elect" | "waitForCoordinator"> & {
   replicaStatus(): Pick<ReplicaView, "blocked" | "voters" | "members">;
 };
 
 export type ElectOptions = {
   readonly server: ElectServer;
-  /** This server's Paxos address. */
-  readonly self: Address;
   /** One unary call to another server's Paxos port. */
   readonly call: (
     peer: Address,
@@ -64,11 +62,11 @@ export function successorProblem(
  * two servers that each take the other for the coordinator would loop. Resolves to null once `successor` is seen to coordinate.
  */
 export async function electCoordinator(
-  { server, self, call }: ElectOptions,
+  { server, call }: ElectOptions,
   successor: Address,
   { waitMs, isAskedByServer }: { readonly waitMs: number; readonly isAskedByServer: boolean },
 ): Promise<ApiError | null> {
-  const { coordinator } = server;
+  const { coordinator, address: self } = server;
   const ask = coordinator ?? successor;
   if (coordinator !== successor) {
     if (ask === self) {

@@ -91,8 +91,7 @@ function server(options: {
   };
   const handlers = handlersOf(
     memberService({
-      server: backend,
-      self: A,
+      server: Object.assign(backend, { address: A }),
       waitMsMax: 5000,
       call: async () => ({ status: GRPC_STATUS.OK, statusMessage: "", trailers: [], ending: "answered", message: undefined }),
     }),

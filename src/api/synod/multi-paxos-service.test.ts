@@ -44,6 +44,7 @@ function elect(views: Views, at: Address, message: Uint8Array, asked: { readonly
       caller: callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 }),
     };
     const server: ElectServer = {
+      address: at,
       coordinator: views.get(at) ?? null,
       elect: (successor) => {
         calls.push(`${at} elects ${successor}`);
@@ -58,7 +59,6 @@ function elect(views: Views, at: Address, message: Uint8Array, asked: { readonly
     };
     const rpcs = multiPaxosService({
       server,
-      self: at,
       call: (peer, path, body, sent) => {
         calls.push(`${at} asks ${peer}`);
         equal(path, "/keyvaluestore.MultiPaxos/ElectCoordinator");

@@ -22,7 +22,7 @@ export function multiPaxosService(options: ElectOptions): readonly Rpc[] {
       return { coordinator };
     }),
     cold(method.electCoordinator, { access: "server", needs: "nothing" }, async ({ coordinator }, { responder, stream }) => {
-      const successor = coordinator === "" ? options.self : addressOf(coordinator);
+      const successor = coordinator === "" ? options.server.address : addressOf(coordinator);
       refuseIf(successorProblem(server.replicaStatus(), successor));
       const waitMs = Math.min(ELECT_WAIT_MS, responder.deadlineMs(stream) ?? ELECT_WAIT_MS);
       const isAskedByServer = metadataGet(responder.metadata(stream), ASKED_BY_SERVER) !== undefined;

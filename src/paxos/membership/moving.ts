@@ -2,14 +2,16 @@
 
 import { MOVE_LEVEL } from "../../base/levels.js";
 import { currentConfiguration } from "../safety/log.js";
-import { currentLevel } from "../safety/peers.js";
+import { allPeers, currentLevel, hasIdentity, sameCluster } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
 import { configurationBatch } from "../terms/batch.js";
 import { rosterEntry } from "../terms/configuration.js";
+import type { Header, Hello } from "../terms/message.js";
 import { notice, type Outbox } from "../terms/outbox.js";
 import { NEVER, type ReplicaState } from "../terms/state.js";
 import { applyChange } from "./change.js";
 import { mayChange } from "./fitness.js";
+import { sayHello } from "./founding.js";
 import { withLabels } from "./labels.js";
 
 /**
@@ -26,7 +28,7 @@ export function tickMoving(state: ReplicaState, out: Outbox): void {
   }
   if (configuration.roster.length > 1) {
     const text = `This server runs at ${address}, but the members know it at ${listed}, so it does not vote.`;
-    notice(state, out, "warn", "moved", `${text} Start it at ${listed}, or give it this address with \`etcdctl member update\`.`);
+    notice(state, out, "warn", "moved", `${text} Make ${listed} lead to it, or give it this address with \`etcdctl member update\`.`);
   } else if (state.membership.changedAt === NEVER && currentLevel(state) >= MOVE_LEVEL && mayChange(state)) {
     const result = applyChange(configuration, { kind: "move", replica, address }, replica);
     if (result.kind === "next") {
@@ -34,4 +36,23 @@ export function tickMoving(state: ReplicaState, out: Outbox): void {
       propose(state, out, configurationBatch(withLabels(state, result.configuration)));
     }
   }
+}
+
+/**
+ * If a member dials our address in the roster and reaches this server, that address is a spelling of the one that we were started with.
+ * We go by it from now on, and so are counted.
+ */
+export function takeListedAddress(state: ReplicaState, out: Outbox, header: Header, { to }: Hello): void {
+  const { options, durable } = state;
+  const listed = hasIdentity(state) ? rosterEntry(currentConfiguration(state), durable.replica)?.address : undefined;
+  if (listed === undefined || listed !== to || listed === options.address || !sameCluster(state, header)) {
+    return;
+  }
+  const list = [listed, ...options.list.filter((other) => other !== listed && other !== options.address)];
+  state.options = { ...options, address: listed, list };
+  if (state.peers.delete(listed)) {
+    out.push({ kind: "forget", address: listed });
+  }
+  notice(state, out, "info", "moved", `Calls to ${listed} reach this server, so it goes by that address instead of ${options.address}.`);
+  sayHello(state, out, allPeers(state));
 }

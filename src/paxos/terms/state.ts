@@ -304,7 +304,8 @@ export type ReadRound = {
 };
 
 export type ReplicaState = {
-  readonly options: ReplicaOptions;
+  /** They change only when the server takes the roster's spelling of its address. */
+  options: ReplicaOptions;
   readonly prng: Prng;
   /** The machine's time, less `stalled`: the time for which this process did not run (safety/patience.ts). */
   now: Micros;

@@ -78,6 +78,8 @@ export class TranscriptCluster {
   readonly delays: Array<{ readonly filter: Filter; readonly micros: number }> = [];
   /** Messages that arrive damaged. */
   readonly forged: Filter[] = [];
+  /** Names that lead to another server. */
+  readonly leads = new Map<string, string>();
   readonly history = createHistory();
   /** Requests of these kinds are answered Nack(failing), so many times each. */
   readonly failing = new Map<string, number>();
@@ -102,7 +104,8 @@ export class TranscriptCluster {
     const hooks: ScriptedHooks = {
       send: (from, to, header, message) => {
         for (const peer of to) {
-          this.send({ from: nameOf(from.address), to: nameOf(peer), header, message });
+          const sent = message.kind === "hello" ? { ...message, to: peer } : message;
+          this.send({ from: nameOf(from.state?.options.address ?? from.address), to: nameOf(peer), header, message: sent });
         }
       },
       later: (server, make) => this.later(server, make),
@@ -159,7 +162,8 @@ export class TranscriptCluster {
     this.step(from, { kind: "connected", address: addressOf(to), now: this.now });
   }
 
-  private send(flight: Flight): void {
+  private send(addressed: Flight): void {
+    const flight = { ...addressed, to: this.leads.get(addressed.to) ?? addressed.to };
     const receiver = this.servers.get(flight.to);
     if (this.isCut(flight.from, flight.to)) {
       this.note(flight, "is lost: the link is cut");

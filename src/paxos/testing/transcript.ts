@@ -144,6 +144,9 @@ export class Runner {
       case "carry":
         this.cluster.server(names[1] ?? "").disk = this.cluster.server(names[0] ?? "").copyDisk();
         return true;
+      case "lead":
+        this.cluster.leads.set(names[0] ?? "", names[1] ?? "");
+        return true;
       case "apart":
         this.cluster.server(names[0] ?? "").foundApart();
         return true;

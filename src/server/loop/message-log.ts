@@ -42,12 +42,14 @@ type Shown = {
 
 export class MessageLog {
   private readonly options: MessageLogOptions;
-  private readonly self: Address;
   private readonly shown = new Map<Address, Shown>();
 
   constructor(options: MessageLogOptions) {
     this.options = options;
-    this.self = options.replica.options.address;
+  }
+
+  private get self(): Address {
+    return this.options.replica.options.address;
   }
 
   /** Wraps `network` so that what it sends is logged. */

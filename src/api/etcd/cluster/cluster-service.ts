@@ -161,6 +161,7 @@ function memberAt({ server }: Call, address: Address): Member | undefined {
 }
 
 function listing({ server, config, client, urls }: Call) {
-  const members = membersOf(server).map((member) => memberFields(member, config, client.caller, urls.get(member.id)));
+  const shown = { ...config, paxosAddress: server.address };
+  const members = membersOf(server).map((member) => memberFields(member, shown, client.caller, urls.get(member.id)));
   return { header: headerOf(server, 0), members };
 }

@@ -35,7 +35,7 @@ const BEARER = /^Bearer +/i;
 
 export type LoginsOptions = {
   readonly server: Pick<Server, "store" | "submit" | "read" | "nowMicros" | "coordinator" | "identity" | "clock" | "replicaStatus">;
-  readonly config: Pick<ServerConfig, "certUsers" | "tokenTtlMs" | "paxosAddress" | "requestTimeoutMs">;
+  readonly config: Pick<ServerConfig, "certUsers" | "tokenTtlMs" | "requestTimeoutMs">;
   readonly jwt: Pick<TokenSigner, "verify"> | null;
   readonly random: Random;
   readonly crypto: Crypto;
@@ -57,7 +57,7 @@ export class Logins {
   constructor(options: LoginsOptions) {
     const { server, config } = options;
     this.options = options;
-    this.clock = new TokenClock({ server, ttlMs: config.tokenTtlMs, self: config.paxosAddress });
+    this.clock = new TokenClock({ server, ttlMs: config.tokenTtlMs });
   }
 
   /** The promise never rejects. It is needed only for a JWT that is new here, and for a token that is newer than this server's state. */

@@ -18,10 +18,8 @@ const TICKS_TO_REPORT = 2;
 const DIGESTS_A_COMMAND = 1000;
 
 export type TokenClockOptions = {
-  readonly server: Pick<Server, "store" | "submit" | "nowMicros" | "coordinator">;
+  readonly server: Pick<Server, "store" | "submit" | "nowMicros" | "coordinator" | "address">;
   readonly ttlMs: number;
-  /** The Paxos address of this server. */
-  readonly self: string;
 };
 
 export class TokenClock {
@@ -51,8 +49,8 @@ export class TokenClock {
 
   /** To be called every `tickMs`. Time does not count while this server's own commands wait: those of others may be waiting too. */
   tick(): void {
-    const { server, self, ttlMs } = this.options;
-    if (server.coordinator !== self) {
+    const { server, ttlMs } = this.options;
+    if (server.coordinator !== server.address) {
       this.marks = [];
     }
     if (this.commandsOut > 0) {
