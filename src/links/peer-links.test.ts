@@ -8,7 +8,7 @@ import { encodeEnvelope } from "../paxos/codec/message-codec.js";
 import { address, clusterId, diskId, replicaId, slot } from "../paxos/terms/ids.js";
 import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../paxos/terms/message.js";
 import type { StreamEvents } from "../ports/peer-transport.js";
-import { DEAF_CHECKS, SILENCE_CHECKS } from "./peer-link.js";
+import { DEAF_CHECKS, SILENCE_CHECKS, SILENCE_MS_MIN } from "./peer-link.js";
 import { type Call, PeerLinks } from "./peer-links.js";
 
 const PEER = address("127.0.0.1:9001");
@@ -78,12 +78,12 @@ test("a peer that speaks keeps our stream, one that falls silent loses it", asyn
   const say = stream();
   say(HELLO);
   for (let checks = 0; checks < 3 * SILENCE_CHECKS; checks++) {
-    clock.next();
+    clock.advance(SILENCE_MS_MIN / SILENCE_CHECKS);
     say(PING);
   }
   equal(seen.includes("abort"), false);
   for (let checks = 0; checks <= SILENCE_CHECKS; checks++) {
-    clock.next();
+    clock.advance(SILENCE_MS_MIN / SILENCE_CHECKS);
   }
   equal(seen.at(-1), "abort");
 });
@@ -92,7 +92,7 @@ test("the first Hello of a stream tells of a peer that came back, a later one do
   const { clock, seen, stream } = await harness();
   const silence = (): void => {
     for (let checks = 0; checks < DEAF_CHECKS; checks++) {
-      clock.next();
+      clock.advance(SILENCE_MS_MIN / SILENCE_CHECKS);
     }
   };
   const say = stream();
