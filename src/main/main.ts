@@ -5,6 +5,7 @@
 import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import type { ServerConfig } from "../server/config.js";
+import type { Logger } from "../server/logger.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 import { assemble, type RunningServer } from "./assemble.js";
 import { type Disk, openDisk } from "./directory/disk.js";
@@ -21,7 +22,7 @@ export type Start = {
   /** The configuration as far as it is known before the data directory is open. */
   readonly draft: ServerConfig;
   /** The final one. With etcd's flags, the directory's owner can change the Paxos address and the list of replicas. */
-  readonly configFor: (disk: Disk) => Promise<ServerConfig>;
+  readonly configFor: (disk: Disk, log: Logger) => Promise<ServerConfig>;
   /** Sentences to log about ignored flags and variables of etcd. */
   readonly notes: readonly string[];
 };
@@ -55,7 +56,7 @@ export async function runServer({ draft, configFor, notes }: Start): Promise<Run
       const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem, startup.report);
       let config: ServerConfig;
       try {
-        config = await configFor(disk);
+        config = await configFor(disk, early);
         config = via === null ? config : { ...config, replicas: [config.paxosAddress], join: [via] };
         await provideSelfSigned(config, early);
         credentials ??= readCredentials();

@@ -4,15 +4,21 @@
  */
 import { CliError, messageOf, srvUrls } from "#client";
 import { lowestAddress } from "../../base/address.js";
-import { findAlias } from "../../main/alias.js";
+import { awaitAlias, findAlias } from "../../main/alias.js";
 import type { Disk } from "../../main/directory/disk.js";
 import type { ServerConfig } from "../../server/config.js";
 import { namesItsMembers, newestConfiguration } from "../../server/lifecycle/directory-checks.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
+import type { Logger } from "../../server/logger.js";
 import { type ResolveOptions, resolveServerConfig } from "../../settings/server-config.js";
 import type { Sources } from "../../settings/sources/read-sources.js";
 
-export async function withMembers(sources: Sources & ResolveOptions, draft: ServerConfig, { owner, storage }: Disk): Promise<ServerConfig> {
+export async function withMembers(
+  sources: Sources & ResolveOptions,
+  draft: ServerConfig,
+  { owner, storage }: Disk,
+  log: Logger,
+): Promise<ServerConfig> {
   const resolve = (layers: Sources["layers"]): ServerConfig => resolveServerConfig({ ...sources, layers }).config;
   const { discovery, layersFor } = sources;
   const isNew = owner === null || (discovery.replacesList && !namesItsMembers(storage.durable, draft));
@@ -22,7 +28,8 @@ export async function withMembers(sources: Sources & ResolveOptions, draft: Serv
     return resolve(layersFor(null, own, urls));
   }
   // The cluster knows this server by the name in its record. A name server that is down must not make that look like a move.
-  const config = resolve(layersFor(owner, await findAlias(draft, owner, { orUnresolved: discovery.replacesList })));
+  const alias = await (owner === null ? awaitAlias(draft, log) : findAlias(draft, owner, { orUnresolved: discovery.replacesList }));
+  const config = resolve(layersFor(owner, alias));
   if (!discovery.replacesList) {
     return config;
   }

@@ -10,6 +10,7 @@ import type { Disk } from "../../main/directory/disk.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
+import type { Logger } from "../../server/logger.js";
 import { resolveServerConfig } from "../../settings/server-config.js";
 import { loadSources } from "../../settings/sources/read-sources.js";
 import { storageError } from "../storage-error.js";
@@ -27,7 +28,7 @@ export async function runServerCommand(text: string | undefined, flags: Flags): 
   const sources = { ...(await loadSources(text, flags)), version: readVersion(), workingDir: process.cwd() };
   const { config } = resolveServerConfig(sources);
   const { withMembers } = await import("./server-members.js");
-  const configFor = (disk: Disk) => withMembers(sources, config, disk);
+  const configFor = (disk: Disk, log: Logger) => withMembers(sources, config, disk, log);
   const { runServer } = await import("../../main/main.js");
   const server = await runServer({ draft: config, configFor, notes: sources.notes }).catch((error: unknown) =>
     Promise.reject(startFailure(error, config)),
