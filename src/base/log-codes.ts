@@ -66,7 +66,7 @@ export const LOG_CODES = {
   risk: "One disk is a quorum, or a member lacks its vote. Start or add servers.",
   "root-password-spaces": "The given root password has white space at an end. Log in with that, or change it.",
   "root-password-unused": "The given root password is not root's. Correct or remove the setting.",
-  "second-store": "This server founded a cluster, and another one lists it. If `rejoining` does not follow, reset it.",
+  "second-store": "This server founded a cluster, and another one lists it. Unless `rejoining` follows, do as the message says.",
   secret:
     "The secret was reloaded, its file is unsafe or unusable, or it still counts beside peer certificates. Correct the file or the peer URL, unless the level is info.",
   "secret-made": "A new secret was made. Copy it to the other machines.",

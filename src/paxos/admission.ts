@@ -71,6 +71,9 @@ export function maySay(state: ReplicaState, header: Header, peer: Peer, kind: Me
   if (sender === "anyone") {
     return true;
   }
+  if (state.founding.claimants.size > 0) {
+    return false;
+  }
   // Until our identity is synced, a reply would carry an id that a crash could make us forget.
   if (!hasIdentity(state) || !isNamed(state) || !sameCluster(state, header) || peer.hello === null || header.from !== peer.replica) {
     return false;

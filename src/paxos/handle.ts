@@ -12,10 +12,10 @@ import { handOverAsAsked, tickPriority, withdraw } from "./liveness/priority.js"
 import { onRead, onReadCancel, tickReads, voidRounds } from "./liveness/read-index.js";
 import { hastenResend, tickResend } from "./liveness/resend.js";
 import { tickAutopilot } from "./membership/autopilot.js";
+import { askCaller, forgetCallers } from "./membership/callers.js";
 import { onChangeRequest, pumpChanges } from "./membership/change-requests.js";
 import { forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
 import { askToJoin } from "./membership/joining.js";
-import { askCaller, forgetCallers } from "./membership/lone-founder.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
 import { persistDecided } from "./membership/settling.js";

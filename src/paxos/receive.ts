@@ -10,10 +10,10 @@ import { onPing, onPong } from "./liveness/ping-handlers.js";
 import { onPriority } from "./liveness/priority.js";
 import { onReadIndex, onReadIndexReply } from "./liveness/read-index.js";
 import { noteAccepted, onFailing } from "./liveness/resend.js";
+import { isCall, onCallerHello, onCallerReply } from "./membership/callers.js";
 import { onChange, onChangeReply, pumpChanges } from "./membership/change-requests.js";
 import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
-import { foundsAlone, isCall, onCallerHello, onCallerReply } from "./membership/lone-founder.js";
 import { takeListedAddress } from "./membership/moving.js";
 import { hearSettled } from "./membership/reconfiguration.js";
 import { onSettleAck } from "./membership/settling.js";
@@ -58,7 +58,7 @@ export function onReceive(state: ReplicaState, out: Outbox, { address, header, m
   return true;
 }
 
-/** Only a lone founder listens to a server that is no peer. */
+/** Only a founder listens to a server that is no peer. */
 function onUnknownSender(state: ReplicaState, out: Outbox, { address, header, message }: Received): boolean {
   if (isCall(state, address, header)) {
     if (message.kind === "hello") {
@@ -69,7 +69,7 @@ function onUnknownSender(state: ReplicaState, out: Outbox, { address, header, me
     return message.kind === "hello" || message.kind === "joinReply";
   }
   // A joining server gets to know the members from the roster, and a lone one hears new servers once it has founded its cluster.
-  if (state.options.join.length === 0 && (hasIdentity(state) || !foundsAlone(state))) {
+  if (state.options.join.length === 0 && (hasIdentity(state) || state.options.list.length > 1)) {
     const alike = state.options.list.find((listed) => mayBeSameAddress(listed, address));
     const remedy = alike === undefined ? "check both lists" : `if it is ${alike}, spell it in the same way on every server`;
     notice(state, out, "warn", "unlisted-peer", `${address} speaks to this server, but is not in its list of replicas: ${remedy}.`);

@@ -164,16 +164,15 @@ export function forgetDeadFounders(state: ReplicaState): void {
   }
 }
 
-/** Whether a lone server must still wait for the members of an existing cluster: for their call, their answer, or to join them. */
+/** Whether a new server must still wait for the members of an existing cluster: for their call, their answer, or to join them. */
 function awaitsCallers(state: ReplicaState): boolean {
   const { options, founding, peers } = state;
-  if (options.list.length > 1 || fingerprintOf(state.durable) !== undefined) {
-    return false;
-  }
+  const wasCaller = ({ address }: Peer): boolean => !options.list.includes(address) && !options.join.includes(address);
   return (
-    state.now - founding.startedAt < micros(options.foundingWaitMs ?? 0) ||
-    [...founding.callers.values()].some(({ isCleared }) => !isCleared) ||
-    [...peers.values()].some(({ replica }) => replica !== UNASSIGNED)
+    fingerprintOf(state.durable) === undefined &&
+    (state.now - founding.startedAt < micros(options.foundingWaitMs ?? 0) ||
+      [...founding.callers.values()].some(({ isCleared }) => !isCleared) ||
+      [...peers.values()].some((peer) => peer.replica !== UNASSIGNED && wasCaller(peer)))
   );
 }
 
@@ -286,9 +285,9 @@ export function onGenesis(state: ReplicaState, out: Outbox, peer: Peer, genesis:
     if (durable.clusterId === genesis.clusterId) {
       persist(state, out, [], [{ to: [peer.address], message: { kind: "genesisAck", clusterId: genesis.clusterId } }]);
     }
-    return;
+  } else if (!awaitsCallers(state)) {
+    giveGenesis(state, out, genesis); // no ballot is drawn without it, so each founder can hold the founding up
   }
-  giveGenesis(state, out, genesis);
 }
 
 /** Takes the identity that the first configuration gives to our disk, if it gives one. */

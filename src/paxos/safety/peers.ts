@@ -105,6 +105,9 @@ export function hasQuorum(
   isIn: (replica: ReplicaId) => boolean,
   configuration: Configuration = currentConfiguration(state),
 ): boolean {
+  if (state.founding.claimants.size > 0) {
+    return false;
+  }
   return state.options.quorum === "majority" ? isMajority(configuration, isIn) : isQuorum(configuration, isIn);
 }
 
@@ -135,10 +138,14 @@ export function isFounded(state: ReplicaState): boolean {
 }
 
 /**
- * Whether this server founded an empty cluster alone, and its configuration has never changed. `synod restore` writes such a first
+ * Whether this server founded an empty cluster, whose configuration has never changed. `synod restore` writes such a first
  * configuration too, but without the label, which only a running server has.
  */
-export function isLoneFounder(state: ReplicaState): boolean {
+export function isFounder(state: ReplicaState): boolean {
   const configuration = hasIdentity(state) ? currentConfiguration(state) : null;
-  return configuration?.epoch === FOUNDING_EPOCH && configuration.roster.length === 1 && configuration.roster[0]?.label !== undefined;
+  return configuration?.epoch === FOUNDING_EPOCH && configuration.roster[0]?.label !== undefined;
+}
+
+export function isLoneFounder(state: ReplicaState): boolean {
+  return isFounder(state) && currentConfiguration(state).roster.length === 1;
 }

@@ -74,7 +74,7 @@ export type ReplicaOptions = {
   readonly join: readonly Address[];
   /** Whether a joining server asks to become a voter once it has caught up. */
   readonly electable: boolean;
-  /** How long an empty server that lists only itself waits for a call from an existing cluster before it founds one. Default 0. */
+  /** How long an empty server waits for a call from an existing cluster before it founds one; infinite if it must not. Default 0. */
   readonly foundingWaitMs?: number;
   /** A coordinator hands over to a voter whose priority is higher. Default 0. */
   readonly priority?: number;
@@ -163,7 +163,7 @@ export type Peer = {
   losses: number;
 };
 
-/** A member of another cluster that calls a lone founder (membership/lone-founder.ts). `isCleared`: it has said that we are not its member. */
+/** A member of another cluster that calls a founder (membership/callers.ts). `isCleared`: it has said that we are not its member. */
 export type Caller = { readonly header: Header; readonly hello: Hello; readonly lastHeard: Micros; isCleared: boolean };
 
 /** The autopilot's observations of one member (autopilot.ts). Each time is null while its condition does not hold. */
@@ -408,6 +408,8 @@ export type ReplicaState = {
     /** Founders whose address has said Hello as a new server on another disk, since we have Genesis. */
     readonly replaced: Set<ReplicaId>;
     readonly callers: Map<Address, Caller>;
+    /** Callers whose cluster has a member at our address. While there is one, this founder takes no part in its own cluster. */
+    readonly claimants: Set<Address>;
     /** When this life began. */
     startedAt: Micros;
     /** Our own identity record; Genesis is sent once it is synced. */
@@ -540,7 +542,15 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     lagging: null,
     catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), isTrimDue: false, receiving: null, arrivals: [] },
     reads: { local: new Map(), queue: [], rounds: new Map(), current: null },
-    founding: { holders: new Set(), replaced: new Set(), callers: new Map(), startedAt: 0, identityLsn: null, joining: null },
+    founding: {
+      holders: new Set(),
+      replaced: new Set(),
+      callers: new Map(),
+      claimants: new Set(),
+      startedAt: 0,
+      identityLsn: null,
+      joining: null,
+    },
     membership: {
       noted: null,
       settling: null,

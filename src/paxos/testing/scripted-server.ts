@@ -21,7 +21,6 @@ import {
   checkReplica,
   checkSettled,
   checkSynced,
-  createHistory,
   entriesOf,
   type History,
   historyAfterRecovery,
@@ -120,9 +119,9 @@ export class ScriptedServer {
   }
 
   /** The cluster that it founds gets another id than the first, and is judged by itself. */
-  foundApart(): void {
+  foundApart(history: History): void {
     this.options = { ...this.options, seed: this.options.seed + 1000 };
-    this.history = createHistory();
+    this.history = history;
   }
 
   /** Makes the empty disk that of a restored founder, with the state after `batch` in slot 1. */

@@ -2,10 +2,11 @@
  * Runs one dialogue of a transcript: each line above the rule is a command, the lines it returns are the dialogue. Commands
  * set up disks, hold and lose messages, and let time pass; all that is said below the rule comes from the real core.
  */
+
 import { assert, present } from "../../base/assert.js";
 import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
 import { utf8Encode } from "../../base/utf8.js";
-import { checkSynced } from "../invariants/cluster.js";
+import { checkSynced, createHistory } from "../invariants/cluster.js";
 import { blockedSentence, isActiveCoordinator, type ReplicaOptions, statusOf } from "../replica.js";
 import { commandsBatch } from "../terms/batch.js";
 import { genesisConfiguration } from "../terms/configuration.js";
@@ -147,9 +148,13 @@ export class Runner {
       case "lead":
         this.cluster.leads.set(names[0] ?? "", names[1] ?? "");
         return true;
-      case "apart":
-        this.cluster.server(names[0] ?? "").foundApart();
+      case "apart": {
+        const history = createHistory();
+        for (const name of names) {
+          this.cluster.server(name).foundApart(history);
+        }
         return true;
+      }
       case "other-cluster":
         this.foundElsewhere(names);
         return true;

@@ -9,6 +9,12 @@ import { differencesOf } from "./explain.js";
 
 /** A server waits for the Hellos of `awaited` before it has an identity, and after that until they have Genesis on disk. */
 export function foundingSentence(state: ReplicaState, awaited: readonly Address[]): string {
+  if (!hasIdentity(state) && fingerprintOf(state.durable) === undefined && state.options.foundingWaitMs === Number.POSITIVE_INFINITY) {
+    return (
+      "This server's disk is empty, and its founded_file says that its cluster exists. It waits for a member that has the data. " +
+      "If none is left, restore a backup. To found a new, empty cluster, delete that file and restart, on every founder."
+    );
+  }
   if (awaited.length === 0) {
     return `The cluster is being founded.${callersText(state)}`;
   }
@@ -16,6 +22,16 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
     ? [currentConfiguration(state).roster.length, "joined it", wayOnAfterGenesis(state, awaited)]
     : [state.options.list.length, "said hello", wayOnBeforeGenesis(state, awaited)];
   return `The cluster is being founded: ${total - awaited.length} of ${total} servers have ${done}; waiting for ${awaited.join(", ")}. ${wayOn}`;
+}
+
+/** Why this founder does not serve; null if no other cluster claims its address. */
+export function claimedText({ founding, options }: ReplicaState): string | null {
+  const [claimant] = founding.claimants;
+  return claimant === undefined
+    ? null
+    : `${claimant} belongs to another cluster, which has a member at ${options.address}. This server does not serve while it is called from ` +
+        "there. If that cluster is obsolete, stop its servers. Otherwise this one was founded on disks that had lost their data: set the " +
+        "data directory of each founder aside, and start it with an empty one. The writes that they acknowledged are only in those directories.";
 }
 
 function callersText({ founding }: ReplicaState): string {

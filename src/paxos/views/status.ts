@@ -22,7 +22,7 @@ import type { DiskState } from "../terms/message.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { diskOf, disksSentence } from "./disks.js";
 import { awaitedForFounding, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
-import { foundingSentence } from "./founding.js";
+import { claimedText, foundingSentence } from "./founding.js";
 import { quorumDisks, riskSentence } from "./risk.js";
 
 /** A server that this one knows: a member of the roster, or a non-member (`kind` other). An unknown label is empty. */
@@ -259,9 +259,9 @@ function hasLostDisk(state: ReplicaState, replica: ReplicaId): boolean {
 
 /** Why nothing can be decided now, and what is needed; null when nothing stands in the way. */
 export function blockedSentence(state: ReplicaState): string | null {
-  const joining = joiningText(state);
-  if (joining !== null) {
-    return joining;
+  const elsewhere = joiningText(state) ?? claimedText(state);
+  if (elsewhere !== null) {
+    return elsewhere;
   }
   if (isQuarantined(state)) {
     return quarantineText(state);

@@ -1,17 +1,19 @@
 /**
- * Keeps a server that lists only itself from being a second store (PROTOCOL §4.8). It may be the first member of a cluster that has grown
- * since, started on an empty disk with its old settings. Its only sign of that is a call from the other members.
+ * Keeps founders from being a second store (PROTOCOL §4.8). They may be the first members of a cluster that has grown since, started on
+ * empty disks with their old settings. Their only sign of that is a call from the other members.
  *
  * A call alone proves nothing, because servers also dial addresses that only their settings name. So the founder asks each caller, with
  * the Hello of a new server, and the JoinReply says whether the caller's roster lists this address.
  */
 import { LEVEL_MIN } from "../../base/levels.js";
-import { hasIdentity, isLoneFounder } from "../safety/peers.js";
+import { hasIdentity, isFounder, isLoneFounder } from "../safety/peers.js";
+import { stepDown } from "../safety/proposer.js";
 import { enterQuarantine } from "../safety/quarantine.js";
 import { type Address, NO_CLUSTER, NO_LINEAGE, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
 import type { Header, Hello, JoinReply } from "../terms/message.js";
 import { notice, type Outbox } from "../terms/outbox.js";
 import { type Caller, micros, type ReplicaState } from "../terms/state.js";
+import { claimedText } from "../views/founding.js";
 import { onHello, plainHello, SILENT_MS } from "./founding.js";
 import { onJoinReply } from "./joining.js";
 import { fingerprintOf } from "./restored.js";
@@ -19,15 +21,14 @@ import { addPeer, PEERS_MAX } from "./strangers.js";
 
 const NAMELESS: Header = { clusterId: NO_CLUSTER, lineage: NO_LINEAGE, from: UNASSIGNED, epoch: 0 };
 
-/** Whether this server is about to found an empty cluster of one, or has done so. A restored one is meant to replace the old cluster. */
-export function foundsAlone(state: ReplicaState): boolean {
-  const { list, join } = state.options;
-  return hasIdentity(state) ? isLoneFounder(state) : list.length === 1 && join.length === 0 && fingerprintOf(state.durable) === undefined;
-}
-
-/** Whether a message from an unknown address is a call from a member of another cluster to a lone founder. */
+/**
+ * Whether a message from an unknown address is a call from a member of another cluster, and this server is about to found an empty
+ * cluster or has done so. A restored one is meant to replace the old cluster.
+ */
 export function isCall(state: ReplicaState, address: Address, { from, clusterId }: Header): boolean {
-  return from !== UNASSIGNED && clusterId !== state.durable.clusterId && address !== state.options.address && foundsAlone(state);
+  const { options, durable } = state;
+  const founds = hasIdentity(state) ? isFounder(state) : options.join.length === 0 && fingerprintOf(durable) === undefined;
+  return from !== UNASSIGNED && clusterId !== durable.clusterId && address !== options.address && founds;
 }
 
 /** Asks the caller at each of its Hellos until it has answered, and again when its configuration has changed. */
@@ -58,7 +59,10 @@ export function askCaller(state: ReplicaState, out: Outbox, address: Address): v
   }
 }
 
-/** A server that the caller lists joins its cluster. If it has founded one already, its disk can take no other identity, so it stops. */
+/**
+ * A server that the caller lists joins its cluster. If it has founded one already, its disk can take no other identity. A lone founder
+ * then stops for good. One of several stops only while it is called, so that a forgotten server of a former cluster ruins no living one.
+ */
 export function onCallerReply(state: ReplicaState, out: Outbox, address: Address, reply: JoinReply): void {
   const { founding } = state;
   const caller = founding.callers.get(address);
@@ -67,12 +71,17 @@ export function onCallerReply(state: ReplicaState, out: Outbox, address: Address
   }
   if (!reply.listed) {
     caller.isCleared = true;
+    founding.claimants.delete(address);
     out.push({ kind: "forget", address }); // it stops calling once we are silent
     notice(state, out, "info", "caller", `${address} calls from another cluster, of which this server is no member: it is ignored.`);
-  } else if (hasIdentity(state)) {
+  } else if (isLoneFounder(state)) {
     founding.joining = { via: address, listed: true };
     notice(state, out, "error", "second-store", `${address} belongs to another cluster, which has a member at ${state.options.address}.`);
     enterQuarantine(state, out, { slot: slot(Math.max(1, state.decided)), cause: "log" });
+  } else if (hasIdentity(state)) {
+    founding.claimants.add(address);
+    stepDown(state, out, "another cluster has a member at this address");
+    notice(state, out, "error", "second-store", claimedText(state) ?? "");
   } else {
     founding.callers.delete(address);
     const peer = addPeer(state, out, address);
@@ -83,7 +92,7 @@ export function onCallerReply(state: ReplicaState, out: Outbox, address: Address
 
 /** Forgets callers that have gone silent, or have become peers. */
 export function forgetCallers(state: ReplicaState, out: Outbox): void {
-  const { callers } = state.founding;
+  const { callers, claimants } = state.founding;
   for (const [address, { lastHeard, isCleared }] of callers) {
     if (state.peers.has(address)) {
       callers.delete(address);
@@ -92,6 +101,11 @@ export function forgetCallers(state: ReplicaState, out: Outbox): void {
       if (!isCleared) {
         out.push({ kind: "forget", address });
       }
+    }
+  }
+  for (const claimant of claimants) {
+    if (!callers.has(claimant)) {
+      claimants.delete(claimant);
     }
   }
 }
