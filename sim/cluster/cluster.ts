@@ -242,7 +242,7 @@ function configOf(
     clientCertificate: null,
     peerCertificate: null,
     ...{ cipherSuites: null, selfSigned: "false", tlsMinVersion: "TLS1.2", tlsMaxVersion: "TLS1.3" },
-    ...{ rootPassword: null, rootPasswordFile: null, jwtKey: null, jwtPublicKey: null, peerNames: null },
+    ...{ foundedFile: null, rootPassword: null, rootPasswordFile: null, jwtKey: null, jwtPublicKey: null, peerNames: null },
     jwtMethod: users?.isSigned === true ? "HS256" : "none",
     tokenTtlMs: users?.tokenTtlMs ?? defaults.tokenTtlMs,
     certUsers: "true",

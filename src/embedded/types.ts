@@ -172,6 +172,8 @@ export type ClusterOptions = {
   readonly stableMs?: Duration;
   /** Default for an embedded server: 0. */
   readonly foundingWaitMs?: Duration;
+  /** A file outside `dataDir` that a member makes. Once it exists, a server with an empty `dataDir` only joins its cluster. */
+  readonly foundedFile?: string;
   /** With `quorum: "shrinking"`: minimum number of voters that `removeAfterMs` leaves. */
   readonly minVoters?: number;
   /** The coordinator hands over to a voter with a higher number that keeps up. Default 0. */

@@ -30,6 +30,7 @@ import type { Logger } from "../server/logger.js";
 import { buildOf } from "../server/loop/replica-options.js";
 import type { Server } from "../server/server.js";
 import type { Disk } from "./directory/disk.js";
+import { obeyFoundedFile, writeFoundedFile } from "./founded-file.js";
 import { WEB_FOLDER } from "./package.js";
 import type { Supervisor } from "./supervisor.js";
 import { type Credentials, exposureOf, type Ports } from "./tls/credentials.js";
@@ -103,6 +104,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   });
   const { server, config } = await loadServer({
     ...given,
+    config: obeyFoundedFile(given.config),
     clock,
     random: new NodeRandom(),
     network: supervisor?.networkOver(network) ?? network,
@@ -143,6 +145,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   credentials.watch(ports, network, () => server.rights.tellOfRights());
   disk.onFailure((failure) => server.fatal(failure));
   await server.start();
+  void writeFoundedFile(config, server, log);
   warnIfOpen(parts, server);
   userParts.rootPassword.start(server);
   return {

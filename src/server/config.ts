@@ -87,11 +87,8 @@ export const SETTING_TABLE = {
   ),
   join: text("addresses", "127.0.0.1:9000", "to join a running cluster: my_paxos of some of its servers (needs an empty data_dir)"),
   electable: choice(["true", "false"], "true", "if false, a new server is a learner until you run: synod member promote"),
-  foundingWaitMs: number(
-    "duration",
-    [0, 1000, HOUR],
-    "how long an empty server that lists only itself waits for a call from its former cluster; synod up: 0",
-  ),
+  foundingWaitMs: number("duration", [0, 1000, HOUR], "how long an empty founder waits for a call from its former cluster; synod up: 0"),
+  foundedFile: text("path", "/etc/synod/founded", "file outside data_dir that a member makes; once it exists, an empty server only joins"),
   forceNewCluster: choice(["true", "false"], "false", "after the quorum is lost for good: make this server the only member; acts once"),
   name: text("name", "node1", "name of this server in lists of members; default: my_paxos"),
   clientListen: text("addresses", "127.0.0.1:8000", "addresses or unix://PATH to listen on for clients; my_addr is then only advertised"),
@@ -323,6 +320,7 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   /** The suites of TLS 1.2 to offer with certificates, by their IANA names; null: the default ones. */
   readonly cipherSuites: readonly string[] | null;
   /** The files of the settings with these names; absolute. Null if not given. */
+  readonly foundedFile: string | null;
   readonly rootPasswordFile: string | null;
   readonly jwtKey: string | null;
   readonly jwtPublicKey: string | null;

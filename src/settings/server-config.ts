@@ -89,6 +89,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     secretFile: path("secret_file") ?? usualSecretFile(),
     secret: overridesEnvironment(merged, "secret_file") ? null : (options.secret ?? null),
     ...tls,
+    foundedFile: foundedFile(path("founded_file"), dataDir),
     rootPasswordFile: path("root_password_file") ?? null,
     rootPassword: overridesEnvironment(merged, "root_password_file") ? null : (options.rootPassword ?? null),
     ...jwtFiles(path, scalars),
@@ -386,4 +387,11 @@ function defaultPath({ name }: Setting, merged: RawSettings, workingDir: string)
 /** `./synod-data/127.0.0.1_9000` for that Paxos address: one per server, so that several run from one folder. */
 function defaultDataDir(paxosAddress: string, workingDir: string): string {
   return resolve(workingDir, DATA_DIR_PARENT, paxosAddress.replace(/[^A-Za-z0-9.-]/g, "_"));
+}
+
+function foundedFile(path: string | undefined, dataDir: string): string | null {
+  if (path !== undefined && `${path}/`.startsWith(`${dataDir}/`)) {
+    throw new SettingError(`founded_file is inside data_dir ${dataDir}, and would be lost with it`, "a path on another disk");
+  }
+  return path ?? null;
 }

@@ -64,6 +64,7 @@ test("defaults", () => {
     tlsMinVersion: "TLS1.2",
     tlsMaxVersion: "TLS1.3",
     rootPassword: null,
+    foundedFile: null,
     rootPasswordFile: null,
     bcryptCost: 10,
     tokenTtlMs: 300_000,

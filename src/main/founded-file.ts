@@ -1,0 +1,38 @@
+/** The setting `founded_file`: a mark outside the data directory that outlives its loss, and keeps an empty server from founding a cluster. */
+import { statSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { messageOf } from "../base/errors.js";
+import type { ServerConfig } from "../server/config.js";
+import { until } from "../server/lifecycle/waiting.js";
+import type { Logger } from "../server/logger.js";
+import type { Server } from "../server/server.js";
+
+const TEXT = "A cluster of Synod has been founded. While this file exists, a server with an empty data directory only joins it.\n";
+
+/** A path that cannot be read counts as marked: in doubt, a server founds nothing. */
+function isMarked(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) !== undefined;
+  } catch {
+    return true;
+  }
+}
+
+/** With the mark, a founder waits for the members of its cluster for ever. */
+export function obeyFoundedFile(config: ServerConfig): ServerConfig {
+  return config.foundedFile !== null && isMarked(config.foundedFile) ? { ...config, foundingWaitMs: Number.POSITIVE_INFINITY } : config;
+}
+
+/** Makes the mark once the server is a member. Never rejects. */
+export async function writeFoundedFile({ foundedFile: path }: ServerConfig, server: Server, log: Logger): Promise<void> {
+  if (path === null || isMarked(path)) {
+    return;
+  }
+  await until(server.clock, () => server.identity !== null || server.life.phase === "ended", Number.POSITIVE_INFINITY);
+  if (server.identity !== null) {
+    await writeFile(path, TEXT, { flush: true }).catch((error: unknown) => {
+      const risk = "Until it exists, servers that have all lost their data found a new cluster";
+      log.log("warn", "configuration", `founded_file cannot be made: ${messageOf(error)}. ${risk}.`);
+    });
+  }
+}
