@@ -84,6 +84,11 @@ export class CutNetwork {
     return `${this.subnet}.${host + 1}`;
   }
 
+  /** Where the hosts reach the test. */
+  get ownAddress(): string {
+    return `${this.subnet}.${OWN_HOST}`;
+  }
+
   /** The command line that runs `command` on `host`. */
   commandOn(host: number, command: readonly string[]): readonly string[] {
     return ["ip", "netns", "exec", `host${host}`, ...command];

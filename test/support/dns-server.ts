@@ -30,19 +30,19 @@ export type DnsServer = {
   close(): void;
 };
 
-/** Brings loopback up, and serves `zone` on it. The server does not keep the process alive. */
-export async function startDnsServer(zone: Zone): Promise<DnsServer> {
+/** Brings loopback up, and serves `zone` at the IP address `at`. The server does not keep the process alive. */
+export async function startDnsServer(zone: Zone, at = "127.0.0.1"): Promise<DnsServer> {
   for (const kind of ["mnt", "net"]) {
     assert.notEqual(readlinkSync(`/proc/self/ns/${kind}`), readlinkSync(`/proc/${process.ppid}/ns/${kind}`), "only within a networkTest");
   }
   const file = join(tmpdir(), "resolv.conf");
-  writeFileSync(file, "nameserver 127.0.0.1\nsearch test\n");
+  writeFileSync(file, `nameserver ${at}\nsearch test\n`);
   execFileSync("mount", ["--bind", file, "/etc/resolv.conf"]);
   execFileSync("ip", ["link", "set", "lo", "up"]);
   const socket = createSocket("udp4");
   const server: DnsServer = { zone, asked: [], close: () => socket.close() };
   socket.on("message", (query, { port, address }) => socket.send(answer(server, query), port, address));
-  await once(socket.bind(53, "127.0.0.1"), "listening");
+  await once(socket.bind(53, at), "listening");
   socket.unref();
   return server;
 }
