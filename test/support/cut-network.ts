@@ -11,6 +11,8 @@ const SUBNET = "10.93.0";
 /** The address of the test itself, whose cable is never pulled. */
 const OWN_HOST = 254;
 
+/** A bridge without an address of its own takes that of a cable, and hosts lose packets to the test whenever that one is pulled. */
+const SWITCH_CARD = "02:00:00:00:00:fe";
 /** Where packets go that are to be lost: a network card that nobody has. */
 const NOBODY = "02:00:00:00:de:ad";
 /** The pipe that stands in for a delay: a few times less than a cluster under load wants to send, so that packets queue. */
@@ -64,7 +66,7 @@ export class CutNetwork {
     run("mount", "-t", "tmpfs", "none", "/run"); // where `ip` keeps the names of namespaces; ours alone
     run("mkdir", "/run/netns");
     run("ip", "link", "set", "lo", "up");
-    run("ip", "link", "add", SWITCH, "type", "bridge");
+    run("ip", "link", "add", SWITCH, "address", SWITCH_CARD, "type", "bridge");
     run("ip", "address", "add", `${subnet}.${OWN_HOST}/24`, "dev", SWITCH);
     run("ip", "link", "set", SWITCH, "up");
     for (let host = 0; host < size; host++) {
