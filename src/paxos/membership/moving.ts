@@ -49,7 +49,12 @@ export function takeListedAddress(state: ReplicaState, out: Outbox, header: Head
   if (listed === undefined || listed !== to || listed === options.address || !sameCluster(state, header)) {
     return;
   }
-  const list = [listed, ...options.list.filter((other) => other !== listed && other !== options.address)];
+  // With etcd's flags, a server that did not find itself in its list has dropped that list.
+  const given =
+    options.list.length === 1 && options.join.length === 0
+      ? currentConfiguration(state).roster.map(({ address }) => address)
+      : options.list;
+  const list = [...new Set([listed, ...given])].filter((other) => other !== options.address);
   state.options = { ...options, address: listed, list };
   if (state.peers.delete(listed)) {
     out.push({ kind: "forget", address: listed });
