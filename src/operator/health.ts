@@ -1,8 +1,10 @@
 /** Summarises the rows of `synod status` as one sentence plus notes. It must never ask a server. */
 import type { StatusResponse } from "../gen/admin_pb.js";
+import { isWhole, newest, workingView } from "./diagnosis.js";
+import { clustersOf, DIFFERENT_DATA, differenceNotes, differingSettings, groupsOf, nameOf } from "./differences.js";
 import { runs, type ServerRow } from "./gather.js";
 import { rollbackLines, upgradeLine } from "./levels.js";
-import { configurationLine, describeMember, isAble, isQuorumIn, memberNote, membersOf, newestOf, promotesByItself } from "./members.js";
+import { configurationLine, describeMember, isAble, isOneDiskEnough, memberNote, membersOf, newestOf, spareOf } from "./members.js";
 
 /**
  * `healthy`: all servers work and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written;
@@ -17,9 +19,6 @@ export type Health = {
   /** Further sentences: who does not answer, what blocks, the servers' own warnings, states that differ. */
   readonly notes: readonly string[];
 };
-
-/** The start of the note that reports two servers with different states. */
-export const DIFFERENT_DATA = "DIFFERENT DATA";
 
 /** Judges `rows`. */
 export function judge(rows: readonly ServerRow[]): Health {
@@ -67,20 +66,6 @@ function coordinatorName({ role, replicaId, coordinator, members }: StatusRespon
   return id ? `server ${id}` : coordinator;
 }
 
-/** The status of the working coordinator or, if that gave us none, of a server that hears it. Undefined if nothing can be written. */
-export function workingView(rows: readonly ServerRow[]): StatusResponse | undefined {
-  const answers = rows.flatMap((row) => row.status ?? []);
-  const working = answers.filter(({ blocked }) => blocked === "");
-  const hearsOne = ({ coordinator, live }: StatusResponse): boolean =>
-    live.includes(coordinator) && !answers.some(({ paxosAddress }) => paxosAddress === coordinator);
-  return working.find(({ role }) => role === "coordinator") ?? working.find(hearsOne);
-}
-
-/** The servers that answer, by the id of their cluster. */
-export function clustersOf(rows: readonly ServerRow[]): ReadonlyMap<string, readonly ServerRow[]> {
-  return groupsOf(rows, ({ status }) => (status?.clusterId ? [status.clusterId] : []));
-}
-
 /** `1 of 3 servers answer, 2 refuse us`. */
 function countText(rows: readonly ServerRow[]): string {
   const count = (isCounted: (row: ServerRow) => boolean): number => rows.filter(isCounted).length;
@@ -124,12 +109,6 @@ function listed(servers: ReadonlyArray<{ readonly paxosAddress: string }>): stri
   return servers.map(({ paxosAddress }) => paxosAddress).join(", ");
 }
 
-/** How many voters may fail at the same time; with the autopilot more may, one after another. */
-export function spareOf(view: StatusResponse): number {
-  const able = view.voters.filter((voter) => isAble(view, voter)).length;
-  return able - (Math.floor(view.voters.length / 2) + 1);
-}
-
 function spareText(view: StatusResponse): string {
   const { voters, configuration } = view;
   const spare = spareOf(view);
@@ -140,64 +119,6 @@ function spareText(view: StatusResponse): string {
     return "; ONE VOTER IS LEFT: every write is on one disk";
   }
   return `; ${spare <= 0 ? "no further server may fail" : `${spare} more may fail`}${isOneDiskEnough(view) ? "; one disk is a quorum" : ""}`;
-}
-
-/** Whether a write can be acknowledged when only one disk has it. */
-export function isOneDiskEnough(view: StatusResponse): boolean {
-  return view.voters.some((alone) => isQuorumIn(view, (voter) => voter === alone));
-}
-
-/** Warnings of settings that should be the same on all servers, and are not. */
-export function differingSettings(rows: readonly ServerRow[]): readonly string[] {
-  return [...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
-}
-
-/** While the secret is being changed, servers have several. One that all know is enough. */
-function differentSecrets(rows: readonly ServerRow[]): readonly string[] {
-  const telling = rows.filter(({ status }) => status !== undefined && status.secretFingerprints.length > 0);
-  const groups = groupsOf(telling, ({ status }) => status?.secretFingerprints ?? []);
-  return telling.length === 0 || [...groups.values()].some((group) => group.length === telling.length)
-    ? []
-    : [
-        `The servers have different secrets: ${groupsText(groups)}. A secret, and a link of synod console, work only where that secret is. Copy one secret file to all servers.`,
-      ];
-}
-
-function differentTokens(rows: readonly ServerRow[]): readonly string[] {
-  const groups = groupsOf(rows, ({ status }) => (status?.tokenKey ? [status.tokenKey] : []));
-  return groups.size < 2
-    ? []
-    : [
-        `The servers check tokens with different keys: ${groupsText(groups)}. A login at one can fail at another with "invalid auth token". Give all the same jwt_method and jwt_key.`,
-      ];
-}
-
-/** `a1 at 10.0.0.1:8000; b2 at 10.0.0.2:8000, 10.0.0.3:8000`. */
-export function groupsText(groups: ReadonlyMap<string, readonly ServerRow[]>): string {
-  return [...groups].map(([value, group]) => `${value} at ${group.map(nameOf).join(", ")}`).join("; ");
-}
-
-/** A warning if only some of the servers that answer run with `quorum: majority`. */
-function mixedPolicies(rows: readonly ServerRow[]): readonly string[] {
-  const answering = rows.filter(({ status }) => status !== undefined);
-  const others = answering.filter(({ status }) => status?.quorum !== "majority");
-  return others.length === 0 || others.length === answering.length
-    ? []
-    : [`The guarantees of quorum majority do not hold yet: restart ${others.map(nameOf).join(", ")} with that setting too.`];
-}
-
-/** Whether the configuration is settled and every electable member votes. */
-function isWhole(view: StatusResponse): boolean {
-  const isWaiting = promotesByItself(view) && view.members.some(({ kind, electable }) => kind === "observer" && electable);
-  return view.configuration?.settled !== false && !isWaiting;
-}
-
-/** The most advanced server's view, for use without a coordinator. */
-export function newest(answers: readonly StatusResponse[]): StatusResponse | undefined {
-  return answers.reduce<StatusResponse | undefined>(
-    (best, one) => (best === undefined || one.decidedSlot > best.decidedSlot ? one : best),
-    undefined,
-  );
 }
 
 /** Empty if the server reports no configuration. */
@@ -235,45 +156,4 @@ function warningNotes(rows: readonly ServerRow[]): readonly string[] {
 
 function grouped(rows: readonly ServerRow[], sentences: (row: ServerRow) => readonly string[]): readonly string[] {
   return [...groupsOf(rows, sentences)].map(([sentence, sayers]) => `${sayers.map(nameOf).join(", ")}: ${sentence}`);
-}
-
-function groupsOf(rows: readonly ServerRow[], keysOf: (row: ServerRow) => readonly string[]): ReadonlyMap<string, readonly ServerRow[]> {
-  const groups = new Map<string, readonly ServerRow[]>();
-  for (const row of rows) {
-    for (const key of keysOf(row)) {
-      groups.set(key, [...(groups.get(key) ?? []), row]);
-    }
-  }
-  return groups;
-}
-
-/** Equal applied slots must show equal states, and all servers one cluster: anything else is damage, never lag. */
-function differenceNotes(rows: readonly ServerRow[]): readonly string[] {
-  // A server in quarantine is blocked by its divergence, and that note has the remedy.
-  const diverged = rows.flatMap(({ status }) => (status?.divergence && status.divergence !== status.blocked ? [status.divergence] : []));
-  const notes = diverged.map((text) => `${DIFFERENT_DATA}: ${text} Stop writing, and keep all data directories.`);
-  const clusters = clustersOf(rows);
-  if (clusters.size > 1) {
-    notes.push(`the servers belong to ${clusters.size} different clusters: ${[...clusters.keys()].join(", ")}`);
-  }
-  const states = new Map<string, { readonly hash: string; readonly name: string }>();
-  for (const row of rows) {
-    if (row.status === undefined || row.status.stateHash === "") {
-      continue;
-    }
-    const key = `${row.status.clusterId} ${row.status.appliedSlot}`;
-    const other = states.get(key);
-    if (other !== undefined && other.hash !== row.status.stateHash) {
-      notes.push(
-        `${DIFFERENT_DATA}: ${other.name} and ${nameOf(row)} applied slot ${row.status.appliedSlot} and hold different states; stop writing and keep both data directories`,
-      );
-    }
-    states.set(key, { hash: row.status.stateHash, name: nameOf(row) });
-  }
-  return notes;
-}
-
-/** How notes name a server: as the table does. */
-function nameOf(row: ServerRow): string {
-  return row.endpoint === "" ? row.paxosAddress : row.endpoint;
 }

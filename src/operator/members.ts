@@ -99,3 +99,14 @@ export function memberNote(view: StatusResponse, member: Member): string {
   }
   return returns ? "becomes a voter once it has caught up" : `has no vote; synod member promote ${member.replicaId} gives it one`;
 }
+
+/** How many voters may fail at the same time; with the autopilot more may, one after another. */
+export function spareOf(view: StatusResponse): number {
+  const able = view.voters.filter((voter) => isAble(view, voter)).length;
+  return able - (Math.floor(view.voters.length / 2) + 1);
+}
+
+/** Whether a write can be acknowledged when only one disk has it. */
+export function isOneDiskEnough(view: StatusResponse): boolean {
+  return view.voters.some((alone) => isQuorumIn(view, (voter) => voter === alone));
+}

@@ -1,7 +1,6 @@
 /** Describes the consequences of removing a member. The coordinator decides whether the removal is allowed. */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { spareOf } from "./health.js";
-import { isQuorumIn } from "./members.js";
+import { isQuorumIn, spareOf } from "./members.js";
 
 /** Sentences, the most important first. `view`: what the coordinator said. */
 export function removalLines(

@@ -3,9 +3,11 @@
  * It must never ask a server, nor advise what can lose writes: a forced recovery is mentioned separately.
  */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
+import { type Trouble, troubleOf, workingView } from "./diagnosis.js";
+import { clustersOf, DIFFERENT_DATA, differingSettings, groupsText } from "./differences.js";
 import { type Refusal, runs, type ServerRow } from "./gather.js";
-import { clustersOf, DIFFERENT_DATA, differingSettings, groupsText, type Health, isOneDiskEnough, spareOf, workingView } from "./health.js";
-import { isQuorumIn, membersOf, promotesByItself } from "./members.js";
+import type { Health } from "./health.js";
+import { isOneDiskEnough, isQuorumIn, spareOf } from "./members.js";
 
 export type Verdict = {
   /** The problem, in a sentence or two. */
@@ -127,36 +129,6 @@ function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResp
     headline: `Writes and reads wait. ${count}, ${needed}.`,
     remedy: canReturn ? `Start ${listed(start, "or")}.${enough}` : view.blocked,
     otherwise: IF_LOST,
-  };
-}
-
-/** The servers with a problem, grouped by the problem. */
-type Trouble = {
-  readonly silent: readonly ServerRow[];
-  /** They run, and the coordinator does not hear them. */
-  readonly cutOff: readonly ServerRow[];
-  /** Their disks take no new values. */
-  readonly unfit: readonly ServerRow[];
-  /** Only we cannot reach them. */
-  readonly unreached: readonly ServerRow[];
-  readonly refusing: readonly ServerRow[];
-  /** They lack the newest slots, and vote once they have them. */
-  readonly behind: readonly Member[];
-};
-
-/** `view`: what the coordinator says, or a server that hears it. */
-function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble {
-  const members = membersOf(view);
-  const heard = new Set([view.replicaId, ...[...members, ...view.voters].flatMap(({ live, replicaId }) => (live ? [replicaId] : []))]);
-  const isHeard = ({ replicaId }: ServerRow): boolean => heard.has(BigInt(replicaId));
-  const isUnfit = ({ replicaId }: ServerRow): boolean => members.some((one) => Number(one.replicaId) === replicaId && one.disk !== "");
-  return {
-    silent: rows.filter((row) => !runs(row) && !isHeard(row)),
-    cutOff: rows.filter((row) => runs(row) && !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)),
-    unfit: rows.filter((row) => isHeard(row) && isUnfit(row)),
-    unreached: rows.filter((row) => !runs(row) && isHeard(row)),
-    refusing: rows.filter((row) => row.refusal !== undefined),
-    behind: members.filter(({ kind, electable, live }) => kind === "observer" && electable && live && promotesByItself(view)),
   };
 }
 

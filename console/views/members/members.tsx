@@ -4,7 +4,7 @@
  */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { newest } from "../../../src/operator/health.js";
+import { newest } from "../../../src/operator/diagnosis.js";
 import { configurationLine, membersOf } from "../../../src/operator/members.js";
 import { useCluster } from "../../members/context.js";
 import { NeedsRoot, ReadOnly } from "../../parts/read-only.js";

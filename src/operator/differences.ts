@@ -1,0 +1,93 @@
+/** Compares the servers' answers: their clusters, their data, and the settings that must be equal. It must never ask a server. */
+import type { ServerRow } from "./gather.js";
+
+/** The start of the note that reports two servers with different states. */
+export const DIFFERENT_DATA = "DIFFERENT DATA";
+
+/** The servers that answer, by the id of their cluster. */
+export function clustersOf(rows: readonly ServerRow[]): ReadonlyMap<string, readonly ServerRow[]> {
+  return groupsOf(rows, ({ status }) => (status?.clusterId ? [status.clusterId] : []));
+}
+
+/** Equal applied slots must show equal states, and all servers one cluster: anything else is damage, never lag. */
+export function differenceNotes(rows: readonly ServerRow[]): readonly string[] {
+  // A server in quarantine is blocked by its divergence, and that note has the remedy.
+  const diverged = rows.flatMap(({ status }) => (status?.divergence && status.divergence !== status.blocked ? [status.divergence] : []));
+  const notes = diverged.map((text) => `${DIFFERENT_DATA}: ${text} Stop writing, and keep all data directories.`);
+  const clusters = clustersOf(rows);
+  if (clusters.size > 1) {
+    notes.push(`the servers belong to ${clusters.size} different clusters: ${[...clusters.keys()].join(", ")}`);
+  }
+  const states = new Map<string, { readonly hash: string; readonly name: string }>();
+  for (const row of rows) {
+    if (row.status === undefined || row.status.stateHash === "") {
+      continue;
+    }
+    const key = `${row.status.clusterId} ${row.status.appliedSlot}`;
+    const other = states.get(key);
+    if (other !== undefined && other.hash !== row.status.stateHash) {
+      notes.push(
+        `${DIFFERENT_DATA}: ${other.name} and ${nameOf(row)} applied slot ${row.status.appliedSlot} and hold different states; stop writing and keep both data directories`,
+      );
+    }
+    states.set(key, { hash: row.status.stateHash, name: nameOf(row) });
+  }
+  return notes;
+}
+
+/** Warnings of settings that should be the same on all servers, and are not. */
+export function differingSettings(rows: readonly ServerRow[]): readonly string[] {
+  return [...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
+}
+
+/** While the secret is being changed, servers have several. One that all know is enough. */
+function differentSecrets(rows: readonly ServerRow[]): readonly string[] {
+  const telling = rows.filter(({ status }) => status !== undefined && status.secretFingerprints.length > 0);
+  const groups = groupsOf(telling, ({ status }) => status?.secretFingerprints ?? []);
+  return telling.length === 0 || [...groups.values()].some((group) => group.length === telling.length)
+    ? []
+    : [
+        `The servers have different secrets: ${groupsText(groups)}. A secret, and a link of synod console, work only where that secret is. Copy one secret file to all servers.`,
+      ];
+}
+
+function differentTokens(rows: readonly ServerRow[]): readonly string[] {
+  const groups = groupsOf(rows, ({ status }) => (status?.tokenKey ? [status.tokenKey] : []));
+  return groups.size < 2
+    ? []
+    : [
+        `The servers check tokens with different keys: ${groupsText(groups)}. A login at one can fail at another with "invalid auth token". Give all the same jwt_method and jwt_key.`,
+      ];
+}
+
+/** A warning if only some of the servers that answer run with `quorum: majority`. */
+function mixedPolicies(rows: readonly ServerRow[]): readonly string[] {
+  const answering = rows.filter(({ status }) => status !== undefined);
+  const others = answering.filter(({ status }) => status?.quorum !== "majority");
+  return others.length === 0 || others.length === answering.length
+    ? []
+    : [`The guarantees of quorum majority do not hold yet: restart ${others.map(nameOf).join(", ")} with that setting too.`];
+}
+
+/** `a1 at 10.0.0.1:8000; b2 at 10.0.0.2:8000, 10.0.0.3:8000`. */
+export function groupsText(groups: ReadonlyMap<string, readonly ServerRow[]>): string {
+  return [...groups].map(([value, group]) => `${value} at ${group.map(nameOf).join(", ")}`).join("; ");
+}
+
+export function groupsOf(
+  rows: readonly ServerRow[],
+  keysOf: (row: ServerRow) => readonly string[],
+): ReadonlyMap<string, readonly ServerRow[]> {
+  const groups = new Map<string, readonly ServerRow[]>();
+  for (const row of rows) {
+    for (const key of keysOf(row)) {
+      groups.set(key, [...(groups.get(key) ?? []), row]);
+    }
+  }
+  return groups;
+}
+
+/** How notes name a server: as the table does. */
+export function nameOf(row: ServerRow): string {
+  return row.endpoint === "" ? row.paxosAddress : row.endpoint;
+}
