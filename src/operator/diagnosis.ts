@@ -1,41 +1,75 @@
-/** Finds out what is wrong with a cluster, from the answers of its servers. It must never ask a server. */
+/**
+ * Finds out what is wrong with a cluster, from the answers of its servers. health.ts words the result for scripts, and verdict.ts for
+ * people. It must never ask a server.
+ */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
+import { clustersOf, dataDifferences } from "./differences.js";
 import { runs, type ServerRow } from "./gather.js";
-import { membersOf, promotesByItself } from "./members.js";
+import { isQuorumIn, membersOf, promotesByItself, spareOf } from "./members.js";
 
-/** The servers with a problem, grouped by the problem. */
-export type Trouble = {
-  readonly silent: readonly ServerRow[];
-  /** They run, and the coordinator does not hear them. */
-  readonly cutOff: readonly ServerRow[];
-  /** Their disks take no new values. */
-  readonly unfit: readonly ServerRow[];
-  /** Only we cannot reach them. */
-  readonly unreached: readonly ServerRow[];
-  readonly refusing: readonly ServerRow[];
-  /** They lack the newest slots, and vote once they have them. */
-  readonly behind: readonly Member[];
-};
+/**
+ * `healthy`: all servers work and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written;
+ * `unknown`: the servers that run refuse the caller.
+ */
+export type State = "healthy" | "degraded" | "blocked" | "unknown";
 
-/** `view`: what the coordinator says, or a server that hears it. */
-export function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble {
-  const members = membersOf(view);
-  const heard = new Set([view.replicaId, ...[...members, ...view.voters].flatMap(({ live, replicaId }) => (live ? [replicaId] : []))]);
-  const isHeard = ({ replicaId }: ServerRow): boolean => heard.has(BigInt(replicaId));
-  const isUnfit = ({ replicaId }: ServerRow): boolean => members.some((one) => Number(one.replicaId) === replicaId && one.disk !== "");
-  return {
-    silent: rows.filter((row) => !runs(row) && !isHeard(row)),
-    cutOff: rows.filter((row) => runs(row) && !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)),
-    unfit: rows.filter((row) => isHeard(row) && isUnfit(row)),
-    unreached: rows.filter((row) => !runs(row) && isHeard(row)),
-    refusing: rows.filter((row) => row.refusal !== undefined),
-    behind: members.filter(({ kind, electable, live }) => kind === "observer" && electable && live && promotesByItself(view)),
-  };
+/** `view`: the status of the working coordinator, or of a server that hears it, or else of the most advanced server. */
+export type Diagnosis = { readonly state: State } & (
+  | { readonly kind: "silent" | "refusing" }
+  | { readonly kind: "clusters"; readonly clusters: ReadonlyMap<string, readonly ServerRow[]> }
+  | { readonly kind: "diverged"; readonly view: StatusResponse; readonly difference: string }
+  | { readonly kind: "blocked"; readonly view: StatusResponse; readonly cause: Cause; readonly shortage: Shortage | undefined }
+  | { readonly kind: "working"; readonly view: StatusResponse; readonly trouble: Trouble | undefined; readonly spare: number }
+);
+
+/** Why nothing can be written. */
+export type Cause =
+  | { readonly kind: "disks"; readonly unfit: readonly Member[] }
+  | { readonly kind: "emptied"; readonly empty: readonly StatusResponse[]; readonly holders: readonly StatusResponse[] }
+  | { readonly kind: "founding" | "election" | "no coordinator" };
+
+/** Too few voters answer. `start`: the stopped servers that would bring the quorum back; empty if a start does not help. */
+export type Shortage = { readonly start: readonly ServerRow[]; readonly isOneEnough: boolean };
+
+/**
+ * The worst problem of a cluster that works.
+ * - `cut off`: they run, and the coordinator does not hear them.
+ * - `unfit`: their disks take no new values.
+ * - `unreached`: only we cannot reach them.
+ * - `behind`: they lack the newest slots, and vote once they have them.
+ * - `changing`: a change of the members is not complete.
+ */
+export type Trouble =
+  | { readonly kind: "fenced" | "full" | "refusing" | "changing" }
+  | { readonly kind: "silent" | "cut off" | "unfit" | "unreached"; readonly servers: readonly ServerRow[] }
+  | { readonly kind: "behind"; readonly servers: readonly Member[] };
+
+export function diagnose(rows: readonly ServerRow[]): Diagnosis {
+  const answers = rows.flatMap((row) => row.status ?? []);
+  const working = workingView(answers);
+  const view = working ?? newest(answers);
+  if (view === undefined) {
+    const isRefused = rows.some(runs) && !rows.some(({ refusal }) => refusal === "not ready");
+    return { kind: rows.some(runs) ? "refusing" : "silent", state: isRefused ? "unknown" : "blocked" };
+  }
+  const state = working === undefined ? "blocked" : "degraded";
+  const clusters = clustersOf(rows);
+  if (clusters.size > 1) {
+    return { kind: "clusters", state, clusters };
+  }
+  const [difference] = dataDifferences(rows);
+  if (difference !== undefined) {
+    return { kind: "diverged", state, view, difference };
+  }
+  if (working === undefined) {
+    return { kind: "blocked", state, view, cause: causeOf(answers, view), shortage: shortageOf(rows, view) };
+  }
+  const trouble = troubleOf(rows, view);
+  return { kind: "working", state: trouble === undefined ? "healthy" : state, view, trouble, spare: spareOf(view) };
 }
 
 /** The status of the working coordinator or, if that gave us none, of a server that hears it. Undefined if nothing can be written. */
-export function workingView(rows: readonly ServerRow[]): StatusResponse | undefined {
-  const answers = rows.flatMap((row) => row.status ?? []);
+function workingView(answers: readonly StatusResponse[]): StatusResponse | undefined {
   const working = answers.filter(({ blocked }) => blocked === "");
   const hearsOne = ({ coordinator, live }: StatusResponse): boolean =>
     live.includes(coordinator) && !answers.some(({ paxosAddress }) => paxosAddress === coordinator);
@@ -50,8 +84,53 @@ export function newest(answers: readonly StatusResponse[]): StatusResponse | und
   );
 }
 
-/** Whether the configuration is settled and every electable member votes. */
-export function isWhole(view: StatusResponse): boolean {
-  const isWaiting = promotesByItself(view) && view.members.some(({ kind, electable }) => kind === "observer" && electable);
-  return view.configuration?.settled !== false && !isWaiting;
+function causeOf(answers: readonly StatusResponse[], view: StatusResponse): Cause {
+  const unfit = view.members.filter(({ kind, live, disk }) => kind === "voter" && live && disk !== "");
+  if (unfit.length > 0) {
+    return { kind: "disks", unfit };
+  }
+  const empty = answers.filter(({ role }) => role === "founding");
+  const holders = answers.filter(({ role, decidedSlot }) => role !== "founding" && decidedSlot > 0n);
+  if (empty.length > 0) {
+    return holders.length === 0 ? { kind: "founding" } : { kind: "emptied", empty, holders };
+  }
+  return { kind: answers.every(({ blocked }) => blocked === "") ? "election" : "no coordinator" };
+}
+
+function shortageOf(rows: readonly ServerRow[], view: StatusResponse): Shortage | undefined {
+  const isEnough = (added: readonly bigint[]): boolean => isQuorumIn(view, ({ live, replicaId }) => live || added.includes(replicaId));
+  if (view.voters.length === 0 || isEnough([])) {
+    return undefined;
+  }
+  // A voter at whose address a server runs cannot be started: it is cut off, or has lost its disk.
+  const stopped = view.voters
+    .filter(({ live, paxosAddress }) => !live && !rows.some((row) => row.paxosAddress === paxosAddress && runs(row)))
+    .map(({ replicaId }) => replicaId);
+  const alone = stopped.filter((id) => isEnough([id]));
+  const ids = alone.length > 0 ? alone : isEnough(stopped) ? stopped : [];
+  return { start: rows.filter(({ replicaId }) => ids.includes(BigInt(replicaId))), isOneEnough: alone.length > 0 };
+}
+
+function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble | undefined {
+  if (view.fenced || view.full) {
+    return { kind: view.fenced ? "fenced" : "full" };
+  }
+  const members = membersOf(view);
+  const heard = new Set([view.replicaId, ...[...members, ...view.voters].flatMap(({ live, replicaId }) => (live ? [replicaId] : []))]);
+  const isHeard = ({ replicaId }: ServerRow): boolean => heard.has(BigInt(replicaId));
+  const isUnfit = ({ replicaId }: ServerRow): boolean => members.some((one) => Number(one.replicaId) === replicaId && one.disk !== "");
+  // A server that refuses only the caller is no fault of the cluster.
+  const refusesOnlyUs = ({ refusal, paxosAddress }: ServerRow): boolean => refusal === "refuses us" && view.live.includes(paxosAddress);
+  const waiting = members.filter(({ kind, electable }) => kind === "observer" && electable && promotesByItself(view));
+  const troubles = [
+    { kind: "silent", servers: rows.filter((row) => !runs(row) && !isHeard(row)) },
+    { kind: "cut off", servers: rows.filter((row) => runs(row) && !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)) },
+    { kind: "unfit", servers: rows.filter((row) => isHeard(row) && isUnfit(row)) },
+    { kind: "unreached", servers: rows.filter((row) => !runs(row) && isHeard(row)) },
+    { kind: "refusing", servers: rows.filter((row) => row.refusal !== undefined && !refusesOnlyUs(row)) },
+    { kind: "behind", servers: waiting.filter(({ live }) => live) },
+  ] as const;
+  const isWhole = view.configuration?.settled !== false && waiting.length === 0 && view.voters.every(({ live }) => live);
+  const isBlocked = rows.some(({ status }) => status?.blocked);
+  return troubles.find(({ servers }) => servers.length > 0) ?? (isWhole && !isBlocked ? undefined : { kind: "changing" });
 }

@@ -1,23 +1,16 @@
 /** Compares the servers' answers: their clusters, their data, and the settings that must be equal. It must never ask a server. */
 import type { ServerRow } from "./gather.js";
 
-/** The start of the note that reports two servers with different states. */
-export const DIFFERENT_DATA = "DIFFERENT DATA";
-
 /** The servers that answer, by the id of their cluster. */
 export function clustersOf(rows: readonly ServerRow[]): ReadonlyMap<string, readonly ServerRow[]> {
   return groupsOf(rows, ({ status }) => (status?.clusterId ? [status.clusterId] : []));
 }
 
-/** Equal applied slots must show equal states, and all servers one cluster: anything else is damage, never lag. */
-export function differenceNotes(rows: readonly ServerRow[]): readonly string[] {
+/** Equal applied slots must show equal states: anything else is damage, never lag. */
+export function dataDifferences(rows: readonly ServerRow[]): readonly string[] {
   // A server in quarantine is blocked by its divergence, and that note has the remedy.
   const diverged = rows.flatMap(({ status }) => (status?.divergence && status.divergence !== status.blocked ? [status.divergence] : []));
-  const notes = diverged.map((text) => `${DIFFERENT_DATA}: ${text} Stop writing, and keep all data directories.`);
-  const clusters = clustersOf(rows);
-  if (clusters.size > 1) {
-    notes.push(`the servers belong to ${clusters.size} different clusters: ${[...clusters.keys()].join(", ")}`);
-  }
+  const notes = diverged.map((text) => `DIFFERENT DATA: ${text} Stop writing, and keep all data directories.`);
   const states = new Map<string, { readonly hash: string; readonly name: string }>();
   for (const row of rows) {
     if (row.status === undefined || row.status.stateHash === "") {
@@ -27,7 +20,7 @@ export function differenceNotes(rows: readonly ServerRow[]): readonly string[] {
     const other = states.get(key);
     if (other !== undefined && other.hash !== row.status.stateHash) {
       notes.push(
-        `${DIFFERENT_DATA}: ${other.name} and ${nameOf(row)} applied slot ${row.status.appliedSlot} and hold different states; stop writing and keep both data directories`,
+        `DIFFERENT DATA: ${other.name} and ${nameOf(row)} applied slot ${row.status.appliedSlot} and hold different states; stop writing and keep both data directories`,
       );
     }
     states.set(key, { hash: row.status.stateHash, name: nameOf(row) });

@@ -103,6 +103,10 @@ function withDisks(id: number, disks: Readonly<Record<number, string>>, changes:
   return row(id, { members, configuration: { epoch: 1n, tieBreak: 1n, settled: true }, ...changes });
 }
 
+test("a learner whose disk is full makes the cluster degraded", () => {
+  assert.equal(judge([row(1), without3({ live: true, disk: "full" }), row(3)]).state, "degraded");
+});
+
 test("a voter whose disk takes nothing is not counted on, although it answers", () => {
   const { state, summary, members } = judge([row(1), withDisks(2, { 3: "full" }), row(3)]);
   assert.deepEqual(

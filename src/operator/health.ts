@@ -1,17 +1,14 @@
-/** Summarises the rows of `synod status` as one sentence plus notes. It must never ask a server. */
+/** Words the diagnosis of a cluster as one sentence plus notes, for `synod status`. It must never ask a server. */
+import { unreachable } from "../base/assert.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
-import { isWhole, newest, workingView } from "./diagnosis.js";
-import { clustersOf, DIFFERENT_DATA, differenceNotes, differingSettings, groupsOf, nameOf } from "./differences.js";
-import { runs, type ServerRow } from "./gather.js";
+import { type Cause, type Diagnosis, diagnose, type State } from "./diagnosis.js";
+import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
+import type { ServerRow } from "./gather.js";
 import { rollbackLines, upgradeLine } from "./levels.js";
-import { configurationLine, describeMember, isAble, isOneDiskEnough, memberNote, membersOf, newestOf, spareOf } from "./members.js";
+import { configurationLine, describeMember, isOneDiskEnough, memberNote, membersOf, newestOf } from "./members.js";
 
-/**
- * `healthy`: all servers work and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written;
- * `unknown`: the servers that run refuse the caller.
- */
 export type Health = {
-  readonly state: "healthy" | "degraded" | "blocked" | "unknown";
+  readonly state: State;
   /** One sentence for all. */
   readonly summary: string;
   /** The configuration, and notes on members that are not live voters, as the coordinator sees them. */
@@ -20,45 +17,76 @@ export type Health = {
   readonly notes: readonly string[];
 };
 
-/** Judges `rows`. */
 export function judge(rows: readonly ServerRow[]): Health {
-  const answers = rows.flatMap((row) => (row.status === undefined ? [] : [row.status]));
-  const notes = [...differenceNotes(rows), ...silentNotes(rows), ...blockedNotes(rows), ...warningNotes(rows)];
-  const servers = countText(rows);
-  if (answers.length === 0 && rows.some(runs)) {
-    const state = rows.some(({ refusal }) => refusal === "not ready") ? "blocked" : "unknown";
-    return { state, summary: `${state}: ${servers}`, members: [], notes };
+  const diagnosis = diagnose(rows);
+  const { state } = diagnosis;
+  const answers = rows.flatMap((row) => row.status ?? []);
+  const levels = [...[upgradeLine(answers)].filter((line) => line !== null), ...rollbackLines(answers)];
+  return {
+    state,
+    summary: `${state}: ${summaryOf(diagnosis, countText(rows))}`,
+    members: "view" in diagnosis ? [...memberLines(diagnosis.view), ...levels] : [],
+    notes: [...dataDifferences(rows), ...silentNotes(rows), ...blockedNotes(rows), ...warningNotes(rows), ...closingNotes(diagnosis)],
+  };
+}
+
+function summaryOf(diagnosis: Diagnosis, servers: string): string {
+  switch (diagnosis.kind) {
+    case "silent":
+      return "no server answers";
+    case "refusing":
+      return servers;
+    case "clusters":
+      return `SERVERS OF ${diagnosis.clusters.size} DIFFERENT CLUSTERS ANSWER; ${servers}`;
+    case "diverged":
+      return `SERVERS HOLD DIFFERENT DATA; ${servers}`;
+    case "blocked":
+      return `${servers}; ${causeText(diagnosis.cause)}`;
+    case "working": {
+      const { view, spare } = diagnosis;
+      return `${view.fenced ? `fenced at ${view.revision}; ` : ""}${servers}, ${coordinatorName(view)} coordinates${spareText(view, spare)}`;
+    }
+    default:
+      return unreachable(diagnosis);
   }
-  if (answers.length === 0) {
-    const ask = "start a server, or name a running one with --endpoints HOST:PORT";
-    return { state: "blocked", summary: "blocked: no server answers", members: [], notes: [...notes, ask] };
+}
+
+function causeText(cause: Cause): string {
+  switch (cause.kind) {
+    case "disks":
+      return `no write can be stored: see the disks of ${listed(cause.unfit)}`;
+    case "emptied":
+      return `the disks of ${listed(cause.empty)} are empty; the data is on ${listed(cause.holders)}`;
+    case "founding":
+      return "the cluster is being founded";
+    default:
+      return "no coordinator";
   }
-  const coordinator = workingView(rows);
-  const view = coordinator ?? newest(answers);
-  const members = [...memberLines(view), ...[upgradeLine(answers)].filter((line) => line !== null), ...rollbackLines(answers)];
-  const clusters = clustersOf(rows).size;
-  if (clusters > 1) {
-    const state = coordinator === undefined ? "blocked" : "degraded";
-    return { state, summary: `${state}: SERVERS OF ${clusters} DIFFERENT CLUSTERS ANSWER; ${servers}`, members: [], notes };
+}
+
+/** What no server can tell by itself. */
+function closingNotes(diagnosis: Diagnosis): readonly string[] {
+  switch (diagnosis.kind) {
+    case "silent":
+      return ["start a server, or name a running one with --endpoints HOST:PORT"];
+    case "clusters":
+      return [`the servers belong to ${diagnosis.clusters.size} different clusters: ${[...diagnosis.clusters.keys()].join(", ")}`];
+    case "blocked":
+      return diagnosis.cause.kind === "emptied" ? [recoverText(diagnosis.cause.holders)] : [];
+    default:
+      return [];
   }
-  if (coordinator === undefined) {
-    const { why, remedy } = obstacle(answers, view);
-    return { state: "blocked", summary: `blocked: ${servers}; ${why}`, members, notes: [...notes, ...remedy] };
+}
+
+function spareText(view: StatusResponse, spare: number): string {
+  const { voters, configuration } = view;
+  if (voters.length === 0) {
+    return "";
   }
-  if (notes.some((note) => note.startsWith(DIFFERENT_DATA))) {
-    return { state: "degraded", summary: `degraded: SERVERS HOLD DIFFERENT DATA; ${servers}`, members, notes };
+  if (voters.length === 1 && (configuration?.epoch ?? 0n) > 1n) {
+    return "; ONE VOTER IS LEFT: every write is on one disk";
   }
-  const voters = coordinator.voters.length;
-  const able = coordinator.voters.filter((voter) => isAble(coordinator, voter)).length;
-  // A server that refuses only the caller is no fault of the cluster.
-  const isThere = ({ status, refusal, paxosAddress }: ServerRow): boolean =>
-    status !== undefined || (refusal === "refuses us" && coordinator.live.includes(paxosAddress));
-  const isQuiet = differenceNotes(rows).length + blockedNotes(rows).length === 0;
-  const isWell = rows.every(isThere) && isQuiet && able === voters && isWhole(coordinator);
-  const state = isWell && !coordinator.full && !coordinator.fenced ? "healthy" : "degraded";
-  const fence = coordinator.fenced ? `fenced at ${coordinator.revision}; ` : "";
-  const summary = `${state}: ${fence}${servers}, ${coordinatorName(coordinator)} coordinates${spareText(coordinator)}`;
-  return { state, summary, members, notes };
+  return `; ${spare <= 0 ? "no further server may fail" : `${spare} more may fail`}${isOneDiskEnough(view) ? "; one disk is a quorum" : ""}`;
 }
 
 function coordinatorName({ role, replicaId, coordinator, members }: StatusResponse): string {
@@ -79,25 +107,6 @@ function countText(rows: readonly ServerRow[]): string {
   ].join(", ");
 }
 
-/** Why nothing can be written, in a few words. Adds a remedy if the servers' own messages have none. */
-function obstacle(
-  answers: readonly StatusResponse[],
-  view: StatusResponse | undefined,
-): { readonly why: string; readonly remedy: readonly string[] } {
-  const unfit = (view?.members ?? []).filter((member) => member.kind === "voter" && member.live && member.disk !== "");
-  if (unfit.length > 0) {
-    return { why: `no write can be stored: see the disks of ${listed(unfit)}`, remedy: [] };
-  }
-  const empty = answers.filter(({ role }) => role === "founding");
-  const holders = answers.filter(({ role, decidedSlot }) => role !== "founding" && decidedSlot > 0n);
-  if (empty.length === 0) {
-    return { why: "no coordinator", remedy: [] };
-  }
-  return holders.length === 0
-    ? { why: "the cluster is being founded", remedy: [] }
-    : { why: `the disks of ${listed(empty)} are empty; the data is on ${listed(holders)}`, remedy: [recoverText(holders)] };
-}
-
 function recoverText(holders: readonly StatusResponse[]): string {
   const from = holders.map(({ dataDir }) => dataDir).join(" ");
   const [first] = holders;
@@ -109,21 +118,9 @@ function listed(servers: ReadonlyArray<{ readonly paxosAddress: string }>): stri
   return servers.map(({ paxosAddress }) => paxosAddress).join(", ");
 }
 
-function spareText(view: StatusResponse): string {
-  const { voters, configuration } = view;
-  const spare = spareOf(view);
-  if (voters.length === 0) {
-    return "";
-  }
-  if (voters.length === 1 && (configuration?.epoch ?? 0n) > 1n) {
-    return "; ONE VOTER IS LEFT: every write is on one disk";
-  }
-  return `; ${spare <= 0 ? "no further server may fail" : `${spare} more may fail`}${isOneDiskEnough(view) ? "; one disk is a quorum" : ""}`;
-}
-
 /** Empty if the server reports no configuration. */
-function memberLines(view: StatusResponse | undefined): readonly string[] {
-  if (view?.configuration === undefined) {
+function memberLines(view: StatusResponse): readonly string[] {
+  if (view.configuration === undefined) {
     return [];
   }
   const noted = membersOf(view).flatMap((member) => {

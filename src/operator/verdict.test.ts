@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { ServerRow } from "./gather.js";
 import { judge } from "./health.js";
 import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";
-import { explain, type Verdict } from "./verdict.js";
+import { explain } from "./verdict.js";
 
 const IDS = [1, 2, 3, 4, 5];
 
@@ -16,12 +16,8 @@ function seen(id: number, heard: readonly number[], changes: Omit<Init, "$typeNa
   return row(id, { voters, members, configuration, removeAfterMs: 5000n, quotaBytes: 1000n, dataBytes: 100n, ...changes });
 }
 
-function verdictOf(rows: readonly ServerRow[]): Verdict {
-  return explain(rows, judge(rows));
-}
-
 test("all is well: nothing to do, and how much more may fail", () => {
-  deepEqual(verdictOf(IDS.map((id) => seen(id, IDS))), {
+  deepEqual(explain(IDS.map((id) => seen(id, IDS))), {
     headline: "All is well.",
     clients: "Reads and writes work.",
     data: "2 more servers may fail. The data fills 10 % of its quota.",
@@ -34,34 +30,34 @@ test("all is well: nothing to do, and how much more may fail", () => {
 test("too few voters: who is missing by name, that one is enough, and no advice that can lose writes", () => {
   const blocked = { role: "candidate", coordinator: "", blocked: "Only 2 of 5 voters answer" };
   const rows = [silent(1), seen(2, [2, 5], blocked), silent(3), silent(4), seen(5, [2, 5], blocked)];
-  const { headline, clients, data, remedy, urgency, otherwise } = verdictOf(rows);
+  const { headline, clients, data, remedy, urgency, otherwise } = explain(rows);
   equal(headline, "Writes and reads wait. 2 of 5 voters answer, 3 are needed.");
   equal(clients, "Requests wait, then fail with UNAVAILABLE.");
   equal(data, "Nothing that was acknowledged is lost.");
   equal(remedy, "Start server 1 (10.0.0.1:8000), server 3 (10.0.0.3:8000) or server 4 (10.0.0.4:8000). One is enough.");
   equal(urgency, "now");
   match(otherwise, /RECOVERY\.md first/);
-  match(verdictOf([silent(1), silent(3), silent(4), silent(5), seen(2, [2], blocked)]).remedy, / One alone is not enough\.$/);
+  match(explain([silent(1), silent(3), silent(4), silent(5), seen(2, [2], blocked)]).remedy, / One alone is not enough\.$/);
 });
 
 test("nobody is told to start a server that runs", () => {
   const blocked = { role: "candidate", coordinator: "", blocked: "Only 1 of 5 voters answers" };
   const rows = [seen(1, [1], blocked), refusing(2), seen(3, [3], blocked), silent(4), silent(5)];
-  match(verdictOf(rows).remedy, /^Start server 4 \S+ or server 5 \S+ One alone is not enough\.$/);
-  equal(verdictOf([refusing(1, "not ready"), silent(2)]).headline, "Server 1 runs, but cannot let us in now.");
-  equal(verdictOf([seen(1, IDS), ...[2, 3, 4, 5].map((id) => refusing(id))]).headline, "Servers 2, 3, 4 and 5 run, but refuse us.");
-  equal(verdictOf([...[1, 2, 3, 4].map((id) => seen(id, [1, 2, 3, 4])), refusing(5)]).headline, "Server 5 is cut off from the others.");
+  match(explain(rows).remedy, /^Start server 4 \S+ or server 5 \S+ One alone is not enough\.$/);
+  equal(explain([refusing(1, "not ready"), silent(2)]).headline, "Server 1 runs, but cannot let us in now.");
+  equal(explain([seen(1, IDS), ...[2, 3, 4, 5].map((id) => refusing(id))]).headline, "Servers 2, 3, 4 and 5 run, but refuse us.");
+  equal(explain([...[1, 2, 3, 4].map((id) => seen(id, [1, 2, 3, 4])), refusing(5)]).headline, "Server 5 is cut off from the others.");
 });
 
 test("two clusters are told first, although each misses the other's servers", () => {
-  const { headline, remedy } = verdictOf([seen(1, [1], { clusterId: "c2" }), ...[2, 3, 4, 5].map((id) => seen(id, [2, 3, 4, 5]))]);
+  const { headline, remedy } = explain([seen(1, [1], { clusterId: "c2" }), ...[2, 3, 4, 5].map((id) => seen(id, [2, 3, 4, 5]))]);
   equal(headline, "Servers of 2 different clusters answer.");
   match(remedy, /cluster c2 at 10\.0\.0\.1:8000; c1 at 10\.0\.0\.2:8000, /);
 });
 
 test("secrets and keys for tokens that differ are named with their servers", () => {
   const warningOf = (odd: Parameters<typeof seen>[2], usual: Parameters<typeof seen>[2]): string =>
-    verdictOf(IDS.map((id) => seen(id, IDS, id === 1 ? odd : usual))).remedy;
+    explain(IDS.map((id) => seen(id, IDS, id === 1 ? odd : usual))).remedy;
   match(warningOf({ secretFingerprints: ["a"] }, { secretFingerprints: ["b"] }), /different secrets: a at 10\.0\.0\.1:8000; b at /);
   match(
     warningOf({ tokenKey: "simple tokens" }, { tokenKey: "RS256 1" }),
@@ -138,7 +134,7 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
 
 for (const [what, rows, headline, remedy, urgency] of TROUBLES) {
   test(`trouble: ${what}`, () => {
-    const verdict = verdictOf(rows);
+    const verdict = explain(rows);
     deepEqual([verdict.headline, verdict.remedy, verdict.urgency], [headline, remedy, urgency]);
   });
 }
@@ -147,38 +143,38 @@ test("a disk that takes nothing, a server that catches up, and different data ha
   const members = (changes: object) =>
     IDS.map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), kind: "voter", live: true, ...(id === 4 && changes) }));
   const unfit = IDS.map((id) => seen(id, IDS, { members: members({ disk: "full" }) }));
-  match(verdictOf(unfit).headline, /^Server 4 takes no new values/);
+  match(explain(unfit).headline, /^Server 4 takes no new values/);
   const behind = IDS.map((id) => seen(id, IDS, { members: members({ kind: "observer", electable: true }) }));
-  match(verdictOf(behind).headline, /^Server 4 catches up, and then votes again/);
-  match(verdictOf([seen(1, IDS, { stateHash: "0bad" }), ...[2, 3, 4, 5].map((id) => seen(id, IDS))]).headline, /different data/);
+  match(explain(behind).headline, /^Server 4 catches up, and then votes again/);
+  match(explain([seen(1, IDS, { stateHash: "0bad" }), ...[2, 3, 4, 5].map((id) => seen(id, IDS))]).headline, /different data/);
 });
 
 const voting = (ids: readonly number[], heard: readonly number[]) =>
   ids.map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), live: heard.includes(id) }));
 
 test("the tie-break counts under shrinking alone, and the verdict says when one disk is a quorum", () => {
-  const two = (quorum: string) => verdictOf([1, 2].map((id) => seen(id, [1, 2], { quorum, voters: voting([1, 2], [1, 2]) })));
+  const two = (quorum: string) => explain([1, 2].map((id) => seen(id, [1, 2], { quorum, voters: voting([1, 2], [1, 2]) })));
   match(two("shrinking").data, /One disk is a quorum/);
   equal(two("majority").data.includes("One disk"), false);
   const half = { quorum: "majority", role: "replica", blocked: "Only 1 of 2 voters answers", voters: voting([1, 2], [1]) };
-  equal(verdictOf([seen(1, [1], half), silent(2)]).remedy, "Start server 2 (10.0.0.2:8000).");
+  equal(explain([seen(1, [1], half), silent(2)]).remedy, "Start server 2 (10.0.0.2:8000).");
 });
 
 test("while some servers run without quorum majority, the verdict names them", () => {
   const rows = IDS.map((id) => seen(id, IDS, { quorum: id < 4 ? "majority" : id === 4 ? "shrinking" : "" }));
   const expected = "The guarantees of quorum majority do not hold yet: restart 10.0.0.4:8000, 10.0.0.5:8000 with that setting too.";
-  equal(verdictOf(rows).remedy, expected);
+  equal(explain(rows).remedy, expected);
   deepEqual(judge(rows).notes, [`warning: ${expected}`]);
 });
 
 test("a voter that came back with an empty disk is not one to start", () => {
   const blocked = "10.0.0.1:9000 came back with an empty disk";
   const empty = { ...row(1, { replicaId: 0n, role: "founding", decidedSlot: 0n, blocked: "joining" }), replicaId: 0 };
-  equal(verdictOf([empty, seen(2, [2], { role: "replica", blocked, voters: voting([1, 2], [2]) })]).remedy, blocked);
+  equal(explain([empty, seen(2, [2], { role: "replica", blocked, voters: voting([1, 2], [2]) })]).remedy, blocked);
 });
 
 test("logs that differ are the headline, although every server answers", () => {
   const divergence = "10.0.0.1:9000 holds other data than 10.0.0.2:9000.";
-  const { headline, data, urgency } = verdictOf(IDS.map((id) => seen(id, IDS, id === 1 ? { divergence } : {})));
+  const { headline, data, urgency } = explain(IDS.map((id) => seen(id, IDS, id === 1 ? { divergence } : {})));
   deepEqual([headline, urgency, data.includes(divergence)], ["Servers hold different data.", "now", true]);
 });

@@ -11,7 +11,7 @@ const MS_A_SECOND = 1000;
 
 export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Element {
   const { rows, health, atMs } = cluster;
-  const { headline, clients, data, remedy, urgency, otherwise } = explain(rows, health);
+  const { headline, clients, data, remedy, urgency, otherwise } = explain(rows);
   const since = useBegin(headline, atMs);
   if (remedy === "" && urgency === "none") {
     const answering = rows.filter(({ status }) => status !== undefined).length;

@@ -60,7 +60,7 @@ const URGENCY = { none: "", later: "Not urgent. ", now: "Urgent. " } as const;
 
 /** The headline of the web page; nothing if all is well, and every server has told its status. */
 function advice(rows: readonly ServerRow[], health: Health): readonly string[] {
-  const { headline, remedy, urgency } = explain(rows, health);
+  const { headline, remedy, urgency } = explain(rows);
   return health.state === "healthy" && rows.every(({ status }) => status !== undefined)
     ? []
     : [headline, ...(remedy === "" ? [] : [`${URGENCY[urgency]}${remedy}`])];
