@@ -16,6 +16,7 @@ export type Hints = {
 /** The remedies of `synodctl`. */
 export const HINTS: Hints = {
   byText: [
+    [/does not understand this server|the caller that this server refuses/, undefined], // about the certificates of servers, not ours
     [/Your certificate|certificate of ours|accept our certificate/, "--cert FILE --key FILE\nwith a certificate that the server trusts"],
     [/signed by an authority that is not trusted/, "--cacert FILE\nnames the authority that signed the certificate of the server"],
     [/not for this address/, "--endpoints with a host that the certificate names, or a certificate with this host as subjectAltName"],
@@ -47,7 +48,7 @@ export const HINTS: Hints = {
   ],
   byCode: {
     connection: "the address of a running server: --endpoints HOST:PORT",
-    unavailable: "synod endpoint status --cluster\nshows which servers are missing; start them, then repeat the command",
+    unavailable: "synod endpoint status --cluster\nshows which servers are missing; bring them back, then repeat the command",
     timeout: "synod endpoint health\nshows which servers answer; to wait longer, add --command-timeout 30s",
     cancelled: "the same command again",
     unauthenticated: "--user NAME:PASSWORD",
