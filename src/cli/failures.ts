@@ -14,7 +14,7 @@ const SYNOD_HINTS: Hints = {
   byCode: {
     ...HINTS.byCode,
     refused: "synod member list\nshows the members; do what the message says, then repeat the command",
-    unavailable: "synod status\nshows which servers are missing; start them, then repeat the command",
+    unavailable: "synod status\nshows what is missing and what to do; then repeat the command",
     timeout: "synod status\nshows which servers answer; to wait longer, add --command-timeout 30s",
     "too-large": "a smaller request, or raise the limit on every server\nsynod config show lists the limits",
     unsupported: "--endpoints with the address for clients (my_addr)",

@@ -58,6 +58,8 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
       return onConnected(state, out, event.address);
     case "peerGone":
       return onPeerGone(state, event.address);
+    case "peerRefused":
+      return onPeerRefused(state, event.address, event.reason);
     case "transfer":
       return noteTransfer(state, event.address);
     case "space":
@@ -199,6 +201,13 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
     }
   } else {
     askCaller(state, out, address);
+  }
+}
+
+function onPeerRefused(state: ReplicaState, address: Address | null, reason: string): void {
+  const side = address === null ? state : state.peers.get(address);
+  if (side !== undefined) {
+    side.refusal = { reason, at: state.now };
   }
 }
 

@@ -474,7 +474,6 @@ export class Server {
     const removeAfterMs = config.quorum === "majority" ? 0 : config.removeAfterMs;
     const replica = this.replicaStatus();
     const disk = this.disk.problem;
-    const refusals = this.notices.refusals(this.nowMicros());
     return {
       ...{ version, clientAddress, paxosAddress: this.address, dataDir, failRate, removeAfterMs },
       replica,
@@ -483,9 +482,8 @@ export class Server {
       stateHash: this.store.busy || this.applier.isDropped ? null : this.store.stateHash(),
       diskBytes: storage.diskBytes(),
       uptimeMs: Math.floor((this.nowMicros() - this.startedAt) / MICROS_A_MILLI),
-      blocked: this.unreadable ?? this.knowledge.lackOf("own-log") ?? (replica.blocked === null ? null : (refusals[0] ?? replica.blocked)),
+      blocked: this.unreadable ?? this.knowledge.lackOf("own-log") ?? replica.blocked,
       warnings: [
-        ...refusals,
         ...config.warnings,
         ...storage.warnings,
         ...replica.warnings,

@@ -82,6 +82,9 @@ export type ReplicaOptions = {
 
 type Changing<T> = { -readonly [K in keyof T]: T[K] };
 
+/** Why a stream between two servers was refused, for people. */
+export type StreamRefusal = { readonly reason: string; readonly at: Micros };
+
 /** Our knowledge of another server. Durations and times are microseconds of our clock, or NEVER if the event has not happened. */
 export type Peer = {
   readonly address: Address;
@@ -104,6 +107,8 @@ export type Peer = {
   wentBack: { readonly since: Micros; readonly isSure: boolean; readonly memory: DiskMemory } | null;
   /** Its process is gone: the connection closed and a new one was refused. */
   gone: boolean;
+  /** The last refusal of a stream with it, by either side. */
+  refusal: StreamRefusal | null;
   /** When this replica heard of it for the first time. */
   readonly heardOf: Micros;
   lastHeard: Micros;
@@ -324,6 +329,8 @@ export type ReplicaState = {
   /** How long a sync takes lately: candidates on slow disks are given time for theirs. */
   syncTime: Micros;
   spaceLow: boolean;
+  /** The last refusal of a caller that is not known. */
+  refusal: StreamRefusal | null;
   /** This server has watching clients, so it wants to learn of decisions at once. */
   isEager: boolean;
 
@@ -454,6 +461,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     goesOn: 0,
     wentBack: null,
     gone: false,
+    refusal: null,
     heardOf,
     lastHeard: NEVER,
     lastPong: NEVER,
@@ -515,6 +523,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     unsyncedBytes: 0,
     syncTime: 0,
     spaceLow: false,
+    refusal: null,
     isEager: false,
     decided: SLOT_ZERO,
     decidedAt: NEVER,

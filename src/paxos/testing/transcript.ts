@@ -374,6 +374,12 @@ export class Runner {
           cluster.step(name, { kind: "peerGone", address: addressOf(other), now: cluster.now });
         }
         return true;
+      case "refused": {
+        const [other = "", ...reason] = rest;
+        const address = other === "?" ? null : addressOf(other);
+        cluster.step(name, { kind: "peerRefused", address, reason: reason.join(" "), now: cluster.now });
+        return true;
+      }
       case "pause":
         this.asleep.add(name);
         return true;

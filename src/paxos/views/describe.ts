@@ -51,6 +51,8 @@ export function describeEvent(event: Event, naming: Naming): string {
       return `is connected to ${naming.address(event.address)}`;
     case "peerGone":
       return `finds ${naming.address(event.address)} gone`;
+    case "peerRefused":
+      return `has no stream with ${event.address === null ? "a caller" : naming.address(event.address)}: ${event.reason}`;
     case "transfer":
       return `sees data move on its link with ${naming.address(event.address)}`;
     case "space":

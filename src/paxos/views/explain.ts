@@ -70,12 +70,9 @@ export function turnedAwayText(state: ReplicaState, peer: Peer): string | null {
     : null;
 }
 
-/** Warnings about a peer whose last Hello shows another list, another cluster or another disk. */
-export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
-  const { hello, address } = peer;
-  if (hello === null) {
-    return [];
-  }
+/** Why the messages of a peer that is heard do not count. */
+export function uncountedTexts(state: ReplicaState, peer: Peer): string[] {
+  const { address } = peer;
   const warnings: string[] = [];
   const turnedAway = turnedAwayText(state, peer);
   if (turnedAway !== null) {
@@ -86,6 +83,16 @@ export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
   if (peer.contradicts) {
     warnings.push(`${address} is not counted: its log holds other decided values than this server's.`);
   }
+  return warnings;
+}
+
+/** Warnings about a peer whose last Hello shows another list, another cluster or another disk. */
+export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
+  const { hello, address } = peer;
+  if (hello === null) {
+    return [];
+  }
+  const warnings = uncountedTexts(state, peer);
   const wantsOrigin = !hasIdentity(state) && state.options.origin !== undefined && peer.replica === UNASSIGNED;
   if (wantsOrigin && (hello.build ?? UNANNOUNCED_BUILD).levelMax < ORIGIN_LEVEL) {
     warnings.push(

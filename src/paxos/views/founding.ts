@@ -5,6 +5,7 @@ import { hasIdentity } from "../safety/peers.js";
 import { FOUNDING_EPOCH } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { ReplicaState } from "../terms/state.js";
+import { refusalText, remedyText } from "./absence.js";
 import { differencesOf } from "./explain.js";
 
 /** A server waits for the Hellos of `awaited` before it has an identity, and after that until they have Genesis on disk. */
@@ -44,16 +45,26 @@ function callersText({ founding }: ReplicaState): string {
 function wayOnBeforeGenesis(state: ReplicaState, awaited: readonly Address[]): string {
   const differences = [...state.peers.values()].flatMap((peer) => differencesOf(state, peer));
   const how = fingerprintOf(state.durable) === undefined ? "restart" : "restore";
-  const isAnySilent = awaited.some((address) => state.peers.get(address)?.hello == null);
-  const start = `Founding needs every listed server: start the missing ones, or ${how} the others with a list that leaves them out.`;
-  return [...(isAnySilent ? [start] : []), ...differences].join(" ");
+  const silent = awaited.filter((address) => state.peers.get(address)?.hello == null);
+  const start = (which: string): string =>
+    `Founding needs every listed server: start ${which}, or ${how} the others with a list that leaves them out.`;
+  return [...(silent.length > 0 ? [adviceFor(state, silent, start)] : []), ...differences].join(" ");
+}
+
+/** `start` words the advice for those of `missing` that are not known to run. */
+function adviceFor(state: ReplicaState, missing: readonly Address[], start: (which: string) => string): string {
+  const refusals = missing.flatMap((address) => refusalText(state, address) ?? []);
+  const stopped = missing.filter((address) => refusalText(state, address) === null);
+  const which = refusals.length === 0 ? "the missing ones" : stopped.join(", ");
+  return remedyText(state, stopped.length === 0 ? null : start(which), refusals);
 }
 
 function wayOnAfterGenesis(state: ReplicaState, awaited: readonly Address[]): string {
   const { roster, epoch } = currentConfiguration(state);
   const isAnyLeft = roster.some(({ address, replica }) => awaited.includes(address) && !state.founding.replaced.has(replica));
   if (isAnyLeft) {
-    return "Start the missing ones. One that has lost its data directory, or has that of another cluster, starts with an empty one.";
+    const emptied = "One that has lost its data directory, or has that of another cluster, starts with an empty one.";
+    return adviceFor(state, awaited, (which) => `Start ${which}. ${emptied}`);
   }
   const again = epoch === FOUNDING_EPOCH ? "" : " restore the snapshot on each,";
   return `Too many founders have lost their disks, and the others hold no write. Stop all servers, empty their data directories,${again} and start them again.`;

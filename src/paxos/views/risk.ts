@@ -3,6 +3,7 @@ import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import { isVoter, rosterEntry } from "../terms/configuration.js";
 import type { ReplicaState } from "../terms/state.js";
+import { absenceOf } from "./absence.js";
 
 /** The size of the smallest quorum under this server's policy; 0 without a configuration. */
 export function quorumDisks(state: ReplicaState): number {
@@ -25,9 +26,15 @@ function oneDiskSentence(state: ReplicaState): string | null {
     return null;
   }
   const address = rosterEntry(configuration, configuration.tieBreak)?.address;
-  return configuration.voters.length === 1
-    ? `One voter is left, ${address}: every write is on its disk alone. Start other servers, or add some with \`synod server --join\`.`
-    : `Two voters are left, and ${address} is a quorum alone: if the other fails, writes are on one disk. Start a third server, or set quorum to majority.`;
+  const isAlone = configuration.voters.length === 1;
+  const risk = isAlone
+    ? `One voter is left, ${address}: every write is on its disk alone.`
+    : `Two voters are left, and ${address} is a quorum alone: if the other fails, writes are on one disk.`;
+  const start = isAlone
+    ? "Start other servers, or add some with `synod server --join`."
+    : "Start a third server, or set quorum to majority.";
+  const [absence = start] = configuration.roster.flatMap((entry) => absenceOf(state, entry) ?? []);
+  return `${risk} ${absence}`;
 }
 
 /** Under `majority`, any majority of the members serves only if all of them vote. Learners do not count. */

@@ -10,7 +10,7 @@ import { isRemoved } from "../membership/strangers.js";
 import { buildOf, buildOfMember } from "../membership/upgrade.js";
 import { hasRoundLeft } from "../safety/candidate.js";
 import { currentConfiguration } from "../safety/log.js";
-import { currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
+import { allPeers, currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
 import { isQuarantined, quarantineText } from "../safety/quarantine.js";
 import { answers, isLive } from "../safety/suspicion.js";
 import type { Ballot } from "../terms/ballot.js";
@@ -19,7 +19,8 @@ import type { Address, ClusterId, ReplicaId, Slot } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import type { Peer, ReplicaState } from "../terms/state.js";
+import { absenceOf, counts, peersNow, refusalText, remedyText } from "./absence.js";
 import { diskOf, disksSentence } from "./disks.js";
 import { awaitedForFounding, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
 import { claimedText, foundingSentence } from "./founding.js";
@@ -34,6 +35,8 @@ export type Member = Label & {
   /** Whether the autopilot may make it a voter. */
   readonly electable: boolean;
   readonly live: boolean;
+  /** Why it does not count although its server runs; null if it counts, or if nothing shows that it runs. */
+  readonly absence: string | null;
   /** How many slots it lacked at its last report; null if it never reported, and for this server. */
   readonly lag: number | null;
   /** Whether its disk takes new values, as last reported. */
@@ -111,17 +114,11 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     awaited: hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state),
     blocked: blockedSentence(state),
     divergence: divergenceOf(state),
-    warnings: hasIdentity(state)
-      ? [...[riskSentence(state), priorityWarning(state)].filter((text) => text !== null), ...warningsOfPeers(state)]
-      : [],
+    warnings: [
+      ...allPeers(state).map((address) => refusalText(state, address)),
+      ...(hasIdentity(state) ? [riskSentence(state), priorityWarning(state), ...warningsOfPeers(state)] : []),
+    ].filter((text) => text !== null),
   };
-}
-
-/** How long a peer's last message counts as current, ms. Peers send Hello once a second. */
-const PEER_PRESENT_MS = 3000;
-
-function peersNow(state: ReplicaState): Peer[] {
-  return [...state.peers.values()].filter((peer) => !peer.gone && state.now - peer.lastHeard <= micros(PEER_PRESENT_MS));
 }
 
 function divergenceOf(state: ReplicaState): Divergence | null {
@@ -158,7 +155,7 @@ function votersOf(state: ReplicaState): ReplicaStatus["voters"] {
   const { voters, roster } = currentConfiguration(state);
   return roster
     .filter((entry) => voters.includes(entry.replica))
-    .map(({ replica, address }) => ({ replica, address, live: answers(state, replica) }));
+    .map(({ replica, address }) => ({ replica, address, live: counts(state, replica) }));
 }
 
 function membersOf(state: ReplicaState): readonly Member[] {
@@ -185,6 +182,7 @@ function memberOf(state: ReplicaState, entry: RosterEntry, isVoting: boolean): M
     kind: isVoting ? "voter" : diskId === null ? "unstarted" : "observer",
     electable,
     live: answers(state, replica),
+    absence: absenceOf(state, entry),
     lag: isSpeaker && Number.isFinite(peer.lag) ? peer.lag : null,
     disk: diskOf(state, replica),
     build: buildOfMember(state, entry),
@@ -201,6 +199,7 @@ function strangerOf(state: ReplicaState, peer: Peer): Member {
     kind: "other",
     electable: false,
     live: isLive(state, peer),
+    absence: null,
     lag: null,
     disk: peer.disk,
     build: hello === null ? null : buildOf(hello),
@@ -217,6 +216,7 @@ function ownStranger({ durable, options }: ReplicaState): Member {
     kind: "other",
     electable: false,
     live: true,
+    absence: null,
     lag: null,
     disk: "ok",
     build,
@@ -254,7 +254,8 @@ function unacknowledged(state: ReplicaState): Address[] {
 function hasLostDisk(state: ReplicaState, replica: ReplicaId): boolean {
   const entry = rosterEntry(currentConfiguration(state), replica);
   const peer = entry === undefined ? undefined : state.peers.get(entry.address);
-  return peer !== undefined && peer.hello !== null && !peer.gone && peer.hello.diskId !== entry?.diskId;
+  const isHere = entry?.address === state.options.address && replica !== state.durable.replica;
+  return isHere || (peer !== undefined && peer.hello !== null && !peer.gone && peer.hello.diskId !== entry?.diskId);
 }
 
 /** Why nothing can be decided now, and what is needed; null when nothing stands in the way. */
@@ -267,7 +268,10 @@ export function blockedSentence(state: ReplicaState): string | null {
     return quarantineText(state);
   }
   if (!hasIdentity(state) && state.options.join.length > 0) {
-    return `This server joins a cluster, and no member of it has answered yet: ${state.options.join.join(", ")}. Check that they run, and that these are their addresses for servers (my_paxos).`;
+    const { join } = state.options;
+    const refusals = join.flatMap((address) => refusalText(state, address) ?? []);
+    const check = refusals.length > 0 ? null : "Check that they run, and that these are their addresses for servers (my_paxos).";
+    return `This server joins a cluster, and no member of it has answered yet: ${join.join(", ")}. ${remedyText(state, check, refusals)}`;
   }
   const awaited = hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state);
   if (!hasIdentity(state) || awaited.length > 0) {
@@ -279,7 +283,7 @@ export function blockedSentence(state: ReplicaState): string | null {
   if (!hasRoundLeft(state)) {
     return forgedRoundText(state);
   }
-  return hasQuorum(state, (replica) => answers(state, replica))
+  return hasQuorum(state, (replica) => counts(state, replica))
     ? disksSentence(state)
     : (leftBehindSentence(state) ?? contradictionSentence(state) ?? missingSentence(state));
 }
@@ -305,6 +309,10 @@ function missingSentence(state: ReplicaState): string {
   const silent = voters.filter((voter) => !voter.live);
   const emptied = silent.filter(({ replica }) => hasLostDisk(state, replica));
   const missing = silent.filter((voter) => !emptied.includes(voter));
+  const members = membersOf(state).filter(({ kind }) => kind === "voter");
+  const absence = ({ replica }: Voter): string | null => members.find((member) => member.replica === replica)?.absence ?? null;
+  const stopped = missing.filter((voter) => absence(voter) === null);
+  const reasons = missing.flatMap((voter) => absence(voter) ?? []);
   const answering = voters.length - silent.length;
   const head = `Only ${answering} of ${voters.length} voters ${answering === 1 ? "answers" : "answer"}, too few for a quorum`;
   const lost =
@@ -312,12 +320,14 @@ function missingSentence(state: ReplicaState): string {
       ? ""
       : ` ${addresses(emptied)} came back with an empty disk, which cannot vote for the one that was lost: put the data back where it still exists.`;
   const isEnough = (added: readonly Voter[]): boolean =>
-    hasQuorum(state, (replica) => answers(state, replica) || added.some((voter) => voter.replica === replica));
+    hasQuorum(state, (replica) => counts(state, replica) || added.some((voter) => voter.replica === replica));
   if (!isEnough(missing)) {
     return `${head}.${lost} If the data is lost for good, stop all servers and use \`synod recover\`.`;
   }
-  const alone = missing.filter((voter) => isEnough([voter]));
-  return `${head}: ${serversToStart(missing, alone)}.${lost}`;
+  const alone = stopped.filter((voter) => isEnough([voter]));
+  return stopped.length === 0
+    ? `${head}. ${remedyText(state, null, reasons)}${lost}`
+    : `${head}: ${remedyText(state, `${serversToStart(stopped, alone)}.`, reasons)}${lost}`;
 }
 
 function serversToStart(missing: readonly Voter[], alone: readonly Voter[]): string {

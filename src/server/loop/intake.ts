@@ -71,8 +71,9 @@ export class Intake implements PeerEvents {
   }
 
   onRefused(peer: Address | null, reason: string): void {
-    const { clock, notices } = this.options;
+    const { life, driver, clock, notices } = this.options;
     notices.peerRefused(peer, reason, clock.nowMicros());
+    life.guard(() => driver.deliver({ kind: "peerRefused", address: peer, reason }));
   }
 
   /** Whether all commands in `message` can be read; if not, the sender is logged. */

@@ -95,14 +95,6 @@ test("a peer that refuses is told once a minute, and at once when its reason cha
   ]);
 });
 
-test("a peer that refuses stands in the status as long as it does", () => {
-  const notices = new Notices({ log: { log: () => {} }, blocked: () => null, risk: () => null });
-  notices.peerRefused("a:1", "another secret", 0);
-  notices.peerRefused(null, "noise", 0);
-  deepEqual(notices.refusals(5_000_000), ["a:1 runs, and does not understand this server: another secret"]);
-  deepEqual(notices.refusals(5_000_001), []);
-});
-
 test("a stranger that is refused for always another reason fills no log", () => {
   const lines: string[] = [];
   const notices = new Notices({ log: { log: (_level, code) => lines.push(code) }, blocked: () => null, risk: () => null });

@@ -16,10 +16,6 @@ const CHECK_INTERVAL_MS = 500;
 const REFUSAL_EVERY_MICROS = 60_000_000;
 /** The most distinct refusals logged in that time. Strangers can cause any number, and must not fill the disk with log lines. */
 export const REFUSALS_MAX = 32;
-/** A refusing peer is redialled every half second. After this long without a refusal, it no longer counts as refusing. */
-const REFUSES_MICROS = 5_000_000;
-/** Peers whose refusal is kept for `status`. */
-const REFUSING_MAX = 64;
 
 export type NoticesOptions = {
   readonly log: Logger;
@@ -64,8 +60,6 @@ export class Notices {
   /** The refusals that were logged since `toldSince`. */
   private readonly told = new Set<string>();
   private toldSince: Micros = 0;
-  /** Each peer's latest reason for refusing this server. */
-  private readonly refusing = new Map<string, { readonly reason: string; readonly at: Micros }>();
   private nextCheck: Micros = 0;
 
   constructor(options: NoticesOptions) {
@@ -76,19 +70,9 @@ export class Notices {
     return this.kept;
   }
 
-  /** Records that a peer refuses to talk to this server. `peer` is null if it did not identify itself. */
+  /** Logs that a peer refuses to talk to this server. `peer` is null if it did not identify itself. */
   peerRefused(peer: string | null, reason: string, now: Micros): void {
-    if (peer !== null && (this.refusing.size < REFUSING_MAX || this.refusing.has(peer))) {
-      this.refusing.set(peer, { reason, at: now });
-    }
     this.refusal("peer-refused", `The stream with ${peer ?? "an unknown server"} ended: ${reason}`, now);
-  }
-
-  /** The members that run but refuse this server. The usual advice for a missing quorum, to start them, would not help. */
-  refusals(now: Micros): readonly string[] {
-    return [...this.refusing].flatMap(([peer, { reason, at }]) =>
-      now - at <= REFUSES_MICROS ? [`${peer} runs, and does not understand this server: ${reason}`] : [],
-    );
   }
 
   /** A peer sent commands that cannot be read. */
