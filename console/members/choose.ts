@@ -1,9 +1,10 @@
 /** Which server the page talks to. It must never leave one that works: people would see the name jump. */
+import { obstacleAt } from "../../src/operator/diagnosis.js";
 import type { ServerRow } from "../../src/operator/gather.js";
 
 /** 0: on the side that can write; 1: answers; 2: does not. */
 function rankOf({ status }: ServerRow): number {
-  return status === undefined ? 2 : status.blocked === "" && status.coordinator !== "" ? 0 : 1;
+  return status === undefined ? 2 : obstacleAt(status) === "" && status.coordinator !== "" ? 0 : 1;
 }
 
 /** The endpoints that can be asked, the best one first, `current` first among equals. */

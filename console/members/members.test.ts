@@ -3,6 +3,7 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { create, toJson } from "@bufbuild/protobuf";
 import { Admin, type StatusResponse, StatusResponseSchema } from "../../src/gen/admin_pb.js";
 import { answer, type Init, row, silent } from "../../src/operator/testing/answers.js";
@@ -10,6 +11,7 @@ import { CallError, CODE } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { Members } from "./members.js";
 import { afterRunning, Patience } from "./patience.js";
+import { Probes } from "./probes.js";
 import { Statuses } from "./statuses.js";
 import { takeToken } from "./token.js";
 
@@ -54,6 +56,9 @@ test("when the server behind the page dies, a read goes on at another one; a wri
   equal(one.asked[0]?.url, "/synod/Admin/Status");
   equal(one.asked[0]?.headers.authorization, "Bearer t0");
 
+  while (one.asked.length < 2 || two.asked.length < 2) {
+    await setImmediate(); // the probes follow the statuses
+  }
   one.end();
   equal((await page.read(Admin.method.status, {})).replicaId, 2n);
   const before = two.asked.length;
@@ -80,6 +85,33 @@ test("the page stays with its server while that can write, and else moves to one
   deepEqual(inOrder([row(1), row(2), silent(3)], "10.0.0.2:8000"), ["10.0.0.2:8000", "10.0.0.1:8000", "10.0.0.3:8000"]);
   deepEqual(inOrder([row(1), row(2, blocked), silent(3)], "10.0.0.2:8000"), ["10.0.0.1:8000", "10.0.0.2:8000", "10.0.0.3:8000"]);
   deepEqual(inOrder([row(1, blocked), row(2, blocked)], "10.0.0.2:8000")[0], "10.0.0.2:8000");
+});
+
+test("a probe holds up no status, and what it finds stays until the next one ends", async () => {
+  const ends: Array<(stuck: string) => void> = [];
+  const status = create(StatusResponseSchema, answer(1));
+  const probes = new Probes(() => new Promise((resolve) => ends.push((stuck) => resolve({ ...status, stuck }))));
+  const look = async (): Promise<readonly unknown[]> => {
+    await setImmediate();
+    return [probes.addTo(status, "a:1").stuck, ends.length];
+  };
+  deepEqual(
+    [await look(), await look()],
+    [
+      [undefined, 1],
+      [undefined, 1],
+    ],
+  );
+  ends[0]?.("It is behind.");
+  deepEqual(
+    [await look(), await look()],
+    [
+      ["It is behind.", 2],
+      ["It is behind.", 2],
+    ],
+  );
+  ends[1]?.("");
+  deepEqual(await look(), ["", 2]);
 });
 
 test("the token leaves the address bar, and the tab keeps it", () => {

@@ -6,7 +6,7 @@ import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } fro
 import { parseAddress } from "../../src/base/address.js";
 import { Admin } from "../../src/gen/admin_pb.js";
 import { Auth } from "../../src/gen/etcd/rpc_pb.js";
-import { compareRows, gatherStatus, type ServerRow } from "../../src/operator/gather.js";
+import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/operator/gather.js";
 import { type Health, judge } from "../../src/operator/health.js";
 import { membersOf } from "../../src/operator/members.js";
 import { CallError, CODE, needsLogin, refusalOf } from "./call-error.js";
@@ -15,6 +15,7 @@ import { type CallOptions, callAt } from "./http-call.js";
 import { type StreamMethod, streamAt } from "./http-stream.js";
 import { Identity } from "./identity.js";
 import { Patience } from "./patience.js";
+import { Probes } from "./probes.js";
 import { Statuses } from "./statuses.js";
 
 /** The statuses of all servers, asked for at the same time. */
@@ -53,6 +54,15 @@ export class Members {
   private endpoints: readonly string[];
   private last: Cluster | undefined;
   private readonly statuses = new Statuses((endpoint) => this.askAt(endpoint, Admin.method.status, {}));
+  /** Not by `askAt`: the long wait for a stuck server must not make the page more patient with a dead one. */
+  private readonly probes = new Probes((endpoint) =>
+    callAt(
+      { origin: this.originOf(endpoint), token: this.identity.token },
+      Admin.method.status,
+      { probe: true },
+      { timeoutMs: CALL_MS_MIN },
+    ),
+  );
   /** By endpoint and method. */
   private readonly patience = new Map<string, Patience>();
 
@@ -72,7 +82,8 @@ export class Members {
   /** Asks every server for its status, and moves to a better one where there is one. */
   async gather(): Promise<Cluster> {
     const atMs = Date.now();
-    const gathered = await gatherStatus({ status: ({ endpoint }) => this.statuses.of(endpoint), refusalOf }, this.endpoints);
+    const status: Asker["status"] = async ({ endpoint }) => this.probes.addTo(await this.statuses.of(endpoint), endpoint);
+    const gathered = await gatherStatus({ status, refusalOf }, this.endpoints);
     const rows = remembered(gathered, this.last?.rows ?? []);
     const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));
     const isBreakable = this.last?.isBreakable === true || rows.some(({ status }) => status?.breakable);

@@ -147,7 +147,7 @@ export function clientRpcs({
     raw(method.deletePair, { access: "writer", needs: "caught-up" }, del),
     raw(method.compareAndSet, { access: "writer", needs: "caught-up" }, compareAndSet),
     ...sessionService(server, { random, requestTimeoutMs: config.requestTimeoutMs }),
-    ...statusService(() => server.status(), { memoryBytes, isBreakable: trial !== null, isInMember, proofs }),
+    ...statusService(server, { memoryBytes, isBreakable: trial !== null, isInMember, proofs }),
     ...memberService({ server, call, waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),

@@ -29,7 +29,7 @@ export class StatusClient {
   }
 
   /** As `AdminClient.status`. */
-  async status(where: { readonly endpoint?: string } = {}): Promise<StatusResponse> {
+  async status(where: { readonly endpoint?: string; readonly probe?: boolean } = {}): Promise<StatusResponse> {
     this.first ??= this.logIn();
     const first = await this.first;
     try {

@@ -50,10 +50,17 @@ export class AdminClient {
     this.caller = new Caller(options.endpoints, { ...options, failsFast: true });
   }
 
-  /** One server's view of the cluster: that of `endpoint`, which need not be among the client's, or of the first that answers. */
-  status({ endpoint, ...options }: RequestOptions & { readonly endpoint?: string } = {}): Promise<StatusResponse> {
+  /**
+   * One server's view of the cluster: that of `endpoint`, which need not be among the client's, or of the first that answers.
+   * With `probe`, a voter first tries for up to 5 s whether it could answer a write, and tells the outcome in `stuck`.
+   */
+  status({
+    endpoint,
+    probe = false,
+    ...options
+  }: RequestOptions & { readonly endpoint?: string; readonly probe?: boolean } = {}): Promise<StatusResponse> {
     const method = methodOf(Admin.method.status);
-    return endpoint === undefined ? this.caller.read(method, {}, options) : this.caller.at(endpoint, method, {}, options);
+    return endpoint === undefined ? this.caller.read(method, { probe }, options) : this.caller.at(endpoint, method, { probe }, options);
   }
 
   /** Resolves with the slot that decided the change, or 0 if nothing had to change. The code `refused` says why it is not safe now. */

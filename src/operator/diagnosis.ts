@@ -2,10 +2,10 @@
  * Finds out what is wrong with a cluster, from the answers of its servers. health.ts words the result for scripts, and verdict.ts for
  * people. It must never ask a server.
  */
-import type { Member, StatusResponse } from "../gen/admin_pb.js";
+import type { Member, StatusResponse, Voter } from "../gen/admin_pb.js";
 import { clustersOf, dataDifferences } from "./differences.js";
 import { runs, type ServerRow } from "./gather.js";
-import { isQuorumIn, membersOf, promotesByItself, spareOf } from "./members.js";
+import { isQuorumIn, listedElsewhere, membersOf, promotesByItself, spareOf } from "./members.js";
 
 /**
  * `healthy`: all servers work and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written;
@@ -26,23 +26,28 @@ export type Diagnosis = { readonly state: State } & (
 export type Cause =
   | { readonly kind: "disks"; readonly unfit: readonly Member[] }
   | { readonly kind: "emptied"; readonly empty: readonly StatusResponse[]; readonly holders: readonly StatusResponse[] }
-  | { readonly kind: "founding" | "election" | "no coordinator" };
+  | { readonly kind: "founding" | "election" | "stuck" | "no coordinator" };
 
 /** Too few voters answer. `start`: the stopped servers that would bring the quorum back; empty if a start does not help. */
 export type Shortage = { readonly start: readonly ServerRow[]; readonly isOneEnough: boolean };
 
 /**
  * The worst problem of a cluster that works.
+ * - `moved`: they run at other addresses than the members know, and do not vote.
  * - `cut off`: they run, and the coordinator does not hear them.
  * - `unfit`: their disks take no new values.
+ * - `stuck`: the coordinator hears them, but they take no write.
  * - `unreached`: only we cannot reach them.
  * - `behind`: they lack the newest slots, and vote once they have them.
  * - `changing`: a change of the members is not complete.
  */
 export type Trouble =
   | { readonly kind: "fenced" | "full" | "refusing" | "changing" }
-  | { readonly kind: "silent" | "cut off" | "unfit" | "unreached"; readonly servers: readonly ServerRow[] }
+  | { readonly kind: "silent" | "moved" | "cut off" | "unfit" | "stuck" | "unreached"; readonly servers: readonly ServerRow[] }
   | { readonly kind: "behind"; readonly servers: readonly Member[] };
+
+/** A server that keeps up lacks no more slots than are in flight, by default. */
+const LAG_USUAL_MAX = 64n;
 
 export function diagnose(rows: readonly ServerRow[]): Diagnosis {
   const answers = rows.flatMap((row) => row.status ?? []);
@@ -65,12 +70,27 @@ export function diagnose(rows: readonly ServerRow[]): Diagnosis {
     return { kind: "blocked", state, view, cause: causeOf(answers, view), shortage: shortageOf(rows, view) };
   }
   const trouble = troubleOf(rows, view);
-  return { kind: "working", state: trouble === undefined ? "healthy" : state, view, trouble, spare: spareOf(view) };
+  const stuck = rows.flatMap(({ status, replicaId }) => (status && obstacleAt(status) ? [replicaId] : []));
+  return { kind: "working", state: trouble === undefined ? "healthy" : state, view, trouble, spare: spareOf(view, stuck) };
+}
+
+/** Why this server takes no write, in a sentence; empty if nothing shows that. A voter that has not probed is judged by its lag. */
+export function obstacleAt({ blocked, stuck, role, coordinator, lag }: StatusResponse): string {
+  const isLost = role !== "observer" && coordinator === "" && lag > LAG_USUAL_MAX;
+  return blocked || (stuck ?? (isLost ? `This server knows no coordinator, and is ${lag} slots behind the others.` : ""));
+}
+
+/** Whether the server of this member runs, by its own answer or by what `view` has seen of it. */
+function isRunning(rows: readonly ServerRow[], view: StatusResponse, { replicaId, paxosAddress }: ServerRow | Voter): boolean {
+  const isIt = (other: ServerRow | Member): boolean =>
+    other.paxosAddress === paxosAddress || (Number(replicaId) !== 0 && Number(other.replicaId) === Number(replicaId));
+  return rows.some((row) => isIt(row) && runs(row)) || view.members.some((member) => isIt(member) && member.absence !== "");
 }
 
 /** The status of the working coordinator or, if that gave us none, of a server that hears it. Undefined if nothing can be written. */
 function workingView(answers: readonly StatusResponse[]): StatusResponse | undefined {
-  const working = answers.filter(({ blocked }) => blocked === "");
+  const isAnyWriting = answers.some((status) => status.role !== "observer" && obstacleAt(status) === "");
+  const working = answers.filter(({ blocked, stuck }) => blocked === "" && (isAnyWriting || !stuck));
   const hearsOne = ({ coordinator, live }: StatusResponse): boolean =>
     live.includes(coordinator) && !answers.some(({ paxosAddress }) => paxosAddress === coordinator);
   return working.find(({ role }) => role === "coordinator") ?? working.find(hearsOne);
@@ -94,7 +114,10 @@ function causeOf(answers: readonly StatusResponse[], view: StatusResponse): Caus
   if (empty.length > 0) {
     return holders.length === 0 ? { kind: "founding" } : { kind: "emptied", empty, holders };
   }
-  return { kind: answers.every(({ blocked }) => blocked === "") ? "election" : "no coordinator" };
+  if (answers.some(({ role, blocked }) => role === "coordinator" && blocked === "")) {
+    return { kind: "stuck" };
+  }
+  return { kind: answers.every((status) => obstacleAt(status) === "") ? "election" : "no coordinator" };
 }
 
 function shortageOf(rows: readonly ServerRow[], view: StatusResponse): Shortage | undefined {
@@ -102,10 +125,8 @@ function shortageOf(rows: readonly ServerRow[], view: StatusResponse): Shortage 
   if (view.voters.length === 0 || isEnough([])) {
     return undefined;
   }
-  // A voter at whose address a server runs cannot be started: it is cut off, or has lost its disk.
-  const stopped = view.voters
-    .filter(({ live, paxosAddress }) => !live && !rows.some((row) => row.paxosAddress === paxosAddress && runs(row)))
-    .map(({ replicaId }) => replicaId);
+  // A voter whose server runs cannot be started: it is cut off, refused or moved, or has lost its disk.
+  const stopped = view.voters.filter((voter) => !voter.live && !isRunning(rows, view, voter)).map(({ replicaId }) => replicaId);
   const alone = stopped.filter((id) => isEnough([id]));
   const ids = alone.length > 0 ? alone : isEnough(stopped) ? stopped : [];
   return { start: rows.filter(({ replicaId }) => ids.includes(BigInt(replicaId))), isOneEnough: alone.length > 0 };
@@ -123,14 +144,15 @@ function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble | 
   const refusesOnlyUs = ({ refusal, paxosAddress }: ServerRow): boolean => refusal === "refuses us" && view.live.includes(paxosAddress);
   const waiting = members.filter(({ kind, electable }) => kind === "observer" && electable && promotesByItself(view));
   const troubles = [
-    { kind: "silent", servers: rows.filter((row) => !runs(row) && !isHeard(row)) },
-    { kind: "cut off", servers: rows.filter((row) => runs(row) && !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)) },
+    { kind: "silent", servers: rows.filter((row) => !runs(row) && !isHeard(row) && !isRunning([], view, row)) },
+    { kind: "moved", servers: rows.filter(({ status }) => status !== undefined && listedElsewhere(status) !== undefined) },
+    { kind: "cut off", servers: rows.filter((row) => !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)) },
     { kind: "unfit", servers: rows.filter((row) => isHeard(row) && isUnfit(row)) },
+    { kind: "stuck", servers: rows.filter(({ status }) => status !== undefined && obstacleAt(status) !== "") },
     { kind: "unreached", servers: rows.filter((row) => !runs(row) && isHeard(row)) },
     { kind: "refusing", servers: rows.filter((row) => row.refusal !== undefined && !refusesOnlyUs(row)) },
     { kind: "behind", servers: waiting.filter(({ live }) => live) },
   ] as const;
   const isWhole = view.configuration?.settled !== false && waiting.length === 0 && view.voters.every(({ live }) => live);
-  const isBlocked = rows.some(({ status }) => status?.blocked);
-  return troubles.find(({ servers }) => servers.length > 0) ?? (isWhole && !isBlocked ? undefined : { kind: "changing" });
+  return troubles.find(({ servers }) => servers.length > 0) ?? (isWhole ? undefined : { kind: "changing" });
 }

@@ -1,9 +1,11 @@
 /** Tests how servers are found, through fakes that name each other. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { create } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
 import { FakeFailure, freePort, startFakeServer } from "../../packages/client/src/testing/fake-server.js";
 import { AdminClient } from "../client/admin-client.js";
+import { StatusResponseSchema } from "../gen/admin_pb.js";
 import { gatherStatus } from "./gather.js";
 import { judge } from "./health.js";
 import { answer, type Init, paxos } from "./testing/answers.js";
@@ -64,6 +66,16 @@ test("a server that is not a member and gone is missed by nobody; one that knock
   assert.deepEqual(
     (await gatherStatus(client, [fake.endpoint])).map((found) => found.paxosAddress),
     [paxos(1), paxos(8)],
+  );
+});
+
+test("a server that has moved is not missing at the address that the members know", async () => {
+  const members = [1, 2].map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), kind: "voter" }));
+  const moved = create(StatusResponseSchema, answer(1, { paxosAddress: paxos(9), members, voters: members }));
+  const rows = await gatherStatus({ status: () => Promise.resolve(moved) }, ["10.0.0.9:8000"]);
+  assert.deepEqual(
+    rows.map((found) => found.paxosAddress),
+    [paxos(9), paxos(2)],
   );
 });
 

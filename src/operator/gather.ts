@@ -4,7 +4,7 @@
  */
 import { parseAddress } from "../base/address.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
-import { newestOf } from "./members.js";
+import { listedElsewhere, newestOf } from "./members.js";
 
 /** One server, answered or not. */
 export type ServerRow = {
@@ -23,10 +23,15 @@ export type Refusal = "refuses us" | "not ready";
 
 /** How a server is asked: the client of the command line, or the web page's. */
 export type Asker = {
-  status(options: { readonly endpoint: string }): Promise<StatusResponse>;
+  status(options: { readonly endpoint: string; readonly probe?: boolean }): Promise<StatusResponse>;
   /** What a failure of `status` means. Without this, or with undefined, the server counts as silent. */
   refusalOf?(error: unknown): Refusal | undefined;
 };
+
+/** Asks as `client` does, and has each voter try whether it takes writes. A judgement of health needs that. */
+export function probing(client: Asker): Asker {
+  return { status: ({ endpoint }) => client.status({ endpoint, probe: true }), refusalOf: (error) => client.refusalOf?.(error) };
+}
 
 /** More than any cluster has. It bounds the requests that wrong answers can cause. */
 const SERVERS_MAX = 256;
@@ -60,7 +65,7 @@ export async function gatherStatus(
   if (refusal !== undefined && rows.every((row) => row.status === undefined)) {
     throw refusal;
   }
-  return countedOnce(withSilentMembers(withoutRepetition(rows))).sort(compareRows);
+  return countedOnce(withoutFormerAddresses(withSilentMembers(withoutRepetition(rows)))).sort(compareRows);
 }
 
 async function ask(client: Asker, endpoint: string, known: Known, refusals: Error[]): Promise<ServerRow> {
@@ -142,6 +147,12 @@ function withSilentMembers(rows: readonly ServerRow[]): ServerRow[] {
     }
   }
   return all;
+}
+
+/** A server that has moved answers at its new address, so it is not missing at the one that the members know. */
+function withoutFormerAddresses(rows: readonly ServerRow[]): readonly ServerRow[] {
+  const former = rows.flatMap(({ status }) => (status && listedElsewhere(status)) ?? []);
+  return rows.filter((row) => runs(row) || !former.includes(row.paxosAddress));
 }
 
 /**

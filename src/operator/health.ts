@@ -1,7 +1,7 @@
 /** Words the diagnosis of a cluster as one sentence plus notes, for `synod status`. It must never ask a server. */
 import { unreachable } from "../base/assert.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
-import { type Cause, type Diagnosis, diagnose, type State } from "./diagnosis.js";
+import { type Cause, type Diagnosis, diagnose, obstacleAt, type State } from "./diagnosis.js";
 import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
 import type { ServerRow } from "./gather.js";
 import { rollbackLines, upgradeLine } from "./levels.js";
@@ -59,6 +59,8 @@ function causeText(cause: Cause): string {
       return `the disks of ${listed(cause.empty)} are empty; the data is on ${listed(cause.holders)}`;
     case "founding":
       return "the cluster is being founded";
+    case "stuck":
+      return "no voter takes writes";
     default:
       return "no coordinator";
   }
@@ -138,15 +140,15 @@ function silentNotes(rows: readonly ServerRow[]): readonly string[] {
   );
 }
 
-/** Lists each reason for a block once, with the servers that report it. */
+/** Lists each reason for taking no write once, with the servers that report it. */
 function blockedNotes(rows: readonly ServerRow[]): readonly string[] {
-  return grouped(rows, (row) => (row.status === undefined || row.status.blocked === "" ? [] : [row.status.blocked]));
+  return grouped(rows, ({ status }) => (status && obstacleAt(status) ? [obstacleAt(status)] : []));
 }
 
 /** Omits warnings that are already shown as the reason for a block. */
 function warningNotes(rows: readonly ServerRow[]): readonly string[] {
   const own = grouped(rows, ({ status }) =>
-    (status?.warnings ?? []).filter((text) => text !== status?.blocked).map((text) => `warning: ${text}`),
+    (status?.warnings ?? []).filter((text) => !status?.blocked.includes(text)).map((text) => `warning: ${text}`),
   );
   return [...own, ...differingSettings(rows).map((text) => `warning: ${text}`)];
 }

@@ -25,6 +25,13 @@ export function newestOf(members: readonly Member[], paxosAddress: string): Memb
     .reduce<Member | undefined>((best, one) => (best === undefined || one.replicaId > best.replicaId ? one : best), undefined);
 }
 
+/** The address at which the members know this server, if it runs at another. It does not vote then, unless it is the only member. */
+export function listedElsewhere(own: StatusResponse): string | undefined {
+  const members = membersOf(own);
+  const listed = members.find(({ replicaId }) => replicaId === own.replicaId)?.paxosAddress;
+  return listed === own.paxosAddress || members.length === 1 ? undefined : listed;
+}
+
 /** The voter that breaks ties; undefined under `quorum: majority`, where none does. */
 export function tieBreakOf({ quorum, configuration }: Pick<StatusResponse, "quorum" | "configuration">): bigint | undefined {
   return quorum === "majority" ? undefined : configuration?.tieBreak;
@@ -73,7 +80,7 @@ const DISK_NOTES: Readonly<Record<string, string>> = {
 };
 
 /** Whether this voter answers and its disk takes new values. */
-export function isAble({ members }: StatusResponse, { replicaId, live }: Pick<Member, "replicaId" | "live">): boolean {
+function isAble({ members }: StatusResponse, { replicaId, live }: Pick<Member, "replicaId" | "live">): boolean {
   return live && !members.some((member) => member.replicaId === replicaId && member.disk !== "");
 }
 
@@ -82,6 +89,9 @@ export function memberNote(view: StatusResponse, member: Member): string {
   const isReplaced = view.members.some((other) => other.paxosAddress === member.paxosAddress && other.replicaId > member.replicaId);
   if (isReplaced) {
     return "its disk was lost; the newer id at this address takes its place";
+  }
+  if (member.absence !== "") {
+    return member.absence;
   }
   if (member.kind === "unstarted") {
     return `its server has not joined yet; start it, or run synod member remove ${member.replicaId}`;
@@ -100,9 +110,9 @@ export function memberNote(view: StatusResponse, member: Member): string {
   return returns ? "becomes a voter once it has caught up" : `has no vote; synod member promote ${member.replicaId} gives it one`;
 }
 
-/** How many voters may fail at the same time; with the autopilot more may, one after another. */
-export function spareOf(view: StatusResponse): number {
-  const able = view.voters.filter((voter) => isAble(view, voter)).length;
+/** How many voters may fail at the same time; with the autopilot more may, one after another. The ids in `stuck` do not count. */
+export function spareOf(view: StatusResponse, stuck: readonly number[] = []): number {
+  const able = view.voters.filter((voter) => isAble(view, voter) && !stuck.includes(Number(voter.replicaId))).length;
   return able - (Math.floor(view.voters.length / 2) + 1);
 }
 

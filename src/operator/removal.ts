@@ -12,7 +12,7 @@ export function removalLines(
     return ["It is the only voter, and a cluster needs one. Add a server first."];
   }
   if (!isQuorumIn(view, ({ live }) => live)) {
-    return ["Too few voters answer for a quorum, and a removal needs one. Start the missing servers first."];
+    return ["Too few voters answer for a quorum, and a removal needs one. Bring the missing servers back first."];
   }
   const votes = kind === "voter";
   return [

@@ -49,6 +49,33 @@ test("nobody is told to start a server that runs", () => {
   equal(explain([...[1, 2, 3, 4].map((id) => seen(id, [1, 2, 3, 4])), refusing(5)]).headline, "Server 5 is cut off from the others.");
 });
 
+/** The members as server 2 lists them, when it has seen that the server of `id` runs. */
+function withAbsence(id: number, heard: readonly number[], absence: string): Pick<Init, "members"> {
+  const member = (one: number) => ({ replicaId: BigInt(one), paxosAddress: paxos(one), kind: "voter", live: heard.includes(one) });
+  return { members: IDS.map((one) => ({ ...member(one), absence: one === id ? absence : "" })) };
+}
+
+test("a server that we cannot ask, and that the others refuse, is not one to start", () => {
+  const absence = "10.0.0.5:9000 runs, and does not understand this server: another secret.";
+  const four = [1, 2, 3, 4];
+  const working = explain([...four.map((id) => seen(id, four, withAbsence(5, four, absence))), silent(5)]);
+  deepEqual([working.headline, working.remedy], ["Server 5 is cut off from the others.", absence]);
+  const blocked = { role: "replica", blocked: "Only 2 of 5 voters answer", ...withAbsence(5, [1, 2], absence) };
+  const { remedy } = explain([seen(1, [1, 2], blocked), seen(2, [1, 2], blocked), silent(3), silent(4), silent(5)]);
+  equal(remedy, "Start server 3 (10.0.0.3:8000) or server 4 (10.0.0.4:8000). One is enough.");
+});
+
+test("a server that has moved is named with both addresses, and is not one to start", () => {
+  const four = [1, 2, 3, 4];
+  const moved = { ...seen(5, IDS, { role: "observer", paxosAddress: paxos(9) }), paxosAddress: paxos(9) };
+  const { headline, remedy } = explain([...four.map((id) => seen(id, four)), moved]);
+  equal(headline, "Server 5 does not vote: the members know it at 10.0.0.5:9000.");
+  equal(remedy, "Correct that name in DNS, or use `synodctl member update` to set 10.0.0.9:9000.");
+  const blocked = { role: "replica", blocked: "Only 2 of 5 voters answer" };
+  const rows = [seen(1, [1, 2], blocked), seen(2, [1, 2], blocked), silent(3), silent(4), moved];
+  equal(explain(rows).remedy, "Start server 3 (10.0.0.3:8000) or server 4 (10.0.0.4:8000). One is enough.");
+});
+
 test("two clusters are told first, although each misses the other's servers", () => {
   const { headline, remedy } = explain([seen(1, [1], { clusterId: "c2" }), ...[2, 3, 4, 5].map((id) => seen(id, [2, 3, 4, 5]))]);
   equal(headline, "Servers of 2 different clusters answer.");
@@ -86,6 +113,13 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
     [...here.map((id) => seen(id, here)), seen(5, [5], { coordinator: "", blocked: "Only 1 of 5 voters answers" })],
     "Server 5 is cut off from the others.",
     "Check the network between server 5 (10.0.0.5:8000) and the others.",
+    "later",
+  ],
+  [
+    "a voter is heard, and takes no write",
+    IDS.map((id) => seen(id, IDS, { stuck: id === 5 ? "It is behind." : "" })),
+    "Server 5 takes no writes.",
+    "Server 5 says: It is behind.",
     "later",
   ],
   [

@@ -4,10 +4,10 @@
  */
 import { unreachable } from "../base/assert.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { type Diagnosis, diagnose, type Trouble } from "./diagnosis.js";
+import { type Diagnosis, diagnose, obstacleAt, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText } from "./differences.js";
 import type { Refusal, ServerRow } from "./gather.js";
-import { isOneDiskEnough } from "./members.js";
+import { isOneDiskEnough, listedElsewhere } from "./members.js";
 
 export type Verdict = {
   /** The problem, in a sentence or two. */
@@ -99,7 +99,7 @@ function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: 
     const clients = "Requests wait until they have one, mostly less than a second.";
     return cause.kind === "election"
       ? { headline: "The servers choose a coordinator.", clients, remedy: "" }
-      : { headline: "Writes and reads wait.", remedy: view.blocked };
+      : { headline: "Writes and reads wait.", remedy: obstacleAt(view) };
   }
   const { voters } = view;
   const { start, isOneEnough } = shortage;
@@ -133,11 +133,11 @@ function explainTrouble(trouble: Trouble, rows: readonly ServerRow[], view: Stat
       return { headline, remedy: "", urgency: "none" };
     }
     default:
-      return explainServers(trouble);
+      return explainServers(trouble, view);
   }
 }
 
-function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: readonly ServerRow[] }>): Part {
+function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: readonly ServerRow[] }>, view: StatusResponse): Part {
   const names = listed(servers, "and");
   const isOne = servers.length === 1;
   switch (kind) {
@@ -145,9 +145,27 @@ function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: 
       const headline = `${about(servers, "does not answer", "do not answer")}. Clients notice nothing.`;
       return { headline, remedy: `Start ${names} again. ${isOne ? "It catches up by itself." : "They catch up by themselves."}` };
     }
+    case "moved": {
+      const listedAt = joined(
+        servers.flatMap(({ status }) => (status && listedElsewhere(status)) ?? []),
+        "and",
+      );
+      const headline = `${about(servers, "does not vote", "do not vote")}: the members know ${isOne ? "it" : "them"} at ${listedAt}.`;
+      const remedy = `Correct that name in DNS, or use \`synodctl member update\` to set ${joined(
+        servers.map(({ paxosAddress }) => paxosAddress),
+        "and",
+      )}.`;
+      return { headline, remedy };
+    }
+    case "stuck": {
+      const reasons = servers.map(({ status, replicaId }) => `Server ${replicaId} says: ${status && obstacleAt(status)}`);
+      return { headline: `${about(servers, "takes", "take")} no writes.`, clients: WORKS_ELSEWHERE, remedy: reasons.join(" ") };
+    }
     case "cut off": {
+      const known = view.members.filter(({ paxosAddress }) => servers.some((row) => row.paxosAddress === paxosAddress));
+      const reasons = known.flatMap(({ absence }) => absence || []).join(" ");
       const headline = `${about(servers, "is", "are")} cut off from the others.`;
-      return { headline, clients: WORKS_ELSEWHERE, remedy: `Check the network between ${names} and the others.` };
+      return { headline, clients: WORKS_ELSEWHERE, remedy: reasons || `Check the network between ${names} and the others.` };
     }
     case "unfit": {
       const remedy = `Check the disk of ${names}: free space if it is full, and replace it if it is slow or hangs.`;
@@ -172,8 +190,7 @@ function explainWarnings(rows: readonly ServerRow[], view: StatusResponse, calm:
     const clients = `${WORKS} Once the quota is full, writes are refused.`;
     return { headline: `The data fills ${percent(share)} of its quota.`, clients, remedy: MAKE_ROOM, urgency: "later" };
   }
-  const said = rows.flatMap(({ status }) => [...(status?.warnings ?? []), ...(status?.blocked ? [status.blocked] : [])]);
-  const [warning] = [...said, ...differingSettings(rows)];
+  const [warning] = [...rows.flatMap(({ status }) => status?.warnings ?? []), ...differingSettings(rows)];
   return warning === undefined
     ? { headline: calm, remedy: "", urgency: "none" }
     : { headline: "The cluster works, and a server warns.", remedy: warning, urgency: "later" };

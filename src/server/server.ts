@@ -59,6 +59,7 @@ import { Recorder } from "./recording/recorder.js";
 import { Admission, commandBytesMax } from "./requests/admission.js";
 import { type ChangeOutcome, Changes } from "./requests/changes.js";
 import { whatIsMissing } from "./requests/explain.js";
+import { takesWrites } from "./requests/probe.js";
 import { Proposals } from "./requests/proposals.js";
 import { Reads, type ReadWaiter } from "./requests/reads.js";
 import { RightsNews } from "./requests/rights-news.js";
@@ -340,7 +341,7 @@ export class Server {
       return this.life.absence().message;
     }
     const status = this.replicaStatus();
-    return status.blocked === null && status.coordinator !== null ? null : whatIsMissing(status);
+    return status.blocked === null && status.coordinator !== null ? null : whatIsMissing(status, this.applier.applied);
   }
 
   // --- reads --------------------------------------------------------------------------------------------------------
@@ -496,6 +497,12 @@ export class Server {
     };
   }
 
+  /** Why a write sent to this server would not be answered within `withinMs`; null if it would. */
+  async probe(withinMs: number): Promise<string | null> {
+    const works = await takesWrites(this, this.meter, withinMs);
+    return works ? null : (this.obstacle() ?? whatIsMissing(this.replicaStatus(), this.applier.applied));
+  }
+
   /** The requests answered since the piece of time `after`, and the writes that wait. */
   observe(after: number): Observation {
     this.recorder.watch();
@@ -517,7 +524,7 @@ export class Server {
   /** See loop/pulse.ts for how often. */
   private onTick(): void {
     const now = this.nowMicros();
-    const missing = (): string => whatIsMissing(this.replicaStatus());
+    const missing = (): string => whatIsMissing(this.replicaStatus(), this.applier.applied);
     this.disk.tick();
     if (this.watches.isWatched !== this.driver.replica.isEager) {
       this.driver.deliver({ kind: "eager", isEager: this.watches.isWatched });

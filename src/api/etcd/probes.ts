@@ -6,13 +6,11 @@
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { AlarmType } from "../../gen/etcd/rpc_pb.js";
 import { AWAITS_VOTE } from "../../server/knowledge.js";
+import { PROBE_MS } from "../../server/requests/probe.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import { ofStoreError } from "../rpc/terms/etcd-errors.js";
 import { alarmsOf } from "./maintenance/maintenance-service.js";
-
-/** A server that takes longer to answer itself is not healthy. */
-const PROBE_MS = 5000;
 
 export type Probed = Pick<Server, "knowledge" | "status" | "isAlive" | "coordinator" | "read" | "readStale" | "nowMicros">;
 

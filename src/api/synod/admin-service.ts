@@ -1,4 +1,4 @@
-/** The call Status of synod.Admin, for `synod status`. It answers from memory at any time and changes nothing. */
+/** The call Status of synod.Admin, for `synod status`. It changes nothing, and answers from memory at any time, unless it is to probe. */
 
 import { create } from "@bufbuild/protobuf";
 import { canonicalOf } from "../../base/address.js";
@@ -8,6 +8,8 @@ import { NOBODY } from "../../kv/auth/model.js";
 import { checkRoot } from "../../kv/auth/rights.js";
 import { formatBallot } from "../../paxos/terms/ballot.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
+import { PROBE_MS } from "../../server/requests/probe.js";
+import type { Server } from "../../server/server.js";
 import type { ServerStatus } from "../../server/status.js";
 import { cold, type Rpc } from "../rpc/rpc.js";
 import type { Who } from "../rpc/who.js";
@@ -27,10 +29,20 @@ export type Proofs = {
   readonly warnings: (isRoot: boolean) => readonly string[];
 };
 
-/** Status, from `statusOf`. */
-export function statusService(statusOf: () => ServerStatus, facts: ProcessFacts): readonly Rpc[] {
+/** A probe takes at most this share of the time that its call has left, so that the caller hears the outcome. */
+const PROBE_SHARE = 0.8;
+
+export function statusService(server: Pick<Server, "status" | "probe">, facts: ProcessFacts): readonly Rpc[] {
   return [
-    cold(Admin.method.status, { access: "reader", needs: "own-log" }, (_, { who }) => responseOf(statusOf(), facts, countsAsRoot(who))),
+    cold(Admin.method.status, { access: "reader", needs: "own-log" }, ({ probe }, { responder, stream, who }) => {
+      const isRoot = countsAsRoot(who);
+      const status = server.status();
+      if (!probe || status.blocked !== null || status.replica.role === "observer") {
+        return responseOf(status, facts, isRoot);
+      }
+      const withinMs = Math.min(PROBE_MS, PROBE_SHARE * (responder.deadlineMs(stream) ?? Number.POSITIVE_INFINITY));
+      return server.probe(withinMs).then((stuck) => ({ ...responseOf(server.status(), facts, isRoot), stuck: stuck ?? "" }));
+    }),
   ];
 }
 
@@ -84,6 +96,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
       electable: member.electable,
       coordinatorPriority: member.priority,
       live: member.live,
+      absence: member.absence ?? "",
       disk: member.disk === "ok" ? "" : member.disk,
       ...(member.lag === null ? {} : { lag: BigInt(member.lag) }),
     })),

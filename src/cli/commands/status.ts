@@ -1,7 +1,7 @@
-/** `synod status`: one row for each server that can be found. The exit status is 5 if a server is missing or the cluster is blocked. */
+/** `synod status`: one row for each server that can be found. The exit status is 5 unless the cluster is healthy. */
 
 import { CliError, EXIT, type Flags, painter, textFlag, warn } from "#client";
-import { gatherStatus } from "../../operator/gather.js";
+import { gatherStatus, probing } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
 import { clientOptions } from "../client-options.js";
@@ -12,7 +12,7 @@ import { renderStatus } from "../views/status.js";
 export async function runStatus(flags: Flags): Promise<number> {
   const options = await clientOptions(flags);
   using client = new StatusClient({ ...options, waitForStartMs: 0 }, () => options.secret ?? spareSecret(flags));
-  const rows = await gatherStatus(client, options.endpoints);
+  const rows = await gatherStatus(probing(client), options.endpoints);
   const health = judge(rows);
   const format = textFlag(flags, "writeOut");
   process.stdout.write(

@@ -2,7 +2,7 @@
 
 import { CliError, EXIT, painter } from "#client";
 import type { AdminClient } from "../../client/admin-client.js";
-import { gatherStatus, type ServerRow } from "../../operator/gather.js";
+import { type Asker, gatherStatus, probing, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
 import type { ReplCommand } from "../repl/interpreter.js";
 import { renderStatus } from "../views/status.js";
@@ -78,13 +78,13 @@ async function startedText(server: ServerProcess, client: AdminClient, signal: A
     : `server ${number} is started but does not answer yet; its log is ${server.planned.logFile}`;
 }
 
-function rowsOf({ plan }: Cluster, client: AdminClient): Promise<readonly ServerRow[]> {
+function rowsOf({ plan }: Cluster, client: Asker): Promise<readonly ServerRow[]> {
   const paxos = paxosOf(plan);
   return gatherStatus(client, [...paxos.keys()], paxos);
 }
 
 async function statusText(cluster: Cluster, client: AdminClient): Promise<string> {
-  const rows = await rowsOf(cluster, client);
+  const rows = await rowsOf(cluster, probing(client));
   const view = { format: "table", columns: process.stdout.columns, paint: painter(process.stdout, process.env) } as const;
   return `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster.plan, rows)}`.trimEnd();
 }

@@ -15,6 +15,8 @@ import { StoreError } from "./store-error.js";
 export interface ReadWaiter extends CutOffWaiter {
   /** On the server's own clock: at or after this the request fails. */
   readonly deadline: Micros;
+  /** A read of the server's own, which is not counted as a request. */
+  readonly isProbe?: true;
   /** Whether the client has stopped waiting; omitted if that cannot be known. Called rarely. */
   isGone?(): boolean;
   /** The state machine is recent enough: read it and answer now. May return about how many bytes it has sent. */
@@ -185,13 +187,16 @@ export class Reads {
 
   private answer({ index, group: { waiters } }: Ready): void {
     let answered = 0;
+    let probes = 0;
     while (answered < waiters.length && this.bytesLeft > 0) {
-      const bytes = (waiters[answered++] as ReadWaiter).answer();
+      const waiter = waiters[answered++] as ReadWaiter;
+      const bytes = waiter.answer();
+      probes += waiter.isProbe === true ? 1 : 0;
       this.bytesLeft -= typeof bytes === "number" ? bytes : 0;
     }
     this.waiting -= answered;
     this.answered += answered;
-    this.meter.answerReads(answered);
+    this.meter.answerReads(answered - probes);
     if (answered < waiters.length) {
       this.ready.push({ index, group: { waiters: waiters.slice(answered) } });
       this.driver.wantTurn();
