@@ -45,7 +45,7 @@ export const LOG_CODES = {
   "memory-history": "`history_max_bytes` does not fit the memory. Lower it, or add memory.",
   "memory-quota": "The quota does not fit the memory. Lower it, or add memory.",
   moved: "This server's address is not the listed one. If it does not vote, correct DNS or run `synodctl member update`.",
-  "no-secret": "There is no secret, and none can be made. Set `SYNOD_SECRET`.",
+  "no-secret": "There is no secret. Copy a member's secret file, or set `SYNOD_SECRET`.",
   "old-disk": "A peer runs on an old copy of its directory. Reset that peer.",
   "open-to-all": "Other machines may read and write without a login. Turn on users or `client_ca`.",
   paxos: "A Ping, Prepare, Propose, Inform or other request of this server, or an answer to it (level trace).",

@@ -1,9 +1,10 @@
 /** The secret between real servers: two that have different ones say so and what helps; a running cluster changes its secret while clients write. */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
+import { synod } from "../support/processes.js";
 import { until } from "../support/wait.js";
 
 const OLD = "0a".repeat(32);
@@ -38,8 +39,30 @@ test("servers with different secrets name them on both sides; the copied file is
     await cluster.awaitStatus(0, "to name the secret", ({ blocked }) =>
       /runs, and does not understand this server: its secret has the fingerprint/.test(blocked),
     );
+    const { stderr } = await synod(["put", "k", "v", "--endpoints", cluster.server(0).clientAddress, "--command-timeout", "2s"]);
+    assert.match(stderr, /its secret has the fingerprint/);
+    assert.doesNotMatch(stderr, /\bstart\b|--secret-file/i);
     writeFileSync(fileOf(cluster, 1), readFileSync(fileOf(cluster, 0)));
     await cluster.awaitCoordinator();
+    const { status, stdout } = await synod(["status", "--endpoints", cluster.endpoints.join(), "-w", "json"]);
+    assert.deepEqual([status, stdout.match(/"stuck": ""/g)?.length], [0, 2], stdout);
+  });
+});
+
+test("a joining server makes no secret, and joins once the file is copied; a member makes one", async () => {
+  await withCluster({ size: 2, founders: 1, starts: false }, async (cluster) => {
+    give(cluster, 0, OLD);
+    start(cluster);
+    await cluster.awaitStatus(1, "to name the secret", ({ blocked }) => /copy the secret file/.test(blocked));
+    assert.match(cluster.server(1).log, /does not have its secret\. Copy a member's secret file to \S+secret-1/);
+    assert.equal(existsSync(fileOf(cluster, 1)), false);
+    give(cluster, 1, OLD);
+    await cluster.awaitVoters([0, 1]);
+
+    await cluster.server(1).stop();
+    rmSync(fileOf(cluster, 1));
+    cluster.server(1).start({ secret_file: fileOf(cluster, 1) });
+    await until("a new secret", async () => existsSync(fileOf(cluster, 1)) || null);
   });
 });
 

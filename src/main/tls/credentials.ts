@@ -4,6 +4,7 @@
  * api/rpc/access.ts does.
  */
 import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import { isLoopback, isWildcard, joinAddress } from "../../base/address.js";
 import type { GrpcServer } from "../../grpc/server.js";
 import type { Caller } from "../../grpc/terms/caller.js";
@@ -30,7 +31,7 @@ export type CredentialsOptions = {
     ServerConfig,
     "secretFile" | "secret" | "clientCertificate" | "peerCertificate" | "peerNames" | "tlsMinVersion" | "tlsMaxVersion" | "cipherSuites"
   > &
-    Partial<Pick<ServerConfig, "peerAllowSecret">>;
+    Partial<Pick<ServerConfig, "peerAllowSecret" | "join">>;
   readonly random: Random;
   readonly log: Logger;
 };
@@ -55,7 +56,7 @@ export type Peers = {
 export class Credentials {
   private readonly options: CredentialsOptions;
   private known: readonly Secret[];
-  /** Stands in while there is no secret file and none can be made. Nobody else knows it. */
+  /** Stands in while there is no secret file, and this server makes none. Nobody else knows it. */
   private readonly standIn: readonly Secret[];
   /** Null: without certificates, clients speak plain text and servers prove that they know the secret. */
   private readonly certificates: { client: Certificates | null; paxos: Certificates | null };
@@ -126,6 +127,13 @@ export class Credentials {
   private get policy(): TlsPolicy {
     const { tlsMinVersion, tlsMaxVersion, cipherSuites } = this.options.config;
     return { minVersion: VERSIONS[tlsMinVersion], maxVersion: VERSIONS[tlsMaxVersion], suites: cipherSuites ?? undefined };
+  }
+
+  /** For a server whose disk shows that it has joined already. All members may have `join`, and one of them must make the secret. */
+  provideSecret(): void {
+    if (this.known === this.standIn && awaitsSecret(this.options.config)) {
+      secretsInFile(this.options);
+    }
   }
 
   /** Starts to watch the files for changes. `onSecretsChanged` ends the streams of tokens whose secret is gone. */
@@ -327,8 +335,18 @@ function secretsInFile({ config, random, log }: CredentialsOptions): readonly Se
   }
 }
 
+/** Whether this server needs the secret of the cluster that it joins, and lacks it. No member would know a new one. */
+function awaitsSecret({ secret, secretFile, peerCertificate, join = [] }: CredentialsOptions["config"]): boolean {
+  return join.length > 0 && secret === null && peerCertificate === null && !existsSync(secretFile) && existsSync(dirname(secretFile));
+}
+
 function firstSecrets(options: CredentialsOptions): readonly Secret[] | null {
-  const { config } = options;
+  const { config, log } = options;
+  if (awaitsSecret(config)) {
+    const remedy = `Copy a member's secret file to ${config.secretFile}; no restart is needed.`;
+    log.log("warn", "no-secret", `This server joins a cluster, and does not have its secret. ${remedy}`);
+    return null;
+  }
   if (config.secret === null) {
     return secretsInFile(options);
   }
