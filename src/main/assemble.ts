@@ -20,7 +20,7 @@ import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
 import type { GrpcServices } from "../grpc/terms/service.js";
 import { PeerLinks } from "../links/peer-links.js";
-import { address } from "../paxos/terms/ids.js";
+import { address, UNASSIGNED } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
 import type { ServerConfig } from "../server/config.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
@@ -141,6 +141,9 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     shut(EXIT_STATUS.startup);
     await server.end("This server could not start.");
     throw error;
+  }
+  if (disk.storage.durable.replica !== UNASSIGNED) {
+    credentials.provideSecret();
   }
   credentials.watch(ports, network, () => server.rights.tellOfRights());
   disk.onFailure((failure) => server.fatal(failure));
