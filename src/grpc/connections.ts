@@ -28,7 +28,7 @@ export interface Conversation {
   /** Takes no new calls, finishes those that are open, then closes the connection. */
   drain(why?: string): void;
   /** Ends every open call, and the connection. */
-  shutDown(): void;
+  shutDown(why?: string): void;
   /** Says goodbye as its protocol does, with a code of HTTP/2. The socket is destroyed right after. */
   close(code: number, text: string): void;
   /** Reduces the flood budgets, because the caller's origin has recently flooded us. */

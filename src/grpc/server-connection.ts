@@ -228,9 +228,9 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     }
   }
 
-  /** Ends every open call with UNAVAILABLE, and the connection. */
-  shutDown(): void {
-    const end: End = { status: GRPC_STATUS.UNAVAILABLE, message: "the server is shutting down", trailers: EMPTY_METADATA };
+  /** Ends every open call with UNAVAILABLE, and the connection. `message` tells the callers why. */
+  shutDown(message = "the server is shutting down"): void {
+    const end: End = { status: GRPC_STATUS.UNAVAILABLE, message, trailers: EMPTY_METADATA };
     for (const stream of [...this.awaited.keys(), ...this.calls.streams(), ...this.streams.keys()]) {
       this.endCall(stream, end, "cancelled");
     }

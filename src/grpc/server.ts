@@ -122,11 +122,11 @@ export class GrpcServer {
     }
   }
 
-  /** Ends the connections of those callers for which `isOver` holds; their open calls end with UNAVAILABLE. */
-  end(isOver: (caller: Caller) => boolean): void {
+  /** Ends the connections of those callers for which `isOver` holds; their open calls end with UNAVAILABLE and `why`. */
+  end(isOver: (caller: Caller) => boolean, why?: string): void {
     for (const [, connection] of [...this.open.all()]) {
       if (connection !== undefined && isOver(connection.caller)) {
-        connection.shutDown();
+        connection.shutDown(why);
       }
     }
   }

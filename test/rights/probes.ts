@@ -30,7 +30,7 @@ export type Setting = {
 
 const REFUSAL = /etcdserver: (user name is empty|invalid auth token|revision of auth store is old|permission denied)$|^Your certificate /;
 /** What gRPC calls hear just before their connection is closed. */
-const GOODBYE = "the server is shutting down";
+const GOODBYE = /^the server no longer (accepts the secret|trusts the certificate) of this connection/;
 const ROUTES = new Map<DescMethod, string>([
   [KV.method.put, "/v3/kv/put"],
   [Watch.method.watch, "/v3/watch"],
@@ -50,7 +50,7 @@ function outcomeOf(answer: First): string {
   if (REFUSAL.test(text)) {
     return answer.code === GRPC_STATUS.UNAVAILABLE ? "resumes" : "refused";
   }
-  if (answer === LOST || text === GOODBYE) {
+  if (answer === LOST || GOODBYE.test(text)) {
     return "lost";
   }
   return text === "" && answer.response !== undefined ? "works" : `${answer.code} ${text}`;

@@ -10,7 +10,7 @@ import { type TestContext, test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { NodeRandom } from "../../adapters/node-random.js";
-import type { Channel } from "../../grpc/channel.js";
+import type { CallStatus, Channel } from "../../grpc/channel.js";
 import { connect } from "../../grpc/client.js";
 import { GrpcServer } from "../../grpc/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
@@ -78,6 +78,9 @@ test("files that cannot work are refused with their setting and the remedy", (co
   assert.match(told(), /^cert: .*ENOENT.*Give this user the right to read it, or name another file with cert\.$/);
 });
 
+/** A call that never ends by itself. */
+const WATCH = "/test.Service/Watch";
+
 type Running = { readonly credentials: Credentials; readonly port: number; readonly log: string[] };
 
 /** Starts two ports that only complete the TLS handshake; `port` is that of my_addr. */
@@ -86,7 +89,7 @@ async function guard(context: TestContext, { paths }: Files): Promise<Running> {
   const logger: Logger = { log: (level, _code, text) => void log.push(`${level}: ${text}`) };
   const config = { ...POLICY, secretFile: "", secret: SECRET, clientCertificate: paths, peerNames: null, peerCertificate: null };
   const credentials = new Credentials({ config, random: new NodeRandom(), log: logger });
-  const services = { unary: new Map(), streaming: new Map() };
+  const services = { unary: new Map(), streaming: new Map([[WATCH, () => {}]]) };
   const client = new GrpcServer({ ...services, tls: () => credentials.client });
   const paxos = new GrpcServer({ ...services, tls: () => credentials.paxos });
   credentials.watch({ client, paxos }, { turnedAway: () => {}, renew: () => {} });
@@ -144,6 +147,7 @@ test("new files hold for new connections; a wrong one changes nothing; an author
   assert.match(log.join("\n"), /error: .*it is not the key of the certificate.* The previous certificate stays in use\./);
   assert.equal(await nameOf(port), "server");
 
+  const watch = new Promise<CallStatus>((onEnd) => certified.channel.open(WATCH, { onMessage: () => {}, onEnd }));
   files.put("other", "ca");
   appendFileSync(files.paths.ca, readFileSync(join(testdata, "other-ca.pem")));
   credentials.reload();
@@ -152,6 +156,7 @@ test("new files hold for new connections; a wrong one changes nothing; an author
 
   files.put("other", "other-ca"); // the change is noticed without a reload
   await certified.ended;
+  assert.match((await watch).statusMessage, /^the server no longer trusts the certificate of this connection/);
   assert.equal(await answers(operator), true);
 });
 

@@ -24,6 +24,9 @@ import { type Following, type FollowOptions, follow } from "./follow.js";
 const HANDSHAKE_MS_MAX = 120_000;
 /** The interval between checks for expiring certificates. */
 const EXPIRY_EVERY_MS = 24 * 3_600_000;
+/** What the open calls of a connection are told when its proof no longer holds. */
+const SECRET_GONE = "the server no longer accepts the secret of this connection";
+const TRUST_GONE = "the server no longer trusts the certificate of this connection: its CA was removed, or it was revoked";
 const VERSIONS = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const;
 
 export type CredentialsOptions = {
@@ -207,7 +210,7 @@ export class Credentials {
       this.made = this.make();
       this.options.log.log("info", "secret", `The secrets of the cluster are now ${hintOf(secrets)}.`);
       for (const port of [ports.client, ports.paxos, ports.metrics]) {
-        port?.end(({ proof }) => proof?.kind === "secret" && !isKnown(proof.fingerprint));
+        port?.end(({ proof }) => proof?.kind === "secret" && !isKnown(proof.fingerprint), SECRET_GONE);
       }
       ports.gateway?.onSecretsChanged();
       onSecretsChanged();
@@ -238,7 +241,7 @@ export class Credentials {
         `New connections get the certificate that ${names.cert} has now, valid until ${dates[0].validTo}.${listed}`,
       );
       for (const one of port === "client" ? [ports.client, ports.metrics] : [ports.paxos]) {
-        one?.end((caller) => isDistrusted(caller, certificates));
+        one?.end((caller) => isDistrusted(caller, certificates), TRUST_GONE);
       }
       const isAnyRevoked = [...(revoked ?? [])].some((id) => before.revoked?.has(id) !== true);
       if (port === "paxos" && (isAnyRevoked || !before.authorities.every((authority) => authorities.includes(authority)))) {
