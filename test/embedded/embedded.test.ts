@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { connect } from "../../packages/client/src/index.js";
 import { type EmbeddedServer, type LogEntry, type ServerOptions, startCluster, startServer } from "../../src/embedded/index.js";
 import { freePorts, synod } from "../support/processes.js";
-import { PATIENCE_MS, within } from "../support/wait.js";
+import { PATIENCE_MS, until, within } from "../support/wait.js";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-embedded-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -35,6 +35,21 @@ test("servers that start together share neither ports nor data", async (context)
     await Promise.all(servers.map(get)),
     servers.map(({ endpoint }) => endpoint),
   );
+});
+
+test("a call to a founder whose peer has another secret names the secret, and advises no start", async () => {
+  const replica = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const start = (n: number) => startServer({ ...MEMORY, replica, myPaxos: replica[n] ?? "", secretFile: join(folder, `secret-${n}`) });
+  await using first = await start(0);
+  await using _second = await start(1);
+  await using client = connect(first.endpoint, { timeoutMs: 500 });
+  const message = await until("an error that names the secret", () =>
+    client.put("key", "value").then(
+      () => assert.fail("the put succeeds"),
+      (error: Error) => (error.message.includes("its secret has the fingerprint") ? error.message : null),
+    ),
+  );
+  assert.doesNotMatch(message, /\bstart\b/i);
 });
 
 test("a server on disk comes back with its data and its address, and locks its directory", async () => {

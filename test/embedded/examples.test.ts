@@ -6,13 +6,23 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { transformSync } from "esbuild";
-import { ROOT, runProgram } from "../support/processes.js";
+import { ending, freePorts, ROOT, runProgram, startProgram } from "../support/processes.js";
+import { until } from "../support/wait.js";
 
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const page = `${read("docs/EMBEDDING.md")}${/^## An etcd for unit tests.*?^(?=## )/ms.exec(read("README.md"))?.[0] ?? assert.fail()}`;
 const examples = [...page.matchAll(/^## ([^\n]+)\n```ts\n(.*?)```/gms)];
+
+/** An empty folder in which the package is installed. */
+function project(context: TestContext): string {
+  const cwd = mkdtempSync(join(tmpdir(), "synod-example-"));
+  context.after(() => rmSync(cwd, { recursive: true }));
+  mkdirSync(join(cwd, "node_modules"));
+  symlinkSync(ROOT, join(cwd, "node_modules/synod"));
+  return cwd;
+}
 
 test("every program of the page is found", () => {
   assert.equal(examples.length, page.match(/```ts/g)?.length);
@@ -20,10 +30,7 @@ test("every program of the page is found", () => {
 
 for (const [, title = "", source = ""] of examples) {
   test(title, async (context) => {
-    const cwd = mkdtempSync(join(tmpdir(), "synod-example-"));
-    context.after(() => rmSync(cwd, { recursive: true }));
-    mkdirSync(join(cwd, "node_modules"));
-    symlinkSync(ROOT, join(cwd, "node_modules/synod"));
+    const cwd = project(context);
     writeFileSync(join(cwd, "example.mjs"), transformSync(source, { loader: "ts", target: "node20" }).code);
     const { status, stdout, stderr } = await runProgram(process.execPath, ["example.mjs"], { cwd });
     assert.deepEqual({ status, stderr }, { status: 0, stderr: "" }, stdout);
@@ -33,3 +40,28 @@ for (const [, title = "", source = ""] of examples) {
     }
   });
 }
+
+test("A cluster of several processes", async (context) => {
+  const cwd = project(context);
+  const ports = await freePorts(3);
+  const source = /^## A cluster of several processes\n```js\n(.*?)```/ms.exec(page)?.[1] ?? assert.fail();
+  writeFileSync(
+    join(cwd, "app.mjs"),
+    source.replace(/:900(\d)/g, (_, digit) => `:${ports[digit - 1]}`),
+  );
+  const lines: string[] = [];
+  const processes = [0, 1, 2].map((n) => startProgram("sh", ["-c", 'cd "$0" && exec "$@"', cwd, process.execPath, "app.mjs", String(n)]));
+  try {
+    for (const { stdout, stderr } of processes) {
+      stdout.on("data", (line) => lines.push(String(line)));
+      stderr.on("data", (line) => lines.push(String(line)));
+    }
+    await until("a line of each process", async () => lines.length >= processes.length || null);
+    assert.deepEqual(
+      lines.sort(),
+      [0, 1, 2].map((n) => `process ${n} has written\n`),
+    );
+  } finally {
+    await Promise.all(processes.map((one) => one.kill("SIGKILL") && ending(one)));
+  }
+});
