@@ -87,7 +87,7 @@ export interface ChannelEvents {
 export interface ConnectOptions {
   readonly host: string;
   readonly port: number;
-  /** The addresses of `host`, to be tried in turn. Default: it is looked up, within the connect timeout. */
+  /** The addresses of `host`, to be tried in turn. Default: it is looked up, before the connect timeout begins. */
   readonly addresses?: readonly LookupAddress[] | undefined;
   /** How both ends prove who they are. Default: they do not, and speak in plain text. */
   readonly security?: Security | undefined;
@@ -110,6 +110,8 @@ export interface Channel {
   readonly usable: boolean;
   /** Whether one more call would be below the number that the server takes at once. */
   readonly hasRoom: boolean;
+  /** Whether it still waits for DNS to give the addresses of the host. */
+  readonly isLookingUp?: boolean;
   /** `message` must not change until the call ends. Always resolves: errors are a status. */
   unary(path: string, message: Uint8Array, options?: CallOptions): Promise<UnaryReply>;
   /** Opens a streaming call of any kind; its headers leave at once. */

@@ -1,5 +1,6 @@
 /** Dials one server and gives its connection to its owner as a `Channel`. One attempt, one connection: dialling again is the owner's. */
 import type { LookupAddress } from "node:dns";
+import { isIP } from "node:net";
 import { joinAddress, socketPathOf } from "../base/address.js";
 import { SocketLink } from "../http2/socket-link.js";
 import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.js";
@@ -33,11 +34,12 @@ function routeOver(addresses: readonly LookupAddress[], timeoutMs: number): Rout
 }
 
 class SocketChannel implements Channel, ClientOwner {
+  isLookingUp: boolean;
   private readonly link: SocketLink;
   private readonly connection: ClientConnection;
   private readonly events: ChannelEvents;
   private readonly keepsProcessAlive: boolean;
-  private readonly endTimeout: () => void;
+  private endTimeout = (): void => {};
   /** The system's code of what broke the connection. */
   private failure: string | undefined;
   private isConnected = false;
@@ -58,9 +60,13 @@ class SocketChannel implements Channel, ClientOwner {
       this.link,
       this,
     );
-    this.endTimeout = whenLate(timeoutMs, () => {
-      socket.destroy(Object.assign(new Error(`no answer within ${timeoutMs} ms`), { code: socket.connecting ? UNREACHED : TOO_SLOW }));
-    });
+    // The resolver has its own timeouts. A lookup cannot be cancelled, and the next would be just as slow.
+    this.isLookingUp = addresses === undefined && socketPathOf(host) === undefined && isIP(host) === 0;
+    if (this.isLookingUp) {
+      socket.once("lookup", () => this.startTimeout(timeoutMs));
+    } else {
+      this.startTimeout(timeoutMs);
+    }
     this.keepsProcessAlive = options.keepsProcessAlive ?? true;
     this.busy(true);
     socket.on("error", (error: NodeJS.ErrnoException) => {
@@ -128,6 +134,14 @@ class SocketChannel implements Channel, ClientOwner {
   over(reason: string): void {
     this.endTimeout();
     this.link.defer(() => this.report(reason));
+  }
+
+  private startTimeout(timeoutMs: number): void {
+    const { socket } = this.link;
+    this.isLookingUp = false;
+    this.endTimeout = whenLate(timeoutMs, () => {
+      socket.destroy(Object.assign(new Error(`no answer within ${timeoutMs} ms`), { code: socket.connecting ? UNREACHED : TOO_SLOW }));
+    });
   }
 
   private report(reason: string): void {

@@ -23,7 +23,10 @@ export interface ConnectOptions {
    * others queue in the client; that time does not count while the queue moves.
    */
   readonly timeoutMs?: number | undefined;
-  /** How long a server may take to accept a connection before the next is tried. Milliseconds, default 2,000. */
+  /**
+   * How long a server may take to accept a connection before the next is tried. Milliseconds, default 2,000. The lookup of its name gets
+   * as long again, and goes on while the next is tried.
+   */
   readonly dialTimeoutMs?: number | undefined;
   /**
    * For a program that may start before its store. Until a first request has succeeded, calls wait this long for a server and its quorum;

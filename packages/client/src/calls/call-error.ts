@@ -121,6 +121,11 @@ export function isSilent({ code }: StoreError): boolean {
   return code === "connection" || code === "timeout";
 }
 
+/** Whether no connection was made for the reason `code`, which is that of a socket's error or one of the client's own. */
+export function failedBy({ cause }: StoreError, code: string): boolean {
+  return Object(cause).code === code;
+}
+
 /** Groups servers that failed in the same way: `no connection to a:1, b:1 (connection refused); c:1 did not answer in time`. */
 function listTogether(errors: readonly StoreError[]): string {
   const placeholder = "\0";

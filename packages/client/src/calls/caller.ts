@@ -181,7 +181,7 @@ export class Caller {
       return this.sessions.write(attempt, bounds);
     }
     if (typeof route === "object") {
-      return attempt(this.servers.connectionTo(route.endpoint), bounds, EMPTY_METADATA);
+      return attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, EMPTY_METADATA);
     }
     return this.servers.ask(route, (connection, share) => attempt(connection, share, EMPTY_METADATA), bounds);
   }

@@ -3,16 +3,15 @@ import type { CallStatus, Channel, ClientStream, ClientStreamEvents } from "../.
 import { EMPTY_METADATA, HAS_OTHER_SERVERS, type Metadata } from "../../../../src/grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../../../src/grpc/terms/status.js";
 import { StoreError } from "../error.js";
-import type { Bounds } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";
 import { fromCallStatus } from "./call-error.js";
-import { Line, type LineSettings } from "./line.js";
+import { type DialBounds, Line, type LineSettings } from "./line.js";
 
 /** A streaming call, and the connection that carries it. */
 export type OpenStream = { readonly stream: ClientStream; readonly channel: Pick<Channel, "usable"> };
 
 /** The bounds of one attempt. `hasOthers`: a server that has not been asked yet comes next. */
-export type AttemptBounds = Bounds & { readonly hasOthers?: boolean };
+export type AttemptBounds = DialBounds & { readonly hasOthers?: boolean };
 
 function withOthers(metadata: Metadata, { hasOthers }: AttemptBounds): Metadata {
   return hasOthers === true ? [...metadata, [HAS_OTHER_SERVERS, "true"]] : metadata;

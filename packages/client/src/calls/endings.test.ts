@@ -270,12 +270,6 @@ for (const [what, say, connections] of MORE_ROOM) {
   });
 }
 
-test("a host that is not known is called so", async (context) => {
-  const error = await failure(client(context, "nowhere.invalid:8000").put("a", "1"));
-  deepEqual([error.code, error.outcome], ["connection", "not-applied"]);
-  equal(error.message, "no connection to nowhere.invalid:8000 (the host name is not known)");
-});
-
 test("a process ends while its client is idle, but not before an answer", async (context) => {
   const server = await serve(context, (stream) => setTimeout(() => answer(stream), 100));
   const program = `

@@ -7,16 +7,22 @@ import type { Channel } from "../../../../src/grpc/channel.js";
 import { connect } from "../../../../src/grpc/client.js";
 import { DIAL_AGAIN, type Security } from "../../../../src/grpc/tls/client.js";
 import { StoreError, type StoreErrorCode } from "../error.js";
-import { type Bounds, redial, waitFor, within } from "../waiting.js";
+import { type Bounds, redial, timerAt, waitFor, within } from "../waiting.js";
 import { MESSAGE_BYTES_MAX, type Settings } from "./settings.js";
 
 /** The settings that concern one connection. */
 export type LineSettings = Pick<Settings, "dialTimeoutMs" | "security" | "observe" | "requestBytesMax" | "responseBytesMax">;
 
+/** `waitsForLookup`: no other server can take the call, so the dial timeout does not end its wait for DNS. */
+export type DialBounds = Bounds & { readonly waitsForLookup?: boolean };
+
+/** The code of a wait that ended before DNS had answered. The dial goes on, so a later call may find its connection. */
+export const LOOKING_UP = "ELOOKINGUP";
+
 /** Plain words for the system's error codes. */
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
   ["ENOTFOUND", "the host name is not known"],
-  ["EAI_AGAIN", "the host name is not known"],
+  ["EAI_AGAIN", "the DNS lookup failed"],
   ["ENOENT", "the socket file does not exist"],
   ["ETIMEDOUT", "not reachable"],
   ["EHOSTUNREACH", "not reachable"],
@@ -50,7 +56,7 @@ export class Line {
   }
 
   /** Resolves when it is worth looking at `ready` again. Rejects if there is no connection within `bounds`. */
-  wait(bounds: Bounds): Promise<void> {
+  wait(bounds: DialBounds): Promise<void> {
     if (!this.isUnreachable) {
       return this.dialAndWait(bounds);
     }
@@ -80,7 +86,11 @@ export class Line {
     this.forget(this.waiting.size > 0 ? this.cancelled() : undefined);
   }
 
-  private async dialAndWait(bounds: Bounds): Promise<void> {
+  private get isLookingUp(): boolean {
+    return this.channel?.isLookingUp === true;
+  }
+
+  private async dialAndWait(bounds: DialBounds): Promise<void> {
     if (this.channel?.usable !== true) {
       const { security } = this.settings;
       this.dial(typeof security === "function" ? await this.load(security, bounds) : security);
@@ -88,6 +98,10 @@ export class Line {
     const waitMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
     let result: StoreError | "woken" | undefined;
     let waiter: (failure?: StoreError) => void = () => {};
+    const lookupTimer =
+      this.isLookingUp && bounds.waitsForLookup !== true
+        ? timerAt(performance.now() + this.settings.dialTimeoutMs, () => this.isLookingUp && waiter(this.tooLate(waitMs)))
+        : undefined;
     await waitFor(bounds, (wake) => {
       waiter = (failure) => {
         this.waiting.delete(waiter);
@@ -96,6 +110,7 @@ export class Line {
       };
       this.waiting.add(waiter);
     });
+    clearTimeout(lookupTimer);
     if (result !== "woken") {
       this.waiting.delete(waiter);
       this.isUnreachable = !this.isConnected;
@@ -182,7 +197,7 @@ export class Line {
 
   private hangUpIfUnwanted(): void {
     const { channel } = this;
-    if (channel !== undefined && !this.isConnected && this.waiting.size === 0) {
+    if (channel !== undefined && !this.isConnected && !this.isLookingUp && this.waiting.size === 0) {
       this.channel = undefined;
       this.channels.delete(channel);
       channel.abort();
@@ -200,6 +215,9 @@ export class Line {
   }
 
   private tooLate(waitMs: number): StoreError {
+    if (this.isLookingUp) {
+      return this.noConnection("DNS has not answered yet", LOOKING_UP);
+    }
     return this.isConnected
       ? this.failure("timeout", `${this.endpoint} had no room for another request within ${waitMs} ms`)
       : this.noConnection(`no answer within ${waitMs} ms`);

@@ -5,8 +5,9 @@
 import { isPassing } from "../checks.js";
 import { type Outcome, StoreError } from "../error.js";
 import { type Bounds, backOff } from "../waiting.js";
-import { combine, isSilent } from "./call-error.js";
+import { combine, failedBy, isSilent } from "./call-error.js";
 import { type AttemptBounds, Connection } from "./connection.js";
+import { LOOKING_UP } from "./line.js";
 import type { Settings } from "./settings.js";
 
 /** One attempt of a request at one server. */
@@ -99,9 +100,7 @@ export class Servers {
           }
         }
       }
-      // A wrong address should not take the whole timeout to show.
-      const isNobodyThere = failures.every((failure) => failure.code === "connection" && failure.outcome === "not-applied");
-      if (outcome === "not-applied" && (isNobodyThere || (this.settings.failsFast && kind !== "repeatable"))) {
+      if (outcome === "not-applied" && this.givesUp(kind, failures)) {
         throw combine(failures, outcome);
       }
       await backOff(round, bounds);
@@ -119,6 +118,13 @@ export class Servers {
   close(): void {
     this.isClosed = true;
     this.disconnect();
+  }
+
+  /** After a round without effect. A wrong address should not take the whole timeout to show, but a slow lookup may still find a server. */
+  private givesUp(kind: RequestKind, failures: readonly StoreError[]): boolean {
+    const isNobodyThere = failures.every((failure) => failure.code === "connection" && failure.outcome === "not-applied");
+    const isLookingUp = failures.some((failure) => failedBy(failure, LOOKING_UP));
+    return !isLookingUp && (isNobodyThere || (this.settings.failsFast && kind !== "repeatable"));
   }
 
   /** A server may be frozen, so it gets half of the time left and the next one still has some. */

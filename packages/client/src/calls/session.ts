@@ -7,12 +7,12 @@ import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, backOff } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
-import type { Connection } from "./connection.js";
+import type { AttemptBounds, Connection } from "./connection.js";
 import type { Attempt, Servers } from "./servers.js";
 import { Shared } from "./shared.js";
 
 /** One attempt of a write, with the metadata that it has to carry. */
-export type WriteAttempt<T> = (connection: Connection, bounds: Bounds, metadata: Metadata) => Promise<T>;
+export type WriteAttempt<T> = (connection: Connection, bounds: AttemptBounds, metadata: Metadata) => Promise<T>;
 
 /** A write gives up after this many new sessions that all expired before it was applied. */
 export const RENEWALS_MAX = 3;

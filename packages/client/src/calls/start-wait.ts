@@ -3,6 +3,7 @@ import { NOT_PROVED } from "../../../../src/grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, backOff, keepAlive, NEVER } from "../waiting.js";
+import { failedBy } from "./call-error.js";
 import type { CallerOptions } from "./settings.js";
 
 type Options = Pick<CallerOptions, "waitForStartMs" | "onWait" | "failsFast">;
@@ -50,6 +51,6 @@ export class StartWait {
   private mayBeStarting(error: StoreError): boolean {
     const isAbsent = error.code === "connection" || /This server (is starting|reads its|replays its)/.test(error.message);
     const isAway = this.options.failsFast === true ? isAbsent : isPassing(error);
-    return isAway && error.outcome === "not-applied" && Object(error.cause).code !== NOT_PROVED;
+    return isAway && error.outcome === "not-applied" && !failedBy(error, NOT_PROVED);
   }
 }

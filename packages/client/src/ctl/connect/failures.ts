@@ -24,6 +24,8 @@ export const HINTS: Hints = {
     [/no certificate to show|no TLS|not speak TLS/, "the same without https:// and --cacert, or set cert and key on the server"],
     [/^tls\b/, "--cacert, --cert and --key with files in PEM form that belong together"],
     [/--(cacert|cert|secret-file)\b/, undefined], // the server has named the remedy
+    [/\(DNS has not answered yet\)/, "--command-timeout 30s\nwaits longer; a silent name server in /etc/resolv.conf delays every lookup"],
+    [/\(the DNS lookup failed\)/, "a name server that works in /etc/resolv.conf, or --endpoints with an IP address"],
     [/this client's limit is/, "a higher --max-request-bytes"],
     [/: message of \d+ bytes is above the limit/, "a higher --max-recv-bytes, or fewer keys at a time"],
     [/RangeStream/, "the same without --stream"],

@@ -31,7 +31,7 @@ export async function checkAlarms({ target }: Mirror): Promise<void> {
 /** One old member among the target's addresses would get the mirror's writes after a failover. */
 export async function checkApart({ source, target }: Mirror): Promise<void> {
   for (const side of [source, target]) {
-    const headers = await Promise.all(side.caller.endpoints.map((address) => side.headerAt(address)));
+    const headers = await Promise.all(side.caller.endpoints.map((address) => side.headerAt(address, { waitsForDns: true })));
     if (new Set(headers.flatMap((header) => header?.clusterId || [])).size > 1) {
       throw stop("same-store", `the addresses of the ${side.name} lead to more than one cluster`);
     }

@@ -1,5 +1,7 @@
 /** The source or the target of an exact mirror. It waits out the failures that pass, and gives every other one the name of a stop. */
+import { failedBy } from "../../calls/call-error.js";
 import type { Caller } from "../../calls/caller.js";
+import { LOOKING_UP } from "../../calls/line.js";
 import { hasCode, isPassing, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
 import { backOff, NEVER } from "../../waiting.js";
@@ -66,9 +68,17 @@ export class Side {
     return this.insist((caller) => revisionOf(caller, ""));
   }
 
-  /** Who answers at `address`, if anybody. It needs no quorum. */
-  async headerAt(address: string): Promise<ResponseHeader | undefined> {
-    return (await this.caller.at(address, Maintenance.status, {}, { timeoutMs: ANSWER_MS }).catch(() => undefined))?.header;
+  /** Who answers at `address`, if anybody. It needs no quorum. `waitsForDns`: a slow lookup does not count as silence. */
+  async headerAt(address: string, { waitsForDns = false } = {}): Promise<ResponseHeader | undefined> {
+    for (;;) {
+      try {
+        return (await this.caller.at(address, Maintenance.status, {}, { timeoutMs: ANSWER_MS })).header;
+      } catch (error) {
+        if (!(waitsForDns && error instanceof StoreError && failedBy(error, LOOKING_UP)) || this.signal.aborted) {
+          return undefined;
+        }
+      }
+    }
   }
 
   /** Returns if `error` may pass, and throws its stop otherwise. */
