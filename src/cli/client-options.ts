@@ -13,10 +13,14 @@ export async function clientOptions(flags: Flags, address?: string, isOperator =
   const options = await connectionOptions((name) => (name === "endpoints" ? named : lookup(name)), DEFAULT_CLIENT_PORT);
   // If the servers of `synod up` demand TLS, its user's secret gets in without any certificate.
   const lacksCertificates = options.tls !== undefined && tlsOf(lookup) === undefined;
-  const usesSecret =
-    isOperator || textFlag(flags, "secretFile") !== undefined || (ofUp !== undefined && named === ofUp && lacksCertificates);
+  const isOfUp = ofUp !== undefined && named === ofUp;
+  const usesSecret = isOperator || textFlag(flags, "secretFile") !== undefined || (isOfUp && lacksCertificates);
   const secured = { ...options, secret: usesSecret ? await readSecret(flags) : undefined };
-  return options.typedEndpoints === undefined ? { ...secured, endpoints: await findLocalServers(DEFAULT_CLIENT_PORT, secured) } : secured;
+  if (options.typedEndpoints === undefined) {
+    const { endpoints, clusterId } = await findLocalServers(DEFAULT_CLIENT_PORT, secured);
+    return { ...secured, endpoints, follows: { clusterId } };
+  }
+  return isOfUp ? { ...secured, follows: {} } : secured;
 }
 
 /** As `clientOptions`, with the secret that operators' calls need. */

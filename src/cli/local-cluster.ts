@@ -33,20 +33,23 @@ export function endpointsOfUp(): Given | undefined {
   }
 }
 
+/** `clusterId` is known if a server was asked. */
+type LocalServers = { readonly endpoints: readonly string[]; readonly clusterId?: bigint };
+
 /** The server at `port`. If it is down, and a server on one of the next ports lists it as a member: all members of that cluster. */
-export async function findLocalServers(port: number, options: CallerOptions): Promise<readonly string[]> {
+export async function findLocalServers(port: number, options: CallerOptions): Promise<LocalServers> {
   const first = `${HOST}:${port}`;
   if (await isListening(port)) {
-    return [first];
+    return { endpoints: [first] };
   }
   // Without the login: a password must not go to a server that the user has not named.
   await using caller = new Caller(first, { ...options, login: undefined, timeoutMs: NEIGHBOUR_TIMEOUT_MS });
-  const ask = async (neighbour: number): Promise<readonly string[]> => {
-    const { members } = await caller.at(`${HOST}:${neighbour}`, Cluster.memberList, {});
+  const ask = async (neighbour: number): Promise<LocalServers> => {
+    const { header, members } = await caller.at(`${HOST}:${neighbour}`, Cluster.memberList, {});
     const endpoints = members.flatMap(({ clientUrls }) => clientUrls.map(dialled));
-    return endpoints.includes(first) ? endpoints : Promise.reject(new Error("another cluster"));
+    return endpoints.includes(first) ? { endpoints, clusterId: header.clusterId } : Promise.reject(new Error("another cluster"));
   };
-  return await Promise.any(Array.from({ length: NEIGHBOURS }, (_, at) => ask(port + 1 + at))).catch(() => [first]);
+  return await Promise.any(Array.from({ length: NEIGHBOURS }, (_, at) => ask(port + 1 + at))).catch(() => ({ endpoints: [first] }));
 }
 
 async function isListening(port: number): Promise<boolean> {

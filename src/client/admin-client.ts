@@ -47,7 +47,8 @@ export class AdminClient {
   protected readonly caller: Caller;
 
   constructor(options: AdminOptions) {
-    this.caller = new Caller(options.endpoints, { ...options, failsFast: true });
+    // A status must show a server of another cluster too, and a change names the cluster that it is for.
+    this.caller = new Caller(options.endpoints, { ...options, failsFast: true, follows: undefined });
   }
 
   /**

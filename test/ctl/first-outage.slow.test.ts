@@ -20,12 +20,12 @@ test("the first outage", async (t) => {
     kill(1);
     equal((await run("put", "city", "Paris")).stdout, "OK\n");
     // From any other folder a command looks at port 8000, which a test cannot count on having.
-    deepEqual((await findLocalServers(port, {})).toSorted(), up.endpoints);
+    deepEqual((await findLocalServers(port, {})).endpoints.toSorted(), up.endpoints);
     doesNotMatch(await statusSays(/^degraded: 2 of 3 servers answer/m), /recover/);
   });
 
   await t.test("a cluster on the next ports is not taken for the one that is down", async () => {
-    deepEqual(await findLocalServers(port - 2, {}), [`127.0.0.1:${port - 2}`]);
+    deepEqual(await findLocalServers(port - 2, {}), { endpoints: [`127.0.0.1:${port - 2}`] });
   });
 
   await t.test("without a quorum, a write has one outcome, and the remedy is to start a server", async () => {

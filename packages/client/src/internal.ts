@@ -14,7 +14,7 @@ export { checkWhole, hasCode, invalid, isPassing, messageOf } from "./checks.js"
 export { StoreClient } from "./client.js";
 export { batchesOf } from "./ctl/changes.js";
 export { COMMANDS } from "./ctl/commands.js";
-export { explainRequest, HINTS, type Hints } from "./ctl/connect/failures.js";
+export { explainRequest, HINTS, type Hints, outageText } from "./ctl/connect/failures.js";
 export { CONNECTION_FLAGS, type ConnectionOptions, connectionOptions, type Given, settingLookup, tlsOf } from "./ctl/connect/options.js";
 export { srvUrls } from "./ctl/connect/srv-records.js";
 export { sizeText } from "./ctl/etcdctl/cluster.js";

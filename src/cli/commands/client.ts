@@ -6,7 +6,7 @@ import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { runPiped } from "../repl/piped.js";
 import { Prompt } from "../repl/prompt.js";
-import { openStore } from "../repl/store.js";
+import { keepMembersKnown, openStore } from "../repl/store.js";
 import { runTour } from "../repl/tour.js";
 
 /** `synod client true` is understood too: a tour at the usual address. */
@@ -15,6 +15,7 @@ export async function runClient(address: string | undefined, tour: string | unde
   const wantsTour = readTour(isTourOnly ? address : tour);
   const options = await clientOptions(flags, isTourOnly ? undefined : address);
   await using client = openStore(options);
+  keepMembersKnown(client);
   const interpreter = new Interpreter(client);
   const interrupted = new AbortController();
   let exitCode: number = EXIT.ok;

@@ -2,7 +2,21 @@
  * The language of the prompt: finds the command of a line, checks its words, runs it. Both the prompt and the piped mode use it,
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
-import { bytesOf, CliError, EXIT, KV, type Line, levelLines, narrowedText, printable, readLevel, type StoreClient } from "#client";
+import {
+  bytesOf,
+  CliError,
+  EXIT,
+  harmless,
+  hasCode,
+  KV,
+  type Line,
+  levelLines,
+  narrowedText,
+  outageText,
+  printable,
+  readLevel,
+  type StoreClient,
+} from "#client";
 import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";
 import { PromptWatch } from "./watch.js";
@@ -41,11 +55,16 @@ export class Interpreter {
   readonly commands: readonly ReplCommand[];
   /** Shows a line that belongs to no command, such as a watched change. Set by whoever shows the results. */
   announce: (line: string) => void = () => undefined;
+  /** As `announce`, for a line that is no result: a pipe gets it on stderr. */
+  remark: (line: string) => void = (line) => this.announce(line);
   /** The prompt has one watch at a time. */
   watch: PromptWatch | undefined;
+  private readonly client: StoreClient;
   private readonly keys = new Set<string>();
 
   constructor(client: StoreClient, more: readonly ReplCommand[] = []) {
+    this.client = client;
+    client.core.watches.onOutage = (error) => this.remark(error === undefined ? "The watch goes on." : harmless(outageText(error)));
     this.commands = [...this.keyCommands(client), ...this.prefixCommands(client), ...more, this.helpCommand(), EXIT_COMMAND];
   }
 
@@ -72,7 +91,7 @@ export class Interpreter {
     try {
       return { ...NOTHING, output: await command.run(words, signal) };
     } catch (error) {
-      return { ...NOTHING, error: error === signal.reason ? interrupted(command) : toCliError(error) };
+      return { ...NOTHING, error: error === signal.reason ? interrupted(command) : this.explain(error) };
     }
   }
 
@@ -101,6 +120,14 @@ export class Interpreter {
     if (this.keys.size < KEYS_REMEMBERED_MAX && !/[\s'"]/.test(key) && printable(key) === key) {
       this.keys.add(key);
     }
+  }
+
+  /** A prompt stays with the servers that were named, so the way out of their failure is a prompt at the others. */
+  private explain(error: unknown): CliError {
+    const { members, endpoints } = this.client.core.caller;
+    const others = members.length > 1 ? members.filter((member) => !endpoints.includes(member)) : [];
+    const hint = `synod client ${others.join()}\nopens a prompt at the other members of this cluster`;
+    return others.length > 0 && hasCode(error, "connection", "timeout") ? toCliError(error).with({ hint }) : toCliError(error);
   }
 
   private find(name: string): ReplCommand | undefined {

@@ -18,6 +18,7 @@ export async function runPiped(interpreter: Interpreter, streams: PipedStreams, 
   const { nextLine, output, errors } = streams;
   const print = (line: Line): void => void output.write(Buffer.concat([bytesFor(output, line), Buffer.from("\n")]));
   interpreter.announce = print;
+  interpreter.remark = (line) => void errors.write(`${line}\n`);
   let exitCode: number = EXIT.ok;
   for (let number = 1, line = await nextLine(); line !== undefined && !signal.aborted; number++, line = await nextLine()) {
     const result = await interpreter.run(line, signal);

@@ -5,13 +5,14 @@
 import { parseAddress } from "../../../../src/base/address.js";
 import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/terms/metadata.js";
 import type { RequestOptions } from "../api.js";
-import { invalid } from "../checks.js";
+import { invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, keepAlive, NEVER, within } from "../waiting.js";
 import { Cluster } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
 import { type Proofs, withDenial } from "./denial.js";
 import { Login } from "./login.js";
+import { OwnCluster } from "./own-cluster.js";
 import { type RequestKind, Servers } from "./servers.js";
 import { SessionWriter, type WriteAttempt } from "./session.js";
 import { type CallerOptions, checkMs, dialled, type Settings, settingsOf } from "./settings.js";
@@ -34,6 +35,8 @@ export const CLOSE_MS = 1000;
 /** Enough to fill a server's batches, and well below the 5,000 at which etcd refuses. */
 const IN_FLIGHT_MAX = 1024;
 const DISCOVER_EVERY_MS = 30_000;
+/** After no answer, or one from a server that has just started and lacks the addresses of some members. */
+const DISCOVER_SOON_MS = 1000;
 
 /** Checks the options and starts their clock. Without `timeoutMs` there is no common deadline: each call gets the client's timeout. */
 export function boundsOf(options: CallOptions): Bounds {
@@ -54,20 +57,23 @@ export class Caller {
   readonly login: Login | undefined;
   readonly proofs: Proofs;
   readonly startWait: StartWait;
+  /** The client addresses of the members, as `learnMembers` last heard them. */
+  members: readonly string[] = [];
+  private readonly discovers: boolean;
   private readonly sessions: SessionWriter;
   private readonly turnstile = new Turnstile(IN_FLIGHT_MAX);
   private beforeWrites: Promise<unknown> | undefined;
-  private discoverAt: number;
+  private discoverAt = 0;
 
   /** Throws a `StoreError` if an endpoint or option is wrong. Connects with the first call. */
   constructor(endpoints: string | readonly string[], options: CallerOptions = {}) {
     this.settings = settingsOf(endpoints, options);
-    this.servers = new Servers(this.settings);
+    this.servers = new Servers(this.settings, options.follows && new OwnCluster(options.follows.clusterId));
     this.startWait = new StartWait(options);
     this.sessions = new SessionWriter(this.servers, () => this.login?.token.value ?? EMPTY_METADATA);
     this.login = options.login === undefined ? undefined : new Login(this.servers, options.login);
     this.proofs = { user: options.login?.user, security: this.settings.security };
-    this.discoverAt = options.discover === true ? 0 : NEVER;
+    this.discovers = options.discover === true || options.follows !== undefined;
   }
 
   /** The server that the next call asks first. */
@@ -123,6 +129,18 @@ export class Caller {
     this.beforeWrites = over;
   }
 
+  /** Asks for the members in the background, if that is due. A client that discovers servers does so by itself after its calls. */
+  learnMembers(): void {
+    if (performance.now() >= this.discoverAt) {
+      this.discoverAt = NEVER;
+      void this.discover()
+        .catch((error: unknown) => !isPassing(error)) // `observe` has heard of it, and the known servers stay
+        .then((isSettled) => {
+          this.discoverAt = performance.now() + (isSettled ? DISCOVER_EVERY_MS : DISCOVER_SOON_MS);
+        });
+    }
+  }
+
   /** Ends the session and disconnects for good. Never rejects: a store that does not answer forgets the session by itself. */
   async close(endsAt: number = performance.now() + CLOSE_MS): Promise<void> {
     await keepAlive(this.sessions.end({ endsAt })).catch(() => undefined);
@@ -154,7 +172,9 @@ export class Caller {
         ? this.schedule(send, given, isBackground)
         : this.startWait.run(() => this.schedule(send, given, false), given));
       this.report(method.path, trail);
-      this.discoverIfDue(trail.calledAt);
+      if (this.discovers) {
+        this.learnMembers();
+      }
       return response;
     } catch (error) {
       this.report(method.path, trail, error instanceof StoreError ? error : new StoreError("aborted", { code: "cancelled" }, error));
@@ -197,18 +217,15 @@ export class Caller {
     });
   }
 
-  private discoverIfDue(now: number): void {
-    if (now >= this.discoverAt) {
-      this.discoverAt = now + DISCOVER_EVERY_MS;
-      this.discover().catch(() => undefined); // `observe` has heard of it, and the known servers stay
+  /** Resolves with whether the list was complete. */
+  private async discover(): Promise<boolean> {
+    const members = (await this.read(Cluster.memberList, {}, { isBackground: true })).members.filter(({ isLearner }) => !isLearner);
+    const addresses = members.flatMap(({ clientUrls }) => clientUrls).map((url) => parseAddress(url, { allowScheme: true }));
+    this.members = addresses.flatMap((address) => ("problem" in address ? [] : address.canonical));
+    if (this.discovers) {
+      this.servers.discovered(this.members);
     }
-  }
-
-  private async discover(): Promise<void> {
-    const { members } = await this.read(Cluster.memberList, {}, { isBackground: true });
-    const urls = members.flatMap(({ clientUrls, isLearner }) => (isLearner ? [] : clientUrls));
-    const addresses = urls.map((url) => parseAddress(url, { allowScheme: true }));
-    this.servers.discovered(addresses.flatMap((address) => ("problem" in address ? [] : address.canonical)));
+    return members.every(({ clientUrls }) => clientUrls.length > 0);
   }
 }
 

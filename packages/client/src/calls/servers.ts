@@ -8,6 +8,7 @@ import { type Bounds, backOff } from "../waiting.js";
 import { combine, failedBy, isSilent } from "./call-error.js";
 import { type AttemptBounds, Connection } from "./connection.js";
 import { LOOKING_UP } from "./line.js";
+import { OTHER_CLUSTER, type OwnCluster } from "./own-cluster.js";
 import type { Settings } from "./settings.js";
 
 /** One attempt of a request at one server. */
@@ -23,13 +24,15 @@ const LAST_MS = 20;
 
 export class Servers {
   private readonly settings: Settings;
+  private readonly cluster: OwnCluster | undefined;
   private readonly connections = new Map<string, Connection>();
   /** In the order in which they are asked. A server that fails moves to the end. */
   private order: readonly string[];
   private isClosed = false;
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, cluster?: OwnCluster) {
     this.settings = settings;
+    this.cluster = cluster;
     this.order = settings.endpoints;
   }
 
@@ -56,7 +59,7 @@ export class Servers {
     }
     let connection = this.connections.get(endpoint);
     if (connection === undefined) {
-      connection = new Connection(endpoint, this.settings);
+      connection = new Connection(endpoint, this.settings, this.cluster);
       this.connections.set(endpoint, connection);
     }
     return connection;
@@ -101,7 +104,7 @@ export class Servers {
         }
       }
       if (outcome === "not-applied" && this.givesUp(kind, failures)) {
-        throw combine(failures, outcome);
+        throw lastWord(failures);
       }
       await backOff(round, bounds);
     }
@@ -133,6 +136,14 @@ export class Servers {
     const halfMs = (bounds.endsAt - now) / 2;
     return this.order.length === 1 || halfMs < ATTEMPT_MS_MIN ? bounds : { endsAt: now + halfMs, signal: bounds.signal };
   }
+}
+
+/** If no server of ours is left and another cluster has one of their addresses, ours was replaced: nothing should wait for it. */
+function lastWord(failures: readonly StoreError[]): StoreError {
+  const error = combine(failures, "not-applied");
+  const foreign = failures.find((failure) => failedBy(failure, OTHER_CLUSTER));
+  const isReplaced = foreign !== undefined && failures.every(({ code }) => code === "connection");
+  return isReplaced ? new StoreError(error.message, { code: "refused", endpoint: foreign.endpoint }, foreign.cause) : error;
 }
 
 /** Keeps one failure for each server, the newest last. The last attempt often runs out of time, which must not hide an earlier answer. */

@@ -30,6 +30,8 @@ export type CallerOptions = Omit<ConnectOptions, "login"> & {
   readonly secret?: string | undefined;
   /** Gives up once every server has failed, instead of asking again until the timeout. Repeatable writes still go on. */
   readonly failsFast?: boolean | undefined;
+  /** For endpoints that the user has not named: as `discover`, but all servers must be of one cluster, by default the first that answers. */
+  readonly follows?: { readonly clusterId?: bigint | undefined } | undefined;
   /** Told of each failure that `waitForStartMs` waits out. */
   readonly onWait?: ((error: StoreError) => void) | undefined;
 };

@@ -4,7 +4,7 @@ import { Caller } from "../calls/caller.js";
 import { StoreClient } from "../client.js";
 import { StoreError } from "../error.js";
 import { NEVER } from "../waiting.js";
-import { requestExitCode } from "./connect/failures.js";
+import { outageText, requestExitCode } from "./connect/failures.js";
 import type { ConnectionOptions } from "./connect/options.js";
 import type { Command, Input, Invocation } from "./frame/command.js";
 import { EXIT } from "./frame/errors.js";
@@ -44,6 +44,7 @@ async function runJob(run: StoreCommand["run"], isPatient: boolean, { program, .
   const connection = isPatient && given.isEtcdctl && given.mayWaitForEver ? { ...given, waitForStartMs: NEVER } : given;
   const caller = new Caller(connection.endpoints, { ...connection, observe: connection.observe ?? noteResumedWatch });
   const client = new StoreClient(caller);
+  client.core.watches.onOutage = (error) => error && note(outageText(error));
   try {
     return (
       (await run({ ...input, flags, connection, caller, client, show: (result) => show(result, textFlag(flags, "writeOut")) })) ?? EXIT.ok

@@ -31,6 +31,9 @@ type Responses = AsyncGenerator<WatchResponse, never>;
 export class Watches {
   /** True from the loss of a stream until a server has taken the watches again. */
   isInterrupted = false;
+  /** Told once when no server takes the watches, and without an error when one has taken them again. */
+  onOutage: ((error?: StoreError) => void) | undefined;
+  private hasToldOutage = false;
   private readonly caller: Caller;
   private readonly closing: AbortSignal;
   private readonly watchers = new Set<Watcher>();
@@ -136,7 +139,7 @@ export class Watches {
     this.isRunning = true;
     while (this.watchers.size > 0) {
       try {
-        await this.serve(await this.open());
+        await this.serve(await this.open().catch((error: unknown) => this.onNoServer(error)));
       } catch (error) {
         this.isInterrupted = true;
         for (const watcher of this.watchers) {
@@ -150,6 +153,15 @@ export class Watches {
     }
     this.isRunning = false;
     this.isInterrupted = false;
+    this.hasToldOutage = false;
+  }
+
+  private onNoServer(error: unknown): never {
+    if (error instanceof StoreError && isPassing(error) && !this.hasToldOutage && this.watchers.size > 0) {
+      this.hasToldOutage = true;
+      this.onOutage?.(error);
+    }
+    throw error;
   }
 
   private async open(): Promise<WatchStream> {
@@ -220,6 +232,10 @@ export class Watches {
     if (since !== undefined && this.stream !== undefined) {
       const { endpoint } = this.stream;
       this.caller.settings.observe?.({ kind: "watch-resumed", endpoint, after: watcher.next - 1, silentForMs: performance.now() - since });
+    }
+    if (this.hasToldOutage) {
+      this.hasToldOutage = false;
+      this.onOutage?.();
     }
     this.silentSince.delete(watcher);
     this.isInterrupted = false;

@@ -26,6 +26,7 @@ export const HINTS: Hints = {
     [/--(cacert|cert|secret-file)\b/, undefined], // the server has named the remedy
     [/\(DNS has not answered yet\)/, "--command-timeout 30s\nwaits longer; a silent name server in /etc/resolv.conf delays every lookup"],
     [/\(the DNS lookup failed\)/, "a name server that works in /etc/resolv.conf, or --endpoints with an IP address"],
+    [/\(it belongs to another cluster\)/, "a new start of this command, if the cluster that runs there now is the right one"],
     [/this client's limit is/, "a higher --max-request-bytes"],
     [/: message of \d+ bytes is above the limit/, "a higher --max-recv-bytes, or fewer keys at a time"],
     [/RangeStream/, "the same without --stream"],
@@ -78,6 +79,11 @@ export function explainRequest(error: StoreError, { byText, byCode }: Hints = HI
   const match = byText.find(([text]) => text.test(error.message));
   const hint = match === undefined ? byCode[error.code] : match[1];
   return new CliError(asTyped(message), { exitCode: requestExitCode(error), hint, cause: error });
+}
+
+/** What a command says when it has no server, and goes on waiting. */
+export function outageText({ message }: StoreError): string {
+  return `No server is available; waiting for one: ${message}`;
 }
 
 /** The command that grants the right, if only one can be missing and its keys can be typed. */

@@ -1,15 +1,17 @@
 /** `lease`, with etcdctl's output. It must never let a lease end because one server is gone. */
 import type { Caller } from "../../calls/caller.js";
 import { isPassing } from "../../checks.js";
+import { StoreError } from "../../error.js";
 import { backOff, keepAlive, waitFor } from "../../waiting.js";
 import { Lease } from "../../wire/etcd.js";
+import { outageText } from "../connect/failures.js";
 import type { Group } from "../frame/command.js";
 import { CliError, EXIT } from "../frame/errors.js";
 import { isSet, textFlag, wholeNumber } from "../frame/flags.js";
 import { storeCommand } from "../job.js";
 import { DRY_RUN_FLAG, showDryRun } from "../output/change.js";
 import { fieldLines, goMessage, headerLines } from "../output/go.js";
-import { print } from "../output/print.js";
+import { note, print } from "../output/print.js";
 import { bytesOf, textOf } from "../output/text.js";
 import { leaseOf } from "./requests.js";
 
@@ -133,6 +135,9 @@ async function renewInTime(caller: Caller, id: bigint, ttlMs: number) {
     } catch (error) {
       if (!isPassing(error) || performance.now() >= endsAt) {
         throw error;
+      }
+      if (round === 0 && error instanceof StoreError) {
+        note(outageText(error));
       }
       await backOff(round, { endsAt });
     }

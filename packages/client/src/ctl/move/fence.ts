@@ -71,7 +71,8 @@ function isFence({ memberID, alarm }: typeof FENCE): boolean {
  * last revision. Learners and members that are down take no writes, and are left out.
  */
 async function refusesWrites(caller: Caller): Promise<boolean> {
-  const answers = await Promise.all(caller.endpoints.map((at) => caller.at(at, Lease.revoke, { id: 0n }).catch((error: unknown) => error)));
+  const { endpoints } = caller.settings;
+  const answers = await Promise.all(endpoints.map((at) => caller.at(at, Lease.revoke, { id: 0n }).catch((error: unknown) => error)));
   if (answers.some((answer) => hasCode(answer, "lost"))) {
     return false;
   }
