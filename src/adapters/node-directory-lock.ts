@@ -1,150 +1,112 @@
 /**
- * Allows one process per data directory. Node has no flock, and process ids are reused, so the holder listens on a Unix socket in the
- * directory instead. The kernel closes the socket when the process ends, so a refused connection marks a stale lock.
+ * Allows one process per data directory (docs/STORAGE.md §1). The holder has a file lock, which reaches other machines. It also listens on
+ * a Unix socket in the directory, which is all that earlier releases know, and all there is where files cannot be locked.
  *
- * Each contender listens under a unique name, then renames it into view, and only then checks for others. The later of two therefore sees
- * the earlier, and both can never hold the lock. A name is never reused, so a stale one can be removed without a race.
- *
- * This covers all processes of one machine, containers included. A directory shared over a network is not protected.
+ * A process listens under a name that is never used again, and only then connects to the other sockets. It gives up if one accepts, and
+ * removes those that refuse: their processes are dead, or on another machine. So no process of any release gets the directory while another
+ * one's name is in it, and a holder that still finds its own name has had no successor.
  */
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdtemp, open, readdir, rename, rm, symlink, unlink } from "node:fs/promises";
-import { connect, createServer, type Server } from "node:net";
+import { mkdtemp, open, readdir, rm, statfs, symlink } from "node:fs/promises";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { whenLate } from "../grpc/patience.js";
 import type { DirectoryLock } from "../ports/file.js";
+import { lockFile } from "./file-lock.js";
 
-/** lock.<process id>.<time><random>: a contender or holder. Of two contenders, the lower name wins. */
-const LOCK_NAME = /^lock\.(\d+)\.[0-9a-f]{24}$/;
+/** Every release ignores the names that begin with "lock.". */
+const LOCK_FILE = "lock.file";
+/** lock.<process id>.<time><random> */
+const SOCKET_NAME = /^lock\.(\d+)\.[0-9a-f]{24}$/;
 /** A socket's path has 108 bytes on Linux, 104 on macOS; the name takes some. */
 const SOCKET_PATH_MAX = 100;
 const SOCKET_NAME_MAX = 50;
 const DESCRIPTORS = "/proc/self/fd";
-/** A live process answers at once; one that is stopped counts as alive all the same. */
-const ANSWER_MS = 300;
-/** How long to wait for another contender to give way. */
-const GIVE_WAY_MS = 2000;
-const GIVE_WAY_STEP_MS = 10;
-
-type Neighbour = "dead" | "holds" | "contends";
+/** ext4, XFS, Btrfs, ZFS, F2FS, tmpfs and overlayfs, as Linux numbers them. Any other may be shared, and answer from a stale cache. */
+const LOCAL_TYPES = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x01021994, 0x794c7630];
 
 /** Takes the lock of `directory`, which exists. Rejects with code ELOCKED, naming the process that has it. */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   const shortcut = await shortPath(directory);
-  const contender = new Contender(directory, shortcut?.path ?? directory);
   try {
-    await contender.appear();
-    await contender.win();
-    return { release: () => contender.leave() };
-  } catch (error) {
-    await contender.leave();
-    throw error;
+    return await take(directory, shortcut?.path ?? directory);
   } finally {
     await shortcut?.remove();
   }
 }
 
-class Contender {
-  private readonly directory: string;
-  /** The directory by a name that is short enough for sockets; good until the lock is taken. */
-  private readonly socketDirectory: string;
-  private readonly name = `lock.${process.pid}.${Date.now().toString(16).padStart(12, "0")}${randomBytes(6).toString("hex")}`;
-  private readonly server: Server;
-  private holds = false;
-
-  constructor(directory: string, socketDirectory: string) {
-    this.directory = directory;
-    this.socketDirectory = socketDirectory;
-    this.server = createServer((socket) => {
-      socket.on("error", () => socket.destroy());
-      socket.end(this.holds ? "holds" : "contends");
-    });
-    this.server.unref();
+/** `socketDirectory`: the directory by a name that is short enough for sockets. */
+async function take(directory: string, socketDirectory: string): Promise<DirectoryLock> {
+  const isLocal = LOCAL_TYPES.includes((await statfs(directory)).type);
+  const name = `lock.${process.pid}.${Date.now().toString(16).padStart(12, "0")}${randomBytes(6).toString("hex")}`;
+  const path = join(directory, name);
+  const fileLock = await lockFile(join(directory, LOCK_FILE));
+  if (fileLock === null) {
+    throw inUse(directory, (await otherSockets(socketDirectory, name)).alive);
   }
-
-  /** Listens, then becomes visible. */
-  async appear(): Promise<void> {
-    const hidden = `${this.name}.new`;
-    await new Promise<void>((done, fail) => {
-      this.server.once("error", fail);
-      this.server.listen(join(this.socketDirectory, hidden), () => done());
-    });
-    await rename(join(this.directory, hidden), join(this.directory, this.name));
-  }
-
-  /** Takes the lock once no other contender is alive. */
-  async win(): Promise<void> {
-    for (let waited = 0; ; waited += GIVE_WAY_STEP_MS) {
-      const rival = await this.strongestRival();
-      if (rival === null) {
-        this.holds = true;
-        return;
+  const server = createServer((socket) => socket.destroy()).unref();
+  const isHeld = (): true | Promise<boolean> => (isLocal && existsSync(path)) || isListed(directory, name);
+  const leave = async (ownsFile: boolean | Promise<boolean>): Promise<void> => {
+    try {
+      if (await ownsFile) {
+        await rm(join(directory, LOCK_FILE), { force: true });
       }
-      const mustYield = rival.state === "holds" || rival.name < this.name || waited >= GIVE_WAY_MS;
-      if (mustYield) {
-        const owner = Number(LOCK_NAME.exec(rival.name)?.[1]);
-        // Each container has a process 1 of its own.
-        const who = owner === process.pid && owner !== 1 ? "this very process" : `process ${owner}`;
-        throw Object.assign(new Error(`the data directory ${this.directory} is in use by ${who}`), { code: "ELOCKED" });
-      }
-      await new Promise((done) => setTimeout(done, GIVE_WAY_STEP_MS));
+      await rm(path, { force: true });
+    } finally {
+      server.close();
+      await fileLock.file.close();
     }
-  }
-
-  async leave(): Promise<void> {
-    // Other processes never remove a name that answers. The hidden name exists only if `appear` failed.
-    for (const name of [this.name, `${this.name}.new`]) {
-      await rm(join(this.directory, name), { force: true });
+  };
+  try {
+    await once(server.listen(join(socketDirectory, name)), "listening");
+    const { alive, refusing } = await otherSockets(socketDirectory, name);
+    if (alive !== undefined || !(await isHeld())) {
+      throw inUse(directory, alive);
     }
-    await new Promise<void>((done) => {
-      this.server.close(() => done());
-    });
-  }
-
-  /** The first other process that is alive: a holder if there is one, else the contender with the lowest name. Removes the dead. */
-  private async strongestRival(): Promise<{ readonly name: string; readonly state: Neighbour } | null> {
-    let strongest: { readonly name: string; readonly state: Neighbour } | null = null;
-    for (const name of (await readdir(this.directory)).filter((other) => LOCK_NAME.test(other) && other !== this.name).sort()) {
-      const state = await ask(join(this.socketDirectory, name));
-      if (state === "dead") {
-        await unlink(join(this.directory, name)).catch(ignoreMissing);
-      } else if (strongest === null || (state === "holds" && strongest.state !== "holds")) {
-        strongest = { name, state };
-      }
-    }
-    return strongest;
+    await Promise.all(refusing.map((other) => rm(join(directory, other), { force: true })));
+    return { release: () => leave(isHeld()), isHeld, mayHaveEvicted: !isLocal && refusing.length > 0, lack: fileLock.lack };
+  } catch (error) {
+    await leave(fileLock.lack === null).catch(() => "the first error says more");
+    throw error;
   }
 }
 
-/** Asks the process behind a socket for its state. Silence counts as holding the lock. */
-function ask(path: string): Promise<Neighbour> {
-  return new Promise((done, fail) => {
-    let text = "";
-    const socket = connect(path);
-    const endTimeout = whenLate(ANSWER_MS, () => finish("holds"));
-    const finish = (state: Neighbour): void => {
-      endTimeout();
-      socket.destroy();
-      done(state);
-    };
-    socket.setEncoding("utf8");
-    socket.on("data", (data) => {
-      text += data;
-    });
-    socket.on("end", () => finish(text === "contends" ? "contends" : "holds"));
-    socket.on("error", (error: NodeJS.ErrnoException) => {
-      if (error.code === "ECONNREFUSED" || error.code === "ENOENT") {
-        finish("dead");
-      } else if (error.code === "EACCES" || error.code === "EPERM") {
-        endTimeout();
-        fail(error);
-      } else {
-        finish("holds");
-      }
-    });
-  });
+/** Opening a directory makes a network file system ask its server. */
+function isListed(directory: string, name: string): Promise<boolean> {
+  return readdir(directory).then(
+    (names) => names.includes(name),
+    (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? false : Promise.reject(error)),
+  );
+}
+
+function inUse(directory: string, socket: string | undefined): Error {
+  const owner = Number(SOCKET_NAME.exec(socket ?? "")?.[1]);
+  // Each container has a process 1 of its own.
+  const known = owner === process.pid && owner !== 1 ? "this very process" : `process ${owner}`;
+  const who = socket === undefined ? "another process, perhaps on another machine" : known;
+  return Object.assign(new Error(`the data directory ${directory} is in use by ${who}`), { code: "ELOCKED" });
+}
+
+async function otherSockets(directory: string, own: string): Promise<{ alive: string | undefined; refusing: readonly string[] }> {
+  const names = (await readdir(directory)).filter((name) => SOCKET_NAME.test(name) && name !== own);
+  const refuses = await Promise.all(names.map((name) => isRefusing(join(directory, name))));
+  return { alive: names.find((_, at) => !refuses[at]), refusing: names.filter((_, at) => refuses[at]) };
+}
+
+/** The kernel accepts for a process that is stopped, too. */
+async function isRefusing(path: string): Promise<boolean> {
+  const socket = connect(path);
+  try {
+    await once(socket, "connect");
+    return false;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === "EACCES" || code === "EPERM" ? Promise.reject(error) : code === "ECONNREFUSED" || code === "ENOENT";
+  } finally {
+    socket.destroy();
+  }
 }
 
 /**
@@ -163,10 +125,4 @@ async function shortPath(directory: string): Promise<{ readonly path: string; re
   const path = join(folder, "d");
   await symlink(resolve(directory), path);
   return { path, remove: () => rm(folder, { recursive: true, force: true }) };
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): void {
-  if (error.code !== "ENOENT") {
-    throw error;
-  }
 }

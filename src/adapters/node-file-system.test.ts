@@ -124,7 +124,7 @@ test("a second process is refused and told who has the directory; a killed one d
   const third = startChild(directory, "hold");
   assert.equal(await third.line(), "open 2");
   await kill(third);
-  assert.ok(readdirSync(directory).filter((name) => name.startsWith("lock.")).length <= 1, "dead names are cleared away");
+  assert.ok(readdirSync(directory).filter((name) => /^lock\.\d/.test(name)).length <= 1, "dead names are cleared away");
 });
 
 test("a stopped process still holds its directory", async () => {

@@ -49,6 +49,15 @@ export interface File {
 /** A held lock. The operating system frees it when the process ends, however it ends. */
 export interface DirectoryLock {
   release(): Promise<void>;
+  /**
+   * True if no other process has got the directory since the lock was taken. It is asked around each write of the log, so the answer is a
+   * promise only where it takes time. Absent if the lock cannot be lost.
+   */
+  readonly isHeld?: () => true | Promise<boolean>;
+  /** The last holder did not release the lock, and may live on another machine with a write under way. */
+  readonly mayHaveEvicted?: boolean;
+  /** Why the lock excludes only the processes of this machine, if so. */
+  readonly lack?: string | null;
 }
 
 export interface FileSystem {

@@ -15,7 +15,7 @@ import type { Slot } from "../paxos/terms/ids.js";
  * - full: no space is left.
  * - newer-format: a later version wrote it.
  * - foreign: the directory is not ours, or is unusable.
- * - locked: another process holds the directory.
+ * - locked: another process holds the directory, or may have taken it over.
  */
 export type StorageFailureKind = "io" | "corrupt" | "full" | "newer-format" | "foreign" | "locked";
 
@@ -112,6 +112,10 @@ export function failureOf(error: unknown, path: string, action: string): Storage
   }
   if (error instanceof StorageFailure) {
     return error;
+  }
+  if (codeOf(error) === "ELOCKED") {
+    const remedy = "Stop the other server, or give this one a data_dir of its own.";
+    return new StorageFailure("locked", messageOf(error), { path, remedy, cause: error });
   }
   const full = isNoSpace(error);
   const reason = messageOf(error);

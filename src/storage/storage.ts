@@ -5,7 +5,6 @@
 
 import { assert } from "../base/assert.js";
 import { toHex } from "../base/bytes.js";
-import { isError } from "../base/errors.js";
 import { LEVEL_MIN } from "../base/levels.js";
 import { diskId } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
@@ -16,6 +15,7 @@ import type { LogFollower } from "../ports/log-follower.js";
 import type { Random } from "../ports/random.js";
 import type { SnapshotStore } from "../ports/snapshot-store.js";
 import type { Wal } from "../ports/wal.js";
+import { isDeleted, lockWarnings, whileHeld } from "./directory/held-directory.js";
 import { type Inventory, missingFormat, pathIn, snapshotName, takeInventory, writeAt, writeFormat } from "./directory/layout.js";
 import { PinningWal } from "./directory/pinning-wal.js";
 import { SpaceKeeper } from "./directory/space.js";
@@ -29,7 +29,8 @@ import {
 } from "./limits.js";
 import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.js";
 import { chooseSnapshot } from "./snapshots/snapshot-choice.js";
-import { codeOf, failureOf, failureOfPlace, isForbidden, REMEDY_CORRUPT, StorageFailure } from "./storage-failure.js";
+import { failureOf, failureOfPlace, isForbidden, REMEDY_CORRUPT, StorageFailure } from "./storage-failure.js";
+import { detach } from "./wal/detach.js";
 import { inBatches, liveTail } from "./wal/live-tail.js";
 import { type RecoveredLog, recoverLog } from "./wal/recovery.js";
 import { rewind } from "./wal/rewind.js";
@@ -97,8 +98,13 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     reserveBytes: options.reserveBytes ?? SPACE_RESERVE_DEFAULT,
   };
   const lock = await lockDirectory(settings);
+  let isOpen = false;
+  // A server whose files were deleted has no successor to harm, and goes on so that its store can be saved.
+  const fileSystem = whileHeld({ ...settings, lock, isExcused: async () => isOpen && (await isDeleted(options)) });
   try {
-    return await openLocked(settings, lock);
+    const storage = await openLocked({ ...settings, fileSystem }, lock);
+    isOpen = true;
+    return storage;
   } catch (error) {
     await lock.release();
     // An unreadable file of another user does not mean that the disk is broken.
@@ -114,13 +120,6 @@ async function lockDirectory({ fileSystem, directory }: Settings): Promise<Direc
     await fileSystem.makeDirectory(directory);
     return await fileSystem.lock(directory);
   } catch (error) {
-    if (codeOf(error) === "ELOCKED" && isError(error)) {
-      throw new StorageFailure("locked", error.message, {
-        path: directory,
-        remedy: "Stop the other server, or give this one a data_dir of its own.",
-        cause: error,
-      });
-    }
     throw failureOfPlace(error, directory, "lock the data directory");
   }
 }
@@ -138,7 +137,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   // A killed process may have created a file without syncing its name. Sync it now, before we rely on that file.
   await fileSystem.syncDirectory(directory);
   const inventory = await takeInventory(fileSystem, directory);
-  const found = inventory.kind === "ours" ? await recover(settings, inventory) : await clearLeftovers(settings, inventory);
+  const found = inventory.kind === "ours" ? await recover(settings, inventory, lock) : await clearLeftovers(settings, inventory);
   const start = drawSalt(settings.random);
   const first: WalRecord = { kind: "boot", diskId: found.state.diskId, boot: found.state.boot + 1, start };
   applyRecord(found.state, first);
@@ -168,7 +167,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   return {
     durable: found.state,
     isNew: inventory.kind === "empty",
-    warnings: found.warnings,
+    warnings: [...lockWarnings(lock, directory), ...found.warnings],
     wal: pinningWal,
     snapshots,
     logDamage: () => wal.damage(),
@@ -217,7 +216,7 @@ async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, 
   return { state: emptyDurable(diskId(toHex(random.bytes(16)))), log: null, snapshot: null, warnings };
 }
 
-async function recover(settings: Settings, inventory: Extract<Inventory, { kind: "ours" }>): Promise<Beginning> {
+async function recover(settings: Settings, inventory: Extract<Inventory, { kind: "ours" }>, lock: DirectoryLock): Promise<Beginning> {
   const { fileSystem, directory } = settings;
   for (const name of inventory.temporaries) {
     await fileSystem.remove(pathIn(directory, name));
@@ -228,7 +227,7 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
   }
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
   if (settings.isLean && chosen?.meta.index !== log.durable.snapshot?.index) {
-    return recover({ ...settings, isLean: false }, { ...inventory, temporaries: [] }); // all values are copied: see `firstBatches`
+    return recover({ ...settings, isLean: false }, { ...inventory, temporaries: [] }, lock); // all values are copied: see `firstBatches`
   }
   await confirmLastItem(fileSystem, log);
   for (const index of inventory.snapshots) {
@@ -236,7 +235,8 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
       await fileSystem.remove(pathIn(directory, snapshotName(index)));
     }
   }
-  return { state: { ...log.durable, snapshot: chosen?.meta ?? null }, log, snapshot: chosen, warnings };
+  const own = lock.mayHaveEvicted === true ? await detach(fileSystem, directory, log) : log;
+  return { state: { ...log.durable, snapshot: chosen?.meta ?? null }, log: own, snapshot: chosen, warnings };
 }
 
 /**

@@ -16,6 +16,7 @@ import { codeOf, failureOf, failureOfPlace, StorageFailure } from "../storage-fa
 import { inBatches } from "../wal/live-tail.js";
 import { SegmentPool } from "../wal/segment-pool.js";
 import { SegmentedWal } from "../wal/segmented-wal.js";
+import { whileHeld } from "./held-directory.js";
 import {
   FORMAT_TEMP,
   listContent,
@@ -55,8 +56,9 @@ export async function createDirectory(options: NewDirectoryOptions, fill: (disk:
   try {
     try {
       await refuseOccupied(fileSystem, directory);
-      await make(options, fill).catch(async (error: unknown) => {
-        await removeUnfinished(fileSystem, directory).catch(() => "the first error says more");
+      const held = whileHeld({ fileSystem, directory, lock });
+      await make({ ...options, fileSystem: held }, fill).catch(async (error: unknown) => {
+        await removeUnfinished(held, directory).catch(() => "the first error says more");
         throw error;
       });
     } finally {

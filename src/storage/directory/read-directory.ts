@@ -1,6 +1,6 @@
 /**
  * Reads a data directory for the recovery tools. It is locked and checked as at start-up, but no boot is counted and nothing is copied or
- * deleted. Must never write to it, except for the lock's socket.
+ * deleted. Must never write to it, except for the lock's files.
  */
 import { isError } from "../../base/errors.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";

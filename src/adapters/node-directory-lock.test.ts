@@ -1,0 +1,107 @@
+/** The lock of a real directory: who has its file, and what the storage does when it is lost. test/cluster/shared-volume has two machines. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { ballot } from "../paxos/terms/ballot.js";
+import type { File, OpenOptions } from "../ports/file.js";
+import { openStorage } from "../storage/storage.js";
+import type { StorageFailure } from "../storage/storage-failure.js";
+import { NodeClock } from "./node-clock.js";
+import { lockDirectory } from "./node-directory-lock.js";
+import { NodeFileSystem } from "./node-file-system.js";
+import { NodeRandom } from "./node-random.js";
+
+const skip = process.platform !== "linux" && "needs Linux";
+
+function place(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), "synod-test-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+/** As a successor on another machine does. */
+function removeSockets(directory: string): void {
+  for (const name of readdirSync(directory).filter((one) => /^lock\.\d/.test(one))) {
+    rmSync(join(directory, name));
+  }
+}
+
+test("the file lock alone keeps others out, and a release leaves nothing", async (t) => {
+  const directory = place(t);
+  await (await lockDirectory(directory)).release();
+  assert.deepEqual(readdirSync(directory), []);
+  const lock = await lockDirectory(directory);
+  removeSockets(directory);
+  await assert.rejects(lockDirectory(directory), { code: "ELOCKED", message: /another process/ });
+  await lock.release();
+});
+
+test("a child process does not inherit the lock", { skip }, async (t) => {
+  const directory = place(t);
+  const lock = await lockDirectory(directory);
+  const child = spawn("cat");
+  t.after(() => child.kill());
+  child.stdin.write("runs");
+  await once(child.stdout, "data");
+  const open = readdirSync(`/proc/${child.pid}/fd`).map((name) => readlinkSync(`/proc/${child.pid}/fd/${name}`));
+  assert.deepEqual(
+    open.filter((path) => path.includes("lock.file")),
+    [],
+  );
+  await lock.release();
+});
+
+test("where files cannot be locked, the lock says why, and the socket keeps others out", { skip }, async (t) => {
+  const [directory, programs, { PATH }] = [place(t), place(t), process.env];
+  writeFileSync(join(programs, "flock"), "#!/bin/sh\necho 'flock: No locks available' >&2\nexit 1\n", { mode: 0o700 });
+  process.env["PATH"] = programs;
+  t.after(() => Object.assign(process.env, { PATH }));
+  const lock = await lockDirectory(directory);
+  assert.equal(lock.lack, "flock: No locks available");
+  await assert.rejects(lockDirectory(directory), { code: "ELOCKED", message: /this very process/ });
+  await lock.release();
+  assert.deepEqual(readdirSync(directory), []);
+});
+
+class Watched extends NodeFileSystem {
+  onDurableWrite = (): void => {};
+
+  override async open(path: string, options: OpenOptions): Promise<File> {
+    const file = await super.open(path, options);
+    const write = file.write.bind(file);
+    file.write = (position, bytes, done) => {
+      if (options.durable) {
+        this.onDurableWrite();
+      }
+      write(position, bytes, done);
+    };
+    return file;
+  }
+}
+
+for (const moment of ["before", "during"] as const) {
+  test(`a commit does not count if the lock is lost ${moment} its write`, async (t) => {
+    const [directory, fileSystem] = [place(t), new Watched()];
+    let end: (outcome: StorageFailure | null) => void = () => {};
+    const outcome = new Promise<StorageFailure | null>((resolve) => {
+      end = resolve;
+    });
+    const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom() };
+    const storage = await openStorage({ ...tools, directory, segmentBytes: 256 * 1024, onFailure: end });
+    const log = (): Buffer => readFileSync(join(directory, "wal-00000001.log"));
+    const before = log();
+    fileSystem.onDurableWrite = () => removeSockets(directory);
+    if (moment === "before") {
+      removeSockets(directory);
+    }
+    storage.wal.commit([{ kind: "promise", ballot: ballot(1, 1) }], () => end(null));
+    const failure = await outcome;
+    await storage.close();
+    assert.equal(failure?.kind, "locked");
+    assert.equal(log().equals(before), moment === "before");
+  });
+}
