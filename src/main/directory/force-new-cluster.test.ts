@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
-import { finishForcing } from "./force-new-cluster.js";
+import { finishForcing, replaceFiles } from "./force-new-cluster.js";
 
 const NAMES = ["synod-format", "wal-00000001.log"];
 /** Two files out, the next phase, two files and the folder of the old ones in. */
@@ -37,4 +37,16 @@ test("wherever the exchange is interrupted, the next start has the new files, an
     const texts = [".", aside].flatMap((folder) => NAMES.map((name) => readFileSync(join(directory, folder, name), "utf8")));
     assert.deepEqual(texts, ["new", "new", "old", "old"]);
   }
+});
+
+test("no files are built in a directory that another process has", async (t) => {
+  const [fileSystem, directory] = [new NodeFileSystem(), mkdtempSync(join(tmpdir(), "synod-test-"))];
+  t.after(() => rmSync(directory, { recursive: true }));
+  const lock = await fileSystem.lock(directory);
+  await assert.rejects(
+    replaceFiles(fileSystem, directory, async (to) => mkdirSync(to)),
+    { code: "ELOCKED" },
+  );
+  await lock.release();
+  assert.deepEqual(readdirSync(directory), []);
 });

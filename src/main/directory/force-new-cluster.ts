@@ -7,6 +7,7 @@ import { NodeClock } from "../../adapters/node-clock.js";
 import { NodeRandom } from "../../adapters/node-random.js";
 import { address } from "../../paxos/terms/ids.js";
 import type { FileSystem } from "../../ports/file.js";
+import { whileHeld } from "../../storage/directory/held-directory.js";
 import { listContent, removeIfThere } from "../../storage/directory/layout.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 
@@ -24,23 +25,17 @@ const STORE_FILE = /^(synod-format(\.tmp)?|ballast|wal-\d+\.log|snapshot-(\d+\.s
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string): Promise<string> {
   const { prepareRecovery, RecoveryRefused } = await import("../../offline/forced-recovery.js");
-  const to = `${directory}/${BUILDING}`;
-  await rm(to, { recursive: true, force: true });
-  const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom() };
-  const recovery = await prepareRecovery({ ...tools, from: [directory], to, address: address(owner), isAlone: true }).catch((error) => {
-    const remedy = "Nothing was changed. Force the new cluster on another member, or restore a backup.";
-    throw error instanceof RecoveryRefused
-      ? new StorageFailure("foreign", error.message, { path: directory, remedy, cause: error })
-      : error;
+  const { merged, skip, warnings } = await replaceFiles(fileSystem, directory, async (to, held) => {
+    const tools = { fileSystem: held, clock: new NodeClock(), random: new NodeRandom() };
+    const recovery = await prepareRecovery({ ...tools, from: [directory], to, address: address(owner), isAlone: true }).catch((error) => {
+      const remedy = "Nothing was changed. Force the new cluster on another member, or restore a backup.";
+      throw error instanceof RecoveryRefused
+        ? new StorageFailure("foreign", error.message, { path: directory, remedy, cause: error })
+        : error;
+    });
+    await recovery.carryOut().finally(() => recovery.release());
+    return recovery;
   });
-  try {
-    await recovery.carryOut();
-    await markBuilt(fileSystem, directory);
-  } finally {
-    await recovery.release();
-  }
-  await finishForcing(fileSystem, directory);
-  const { merged, skip, warnings } = recovery;
   return [
     `A new cluster was forced: this server is its only member, with everything up to slot ${merged.last}.`,
     merged.absentQuorum ? "Writes that only the other members held are lost." : [],
@@ -53,18 +48,24 @@ export async function forceNewCluster(fileSystem: FileSystem, directory: string,
     .join(" ");
 }
 
-/** Replaces the directory's files by those that `build` makes in the folder that it is given. A crash leaves the old ones or the new. */
-export async function replaceFiles(fileSystem: FileSystem, directory: string, build: (to: string) => Promise<void>): Promise<void> {
-  const to = `${directory}/${BUILDING}`;
-  await rm(to, { recursive: true, force: true });
-  await build(to);
-  await markBuilt(fileSystem, directory);
-  await finishForcing(fileSystem, directory);
-}
-
-async function markBuilt(fileSystem: FileSystem, directory: string): Promise<void> {
-  await mkdir(`${directory}/${BUILDING}/${OLD}`);
-  await advance(fileSystem, directory, BUILDING, BUILT);
+/**
+ * Replaces the directory's files by those that `build` makes in the folder that it is given. A crash leaves the old ones or the new.
+ * One lock covers all of it, so that no server starts on files that are about to go.
+ */
+export function replaceFiles<T>(
+  fileSystem: FileSystem,
+  directory: string,
+  build: (to: string, held: FileSystem) => Promise<T>,
+): Promise<T> {
+  return withLock(fileSystem, directory, async (held) => {
+    const to = `${directory}/${BUILDING}`;
+    await rm(to, { recursive: true, force: true });
+    const built = await build(to, held);
+    await mkdir(`${to}/${OLD}`);
+    await advance(held, directory, BUILDING, BUILT);
+    await finishForcing(held, directory);
+    return built;
+  });
 }
 
 /** Moves the old files aside and the new ones in, if that is due. Every step may be repeated. */
@@ -74,27 +75,32 @@ export async function finishForcing(fileSystem: FileSystem, directory: string): 
   if (!(await has(BUILT)) && !(await has(CLEARED))) {
     return;
   }
-  const lock = await fileSystem.lock(directory);
-  try {
+  await withLock(fileSystem, directory, async (held) => {
     if (await has(BUILT)) {
-      const coming = await fileSystem.list(`${directory}/${BUILT}`);
+      const coming = await held.list(`${directory}/${BUILT}`);
       // In order, so that etcd's `snap` never stays behind without its `wal`.
-      for (const name of (await listContent(fileSystem, directory)).toSorted()) {
+      for (const name of (await listContent(held, directory)).toSorted()) {
         if (STORE_FILE.test(name) || (name !== OLD && coming.includes(name))) {
-          await fileSystem.rename(`${directory}/${name}`, `${directory}/${BUILT}/${OLD}/${name}`);
+          await held.rename(`${directory}/${name}`, `${directory}/${BUILT}/${OLD}/${name}`);
         }
       }
-      await fileSystem.syncDirectory(`${directory}/${BUILT}/${OLD}`);
-      await advance(fileSystem, directory, BUILT, CLEARED);
+      await held.syncDirectory(`${directory}/${BUILT}/${OLD}`);
+      await advance(held, directory, BUILT, CLEARED);
     }
-    for (const name of await listContent(fileSystem, `${directory}/${CLEARED}`)) {
-      await fileSystem.rename(`${directory}/${CLEARED}/${name}`, `${directory}/${name === OLD ? `${OLD}-${Date.now()}` : name}`);
+    // The last holder of the lock may have finished meanwhile.
+    if (await has(CLEARED)) {
+      for (const name of await listContent(held, `${directory}/${CLEARED}`)) {
+        await held.rename(`${directory}/${CLEARED}/${name}`, `${directory}/${name === OLD ? `${OLD}-${Date.now()}` : name}`);
+      }
+      await held.syncDirectory(directory);
+      await rm(`${directory}/${CLEARED}`, { recursive: true });
     }
-    await fileSystem.syncDirectory(directory);
-    await rm(`${directory}/${CLEARED}`, { recursive: true });
-  } finally {
-    await lock.release();
-  }
+  });
+}
+
+async function withLock<T>(fileSystem: FileSystem, directory: string, work: (held: FileSystem) => Promise<T>): Promise<T> {
+  const lock = await fileSystem.lock(directory);
+  return work(whileHeld({ fileSystem, directory, lock })).finally(() => lock.release());
 }
 
 async function advance(fileSystem: FileSystem, directory: string, from: string, to: string): Promise<void> {
