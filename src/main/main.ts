@@ -10,6 +10,7 @@ import { StorageFailure } from "../storage/storage-failure.js";
 import { assemble, type RunningServer } from "./assemble.js";
 import { type Disk, openDisk } from "./directory/disk.js";
 import { type StartServer, startRejoining } from "./directory/rejoin.js";
+import { openWhenFree } from "./directory/wait-for-lock.js";
 import { createLogger } from "./logger.js";
 import { StartupPort } from "./startup-port.js";
 import { Supervisor } from "./supervisor.js";
@@ -25,13 +26,15 @@ export type Start = {
   readonly configFor: (disk: Disk, log: Logger) => Promise<ServerConfig>;
   /** Sentences to log about ignored flags and variables of etcd. */
   readonly notes: readonly string[];
+  /** Whether to wait for a data directory that is in use, as etcd does. */
+  readonly waitsForLock: boolean;
 };
 
 /**
  * Starts a server and resolves once it listens on both ports. Rejects with a StorageFailure if its data directory cannot be used, or with
  * the system's error if a port cannot. Nothing is held after a rejection.
  */
-export async function runServer({ draft, configFor, notes }: Start): Promise<RunningServer> {
+export async function runServer({ draft, configFor, notes, waitsForLock }: Start): Promise<RunningServer> {
   const supervisor = await Supervisor.find();
   const loggerFor = (config: ServerConfig) => supervisor?.logOver(createLogger(config), config.logLevel) ?? createLogger(config);
   const early = loggerFor(draft);
@@ -53,7 +56,9 @@ export async function runServer({ draft, configFor, notes }: Start): Promise<Run
       if (credentials === undefined) {
         tryFormerCertificate(readCredentials);
       }
-      const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem, startup.report);
+      const files = supervisor?.diskOver(fileSystem) ?? fileSystem;
+      const open = (): Promise<Disk> => openDisk(draft, files, startup.report);
+      const disk = await (waitsForLock && supervisor === null ? openWhenFree(open, early, startup.report) : open());
       let config: ServerConfig;
       try {
         config = await configFor(disk, early);

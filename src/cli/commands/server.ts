@@ -30,8 +30,8 @@ export async function runServerCommand(text: string | undefined, flags: Flags): 
   const { withMembers } = await import("./server-members.js");
   const configFor = (disk: Disk, log: Logger) => withMembers(sources, config, disk, log);
   const { runServer } = await import("../../main/main.js");
-  const server = await runServer({ draft: config, configFor, notes: sources.notes }).catch((error: unknown) =>
-    Promise.reject(startFailure(error, config)),
+  const server = await runServer({ draft: config, configFor, notes: sources.notes, waitsForLock: sources.etcdFlags.size > 0 }).catch(
+    (error: unknown) => Promise.reject(startFailure(error, config)),
   );
   let stopping = false;
   const onSignal = (signal: keyof typeof SIGNAL_STATUS): void => {
