@@ -1,5 +1,5 @@
 # In a clone: docker build -f deploy/Dockerfile -t synod .
-# The base needs node, npm, a shell, sleep and the usual file commands.
+# The base needs node, npm, a shell, sleep, flock and the usual file commands.
 ARG BASE=node:24-slim
 
 FROM ${BASE} AS build
