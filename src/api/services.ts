@@ -5,7 +5,6 @@ import { CallCounts } from "../grpc/terms/call-counts.js";
 import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/terms/service.js";
 import { SharedIntake } from "../grpc/terms/shared-intake.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
-import { address as addressOf } from "../paxos/terms/ids.js";
 import type { Random } from "../ports/random.js";
 import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
 import { bufferBytes } from "../server/memory.js";

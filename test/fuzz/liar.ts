@@ -3,9 +3,9 @@
  * and says anything in the form of the protocol. Data may be harmed by it, so it gets a cluster of its own.
  */
 import { create, toBinary } from "@bufbuild/protobuf";
+import { EXCHANGE_PATH } from "../../src/adapters/grpc-peer-transport.js";
 import { NodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { decodePeerFrame, encodePeerFrame, PieceJoiner } from "../../src/adapters/peer-frame.js";
-import { EXCHANGE_PATH } from "../../src/adapters/grpc-peer-transport.js";
 import { splitAddress } from "../../src/base/address.js";
 import { concatBytes } from "../../src/base/bytes.js";
 import { chainHash } from "../../src/base/hash64.js";

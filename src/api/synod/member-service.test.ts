@@ -50,6 +50,7 @@ const member = (id: number, at: Address, lag: number | null, kind: Member["kind"
   address: at,
   build: null,
   priority: 0,
+  absence: null,
   disk: "ok",
   name: "",
   clientAddress: "",
@@ -69,6 +70,7 @@ function server(options: {
   const elected: Address[] = [];
   let { coordinator = A } = options;
   const backend: MemberServiceOptions["server"] = {
+    address: A,
     get coordinator() {
       return coordinator;
     },
@@ -91,7 +93,7 @@ function server(options: {
   };
   const handlers = handlersOf(
     memberService({
-      server: Object.assign(backend, { address: A }),
+      server: backend,
       waitMsMax: 5000,
       call: async () => ({ status: GRPC_STATUS.OK, statusMessage: "", trailers: [], ending: "answered", message: undefined }),
     }),

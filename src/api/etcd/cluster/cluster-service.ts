@@ -13,7 +13,7 @@ import { type RefusalKind, refused, timedOut } from "./refusals.js";
 
 /** The parts of a server that these calls use. */
 export type ClusterOptions = LocalOptions & {
-  readonly server: Pick<Server, "replicaStatus" | "change" | "elect" | "waitForCoordinator">;
+  readonly server: Pick<Server, "replicaStatus" | "change" | "address" | "elect" | "waitForCoordinator">;
   readonly config: MemberConfig & Partial<Pick<ServerConfig, "openMemberList">>;
 };
 

@@ -34,7 +34,10 @@ const TOKEN_LENGTH_MAX = 8192;
 const BEARER = /^Bearer +/i;
 
 export type LoginsOptions = {
-  readonly server: Pick<Server, "store" | "submit" | "read" | "nowMicros" | "coordinator" | "identity" | "clock" | "replicaStatus">;
+  readonly server: Pick<
+    Server,
+    "store" | "submit" | "read" | "nowMicros" | "address" | "coordinator" | "identity" | "clock" | "replicaStatus"
+  >;
   readonly config: Pick<ServerConfig, "certUsers" | "tokenTtlMs" | "requestTimeoutMs">;
   readonly jwt: Pick<TokenSigner, "verify"> | null;
   readonly random: Random;
