@@ -1,6 +1,7 @@
 /** The IP addresses of a peer's host. The last ones that were found stay in use while DNS does not answer. */
 
 import { splitAddress } from "../base/address.js";
+import { isError } from "../base/errors.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
 import type { PeerTransport } from "../ports/peer-transport.js";
@@ -43,7 +44,7 @@ export class PeerName {
     this.timer?.cancel();
     transport.lookUp(peer, (found) => {
       if (this.state === "asking") {
-        found instanceof Error ? this.onFailed(found) : this.onFound(found); // a dial that follows does not ask again
+        isError(found) ? this.onFailed(found) : this.onFound(found); // a dial that follows does not ask again
         this.state = "idle";
         this.timer = clock.after(LOOKUP_AGAIN_MS, () => (this.isFailing || !isRight()) && this.refresh());
       }
