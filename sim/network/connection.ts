@@ -4,11 +4,19 @@ import type { InboundStream, PeerLinks } from "../../src/links/peer-links.js";
 import type { TimerHandle } from "../../src/ports/clock.js";
 import type { Dial, OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/ports/peer-transport.js";
 import type { Host } from "../engine/host.js";
-import type { Link } from "./link.js";
 
 /** One life of a server that can be dialled. */
 export interface Receiver extends Pick<PeerLinks, "accept"> {
   readonly host: Host;
+}
+
+/** The link, as a connection uses it. */
+export interface Carrier {
+  send(connection: Connection, bytes: Uint8Array, length: number): void;
+  sendPiece(connection: Connection, length: number): void;
+  askReceipt(connection: Connection, then: () => void): void;
+  close(connection: Connection): void;
+  abort(connection: Connection): void;
 }
 
 export type ConnectionOptions = {
@@ -16,7 +24,7 @@ export type ConnectionOptions = {
   readonly host: Host;
   readonly dial: Dial;
   /** Null if no server of the run has the IP address that is dialled. */
-  readonly link: Link | null;
+  readonly link: Carrier | null;
   /** Whether the address has passed to another server than the one that is meant. */
   readonly isMisdirected: boolean;
   readonly events: StreamEvents;
@@ -30,7 +38,7 @@ export class Connection implements OutboundStream {
   readonly build: () => Build | undefined;
   readonly dial: Dial;
   readonly isMisdirected: boolean;
-  private readonly link: Link | null;
+  private readonly link: Carrier | null;
   /** Null once the dialler knows of the end. */
   private events: StreamEvents | null;
   /** Ends the wait for an answer. */
