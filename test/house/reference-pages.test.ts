@@ -52,7 +52,9 @@ test("the page on log codes is up to date", () => {
 
 // The compiler checks the reverse: no other code can be logged.
 test("each log code is still named by a server's source", () => {
-  const sources = texts.filter(({ path }) => /^src\/(api|links|main|paxos|server)\/.*\.ts$/.test(path) && !/\.test\.ts$|\/testing\//.test(path));
+  const sources = texts.filter(
+    ({ path }) => /^src\/(api|links|main|paxos|server)\/.*\.ts$/.test(path) && !/\.test\.ts$|\/testing\//.test(path),
+  );
   assert.deepEqual(
     Object.keys(LOG_CODES).filter((code) => !sources.some(({ text }) => text.includes(`"${code}"`))),
     [],
