@@ -80,7 +80,12 @@ export class Link implements PipeEnd {
 
   /** Calls `then` in the sender once the receiver has read all earlier bytes. Only the end of the connection loses a receipt. */
   askReceipt(connection: Connection, then: () => void): void {
-    this.signal(connection, () => this.fabric.engine.after(this.back.leastLatency, () => connection.host.enter(then)));
+    this.signal(connection, () => this.reply(connection, then));
+  }
+
+  /** Runs `work` in the sender, as if a few bytes came back on its stream. */
+  private reply(connection: Connection, work: () => void): void {
+    this.fabric.engine.after(this.back.leastLatency, () => connection.host.enter(work));
   }
 
   private signal(connection: Connection, work: () => unknown): void {
@@ -315,7 +320,7 @@ export class Link implements PipeEnd {
       connection.isBroken = true;
       this.reportBroken(connection, refusal);
     };
-    const answer = (run: string): void => this.answer(connection, () => connection.onAnswer(run));
+    const answer = (run: string): void => this.reply(connection, () => connection.onAnswer(run));
     const { peer, run } = connection.dial;
     return receiver.accept({ from: `n${this.from + 1}:0`, to: peer, run, build: connection.build(), answer, end });
   }
