@@ -234,7 +234,9 @@ function take(state: ReplicaState, out: Outbox, request: ChangeRequest): void {
   if (isOutdated(state, request)) {
     return;
   }
-  const result = applyChange(current, request.change, state.durable.replica);
+  const { replica } = state.durable;
+  const isLeaving = request.change.kind === "remove" && request.change.replica === replica;
+  const result = applyChange(current, request.change, (isLeaving ? mostAdvancedVoter(state) : null) ?? replica);
   if (result.kind === "done") {
     answer(state, out, request, { slot: SLOT_ZERO });
     return;
@@ -337,7 +339,7 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
 }
 
 /**
- * The voter that should get the tie-break before this replica stops: the most advanced responsive one (PROTOCOL §2.5).
+ * The voter that should get the tie-break before this replica stops (PROTOCOL §2.5).
  * Null if we do not hold the tie-break, or if it does not matter because the number of voters is odd or the policy is `majority`.
  */
 export function nextTieBreak(state: ReplicaState): ReplicaId | null {
@@ -345,11 +347,13 @@ export function nextTieBreak(state: ReplicaState): ReplicaId | null {
     return null;
   }
   const { voters, tieBreak } = currentConfiguration(state);
-  if (tieBreak !== state.durable.replica || voters.length % 2 === 1) {
-    return null;
-  }
+  return tieBreak === state.durable.replica && voters.length % 2 === 0 ? mostAdvancedVoter(state) : null;
+}
+
+/** Of the other voters that respond, the one that has learned the most. */
+function mostAdvancedVoter(state: ReplicaState): ReplicaId | null {
   let best: Peer | null = null;
-  for (const voter of voters) {
+  for (const voter of currentConfiguration(state).voters) {
     const peer = voter === state.durable.replica || isUnresponsive(state, voter) ? undefined : peerOf(state, voter);
     if (peer !== undefined && (best === null || peer.decided > best.decided)) {
       best = peer;

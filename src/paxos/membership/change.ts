@@ -16,7 +16,7 @@ export type ChangeResult =
 
 const DONE: ChangeResult = { kind: "done" };
 
-/** The configuration after `change`. Its proposer `by` gets the tie-break if it is still a voter. */
+/** The configuration after `change`. `by` gets the tie-break if it is still a voter: the proposer, or its heir. */
 export function applyChange(current: Configuration, change: MembershipChange, by: ReplicaId): ChangeResult {
   switch (change.kind) {
     case "reserve":
