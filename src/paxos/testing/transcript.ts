@@ -260,6 +260,9 @@ export class Runner {
       case "blocked":
         cluster.write(`${name}: ${blockedSentence(present(cluster.server(name).state, "the server runs")) ?? "not blocked"}`);
         return true;
+      case "warnings":
+        cluster.write(`${name}: ${statusOf(present(cluster.server(name).state, "the server runs")).warnings.join(" ")}`);
+        return true;
       case "snapshot": {
         const meta = present(cluster.server(name).takeSnapshot(), "there is a new state to take a snapshot of");
         cluster.step(name, { kind: "snapshotTaken", meta, now });

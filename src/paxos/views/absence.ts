@@ -1,5 +1,5 @@
 /** Why a server that runs does not count. To start it would not help, so no advice may say that. Changes nothing. */
-import { hasIdentity, sameCluster, votes } from "../safety/peers.js";
+import { hasIdentity, isCounted, sameCluster, votes } from "../safety/peers.js";
 import { answers, isHeard, isLive } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
 import type { Address, ReplicaId } from "../terms/ids.js";
@@ -65,9 +65,10 @@ function movedText(runsAt: Address, listedAt: Address): string {
   return `The member ${listedAt} runs at ${runsAt}, where it does not vote: correct its name in DNS, or its address with \`synodctl member update\`.`;
 }
 
-/** A server that has just stopped was also heard after its last Pong, but not for long. */
+/** A server that has just stopped was also heard after its last Pong, but not for long. One that still joins answers no Ping. */
 function oneWayText(state: ReplicaState, peer: Peer): string | null {
-  return isHeard(state, peer) && peer.lastHeard - Math.max(peer.lastPong, peer.heardOf) > micros(state.options.suspectMs)
+  const isDeaf = peer.lastHeard - Math.max(peer.lastPong, peer.heardOf) > micros(state.options.suspectMs);
+  return isCounted(state, peer) && isHeard(state, peer) && isDeaf
     ? `${peer.address} runs, but does not answer this server: check the network, and where its name leads.`
     : null;
 }
