@@ -50,8 +50,8 @@ function at(cluster: TestCluster, i: number, hasTls = false) {
   };
 }
 
-async function threeServers(removeAfterMs: number) {
-  const cluster = await TestCluster.started(3, { removeAfterMs, stableMs: 60_000 });
+async function threeServers(removeAfterMs: number, settings = {}) {
+  const cluster = await TestCluster.started(3, { removeAfterMs, stableMs: 60_000, ...settings });
   await cluster.run(500);
   const leader = present(cluster.coordinator(), "a server coordinates");
   return { cluster, leader, follower: (leader + 1) % 3, other: (leader + 2) % 3 };
@@ -94,9 +94,21 @@ test("leader and follower can each be removed through either, which then lists t
   }
 });
 
+test("under shrinking, a coordinator that removes itself leaves the tie-break to the voter that runs, whatever its id", async () => {
+  for (const choose of [Math.min, Math.max]) {
+    const { cluster, leader, follower, other } = await threeServers(0);
+    const alive = choose(follower, other);
+    const { outcome, idOf } = at(cluster, alive);
+    cluster.kill(follower + other - alive);
+    await cluster.run(2000);
+    equal(await outcome(memberRemove, { ID: idOf(leader) }), "ok");
+    await cluster.run(2000);
+    equal(await outcome(memberList, { linearizable: true }), "ok");
+  }
+});
+
 test("without a quorum before or after it, a change is refused", async () => {
-  const { cluster, leader, follower, other } = await threeServers(0);
-  const [dead, alive] = [Math.min(follower, other), Math.max(follower, other)]; // the lowest would break ties
+  const { cluster, leader, follower: dead, other: alive } = await threeServers(0, { quorum: "majority" });
   const { outcome, idOf, members } = at(cluster, alive);
   cluster.kill(dead);
   await cluster.run(2000);
