@@ -30,13 +30,18 @@ export function absenceOf(state: ReplicaState, { replica, address, diskId }: Ros
   if (answers(state, replica)) {
     return null;
   }
-  const present = peersNow(state).filter((peer) => sameCluster(state, peer) && peer.hello?.diskId === diskId);
-  const moved = present.find((peer) => peer.replica === replica && peer.address !== address);
-  const peer = state.peers.get(address);
-  if (moved !== undefined || peer === undefined) {
-    return moved === undefined ? null : movedText(moved.address, address);
+  const present = peersNow(state);
+  const moved = present.find(
+    (peer) => sameCluster(state, peer) && peer.hello?.diskId === diskId && peer.replica === replica && peer.address !== address,
+  );
+  if (moved !== undefined) {
+    return movedText(moved.address, address);
   }
-  const [uncounted] = peersNow(state).includes(peer) ? uncountedTexts(state, peer) : [];
+  const peer = state.peers.get(address);
+  if (peer === undefined) {
+    return null;
+  }
+  const [uncounted] = present.includes(peer) ? uncountedTexts(state, peer) : [];
   return refusalText(state, address) ?? uncounted ?? oneWayText(state, peer);
 }
 
