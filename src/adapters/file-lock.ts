@@ -6,7 +6,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { messageOf } from "../base/errors.js";
+import { codeOf, messageOf } from "../base/errors.js";
 
 /** NFS locks a file exclusively only if it is open for writing. */
 const FLAGS = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW;
@@ -16,8 +16,6 @@ const O_EXLOCK = 0x20;
 
 /** Closing the file frees the lock. `lack` says why the file is open without one. */
 export type FileLock = { readonly file: FileHandle; readonly lack: string | null };
-
-const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
 
 /** Makes the file if it is missing, and locks it. Null if another process has the lock, or had it a moment ago. */
 export async function lockFile(path: string): Promise<FileLock | null> {

@@ -11,3 +11,8 @@ export function isError(value: unknown): value is Error {
 export function messageOf(error: unknown): string {
   return isError(error) ? error.message : String(error);
 }
+
+/** The POSIX name that an error carries, such as ENOENT, or "". */
+export function codeOf(error: unknown): string {
+  return isError(error) && "code" in error && typeof error.code === "string" ? error.code : "";
+}

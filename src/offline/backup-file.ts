@@ -4,7 +4,7 @@
  */
 
 import { equalBytes, MalformedBytes } from "../base/bytes.js";
-import { isError } from "../base/errors.js";
+import { codeOf, isError } from "../base/errors.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
 import { sha256 } from "../base/native.js";
 import { isBolt } from "../etcd-file/bolt-reader.js";
@@ -32,7 +32,7 @@ import {
   SNAPSHOT_HEAD_BYTES,
 } from "../storage/snapshots/snapshot-file.js";
 import { DiskSnapshotWriter } from "../storage/snapshots/snapshot-writing.js";
-import { codeOf, failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
+import { failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
 import { type Copy, fileCopy, pipedCopy } from "./backup-copy.js";
 import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.js";
 import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";

@@ -4,7 +4,7 @@
  */
 
 import { AssertionFailure } from "../base/assert.js";
-import { isError, messageOf } from "../base/errors.js";
+import { codeOf, isError, messageOf } from "../base/errors.js";
 import type { Ballot } from "../paxos/terms/ballot.js";
 import type { Slot } from "../paxos/terms/ids.js";
 
@@ -88,11 +88,6 @@ export function failureOfPlace(error: unknown, directory: string, action: string
   return remedy === undefined || error instanceof StorageFailure || !isError(error)
     ? failureOf(error, directory, action)
     : new StorageFailure("foreign", `cannot be the data_dir: ${error.message}`, { path: directory, remedy, cause: error });
-}
-
-/** The POSIX name that an error of the File port carries, or "". */
-export function codeOf(error: unknown): string {
-  return isError(error) && "code" in error && typeof error.code === "string" ? error.code : "";
 }
 
 /** Whether an error of the File port means that the disk, or our quota on it, is full. */

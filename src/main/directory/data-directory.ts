@@ -2,10 +2,12 @@
  * A data directory as etcd and its scripts see it (docs/STORAGE.md §1). The store's files are in the folder `member`, or flat in the
  * directory itself. Either way a plain file stands where etcd needs a folder, so that etcd cannot start there with an empty store.
  */
+
+import { codeOf } from "../../base/errors.js";
 import type { FileSystem } from "../../ports/file.js";
 import type { ServerConfig } from "../../server/config.js";
 import { writeAt } from "../../storage/directory/layout.js";
-import { codeOf, failureOfPlace, StorageFailure } from "../../storage/storage-failure.js";
+import { failureOfPlace, StorageFailure } from "../../storage/storage-failure.js";
 
 export const MEMBER = "member";
 /** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */

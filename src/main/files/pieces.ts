@@ -3,8 +3,8 @@ import { open } from "node:fs/promises";
 import { pipeline, type Transform } from "node:stream";
 import type { ZlibOptions } from "node:zlib";
 import { MalformedBytes } from "../../base/bytes.js";
+import { codeOf } from "../../base/errors.js";
 import type { File } from "../../ports/file.js";
-import { codeOf } from "../../storage/storage-failure.js";
 
 const PIECE_BYTES = 1024 * 1024;
 /** What Linux buffers in a pipe. */

@@ -2,9 +2,11 @@
  * The disk for the holder of a lock that can be lost (docs/STORAGE.md §1). Each change asks for the lock first, so that it does not harm a
  * successor's files. A durable write asks again before it counts as done: if the lock is held then, every successor will read that write.
  */
+
+import { codeOf } from "../../base/errors.js";
 import type { Clock } from "../../ports/clock.js";
 import type { DirectoryLock, File, FileSystem } from "../../ports/file.js";
-import { codeOf, StorageFailure } from "../storage-failure.js";
+import { StorageFailure } from "../storage-failure.js";
 import { FORMAT_FILE } from "./layout.js";
 
 /** How long the deletion of a directory's files may take, from those of the lock to the format file. */

@@ -2,11 +2,13 @@
  * The layout of a data directory: the file names, and the format file that marks it as ours.
  * Must never touch a file that is not ours.
  */
+
+import { codeOf } from "../../base/errors.js";
 import { LEVEL_MAX, LEVEL_MIN, lowestLevel, rulesOf } from "../../base/levels.js";
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { FORMAT_VERSION } from "../limits.js";
-import { codeOf, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 
 export const FORMAT_FILE = "synod-format";
 export const FORMAT_TEMP = "synod-format.tmp";

@@ -3,6 +3,7 @@
  * It becomes valid only in the last step, the rename of the format file, so a server refuses to start on the remains of a crash.
  */
 import { toHex } from "../../base/bytes.js";
+import { codeOf } from "../../base/errors.js";
 import { LEVEL_MIN } from "../../base/levels.js";
 import { type DiskId, diskId } from "../../paxos/terms/ids.js";
 import { emptyDurable, levelOfRecords, type WalRecord } from "../../paxos/terms/record.js";
@@ -12,7 +13,7 @@ import type { Random } from "../../ports/random.js";
 import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { SEGMENT_BYTES_DEFAULT, TAIL_BATCH_BYTES } from "../limits.js";
 import { DiskSnapshotWriter } from "../snapshots/snapshot-writing.js";
-import { codeOf, failureOf, failureOfPlace, StorageFailure } from "../storage-failure.js";
+import { failureOf, failureOfPlace, StorageFailure } from "../storage-failure.js";
 import { inBatches } from "../wal/live-tail.js";
 import { SegmentPool } from "../wal/segment-pool.js";
 import { SegmentedWal } from "../wal/segmented-wal.js";

@@ -2,14 +2,14 @@
  * Reads a data directory for the recovery tools. It is locked and checked as at start-up, but no boot is counted and nothing is copied or
  * deleted. Must never write to it, except for the lock's files.
  */
-import { isError } from "../../base/errors.js";
+import { codeOf, isError } from "../../base/errors.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../../paxos/terms/record.js";
 import type { DirectoryLock, FileSystem } from "../../ports/file.js";
 import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
 import { chunksOf } from "../snapshots/snapshot-file.js";
 import { verifySnapshot } from "../snapshots/snapshot-writing.js";
-import { codeOf, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { recoverLog } from "../wal/recovery.js";
 import { FORMAT_FILE, pathIn, snapshotName, takeInventory } from "./layout.js";
 

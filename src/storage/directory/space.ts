@@ -2,10 +2,12 @@
  * Monitors free space, and keeps a ballast file that is deleted when the disk is full, so that promises can still be written.
  * The caller decides whether to refuse work or to stop.
  */
+
+import { codeOf } from "../../base/errors.js";
 import type { Clock, TimerHandle } from "../../ports/clock.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { PREFILL_SLICE_BYTES, SPACE_POLL_MS } from "../limits.js";
-import { codeOf, failureOf, isNoSpace, type StorageFailure } from "../storage-failure.js";
+import { failureOf, isNoSpace, type StorageFailure } from "../storage-failure.js";
 import { BALLAST_FILE, FORMAT_FILE, pathIn, removeIfThere, writeAt } from "./layout.js";
 
 /** After a refusal, space counts as low for this many checks. A coordinator needs that time to hand over. */

@@ -3,12 +3,13 @@
  * A snapshot that the log does not name is a half-made one and never chosen.
  */
 import { ByteWriter, equalBytes } from "../../base/bytes.js";
+import { codeOf } from "../../base/errors.js";
 import { writeSnapshotMeta } from "../../paxos/codec/message-fields.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Durable } from "../../paxos/terms/record.js";
 import type { FileSystem } from "../../ports/file.js";
 import { pathIn, snapshotName } from "../directory/layout.js";
-import { codeOf, failureOf, type StorageFailure } from "../storage-failure.js";
+import { failureOf, type StorageFailure } from "../storage-failure.js";
 import { damaged, readContent } from "./snapshot-file.js";
 import { verifySnapshot } from "./snapshot-writing.js";
 

@@ -3,11 +3,12 @@
  * It must never return a value whose digest differs from the one asked for: a slot may have held others, and its file may be reused.
  */
 import { ByteReader, MalformedBytes } from "../../base/bytes.js";
+import { codeOf } from "../../base/errors.js";
 import type { Hash64 } from "../../base/hash64.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import type { FileSystem } from "../../ports/file.js";
-import { codeOf, failureOf } from "../storage-failure.js";
+import { failureOf } from "../storage-failure.js";
 import { BATCH_HEADER_BYTES } from "./batch-header.js";
 import type { LiveSegment, ValuePlace } from "./live-segment.js";
 import { corrupt } from "./recovery.js";
