@@ -28,6 +28,10 @@ storage:
 # Set it if manifests are rendered away from the cluster, as by Argo CD: each rendering would draw another one.
 existingSecret: ""
 
+# A job marks the cluster as founded, so that pods which have all lost their volumes do not serve an empty store. It needs a
+# Role for one ConfigMap. Set this to true if you may not create Roles.
+skipFoundedMark: false
+
 # Whether a new cluster starts with users on. In a running one, use `synod auth enable` or `disable`.
 users: true
 

@@ -19,6 +19,8 @@ const SERVERS = "app.kubernetes.io/instance=synod,app.kubernetes.io/component=se
 const ONE_SMALL_NODE = [`image=${IMAGE}`, "shareNodes=true", "resources.requests.cpu=100m", "resources.requests.memory=256Mi"];
 const UNKNOWN_IDS = ["runAsUser", "runAsGroup", "fsGroup"].map((name) => `podSecurityContext.${name}=12345`);
 const VALUES = ["tls.secretName=tls", "tls.clientCertificates=true", "backup.schedule=@yearly", "backup.keep=2"];
+/** Without the mark, empty pods would have found each other and be ready by then. */
+const DNS_AND_FOUNDING_MS = 45_000;
 
 /** Installs or upgrades, and keeps the earlier values. */
 const set = (release: string, ...values: readonly string[]): Promise<string> =>
@@ -91,9 +93,16 @@ export async function chartSteps(): Promise<void> {
   await step("restore the newest", async () => {
     const keys = await db.count();
     await db.put("after the backup", "x");
-    await restore();
+    await restore("restored");
     assert.deepEqual([await db.get("after the backup"), await db.count()], [undefined, keys]);
     return `${keys} keys, and the password of root still holds`;
+  });
+  await step("all pods lose their volumes", async () => {
+    const keys = await db.count();
+    await loseAllVolumes();
+    await restore("restored-again");
+    assert.equal(await db.count(), keys);
+    return "none is ready until the backup is restored";
   });
   await step("archive to a volume", archive);
   await Promise.all([db.close(), direct.close()]);
@@ -124,6 +133,16 @@ async function loseVolume(): Promise<void> {
   await kubectl("delete pod synod-0");
   await awaitVoters(3);
   assert.notEqual(await folderOf("data-synod-0"), lost);
+}
+
+async function loseAllVolumes(): Promise<void> {
+  await kubectl("delete pvc --wait=false", ...FOUNDERS.map((pod) => `data-${pod}`));
+  await kubectl(`delete pod -l ${SERVERS}`);
+  for (const pod of FOUNDERS) {
+    await eventually(`${pod} to wait`, async () => assert.match(await kubectl(`logs ${pod}`), /its cluster exists\. It waits/));
+  }
+  await pause(DNS_AND_FOUNDING_MS);
+  assert.equal(await field("statefulset/synod", "status.readyReplicas"), "");
 }
 
 async function grow(): Promise<void> {
@@ -167,15 +186,15 @@ async function backUp(): Promise<string> {
   return "the newest two are kept";
 }
 
-async function restore(): Promise<void> {
+async function restore(directory: string): Promise<void> {
   const folder = await folderOf("synod-backups");
   for (const pod of FOUNDERS) {
     await kubectl(`cp ${folder}/${readdirSync(folder).sort().at(-1)} ${pod}:backup`);
-    await exec(pod, "synod snapshot restore backup --data-dir restored --bump-revision 1000000000 --mark-compacted");
+    await exec(pod, `synod snapshot restore backup --data-dir ${directory} --bump-revision 1000000000 --mark-compacted`);
   }
   await set("synod", "replicas=0");
   await kubectl(`wait --for=delete pod -l ${SERVERS} --timeout 2m`);
-  await set("synod", "replicas=3", "settings.data_dir=/var/lib/synod/restored");
+  await set("synod", "replicas=3", `settings.data_dir=/var/lib/synod/${directory}`);
   await awaitVoters(3);
 }
 

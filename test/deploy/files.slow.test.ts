@@ -1,7 +1,7 @@
 /** The files of deploy/, as their own tools judge them. `npm run check -- deploy` runs them. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { devNull } from "node:os";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
@@ -15,9 +15,10 @@ const ARCHIVE = ["archive.url=s3://b/p", "archive.existingSecret=aws"];
 
 const flagsOf = (values: readonly string[]) => ["image=synod", ...values].map((value) => `--set=${value}`);
 
-/** The chart's objects by their kind. */
+/** The chart's objects by their kind. Those of the founded mark would hide others, so they come only on request. */
 async function render(values: readonly string[], input = "") {
-  const text = await output(["helm", "template", "db", CHART, "--namespace=default", "--values=-", ...flagsOf(values)], { input });
+  const flags = flagsOf(["skipFoundedMark=true", ...values]);
+  const text = await output(["helm", "template", "db", CHART, "--namespace=default", "--values=-", ...flags], { input });
   return Object.fromEntries(parseAllDocuments(text).map((document) => [document.get("kind"), document.toJS()]));
 }
 
@@ -60,6 +61,24 @@ test("each pod gets its own coordinator_priority", { skip: missing("helm") }, as
     words.map((line) => line.trim()),
     ["2 --replica", "1 --replica", "--replica", "--join"],
   );
+});
+
+test("the job may mark only its ConfigMap, and only a marked pod gets founded_file", { skip: missing("helm") }, async (t) => {
+  const { StatefulSet, ConfigMap, Role, Job } = await render(["skipFoundedMark=null"]);
+  const { name } = ConfigMap.metadata;
+  assert.equal(ConfigMap.data, undefined, "an upgrade would reset it");
+  assert.deepEqual(Role.rules, [{ apiGroups: [""], resources: ["configmaps"], resourceNames: [name], verbs: ["patch"] }]);
+  assert.notEqual((await render(["skipFoundedMark=null", "image=other"])).Job.metadata.name, Job.metadata.name);
+  const { containers, volumes } = StatefulSet.spec.template.spec;
+  const volume = volumes.find(({ configMap }) => configMap?.name === name);
+  const { mountPath } = containers[0].volumeMounts.find((mount) => mount.name === volume.name);
+  const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const script = containers[0].command[2].replace(mountPath, folder).replaceAll("exec synod server", "exec echo $SYNOD_FOUNDED_FILE");
+  const start = async () => (await output(["sh", "-c", `POD=db-0\n${script}`])).trim();
+  assert.equal(await start(), "--replica");
+  writeFileSync(join(folder, "founded"), "");
+  assert.equal(await start(), `${folder}/founded --replica`);
 });
 
 test("the chart's objects name each other", { skip: missing("helm") }, async () => {

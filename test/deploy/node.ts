@@ -16,7 +16,7 @@ const ADDRESS = "10.93.0.1";
 const POD_SUBNET = "10.94.0.0/24";
 const KUBECONFIG = "/etc/kubernetes/admin.conf";
 const PAUSE = "localhost/pause:1";
-const VOLUMES = 12;
+const VOLUMES = 16;
 
 /** No pod gets more protection from the OOM killer than the machine's other processes have. */
 const CONTAINERD = `version = 2

@@ -71,6 +71,8 @@ spec:
               {{- range $pod, $priority := .Values.coordinatorPriorities }}
               case $POD in *-{{ $pod }}) export SYNOD_COORDINATOR_PRIORITY={{ toString $priority | squote }} ;; esac
               {{- end }}
+              mark=/etc/synod/founded/founded # see founded.yaml
+              if [ -e $mark ]; then export SYNOD_FOUNDED_FILE=$mark; fi
               case $POD in
                 *-[012]) exec synod server --replica "$FOUNDERS" ;;
                 *) exec synod server --join "$FOUNDERS" ;;
@@ -98,11 +100,13 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/synod }
             - { name: secret, mountPath: /etc/synod/secret, readOnly: true }
+            - { name: founded, mountPath: /etc/synod/founded, readOnly: true }
             {{- if .Values.tls.secretName }}
             - { name: tls, mountPath: /etc/synod/tls, readOnly: true }
             {{- end }}
       volumes:
         - { name: secret, secret: { secretName: {{ include "synod.secret" . | quote }}, defaultMode: 0440 } }
+        - { name: founded, configMap: { name: {{ $name }}-founded, optional: true } }
         {{- with .Values.tls.secretName }}
         - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
         {{- end }}

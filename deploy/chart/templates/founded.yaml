@@ -1,0 +1,79 @@
+{{- /*
+Lets the servers found a cluster only once. A job marks a ConfigMap when the cluster serves, and the servers take that mark as their
+founded_file. Helm does not know the mark, so upgrades keep it. The job is no hook, which would hold `helm install` until a pod is ready.
+*/}}
+{{- if not .Values.skipFoundedMark }}
+{{- $name := print (include "synod.name" .) "-founded" }}
+{{- $metadata := dict "name" $name "labels" (include "synod.labels" . | fromYaml) | toJson }}
+{{- $pod := include "synod.founded" . -}}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{ $metadata }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{ $metadata }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {{ $metadata }}
+rules:
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}], verbs: [patch] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {{ $metadata }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
+subjects:
+  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-{{ sha256sum $pod | trunc 8 }} # a Job cannot be changed, only replaced
+  labels: {{- include "synod.labels" . | nindent 4 }}
+spec:
+  template: {{- $pod | nindent 4 }}
+{{- end }}
+
+{{- define "synod.founded" -}}
+{{- $name := include "synod.name" . }}
+{{- $resources := fromYaml "{ requests: { cpu: 10m, memory: 128Mi }, limits: { memory: 128Mi } }" -}}
+metadata:
+  labels: {{- include "synod.labels" . | nindent 4 }}
+spec:
+  {{- include "synod.pod" . | nindent 2 }}
+  serviceAccountName: {{ $name }}-founded
+  restartPolicy: OnFailure
+  containers:
+    - name: mark
+      {{- include "synod.container" (dict "Values" (dict "image" .Values.image "resources" $resources)) | nindent 6 }}
+      command:
+        - node
+        - --input-type=module
+        - --eval
+        - |
+          import { readFileSync } from "node:fs";
+          import { setTimeout } from "node:timers/promises";
+          const { PROBE, MARK, TOKEN } = process.env;
+          process.on("SIGTERM", () => process.exit(1));
+          const isReady = () => fetch(PROBE, { signal: AbortSignal.timeout(5000) }).then(({ ok }) => ok, () => false);
+          while (!(await isReady())) await setTimeout(2000);
+          const answer = await fetch(MARK, {
+            method: "PATCH",
+            headers: { authorization: `Bearer ${readFileSync(TOKEN, "utf8")}`, "content-type": "application/merge-patch+json" },
+            body: JSON.stringify({ data: { founded: "While this key exists, a server with an empty volume only joins the cluster." } }),
+          });
+          if (!answer.ok) throw new Error(await answer.text());
+      env:
+        - { name: PROBE, value: "http://{{ $name }}-0.{{ include "synod.domain" . }}:2381/readyz" }
+        - { name: MARK, value: "https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/configmaps/{{ $name }}-founded" }
+        - { name: TOKEN, value: /etc/synod/account/token }
+        - { name: NODE_EXTRA_CA_CERTS, value: /etc/synod/account/ca.crt }
+      volumeMounts:
+        - { name: account, mountPath: /etc/synod/account, readOnly: true }
+  volumes:
+    - name: account
+      projected:
+        sources: [{ serviceAccountToken: { path: token } }, { configMap: { name: kube-root-ca.crt } }]
+{{- end }}
