@@ -79,7 +79,7 @@ const promote = storeCommand({
 const update = storeCommand({
   ...ONE_MEMBER,
   name: "update",
-  summary: "set a member's peer URLs; in Synod its host and port cannot change",
+  summary: "set a member's peer URLs; then start it at that address",
   flags: PEER_URLS_FLAG,
   async run(job) {
     const id = idOf(job);
