@@ -271,7 +271,7 @@ function objection(state: ReplicaState, change: MembershipChange, next: Configur
       voter !== change.replica && (voter === state.durable.replica || !isUnresponsive(state, voter));
     return next.roster.length === 1 || hasQuorum(state, stays)
       ? null
-      : `Without replica ${change.replica}, no quorum answers while it moves. Start the other voters, or add one.`;
+      : `Without replica ${change.replica}, no quorum answers while it moves. Bring the other voters back, or add one.`;
   }
   if (change.kind === "promote") {
     const lag = promotionLag(state, change.replica);

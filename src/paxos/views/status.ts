@@ -294,7 +294,7 @@ function contradictionSentence(state: ReplicaState): string | null {
   return other === undefined
     ? null
     : `This server and ${other.address} hold different decided values in their logs, and no majority tells which are right. ` +
-        "Start the other voters. If there are none, choose the server whose data may go, set its data directory aside, and start it with an empty one.";
+        "Bring the other voters back. If there are none, choose the server whose data may go, set its data directory aside, and start it with an empty one.";
 }
 
 /** A recovery went on without this server: no server of its own lineage will come to help. */
