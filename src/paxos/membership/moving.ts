@@ -1,6 +1,7 @@
 /** A member whose address in the roster is not the one that it runs at (PROTOCOL §4.7). */
 
 import { MOVE_LEVEL } from "../../base/levels.js";
+import { scheduleFirstNomination } from "../liveness/election.js";
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, sameCluster } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
@@ -8,7 +9,7 @@ import { configurationBatch } from "../terms/batch.js";
 import { rosterEntry } from "../terms/configuration.js";
 import type { Header, Hello } from "../terms/message.js";
 import { notice, type Outbox } from "../terms/outbox.js";
-import { NEVER, type ReplicaState } from "../terms/state.js";
+import { NEVER, NOT_DUE, type ReplicaState } from "../terms/state.js";
 import { applyChange } from "./change.js";
 import { mayChange } from "./fitness.js";
 import { sayHello } from "./founding.js";
@@ -61,4 +62,7 @@ export function takeListedAddress(state: ReplicaState, out: Outbox, header: Head
   }
   notice(state, out, "info", "moved", `Calls to ${listed} reach this server, so it goes by that address instead of ${options.address}.`);
   sayHello(state, out, allPeers(state));
+  if (state.election.waitUntil === NOT_DUE) {
+    scheduleFirstNomination(state);
+  }
 }
