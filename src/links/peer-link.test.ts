@@ -319,6 +319,20 @@ test("a server at the wrong address is logged once, and is not taken for the pee
   deepEqual([said.map((line) => line.split(".")[0]), link.refusals], [["[::1]:9001 leads to another server: it calls itself b:1"], 0]);
 });
 
+test("a clone makes a link look its peer's name up, although all seemed right", () => {
+  const { clock, link, last, lookups, answer } = harness(600, "peer.test:9001");
+  answer("10.0.0.1");
+  last().onOpen();
+  last().onAnswer("a");
+  link.admits("first");
+  link.greeted(true, "a");
+  for (let checks = 0; checks <= SILENCE_CHECKS; checks++) {
+    link.heard(1);
+    clock.next();
+  }
+  deepEqual([lookups.length, link.admits("second"), lookups.length], [0, false, 1]);
+});
+
 test("a new run of the peer is a clone while the old one answers at its address, and is admitted once that is silent or closed", () => {
   for (const ending of ["silent", "closed"]) {
     const { clock, last, link } = harness();

@@ -145,6 +145,7 @@ export class PeerLink {
   admits(life: string): boolean {
     if (!this.lives.includes(life)) {
       if (this.lives.length > 0 && this.connected && this.age >= SILENCE_CHECKS && this.silentChecks < DEAF_CHECKS) {
+        this.name.refresh(); // our connection may be the one that ends at the wrong server
         return false;
       }
       this.lives = [...this.lives.slice(-1), life];

@@ -119,6 +119,15 @@ test("a stream that is meant for another address is ended, and only the Hello of
   deepEqual(seen, ["end misdirected", `hello of ${PEER}`, "end misdirected", "end misdirected", "hello of elsewhere:1"]);
 });
 
+test("a misdirected Hello of this server's own cluster is passed on, because it may tell the server its name", async () => {
+  const { seen, network, stream } = await harness();
+  for (const header of [{ ...HEADER, clusterId: clusterId(7n) }, HEADER]) {
+    network.send([PEER], header, { ...HELLO, address: address("127.0.0.1:9000") });
+    stream({ to: "name:9000" })({ ...HELLO, address: address("elsewhere:1") });
+  }
+  deepEqual(seen, ["end misdirected", "end misdirected", "hello of elsewhere:1"]);
+});
+
 test("a server takes streams for each address that it has gone by", async () => {
   const { seen, network, stream } = await harness();
   network.send([PEER], HEADER, { ...HELLO, address: address("name:9000") });

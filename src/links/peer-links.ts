@@ -5,7 +5,7 @@
 import { MalformedBytes } from "../base/bytes.js";
 import type { Build } from "../base/levels.js";
 import { decodeEnvelope } from "../paxos/codec/message-codec.js";
-import type { Address } from "../paxos/terms/ids.js";
+import { type Address, type ClusterId, NO_CLUSTER } from "../paxos/terms/ids.js";
 import type { Header, Hello, Message } from "../paxos/terms/message.js";
 import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
 import type { PeerFrame, Refusal } from "../ports/peer-transport.js";
@@ -51,6 +51,7 @@ export class PeerLinks implements PeerNetwork {
   private readonly links = new Map<Address, PeerLink>();
   /** The addresses that this server has gone by. */
   private readonly spellings: Set<string>;
+  private clusterId: ClusterId | null = null;
   private events: PeerEvents | null = null;
 
   constructor(options: PeerLinksOptions) {
@@ -90,6 +91,7 @@ export class PeerLinks implements PeerNetwork {
   send(to: readonly Address[], header: Header, message: Message): void {
     if (message.kind === "hello") {
       this.spellings.add(message.address);
+      this.clusterId = header.clusterId === NO_CLUSTER ? this.clusterId : header.clusterId;
     }
     let frame: PeerFrame | null = null;
     for (const peer of to) {
@@ -168,8 +170,8 @@ export class PeerLinks implements PeerNetwork {
   }
 
   /**
-   * A stream that is meant for another address is ended, because its answers could pass for answers to us. The Hello of a peer holds
-   * whomever it was meant for, and may show that the address is a spelling of ours (`membership/moving.ts`). So may our own.
+   * A stream that is meant for another address is ended, because its answers could pass for answers to us. The Hello of a peer or
+   * a member holds whomever it was meant for, and may show that the address is a spelling of ours (`membership/moving.ts`). So may our own.
    */
   private onHello(call: Call, { header, hello, isNewStream, frameBytes }: Greeting): void {
     const { to, run, build } = call;
@@ -186,7 +188,7 @@ export class PeerLinks implements PeerNetwork {
     } else {
       call.end({ kind: "misdirected", reason: `it calls itself ${this.options.self}` });
     }
-    if (isOurs || link !== undefined || run === this.options.run) {
+    if (isOurs || link !== undefined || header.clusterId === this.clusterId || run === this.options.run) {
       this.events?.onMessage(peer, header, { ...hello, ...(build && { build }), ...(to !== undefined && { to }) });
     }
   }
