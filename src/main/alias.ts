@@ -14,12 +14,14 @@ const LOOKUP_AGAIN_MS = 500;
  * With `orUnresolved`, a name on the same port also counts while it does not resolve.
  */
 export async function findAlias(
-  { peerUrls }: ServerConfig,
+  { peerUrls, paxosAddress }: ServerConfig,
   owner: string | null,
   { orUnresolved = false } = {},
 ): Promise<string | undefined> {
   const [advertised = "", ...listed] = peerUrls.flatMap((url) => lowestAddress([url]) ?? []);
-  const known = (owner === null ? listed : [owner]).filter((other) => splitAddress(other).port === splitAddress(advertised).port);
+  // Stale DNS may lead another member's name here, so an entry with this server's --name is the only candidate.
+  const candidates = owner === null && !listed.includes(paxosAddress) ? listed : [owner ?? paxosAddress];
+  const known = candidates.filter((other) => splitAddress(other).port === splitAddress(advertised).port);
   if (known.length === 0 || known.some((other) => isSameAddress(other, advertised))) {
     return undefined;
   }
