@@ -8,6 +8,7 @@ import type { Hello } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { AFTER_SNAPSHOT } from "./restored.js";
+import { isRemoved } from "./strangers.js";
 
 /**
  * Sends the first configuration to a new server that it lists.
@@ -60,9 +61,9 @@ export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, he
     return;
   }
   const { clusterId, lineage } = state.durable;
-  // A reserved address counts for a server that would otherwise found a cluster of one.
-  const listed = configuration.roster.some(
-    ({ address, diskId }) => address === hello.address && (diskId !== null || hello.list.length === 1),
-  );
+  // A reserved address counts for a server that would otherwise found a cluster of one. A removed server speaks for no cluster.
+  const listed =
+    !isRemoved(state) &&
+    configuration.roster.some(({ address, diskId }) => address === hello.address && (diskId !== null || hello.list.length === 1));
   send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration: isMember ? configuration : null });
 }
