@@ -23,13 +23,13 @@ export function obeyFoundedFile(config: ServerConfig): ServerConfig {
   return config.foundedFile !== null && isMarked(config.foundedFile) ? { ...config, foundingWaitMs: Number.POSITIVE_INFINITY } : config;
 }
 
-/** Makes the mark once the server is a member. Never rejects. */
+/** Makes the mark once the founding is over. An earlier mark, if it is shared, would keep a restarted founder out. Never rejects. */
 export async function writeFoundedFile({ foundedFile: path }: ServerConfig, server: Server, log: Logger): Promise<void> {
   if (path === null || isMarked(path)) {
     return;
   }
-  await until(server.clock, () => server.identity !== null || server.life.phase === "ended", Number.POSITIVE_INFINITY);
-  if (server.identity !== null) {
+  await until(server.clock, () => server.isFounded || server.life.phase === "ended", Number.POSITIVE_INFINITY);
+  if (server.isFounded) {
     await writeFile(path, TEXT, { flush: true }).catch((error: unknown) => {
       const risk = "Until it exists, servers that have all lost their data found a new cluster";
       log.log("warn", "configuration", `founded_file cannot be made: ${messageOf(error)}. ${risk}.`);

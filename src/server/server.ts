@@ -386,6 +386,11 @@ export class Server {
     return clusterId === NO_CLUSTER ? null : { clusterId, lineage, replica, round: promised.round };
   }
 
+  /** Whether this server is a member, and knows of a ballot. None is drawn before every founder holds Genesis. */
+  get isFounded(): boolean {
+    return this.identity !== null && this.driver.replica.highestRound > 0;
+  }
+
   /** For how long this server has known no coordinator: 0 while it knows one, and infinite until it knows its first. */
   get withoutCoordinatorMs(): number {
     return this.coordinatorLostAt === null ? 0 : (this.clock.nowMicros() - this.coordinatorLostAt) / MICROS_A_MILLI;
