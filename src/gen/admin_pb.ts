@@ -148,7 +148,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
   quotaBytes: bigint;
 
   /**
-   * The quota refused a write, and no room was made for it since.
+   * The quota or a lack of memory refused a write, and no room was made for it since.
    *
    * @generated from field: bool full = 33;
    */

@@ -133,7 +133,8 @@ function shortageOf(rows: readonly ServerRow[], view: StatusResponse): Shortage 
 }
 
 function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble | undefined {
-  if (view.fenced || view.full) {
+  // Only the server that took a write knows that it was refused for lack of memory.
+  if (view.fenced || rows.some(({ status }) => status?.full)) {
     return { kind: view.fenced ? "fenced" : "full" };
   }
   const members = membersOf(view);

@@ -137,6 +137,13 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
     "now",
   ],
   [
+    "one server refuses writes for lack of memory",
+    IDS.map((id) => seen(id, IDS, { dataBytes: 100n, full: id === 3 })),
+    "The store is full.",
+    "Delete what is not needed, or give the servers more memory (max_memory_bytes).",
+    "now",
+  ],
+  [
     "the quota is nearly full",
     IDS.map((id) => seen(id, IDS, { dataBytes: 920n })),
     "The data fills 92 % of its quota.",

@@ -30,6 +30,7 @@ const WORKS = "Reads and writes work.";
 const WORKS_ELSEWHERE = "Reads and writes work at the other servers.";
 const WAITS = "Requests wait, then fail with UNAVAILABLE.";
 const MAKE_ROOM = "Delete what is not needed, or raise quota_bytes on every server.";
+const ADD_MEMORY = "Delete what is not needed, or give the servers more memory (max_memory_bytes).";
 const IF_LOST =
   "Are their disks gone for good? Read “When a majority is lost for good” in docs/RECOVERY.md first: starting over can lose writes.";
 
@@ -123,7 +124,8 @@ function explainTrouble(trouble: Trouble, rows: readonly ServerRow[], view: Stat
     }
     case "full": {
       const clients = "Writes that add data are refused. Reads and deletes work.";
-      return { headline: "The store is full.", clients, remedy: MAKE_ROOM, urgency: "now" };
+      const isQuota = view.full && shareOfQuota(view) >= QUOTA_SHARE_MANY;
+      return { headline: "The store is full.", clients, remedy: isQuota ? MAKE_ROOM : ADD_MEMORY, urgency: "now" };
     }
     case "refusing":
     case "changing":

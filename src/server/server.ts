@@ -485,6 +485,7 @@ export class Server {
       replica,
       applied: this.applier.applied,
       store: this.store.stats(),
+      isMemoryFull: this.memory.isFull,
       stateHash: this.store.busy || this.applier.isDropped ? null : this.store.stateHash(),
       diskBytes: storage.diskBytes(),
       uptimeMs: Math.floor((this.nowMicros() - this.startedAt) / MICROS_A_MILLI),

@@ -34,6 +34,8 @@ export type ServerStatus = {
   readonly replica: ReplicaStatus;
   readonly applied: number;
   readonly store: KvStats;
+  /** Whether writes that add data are refused for lack of memory, whatever the quota allows. */
+  readonly isMemoryFull: boolean;
   /** Hash of the state at `applied`; null while a batch is half applied. */
   readonly stateHash: string | null;
   /** Bytes below the data directory, as last counted. */

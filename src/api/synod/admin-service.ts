@@ -72,7 +72,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
     compactedRevision: BigInt(store.compactedRevision),
     keys: BigInt(store.keys),
     dataBytes: BigInt(store.liveBytes),
-    full: store.isFull,
+    full: store.isFull || status.isMemoryFull,
     fenced: store.isFenced,
     quotaBytes: BigInt(store.quotaBytes),
     diskBytes: BigInt(status.diskBytes),

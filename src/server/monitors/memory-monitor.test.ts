@@ -82,7 +82,10 @@ test("every server refuses what a small follower cannot hold; reads, deletes and
   for (const key of "abcde") {
     equal(await cluster.outcomeOf(cluster.put(large, key, VALUE)), "ok");
   }
+  const isFull = () => cluster.server(large).status().isMemoryFull;
+  equal(isFull(), false);
   const refused = cluster.put(large, "f", VALUE).outcome?.error;
+  equal(isFull(), true);
   deepEqual([refused?.code, refused?.outcome], ["no-space", "not-applied"]);
   equal(
     refused?.message,
@@ -99,6 +102,8 @@ test("every server refuses what a small follower cannot hold; reads, deletes and
   match(warningsOf(cluster, small), /The data takes 49.3 KiB, and may not grow beyond that/);
   equal(await cluster.outcomeOf(cluster.get(small, "b")), VALUE);
   equal(await submit(cluster, small, { kind: "deleteRange", key: utf8Encode("b") }), "deleteRange");
+  await cluster.run(100);
+  equal(isFull(), false);
   equal(await cluster.outcomeOf(cluster.put(large, "f", VALUE)), "ok");
 
   cluster.kill(small);

@@ -48,6 +48,8 @@ export class MemoryMonitor {
   holdsWrites = false;
   /** Since the last collection: dropped pages, and writes that arrived or were decided. Refused ones leave garbage too. */
   private garbageBytes = 0;
+  /** The bytes that the last refused write would have added; 0 once there was room for them. */
+  private wantedBytes = 0;
   /** The store's memory at the last tick. */
   private storeBytes = 0;
   /** The bytes that were decided at the last tick. */
@@ -69,12 +71,20 @@ export class MemoryMonitor {
     return this.notices.map(({ text }) => text);
   }
 
+  /** Whether the last refused write would be refused again. As for the quota, one huge write does not make a store full. */
+  get isFull(): boolean {
+    const { liveBytes } = this.options.applier.store;
+    const isClogged = this.cloggedSince !== null && !this.holdsWrites;
+    return isClogged || (liveBytes + this.wantedBytes > this.dataBytesMax && liveBytes >= this.dataBytesMax * QUOTA_SHARE_HIGH);
+  }
+
   /** Why there is no memory for `command`; null if there is. This is the hot path. */
   refusalOf(command: Command): StoreError | null {
     const growth = command.kind === "put" || command.kind === "txn" ? growthOf(command, null) : 0;
     this.garbageBytes += growth;
     const lack = this.lackOfRoom(command, growth);
     if (lack !== null) {
+      this.wantedBytes = growth;
       return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
     }
     if (this.cloggedSince !== null && !this.holdsWrites && growth > 0) {
@@ -126,6 +136,7 @@ export class MemoryMonitor {
     this.who = isOther ? smallest.address : "this server";
     this.bytes = isOther ? smallest.bytes : config.maxMemoryBytes;
     this.dataBytesMax = dataBytesWithin(this.bytes);
+    this.wantedBytes = this.isFull ? this.wantedBytes : 0;
     this.garbageBytes += DROPPED_BYTES_PER_FREED * Math.max(0, this.storeBytes - memoryBytes);
     this.storeBytes = memoryBytes;
     if (this.isCollectionDue) {
