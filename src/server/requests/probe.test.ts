@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { PROBE_MS } from "./probe.js";
+import { READS_WAITING_MAX } from "./reads.js";
 
 async function probe(cluster: TestCluster, index: number): Promise<string> {
   const box: { outcome: { text: string; error: null } | null } = { outcome: null };
@@ -65,4 +66,19 @@ test("a probe fails where reads are answered, and the clients' writes are not", 
   cluster.lose = () => false;
   equal(await cluster.outcomeOf(write), "ok");
   equal(await probe(cluster, voter), "passes");
+});
+
+test("a full queue of reads neither passes a probe nor fails it", async () => {
+  const { cluster, voter } = await started();
+  await cluster.run(1000);
+  const fill = () => {
+    for (let i = 0; i < READS_WAITING_MAX; i++) {
+      cluster.server(voter).read({ deadline: Number.POSITIVE_INFINITY, answer() {}, fail() {} });
+    }
+  };
+  fill();
+  equal(await probe(cluster, voter), "passes");
+  cluster.lose = (from, _, { kind }) => from === cluster.addresses[voter] && !["ping", "pong", "hello"].includes(kind);
+  fill();
+  match(await probe(cluster, voter), /has not answered/);
 });

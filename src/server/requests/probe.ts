@@ -21,7 +21,7 @@ export async function takesWrites(server: Probed, meter: Pick<RequestMeter, "wai
   const { clock } = server;
   const deadline = clock.nowMicros() + withinMs * MICROS_A_MILLI;
   const isRead = await new Promise<boolean>((resolve) => {
-    server.read({ deadline, isProbe: true, answer: () => resolve(true), fail: ({ code }) => resolve(code === "overloaded") });
+    server.read({ deadline, isProbe: true, answer: () => resolve(true), fail: () => resolve(false) });
   });
   const isWriting = (): boolean => meter.waitingMs < PROBE_MS;
   await until(clock, isWriting, (deadline - clock.nowMicros()) / MICROS_A_MILLI);

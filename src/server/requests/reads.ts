@@ -62,7 +62,7 @@ export class Reads {
   }
 
   read(waiter: ReadWaiter): void {
-    if (this.waiting >= READS_WAITING_MAX) {
+    if (this.waiting >= READS_WAITING_MAX && waiter.isProbe !== true) {
       waiter.fail(new StoreError("overloaded", "not-applied", `${READS_WAITING_MAX} reads wait already, which is the limit`));
       return;
     }
