@@ -14,6 +14,9 @@ const MODE = 0o600;
 /** Of macOS; Node does not name it. */
 const O_EXLOCK = 0x20;
 
+/** The files whose lock was taken at the last attempt. Locks work there, so a failure now does not mean that the holder has gone. */
+const taken = new Set<string>();
+
 /** Closing the file frees the lock. `lack` says why the file is open without one. */
 export type FileLock = { readonly file: FileHandle; readonly lack: string | null };
 
@@ -22,9 +25,15 @@ export async function lockFile(path: string): Promise<FileLock | null> {
   let lock: FileLock | null = null;
   try {
     lock = await (process.platform === "darwin" ? openLocked(path) : openAndLock(path));
+    if (lock === null || (lock.lack !== null && taken.has(path))) {
+      taken.add(path);
+      await lock?.file.close();
+      return null;
+    }
+    taken.delete(path);
     // A holder removes the file before it closes it, and the lock of a removed file excludes nobody. A listing passes the system's caches.
-    const isListed = lock !== null && (await readdir(dirname(path))).includes(basename(path));
-    if (isListed && (await stat(path)).ino === (await lock?.file.stat())?.ino) {
+    const isListed = (await readdir(dirname(path))).includes(basename(path));
+    if (isListed && (await stat(path)).ino === (await lock.file.stat()).ino) {
       return lock;
     }
   } catch (error) {

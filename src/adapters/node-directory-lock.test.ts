@@ -1,6 +1,6 @@
 /** The lock of a real directory: who has its file, and what the storage does when it is lost. test/cluster/shared-volume has two machines. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ballot } from "../paxos/terms/ballot.js";
 import type { File, OpenOptions } from "../ports/file.js";
+import { isDeleted } from "../storage/directory/held-directory.js";
 import { openStorage } from "../storage/storage.js";
 import type { StorageFailure } from "../storage/storage-failure.js";
 import { NodeClock } from "./node-clock.js";
@@ -65,6 +66,39 @@ test("where files cannot be locked, the lock says why, and the socket keeps othe
   await assert.rejects(lockDirectory(directory), { code: "ELOCKED", message: /this very process/ });
   await lock.release();
   assert.deepEqual(readdirSync(directory), []);
+});
+
+test("a lock that was seen taken does not count as free when flock fails", { skip }, async (t) => {
+  const [directory, programs, { PATH }] = [place(t), place(t), process.env];
+  const lock = await lockDirectory(directory);
+  removeSockets(directory);
+  await assert.rejects(lockDirectory(directory), { code: "ELOCKED" });
+  process.env["PATH"] = programs;
+  await assert.rejects(lockDirectory(directory), { code: "ELOCKED" }).finally(() => Object.assign(process.env, { PATH }));
+  await lock.release();
+  await (await lockDirectory(directory)).release();
+});
+
+test("a holder waits for a descriptor before it judges its lock", { skip }, async (t) => {
+  const program = `
+    import { closeSync, openSync, rmSync, readdirSync } from "node:fs";
+    const { lockDirectory } = await import(process.argv[1]);
+    const lock = await lockDirectory(".");
+    for (const name of readdirSync(".")) rmSync(name);
+    const open = [];
+    try { for (;;) open.push(openSync(".")); } catch {}
+    setTimeout(() => open.map((one) => closeSync(one)), 100);
+    console.log(await lock.isHeld());`;
+  const node = [process.execPath, "--input-type=module", "-e", program, new URL("./node-directory-lock.js", import.meta.url).href];
+  assert.equal(execFileSync("sh", ["-c", 'ulimit -n 100 && exec "$@"', "sh", ...node], { cwd: place(t), encoding: "utf8" }), "false\n");
+});
+
+test("a server is excused only if its files are gone, not while a successor exchanges them", async (t) => {
+  const [directory, fileSystem, clock] = [place(t), new NodeFileSystem(), new NodeClock()];
+  const lock = await lockDirectory(directory);
+  assert.equal(await isDeleted({ fileSystem, directory, clock }), false);
+  await lock.release();
+  assert.equal(await isDeleted({ fileSystem, directory, clock }), true);
 });
 
 class Watched extends NodeFileSystem {

@@ -13,6 +13,8 @@ import { mkdtemp, open, readdir, rm, statfs, symlink } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { codeOf } from "../base/errors.js";
 import type { DirectoryLock } from "../ports/file.js";
 import { lockFile } from "./file-lock.js";
 
@@ -24,6 +26,7 @@ const SOCKET_NAME = /^lock\.(\d+)\.[0-9a-f]{24}$/;
 const SOCKET_PATH_MAX = 100;
 const SOCKET_NAME_MAX = 50;
 const DESCRIPTORS = "/proc/self/fd";
+const DESCRIPTOR_WAIT_MS = 20;
 /** ext4, XFS, Btrfs, ZFS, F2FS, tmpfs and overlayfs, as Linux numbers them. Any other may be shared, and answer from a stale cache. */
 const LOCAL_TYPES = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x01021994, 0x794c7630];
 
@@ -73,12 +76,18 @@ async function take(directory: string, socketDirectory: string): Promise<Directo
   }
 }
 
-/** Opening a directory makes a network file system ask its server. */
-function isListed(directory: string, name: string): Promise<boolean> {
-  return readdir(directory).then(
-    (names) => names.includes(name),
-    (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? false : Promise.reject(error)),
-  );
+/** Opening a directory makes a network file system ask its server. That needs a descriptor, for which it waits. */
+async function isListed(directory: string, name: string): Promise<boolean> {
+  for (;;) {
+    try {
+      return (await readdir(directory)).includes(name);
+    } catch (error) {
+      if (codeOf(error) !== "EMFILE" && codeOf(error) !== "ENFILE") {
+        return codeOf(error) === "ENOENT" ? false : Promise.reject(error);
+      }
+      await delay(DESCRIPTOR_WAIT_MS);
+    }
+  }
 }
 
 function inUse(directory: string, socket: string | undefined): Error {

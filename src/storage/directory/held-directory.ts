@@ -89,11 +89,11 @@ function heldFile(file: File, check: Check, isDurable: boolean): File {
   };
 }
 
-/** Whether the store's files are gone, or go within a moment. */
+/** Whether the store's files are gone, or go within a moment, and nothing shows that a successor is exchanging them. */
 export async function isDeleted({ fileSystem, directory, clock }: Omit<Holder, "lock"> & { readonly clock: Clock }): Promise<boolean> {
   const isMissing = (): Promise<boolean> =>
     fileSystem.list(directory).then(
-      (names) => !names.includes(FORMAT_FILE),
+      (names) => !names.some((name) => name === FORMAT_FILE || /^(lock|forced)\./.test(name)),
       (error: unknown) => codeOf(error) === "ENOENT",
     );
   return (await isMissing()) || new Promise<void>((resolve) => clock.after(DELETION_MS, resolve)).then(isMissing);
