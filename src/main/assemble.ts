@@ -137,13 +137,13 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   };
   try {
     await listen(parts, ports);
+    if (disk.storage.durable.replica !== UNASSIGNED) {
+      credentials.provideSecret();
+    }
   } catch (error) {
     shut(EXIT_STATUS.startup);
     await server.end("This server could not start.");
     throw error;
-  }
-  if (disk.storage.durable.replica !== UNASSIGNED) {
-    credentials.provideSecret();
   }
   credentials.watch(ports, network, () => server.rights.tellOfRights());
   disk.onFailure((failure) => server.fatal(failure));

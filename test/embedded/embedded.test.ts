@@ -105,6 +105,21 @@ test("a server joins by a snapshot in memory, and learns of its removal", async 
   }
 });
 
+test("a member that cannot make its secret frees its directory", { skip: !existsSync("/proc") && "needs /proc" }, async () => {
+  const secretFile = join(folder, "secret");
+  await using first = await startServer({ ...MEMORY, secretFile });
+  const myPaxos = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const member = { ...onDisk("no-secret"), myPaxos, secretFile, join: [first.peerAddress], electable: false };
+  const readAt = async (options: ServerOptions) => {
+    await using server = await startServer(options);
+    return await get(server);
+  };
+  await put(first, "kept");
+  assert.equal(await readAt(member), "kept");
+  await assert.rejects(readAt({ ...member, secretFile: "/proc/synod-secret" }), /synod-secret/);
+  assert.equal(await readAt(member), "kept");
+});
+
 test("a failure of the disk reaches the caller, and spares the other servers of the process", async () => {
   await using other = await startServer(MEMORY);
   const options = onDisk("broken");
