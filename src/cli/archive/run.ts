@@ -47,8 +47,9 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
   const giveUp = new AbortController();
   const bucket = await openBucket(url, { signal: giveUp.signal });
   const connection = await clientOptions(flags);
-  // The archiver waits by itself. It also tells clusters apart, and stops at another with advice of its own.
-  const own = { waitForStartMs: 0, follows: undefined, discover: connection.follows !== undefined };
+  // The archiver waits by itself. It also tells clusters apart, and stops at another with advice of its own. That is too late for a
+  // password, so one goes only to the servers that it began with.
+  const own = { waitForStartMs: 0, follows: undefined, discover: connection.follows !== undefined && connection.login === undefined };
   const caller = new Caller(connection.endpoints, { ...connection, ...own });
   const stop = interruption();
   stop.addEventListener("abort", () => setTimeout(() => giveUp.abort(stop.reason), LAST_WRITES_MS).unref());
