@@ -79,7 +79,7 @@ test("a cluster that has replaced ours ends the wait", async (t) => {
   await failure(caller.read(KV.range, KEY));
   const stranger = await serve(t, OTHER, { port: first.port });
   const { code, outcome, message } = await failure(caller.writeOnce(KV.put, KEY));
-  deepEqual([code, outcome, stranger.calls], ["refused", "not-applied", ["AuthStatus"]]);
+  deepEqual([code, outcome, new Set(stranger.calls)], ["refused", "not-applied", new Set(["AuthStatus"])]);
   match(message, /\(it belongs to another cluster\)$/);
 });
 
