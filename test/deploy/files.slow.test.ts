@@ -70,8 +70,8 @@ test("the job may mark only its ConfigMap, and only a marked pod gets founded_fi
   assert.deepEqual(Role.rules, [{ apiGroups: [""], resources: ["configmaps"], resourceNames: [name], verbs: ["patch"] }]);
   assert.notEqual((await render(["skipFoundedMark=null", "image=other"])).Job.metadata.name, Job.metadata.name);
   const { containers, volumes } = StatefulSet.spec.template.spec;
-  const volume = volumes.find(({ configMap }) => configMap?.name === name);
-  const { mountPath } = containers[0].volumeMounts.find((mount) => mount.name === volume.name);
+  const volume = volumes.find(({ configMap }: { configMap?: { name: string } }) => configMap?.name === name);
+  const { mountPath } = containers[0].volumeMounts.find((mount: { name: string }) => mount.name === volume.name);
   const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const script = containers[0].command[2].replace(mountPath, folder).replaceAll("exec synod server", "exec echo $SYNOD_FOUNDED_FILE");
