@@ -118,9 +118,14 @@ export class Site {
     return this.cluster.machine(index).disk.copy().get(DIRECTORY) ?? new Map();
   }
 
-  /** Starts a stopped member of a running cluster on an empty directory, with its old flags. */
+  /** Starts a stopped member of a running cluster on an empty directory, with its old flags, unless `join` names no member any more. */
   reset(index: number): void {
     const { history, directories } = this.visitors;
+    const flags = this.flags.get(index);
+    const members = this.members.filter((one) => one !== index).map((one) => this.addressOf(one));
+    if (flags !== undefined && flags.join.length > 0 && !flags.join.some((address) => members.includes(address))) {
+      this.flags.set(index, { ...flags, join: members });
+    }
     this.setDirectory(index);
     if (this.listsOnlyItself(index)) {
       directories.set(index, { revision: history.revision, aloneSince: this.now });
