@@ -116,7 +116,7 @@ test("a stream that is meant for another address is ended, and only the Hello of
   stream({ to: "127.0.0.1:9002" })(HELLO);
   stream({ to: "127.0.0.1:9002" })(stranger);
   stream({ to: "127.0.0.1:9002", run: "own" })(stranger);
-  deepEqual(seen, ["end misdirected", `hello of ${PEER}`, "end misdirected", "end misdirected", "hello of elsewhere:1"]);
+  deepEqual(seen, ["end misdirected", `hello of ${PEER}`, "end misdirected", "refused null", "end misdirected", "hello of elsewhere:1"]);
 });
 
 test("a misdirected Hello of this server's own cluster is passed on, because it may tell the server its name", async () => {
@@ -125,7 +125,7 @@ test("a misdirected Hello of this server's own cluster is passed on, because it 
     network.send([PEER], header, { ...HELLO, address: address("127.0.0.1:9000") });
     stream({ to: "name:9000" })({ ...HELLO, address: address("elsewhere:1") });
   }
-  deepEqual(seen, ["end misdirected", "end misdirected", "hello of elsewhere:1"]);
+  deepEqual(seen, ["end misdirected", "refused null", "end misdirected", "hello of elsewhere:1"]);
 });
 
 test("a server takes streams for each address that it has gone by", async () => {

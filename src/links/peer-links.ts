@@ -190,6 +190,9 @@ export class PeerLinks implements PeerNetwork {
     }
     if (isOurs || link !== undefined || header.clusterId === this.clusterId || run === this.options.run) {
       this.events?.onMessage(peer, header, { ...hello, ...(build && { build }), ...(to !== undefined && { to }) });
+    } else {
+      const advice = "if it is meant to, spell each address in the same way on every server";
+      this.turnedAway(call.from, `${peer} reaches this server as ${to}, but it calls itself ${this.options.self}: ${advice}`);
     }
   }
 

@@ -133,6 +133,11 @@ test("founders that spell each other differently say so", { skip: LACKS_NAME }, 
     const start = (i: number, at: string) =>
       host.start(`synod server --my-addr :$C${i} --my-paxos ${at}:$P${i} --replica ${at}:$P0 --replica ${at}:$P1 --data-dir d${i}`);
     start(1, NAME);
-    await start(0, ADDRESS).prints(new RegExp(`${NAME}:\\d+ speaks to this server.*if it is \\S+, spell it in the same way`));
+    const first = start(0, ADDRESS);
+    await first.prints(new RegExp(`leads to another server: it calls itself ${NAME}:`));
+    await first.prints(
+      new RegExp(`${NAME}:\\d+ reaches this server as ${NAME}:\\d+, but it calls itself .* spell each address in the same way`),
+    );
+    await host.repeat("synod status --endpoints :$C0 2>&1 || true", /If it runs already, it may be the caller that this server refuses/);
   }),
 );
