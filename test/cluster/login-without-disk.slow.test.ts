@@ -31,7 +31,9 @@ test("servers that cannot write let users log in, read at any of them, and save 
       }
       await cluster.awaitStatus(index, "the deleted files", ({ warnings }) => warnings.some((warning) => /were deleted/.test(warning)));
     }
-    await until("writes to be refused", async () => /space exceeded/.test((await post(first, "kv/put", kept, old)).message) || null);
+    for (const at of [first, second]) {
+      await until("writes to be refused", async () => /space exceeded/.test((await post(at, "kv/put", kept, old)).message) || null);
+    }
 
     const get = async (token: string) => {
       const { kvs, message } = await post(second, "kv/range", { key: kept.key }, token);
