@@ -31,7 +31,8 @@ test("servers that cannot write let users log in, read at any of them, and save 
       }
       await cluster.awaitStatus(index, "the deleted files", ({ warnings }) => warnings.some((warning) => /were deleted/.test(warning)));
     }
-    for (const at of [first, second]) {
+    for (const [index, at] of [first, second].entries()) {
+      await cluster.awaitStatus(index, "both disks to be full", ({ blocked }) => /The disks of \S+, \S+ are full/.test(blocked));
       await until("writes to be refused", async () => /space exceeded/.test((await post(at, "kv/put", kept, old)).message) || null);
     }
 
