@@ -31,10 +31,14 @@ test("servers that cannot write let users log in, read at any of them, and save 
       }
       await cluster.awaitStatus(index, "the deleted files", ({ warnings }) => warnings.some((warning) => /were deleted/.test(warning)));
     }
-    for (const [index, at] of [first, second].entries()) {
-      await cluster.awaitStatus(index, "both disks to be full", ({ blocked }) => /The disks of \S+, \S+ are full/.test(blocked));
-      await until("writes to be refused", async () => /space exceeded/.test((await post(at, "kv/put", kept, old)).message) || null);
+    // A server refuses writes from the tick after it has learned of the disks. An earlier write would wait for its deadline.
+    for (const { index } of cluster.servers) {
+      const { uptimeMs: learnedAt } = await cluster.awaitStatus(index, "full disks", ({ blocked }) =>
+        /The disks of .* are full/.test(blocked),
+      );
+      await cluster.awaitStatus(index, "its next ticks", ({ uptimeMs }) => uptimeMs > learnedAt + 300n);
     }
+    await until("writes to be refused", async () => /space exceeded/.test((await post(first, "kv/put", kept, old)).message) || null);
 
     const get = async (token: string) => {
       const { kvs, message } = await post(second, "kv/range", { key: kept.key }, token);
