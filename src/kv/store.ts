@@ -3,8 +3,9 @@
  * order give equal replies, hashes and snapshots, on every machine; no clock, no randomness, no I/O, no promises.
  *
  * How it is built, from the bottom up:
- * - `slab.ts` holds keys and values in pages outside the V8 heap; `versions.ts` holds a row of 64 bytes per version (revisions,
- *   version, lease, place of the record, link to the version before, hash). No JavaScript object exists per key or value.
+ * - `slab.ts` holds keys and values in pages outside the V8 heap; `versions.ts` holds a row of 64 bytes per put (revisions,
+ *   version, lease, place of the record, link to the version before, hash), which its tombstone shares. No JavaScript object exists
+ *   per key or value.
  * - `key-index.ts` orders the keys: a B+ tree (leaves in `index-leaves.ts`) from each key to its newest version. A read at a
  *   revision goes from there back along the links, in jumps.
  * - `event-log.ts` is the order of all writes since compaction: what watches read and compaction walks.

@@ -2,7 +2,6 @@
  * The commands on leases. Revoke and End delete all keys of a lease in their order, at one revision and in slices.
  * This code knows no time: the coordinator decides when a lease has expired (PROTOCOL §5.3).
  */
-import { compareBytes } from "../../base/bytes.js";
 import { type KvError, kvError } from "../error.js";
 import { SortedRows } from "../index/sorted-rows.js";
 import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.js";
@@ -64,7 +63,7 @@ export function applyAging({ mvcc }: ApplyContext, command: Extract<Command, { r
 
 function* removeLease({ mvcc, budget }: ApplyContext, lease: Lease): Sliced<Reply> {
   const { versions } = mvcc;
-  const rows = new SortedRows((a, b) => compareBytes(versions.keyOf(a), versions.keyOf(b)));
+  const rows = new SortedRows((a, b) => versions.compareKeys(a, b));
   for (const row of lease.rows()) {
     budget.left -= 0.2 + rows.add(row);
     if (budget.left <= 0) {

@@ -50,7 +50,7 @@ function byTarget(mvcc: Mvcc, target: SortTarget): RowOrder {
   const { versions } = mvcc;
   switch (target) {
     case "key":
-      return (a, b) => compareBytes(versions.keyOf(a), versions.keyOf(b));
+      return (a, b) => versions.compareKeys(a, b);
     case "version":
       return (a, b) => versions.versionOf(a) - versions.versionOf(b);
     case "create":

@@ -3,7 +3,7 @@
  * header. Anything else throws SnapshotFailure, and the caller drops the attempt. Only torn sessions excuse the hash, if the caller mends them.
  */
 import { assert, present } from "../../base/assert.js";
-import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { ByteReader, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { AuthTable } from "../auth/auth-table.js";
 import { readItem } from "../auth/codec.js";
 import { type Caller, NOBODY } from "../auth/model.js";
@@ -17,7 +17,8 @@ import { REPLY_STATE, Session } from "../sessions/session.js";
 import { type SessionLimits, SessionTable } from "../sessions/session-table.js";
 import { addFreed } from "../versions/event-log.js";
 import { Mvcc } from "../versions/mvcc.js";
-import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
+import { NumberTable } from "../versions/number-table.js";
+import { NO_BYTES, NO_ROW, type Row, TOMBSTONE } from "../versions/versions.js";
 import {
   ALARMS_VERSION,
   BEATS_VERSION,
@@ -121,6 +122,8 @@ function expectEqual(what: string, found: number | string, expected: number | st
   }
 }
 
+const FREES = 2 * TOMBSTONE;
+
 export class SnapshotRestore implements Restore {
   private readonly mvcc = new Mvcc();
   private readonly sessions: SessionTable;
@@ -136,13 +139,19 @@ export class SnapshotRestore implements Restore {
   private pieces: Uint8Array[] = [];
   private versions = 0;
   private ended = false;
-  /** The versions of the key under way have the rows from `newestRow` on; those from `linkedFrom` on are linked. */
+  /** The versions of the key under way are in the rows from `newestRow` to `lastRow`; those from `linkedFrom` on are linked. */
   private newestRow: Row = NO_ROW;
+  private lastRow: Row = NO_ROW;
   private linkedFrom: Row = NO_ROW;
+  /** The revision of the version before, which the next one of its key must not exceed. */
+  private above = 0;
+  /** The revision of a tombstone that waits for the next record, which may be the put whose row it shares; 0 if none does. */
+  private endedAt = 0;
+  private isNewest = false;
   /** The newest versions of the keys that are not in the index yet. */
   private leafRows: Row[] = [];
-  /** A byte for each version: 1 for a tombstone or an older version. It spares most events a visit to their row, far away in memory. */
-  private readonly historic = new ByteWriter();
+  /** Each version by its number, plus FREES if its event frees one. That spares most events a visit to their row, far away in memory. */
+  private readonly rows = new NumberTable();
 
   constructor(limits: SessionLimits, makeStore: (state: RestoredState) => KvStore, mend?: Mend) {
     this.sessions = new SessionTable(limits);
@@ -185,8 +194,10 @@ export class SnapshotRestore implements Restore {
         if (left <= 0) {
           return false;
         }
+        this.addLoneTombstone();
         left -= this.needsLinks() ? this.linkNext() : this.readRecord();
       }
+      this.keepKey();
       return true;
     } catch (error) {
       if (error instanceof MalformedBytes) {
@@ -246,10 +257,10 @@ export class SnapshotRestore implements Restore {
         return this.readLease(reader);
       case RECORD_TAG.newest:
         this.readKey(reader);
-        return this.readVersion(reader, true);
+        return this.readVersion(reader);
       case RECORD_TAG.older:
         this.repeatKey();
-        return this.readVersion(reader, false);
+        return this.readVersion(reader);
       case RECORD_TAG.events:
         return this.readEvents(reader);
       case RECORD_TAG.end:
@@ -323,10 +334,23 @@ export class SnapshotRestore implements Restore {
       throw new MalformedBytes("keys out of order");
     }
     mvcc.draftKey(chunk, from, length);
+    this.above = mvcc.visibleRevision;
+    this.isNewest = true;
+  }
+
+  /** The chunk that holds the key of a waiting tombstone may be overwritten before the next one comes. */
+  private keepKey(): void {
+    const { keySource, keyFrom, keyLength } = this.mvcc.versions.draft;
+    if (this.endedAt > 0) {
+      this.mvcc.draftKey(new Uint8Array(keySource.subarray(keyFrom, keyFrom + keyLength)), 0, keyLength);
+    }
   }
 
   /** An older version takes its key from the newest one, because the chunk that held the key may be overwritten by now. */
   private repeatKey(): void {
+    if (this.endedAt > 0) {
+      return; // the draft has the key
+    }
     if (this.newestRow === NO_ROW) {
       throw new MalformedBytes("an older version without a key");
     }
@@ -335,7 +359,7 @@ export class SnapshotRestore implements Restore {
     this.mvcc.draftKey(versions.bytes, versions.keyFrom, versions.keyLength);
   }
 
-  private readVersion(reader: ByteReader, newest: boolean): number {
+  private readVersion(reader: ByteReader): number {
     const { mvcc } = this;
     const { draft } = mvcc.versions;
     const flags = reader.u8();
@@ -350,34 +374,60 @@ export class SnapshotRestore implements Restore {
     mvcc.draftLease(hasLease ? reader.u32() : 0, hasLease ? reader.u32() : 0);
     const valueLength = tombstone ? 0 : reader.varint();
     mvcc.draftValue(this.chunk, reader.take(valueLength), valueLength);
-    draft.previous = NO_ROW;
-    this.addRow(newest, tombstone);
+    if (draft.revision > this.above || draft.revision === 0 || (draft.version === 0) !== tombstone) {
+      throw new MalformedBytes(`version ${draft.version} at revision ${draft.revision}, which may be ${this.above} at most`);
+    }
+    this.above = draft.revision;
+    if (tombstone) {
+      this.endedAt = draft.revision;
+    } else {
+      const row = this.addRow();
+      if (this.endedAt > 0) {
+        this.count(mvcc.versions.end(row, this.endedAt));
+      }
+      this.count(row);
+    }
     return 1.5 + valueLength / 2048;
   }
 
-  /** Rows are given out in the order of the records, so the row of the version read last is `this.versions`. */
-  private addRow(newest: boolean, tombstone: boolean): void {
-    const { mvcc } = this;
-    const { versions, retained } = mvcc;
-    const at = versions.draft.revision;
-    const above = newest ? mvcc.visibleRevision : versions.revisionOf(this.versions);
-    if (at > above || at === 0) {
-      throw new MalformedBytes(`version at revision ${at} above ${above}`);
+  /** Gives a waiting tombstone a row of its own, unless the next record is the put that it ends. */
+  private addLoneTombstone(): void {
+    const { chunk, reader } = this;
+    const isPutNext = chunk[reader.position] === RECORD_TAG.older && ((chunk[reader.position + 1] ?? 0) & VERSION_FLAG.tombstone) === 0;
+    if (this.endedAt > 0 && !isPutNext) {
+      this.count(this.addRow());
     }
+  }
+
+  private addRow(): Row {
+    const { versions } = this.mvcc;
+    versions.draft.previous = NO_ROW;
     const row = versions.add();
-    assert(row === this.versions + 1, "a new store gives out its rows in order");
-    this.versions = row;
-    this.linkedFrom = row;
-    this.historic.boolean(tombstone || !newest);
+    assert(row % TOMBSTONE === this.lastRow + 1, "a new store gives out its rows in order");
+    this.lastRow++;
+    this.linkedFrom = this.lastRow;
+    return row;
+  }
+
+  /** Takes note of the versions in the order of their records. */
+  private count(row: Row): void {
+    const { mvcc, rows } = this;
+    const { versions, retained } = mvcc;
+    const isTombstone = versions.isTombstone(row);
     retained.add(versions.hashHighOf(row), versions.hashLowOf(row), versions.weightOf(row));
-    if (newest) {
-      this.newestRow = row;
-      mvcc.keys += tombstone ? 0 : 1;
+    if (this.isNewest) {
+      this.newestRow = this.lastRow;
+      mvcc.keys += isTombstone ? 0 : 1;
       mvcc.leases.attach(row);
       if (this.leafRows.push(row) === LEAF_KEYS_MAX) {
         this.endLeaf();
       }
+    } else {
+      rows.set(this.versions - 1, (rows.get(this.versions - 1) % FREES) + FREES);
     }
+    rows.set(this.versions++, isTombstone ? row + FREES : row);
+    this.isNewest = false;
+    this.endedAt = 0;
   }
 
   private endLeaf(): void {
@@ -394,23 +444,24 @@ export class SnapshotRestore implements Restore {
 
   /** Links the oldest version that is not linked yet; returns the work done. */
   private linkNext(): number {
+    const { versions } = this.mvcc;
     this.linkedFrom--;
-    this.mvcc.versions.link(this.linkedFrom, this.linkedFrom + 1);
+    versions.link(this.linkedFrom, versions.lastIn(this.linkedFrom + 1));
     return 0.1;
   }
 
   private readEvents(reader: ByteReader): number {
     const { mvcc } = this;
     const count = reader.varint();
-    const historic = this.historic.finish();
     for (let i = 0; i < count; i++) {
-      const row = reader.u32() + 1;
-      if (row > this.versions) {
-        throw new MalformedBytes(`event of version ${row}, there are ${this.versions}`);
+      const number = reader.u32();
+      if (number >= this.versions) {
+        throw new MalformedBytes(`event of version ${number + 1}, there are ${this.versions}`);
       }
+      const noted = this.rows.get(number);
+      const row = noted >= FREES ? noted - FREES : noted;
       mvcc.log.append(row, mvcc.freed);
-      // An event frees only its own version, or the one that it replaced, which is the next.
-      if (historic[row - 1] === 1 || historic[row] === 1) {
+      if (noted >= FREES) {
         addFreed(mvcc.versions, row, mvcc.freed);
       }
     }

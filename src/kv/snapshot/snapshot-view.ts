@@ -19,7 +19,8 @@ import type { Quota } from "../operations/quota.js";
 import { REPLY_STATE } from "../sessions/session.js";
 import type { SessionImage, SessionTable } from "../sessions/session-table.js";
 import type { Mvcc } from "../versions/mvcc.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
+import { NumberTable } from "../versions/number-table.js";
+import { NO_ROW, type Row, TOMBSTONE } from "../versions/versions.js";
 import {
   ALARMS_VERSION,
   BEATS_VERSION,
@@ -49,22 +50,19 @@ type Chunks = Generator<Uint8Array | undefined, undefined, undefined>;
 
 /** The one buffer of all chunks grows from this, because a small state is one small chunk. */
 const FIRST_CHUNK_CAPACITY = 4096;
-const ORDINAL_BITS = 12;
-const ORDINAL_MASK = (1 << ORDINAL_BITS) - 1;
 
-/** The number that each version got in the snapshot, by row; in chunks that are made as they are needed. */
+/** The number that each version got in the snapshot. */
 class Ordinals {
-  private readonly chunks: Uint32Array[] = [];
+  private readonly ofPuts = new NumberTable();
+  private readonly ofTombstones = new NumberTable();
   private next = 0;
 
   give(row: Row): void {
-    const chunk = row >>> ORDINAL_BITS;
-    this.chunks[chunk] ??= new Uint32Array(ORDINAL_MASK + 1);
-    (this.chunks[chunk] as Uint32Array)[row & ORDINAL_MASK] = this.next++;
+    (row < TOMBSTONE ? this.ofPuts : this.ofTombstones).set(row % TOMBSTONE, this.next++);
   }
 
   of(row: Row): number {
-    return (this.chunks[row >>> ORDINAL_BITS] as Uint32Array)[row & ORDINAL_MASK] as number;
+    return (row < TOMBSTONE ? this.ofPuts : this.ofTombstones).get(row % TOMBSTONE);
   }
 }
 

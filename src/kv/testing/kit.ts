@@ -93,10 +93,12 @@ export function chunksOf(view: ReadView, units = 1e9, between: () => void = () =
 export function restoreFrom(chunks: readonly Uint8Array[], units = 1e9, limits: SessionLimits = SESSION_LIMITS): KvStore {
   const restore = Store.restore(limits);
   for (const chunk of chunks) {
-    restore.write(chunk);
+    const lent = new Uint8Array(chunk);
+    restore.write(lent);
     while (!restore.step(units)) {
       // The next slice goes on with the same chunk.
     }
+    lent.fill(0);
   }
   return restore.finish();
 }

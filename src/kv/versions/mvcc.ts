@@ -132,16 +132,7 @@ export class Mvcc {
 
   /** Writes a tombstone over `before`, the newest version of a key, which exists. The caller puts the row into the index. */
   addTombstone(before: Row, at: number): Row {
-    const { draft } = this.versions;
-    this.versions.open(before);
-    this.draftKey(this.versions.bytes, this.versions.keyFrom, this.versions.keyLength);
-    this.draftValue(NO_BYTES, 0, 0);
-    this.draftLease(0, 0);
-    draft.previous = before;
-    draft.revision = at;
-    draft.createRevision = 0;
-    draft.version = 0;
-    const row = this.versions.add();
+    const row = this.versions.end(before, at);
     this.keys--;
     this.done.deletes++;
     this.leases.detach(before);

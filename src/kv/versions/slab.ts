@@ -1,5 +1,5 @@
 /**
- * Memory for keys and values: records in pages outside the V8 heap. A record is never changed; freeing one only lowers its page's count,
+ * Memory for keys and values: records in pages outside the V8 heap. Freeing a record, or cutting its value off, only lowers its page's count,
  * and pages that are mostly free are emptied by moving their live records (`reclaim.ts`). A record's location is not part of the replicated
  * state: nothing here may influence a reply.
  */
@@ -40,6 +40,25 @@ export const RECORD_HEADER_BYTES = RECORD_HEADER_WORDS * 4;
 /** The bytes a record takes: header, key, value, zeros up to a whole word. */
 export function recordBytes(keyLength: number, valueLength: number): number {
   return (RECORD_HEADER_BYTES + keyLength + valueLength + 3) & ~3;
+}
+
+/** Below this a loop beats making a view for `set`. */
+const COPY_LOOP_BYTES = 24;
+
+export function copyBytes(
+  source: Uint8Array,
+  from: number,
+  length: number,
+  target: { readonly into: Uint8Array; readonly at: number },
+): void {
+  const { into, at } = target;
+  if (length > COPY_LOOP_BYTES) {
+    into.set(length === source.length ? source : source.subarray(from, from + length), at);
+    return;
+  }
+  for (let i = 0; i < length; i++) {
+    into[at + i] = source[from + i] as number;
+  }
 }
 
 const NO_PAGE: Page = { bytes: new Uint8Array(0), words: new Int32Array(0), used: 0, live: 0, epoch: 0 };
@@ -118,6 +137,23 @@ export class Slab {
     assert(page.live >= 0, "a record is freed once");
     if (page.live === 0 && index !== this.current) {
       this.drop(index);
+    }
+  }
+
+  /** Gives up the value of a record. It becomes a record that nobody owns, unless it is too short for a header. */
+  cutValue(index: number, offset: number): void {
+    const { words } = this.pageAt(index);
+    const head = offset >> 2;
+    const keyLength = words[head + 1] as number;
+    const kept = recordBytes(keyLength, 0);
+    const rest = recordBytes(keyLength, words[head + 2] as number) - kept;
+    if (rest >= RECORD_HEADER_BYTES) {
+      const restHead = head + (kept >> 2);
+      words[head + 2] = 0;
+      words[restHead] = 0;
+      words[restHead + 1] = 0;
+      words[restHead + 2] = rest - RECORD_HEADER_BYTES;
+      this.free(index, rest);
     }
   }
 

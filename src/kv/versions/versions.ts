@@ -1,18 +1,21 @@
 /**
- * All retained versions of all keys: one row of 64 bytes (a cache line) each, in chunks, and one record in the slab. A version is a put or
- * a tombstone (version 0). The versions of a key form a chain from the newest back, with jumps, so that any revision is found in a
- * logarithmic number of steps. Rows are reused: a link into a row that was freed since is recognised by its revision, which is then higher
- * than the holder's. No JavaScript object per version, ever.
+ * All retained versions of all keys. A put has one row of 64 bytes (a cache line), in chunks, and one record in the slab. A tombstone
+ * (version 0) shares row and record with the put that it ends, and keeps them when that put is freed. The versions of a key form a chain
+ * from the newest back, with jumps, so that any revision is found in a logarithmic number of steps. Rows are reused: a link into a row that
+ * was freed since is recognised by its revision, which is then higher than the holder's. No JavaScript object per version, ever.
  */
 import { assert } from "../../base/assert.js";
 import { VERSION_OVERHEAD_BYTES } from "../limits.js";
 import type { Found } from "../model.js";
-import { RECORD_HEADER_BYTES, recordBytes, Slab } from "./slab.js";
+import { copyBytes, RECORD_HEADER_BYTES, recordBytes, Slab } from "./slab.js";
 import { HASH_SEED, ItemHasher } from "./state-hash.js";
+import { Tombstones } from "./tombstones.js";
 
-/** A row number; 0 means no row. */
+/** Names a version: the number of its row, plus TOMBSTONE for a tombstone. 0 means none. */
 export type Row = number;
 export const NO_ROW: Row = 0;
+export const TOMBSTONE = 1 << 30;
+const ROW_MASK = TOMBSTONE - 1;
 
 const CHUNK_BITS = 12;
 const CHUNK_ROWS = 1 << CHUNK_BITS;
@@ -21,7 +24,7 @@ const ROW_WORDS = 16;
 const ROW_FLOATS = ROW_WORDS / 2;
 const CHUNK_BYTES = CHUNK_ROWS * ROW_WORDS * 4;
 
-/** Positions in a row, of floats. A free row has revision 0, a tombstone version 0 and create revision 0. */
+/** Positions in a row, of floats. A free row has revision 0. One that has only a tombstone has its revision, and version 0. */
 const REVISION = 0;
 const CREATE = 1;
 const VERSION = 2;
@@ -58,20 +61,6 @@ export type Draft = {
 
 export const NO_BYTES = new Uint8Array(0);
 
-/** Below this a loop beats making a view for `set`. */
-const COPY_LOOP_BYTES = 24;
-
-function copyBytes(source: Uint8Array, from: number, length: number, target: { readonly into: Uint8Array; readonly at: number }): void {
-  const { into, at } = target;
-  if (length > COPY_LOOP_BYTES) {
-    into.set(length === source.length ? source : source.subarray(from, from + length), at);
-    return;
-  }
-  for (let i = 0; i < length; i++) {
-    into[at + i] = source[from + i] as number;
-  }
-}
-
 export class Versions {
   readonly slab = new Slab();
   readonly draft: Draft = {
@@ -96,17 +85,21 @@ export class Versions {
 
   private readonly words: Uint32Array[] = [];
   private readonly floats: Float64Array[] = [];
+  private readonly tombstones = new Tombstones();
   private readonly hasher = new ItemHasher();
   private nextRow: Row = 1;
   private freeRow: Row = NO_ROW;
 
   get memoryBytes(): number {
-    return this.words.length * CHUNK_BYTES + this.slab.memoryBytes;
+    return this.words.length * CHUNK_BYTES + this.tombstones.memoryBytes + this.slab.memoryBytes;
   }
 
   /** Stores the version in `draft` and returns its row. */
   add(): Row {
     const { draft } = this;
+    if (draft.version === 0 && draft.previous !== NO_ROW && !this.isTombstone(draft.previous)) {
+      return this.end(draft.previous, draft.revision);
+    }
     const row = this.takeRow();
     this.writeRecord(row, draft);
     const floats = this.floatsOf(row);
@@ -119,19 +112,50 @@ export class Versions {
     words[base + LEASE_LOW] = draft.leaseLow;
     words[base + LEASE_HIGH] = draft.leaseHigh;
     this.link(row, draft.previous);
+    if (draft.version === 0) {
+      return this.end(row, draft.revision);
+    }
     this.hash(row);
     return row;
   }
 
-  /** Frees a row and its record. */
-  free(row: Row): void {
+  /** Adds the tombstone that follows the put `row`, and returns it. */
+  end(row: Row, revision: number): Row {
+    this.open(row);
+    this.tombstones.add(row, revision, this);
+    return row + TOMBSTONE;
+  }
+
+  /** The newest version in the row of `row`. */
+  lastIn(row: Row): Row {
+    return this.tombstones.revisionOf(row & ROW_MASK) === 0 ? row : row | TOMBSTONE;
+  }
+
+  /** Frees a version, and its row and record unless the other version in that row still needs them. */
+  free(version: Row): void {
+    const row = version & ROW_MASK;
     const words = this.wordsOf(row);
     const base = (row & CHUNK_MASK) * ROW_WORDS;
-    assert(this.revisionOf(row) !== 0, "a version is freed once");
-    this.slab.free(words[base + PAGE] as number, this.sizeOf(row));
-    this.floatsOf(row)[(row & CHUNK_MASK) * ROW_FLOATS + REVISION] = 0;
-    words[base + PREVIOUS] = this.freeRow;
-    this.freeRow = row;
+    const floats = this.floatsOf(row);
+    const at = (row & CHUNK_MASK) * ROW_FLOATS;
+    const endedAt = this.tombstones.revisionOf(row);
+    const hasPut = floats[at + VERSION] !== 0;
+    assert(this.revisionOf(version) !== 0 && (version !== row || hasPut), "a version is freed once");
+    if (version !== row) {
+      this.tombstones.remove(row);
+    }
+    if (endedAt === 0 || !hasPut) {
+      this.slab.free(words[base + PAGE] as number, this.sizeOf(row));
+      floats[at + REVISION] = 0;
+      words[base + PREVIOUS] = this.freeRow;
+      this.freeRow = row;
+    } else if (version === row) {
+      this.slab.cutValue(words[base + PAGE] as number, words[base + OFFSET] as number);
+      floats[at + REVISION] = endedAt;
+      floats[at + VERSION] = 0;
+      words[base + PREVIOUS] = NO_ROW;
+      words[base + JUMP] = NO_ROW;
+    }
   }
 
   /** Makes `previous` (or NO_ROW) the version before `row`: prev link, jump and depth. */
@@ -157,59 +181,59 @@ export class Versions {
     let at = row;
     while (at !== NO_ROW && this.revisionOf(at) > revision) {
       const jump = this.liveLink(at, JUMP);
-      at = jump !== NO_ROW && this.revisionOf(jump) > revision ? jump : this.liveLink(at, PREVIOUS);
+      at = jump !== NO_ROW && this.revisionOf(jump) > revision ? jump : this.previousOf(at);
     }
     return at;
   }
 
   /** The version before `row` while it is retained, else NO_ROW. */
   previousOf(row: Row): Row {
-    return this.liveLink(row, PREVIOUS);
+    return this.isTombstone(row) && this.float(row, VERSION) !== 0 ? row - TOMBSTONE : this.liveLink(row, PREVIOUS);
   }
 
-  /** 0 for a free row. */
+  /** 0 for a version that was freed. */
   revisionOf(row: Row): number {
-    return this.floatsOf(row)[(row & CHUNK_MASK) * ROW_FLOATS + REVISION] as number;
+    return this.isTombstone(row) ? this.tombstones.revisionOf(row - TOMBSTONE) : this.float(row, REVISION);
   }
 
   createRevisionOf(row: Row): number {
-    return this.floatsOf(row)[(row & CHUNK_MASK) * ROW_FLOATS + CREATE] as number;
+    return this.isTombstone(row) ? 0 : this.float(row, CREATE);
   }
 
   /** 0 for a tombstone. */
   versionOf(row: Row): number {
-    return this.floatsOf(row)[(row & CHUNK_MASK) * ROW_FLOATS + VERSION] as number;
+    return this.isTombstone(row) ? 0 : this.float(row, VERSION);
   }
 
   isTombstone(row: Row): boolean {
-    return this.versionOf(row) === 0;
+    return row >= TOMBSTONE;
   }
 
   leaseLowOf(row: Row): number {
-    return this.word(row, LEASE_LOW);
+    return this.isTombstone(row) ? 0 : this.word(row, LEASE_LOW);
   }
 
   leaseHighOf(row: Row): number {
-    return this.word(row, LEASE_HIGH);
+    return this.isTombstone(row) ? 0 : this.word(row, LEASE_HIGH);
   }
 
   leaseOf(row: Row): bigint {
-    const low = this.word(row, LEASE_LOW);
-    const high = this.word(row, LEASE_HIGH);
+    const low = this.leaseLowOf(row);
+    const high = this.leaseHighOf(row);
     return low === 0 && high === 0 ? 0n : BigInt.asIntN(64, (BigInt(high) << 32n) | BigInt(low));
   }
 
   hashHighOf(row: Row): number {
-    return this.word(row, HASH_HIGH) | 0;
+    return this.isTombstone(row) ? this.tombstones.hashHighOf(row - TOMBSTONE) : this.word(row, HASH_HIGH) | 0;
   }
 
   hashLowOf(row: Row): number {
-    return this.word(row, HASH_LOW) | 0;
+    return this.isTombstone(row) ? this.tombstones.hashLowOf(row - TOMBSTONE) : this.word(row, HASH_LOW) | 0;
   }
 
-  /** The version's size in replicated bytes. */
+  /** The version's size in replicated bytes. A tombstone counts its key again. */
   weightOf(row: Row): number {
-    return this.word(row, WEIGHT);
+    return this.isTombstone(row) ? this.headerWord(row, 1) + VERSION_OVERHEAD_BYTES : this.word(row, WEIGHT);
   }
 
   /** Points `bytes`, `keyFrom`, `keyLength` and `valueLength` at the record; the value follows the key. Valid until the next change. */
@@ -222,21 +246,19 @@ export class Versions {
     this.bytes = page.bytes;
     this.keyFrom = offset + RECORD_HEADER_BYTES;
     this.keyLength = page.words[at + 1] as number;
-    this.valueLength = page.words[at + 2] as number;
+    this.valueLength = this.isTombstone(row) ? 0 : (page.words[at + 2] as number);
   }
 
   /** Fills `out` with the version's location and fields. */
   find(row: Row, out: Found): void {
     this.open(row);
-    const floats = this.floatsOf(row);
-    const at = (row & CHUNK_MASK) * ROW_FLOATS;
     out.bytes = this.bytes;
     out.keyFrom = this.keyFrom;
     out.valueFrom = this.keyFrom + this.keyLength;
     out.valueEnd = out.valueFrom + this.valueLength;
-    out.createRevision = floats[at + CREATE] as number;
-    out.modRevision = floats[at + REVISION] as number;
-    out.version = floats[at + VERSION] as number;
+    out.createRevision = this.createRevisionOf(row);
+    out.modRevision = this.revisionOf(row);
+    out.version = this.versionOf(row);
     out.lease = this.leaseOf(row);
   }
 
@@ -245,9 +267,30 @@ export class Versions {
     return this.bytes.slice(this.keyFrom, this.keyFrom + this.keyLength);
   }
 
+  /** As `compareBytes` on two keys, without a copy. */
+  compareKeys(a: Row, b: Row): number {
+    this.open(a);
+    const { bytes, keyFrom, keyLength } = this;
+    this.open(b);
+    const shared = Math.min(keyLength, this.keyLength);
+    for (let i = 0; i < shared; i++) {
+      const difference = (bytes[keyFrom + i] as number) - (this.bytes[this.keyFrom + i] as number);
+      if (difference !== 0) {
+        return difference;
+      }
+    }
+    return keyLength - this.keyLength;
+  }
+
   /** Whether the record at `page`, `offset` is the one that `row` owns: else it was freed. */
   owns(row: Row, page: number, offset: number): boolean {
-    return row < this.nextRow && this.revisionOf(row) !== 0 && this.word(row, PAGE) === page && this.word(row, OFFSET) === offset;
+    return (
+      row !== NO_ROW &&
+      row < this.nextRow &&
+      this.revisionOf(row) !== 0 &&
+      this.word(row, PAGE) === page &&
+      this.word(row, OFFSET) === offset
+    );
   }
 
   /** Copies the record of `row` to where the slab writes now, and frees the old one. */
@@ -272,14 +315,13 @@ export class Versions {
     this.hash(row);
   }
 
-  /** Recomputes the hash of a version from its content, to check the stored one. */
-  rehash(row: Row): ItemHasher {
+  private hash(row: Row): void {
     const words = this.wordsOf(row);
     const base = (row & CHUNK_MASK) * ROW_WORDS;
     const page = this.slab.pageAt(words[base + PAGE] as number);
     const from = (words[base + OFFSET] as number) >> 2;
     const end = from + (this.sizeOf(row) >> 2);
-    return this.hasher
+    const { high, low } = this.hasher
       .begin(HASH_SEED.version)
       .number(this.revisionOf(row))
       .number(this.createRevisionOf(row))
@@ -288,12 +330,6 @@ export class Versions {
       .word(words[base + LEASE_HIGH] as number)
       .words(page.words, from + 1, end)
       .end();
-  }
-
-  private hash(row: Row): void {
-    const { high, low } = this.rehash(row);
-    const words = this.wordsOf(row);
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
     words[base + HASH_HIGH] = high;
     words[base + HASH_LOW] = low;
   }
@@ -301,6 +337,11 @@ export class Versions {
   private sizeOf(row: Row): number {
     this.open(row);
     return recordBytes(this.keyLength, this.valueLength);
+  }
+
+  /** A word of the header of the row's record. Unlike `open`, it changes nothing. */
+  private headerWord(row: Row, position: number): number {
+    return this.slab.pageAt(this.word(row, PAGE)).words[(this.word(row, OFFSET) >> 2) + position] as number;
   }
 
   private takeRow(): Row {
@@ -314,7 +355,7 @@ export class Versions {
       this.words.push(new Uint32Array(chunk));
       this.floats.push(new Float64Array(chunk));
     }
-    assert(this.nextRow < 0x7fff_ffff, "fewer than 2^31 versions");
+    assert(this.nextRow < ROW_MASK, "fewer than 2^30 puts");
     return this.nextRow++;
   }
 
@@ -355,18 +396,22 @@ export class Versions {
       return NO_ROW;
     }
     const revision = this.revisionOf(target);
-    return revision !== 0 && revision <= this.revisionOf(row) ? target : NO_ROW;
+    return revision !== 0 && revision <= this.float(row, REVISION) ? target : NO_ROW;
   }
 
   private word(row: Row, position: number): number {
     return this.wordsOf(row)[(row & CHUNK_MASK) * ROW_WORDS + position] as number;
   }
 
+  private float(row: Row, position: number): number {
+    return this.floatsOf(row)[(row & CHUNK_MASK) * ROW_FLOATS + position] as number;
+  }
+
   private wordsOf(row: Row): Uint32Array {
-    return this.words[row >>> CHUNK_BITS] as Uint32Array;
+    return this.words[(row & ROW_MASK) >>> CHUNK_BITS] as Uint32Array;
   }
 
   private floatsOf(row: Row): Float64Array {
-    return this.floats[row >>> CHUNK_BITS] as Float64Array;
+    return this.floats[(row & ROW_MASK) >>> CHUNK_BITS] as Float64Array;
   }
 }

@@ -1,0 +1,76 @@
+/**
+ * What a tombstone adds to the row of the put that it ends: its revision and its hash. So a delete needs 16 bytes for each key, however
+ * long that is, and a store that fits into the memory can be deleted there.
+ */
+import { NumberTable } from "./number-table.js";
+import { copyBytes, RECORD_HEADER_BYTES, recordBytes } from "./slab.js";
+import { HASH_SEED, ItemHasher } from "./state-hash.js";
+
+const WORD = 2 ** 32;
+
+/** A key, where it lies. */
+type Key = { readonly bytes: Uint8Array; readonly keyFrom: number; readonly keyLength: number };
+
+export class Tombstones {
+  /** Two numbers for each row, in each table. */
+  private readonly revisions = new NumberTable();
+  private readonly hashes = new NumberTable();
+  private readonly hasher = new ItemHasher();
+  private record = new Uint8Array(0);
+  private recordWords = new Int32Array(0);
+
+  get memoryBytes(): number {
+    return this.revisions.memoryBytes + this.hashes.memoryBytes;
+  }
+
+  /** 0 if the row has no tombstone. */
+  revisionOf(row: number): number {
+    return this.revisions.get(2 * row) * WORD + this.revisions.get(2 * row + 1);
+  }
+
+  hashHighOf(row: number): number {
+    return this.hashes.get(2 * row) | 0;
+  }
+
+  hashLowOf(row: number): number {
+    return this.hashes.get(2 * row + 1) | 0;
+  }
+
+  add(row: number, revision: number, key: Key): void {
+    const { high, low } = this.hashOf(revision, key);
+    this.setRevision(row, revision);
+    this.hashes.set(2 * row, high);
+    this.hashes.set(2 * row + 1, low);
+  }
+
+  remove(row: number): void {
+    this.setRevision(row, 0);
+  }
+
+  private setRevision(row: number, revision: number): void {
+    this.revisions.set(2 * row, Math.floor(revision / WORD));
+    this.revisions.set(2 * row + 1, revision % WORD);
+  }
+
+  /** The hash of a put with an empty value, whose other numbers are 0. It covers a record in one piece, so the key is copied. */
+  private hashOf(revision: number, { bytes, keyFrom, keyLength }: Key): ItemHasher {
+    const size = recordBytes(keyLength, 0);
+    if (size > this.record.length) {
+      this.record = new Uint8Array(2 * size);
+      this.recordWords = new Int32Array(this.record.buffer);
+    }
+    const { record, recordWords } = this;
+    recordWords[(size >> 2) - 1] = 0;
+    recordWords[1] = keyLength;
+    copyBytes(bytes, keyFrom, keyLength, { into: record, at: RECORD_HEADER_BYTES });
+    return this.hasher
+      .begin(HASH_SEED.version)
+      .number(revision)
+      .number(0)
+      .number(0)
+      .word(0)
+      .word(0)
+      .words(recordWords, 1, size >> 2)
+      .end();
+  }
+}
