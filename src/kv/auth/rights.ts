@@ -125,7 +125,7 @@ export function* checkApplied(context: ApplyContext, command: Command, owner: Ca
 /** Whoever can end a lease, or keep it alive, decides the fate of all its keys. */
 function* checkLeaseKeys({ auth, caller, mvcc, budget }: ApplyContext, leases: ReadonlySet<LeaseId>): Sliced<KvError | undefined> {
   for (const lease of leases) {
-    for (const row of mvcc.leases.get(lease)?.rows() ?? []) {
+    for (const row of mvcc.leases.rowsOf(mvcc.leases.get(lease))) {
       if (checkRange(auth, caller, "write", { key: mvcc.versions.keyOf(row) }) !== undefined) {
         return DENIED;
       }

@@ -64,7 +64,7 @@ export function applyAging({ mvcc }: ApplyContext, command: Extract<Command, { r
 function* removeLease({ mvcc, budget }: ApplyContext, lease: Lease): Sliced<Reply> {
   const { versions } = mvcc;
   const rows = new SortedRows((a, b) => versions.compareKeys(a, b));
-  for (const row of lease.rows()) {
+  for (const row of mvcc.leases.rowsOf(lease)) {
     budget.left -= 0.2 + rows.add(row);
     if (budget.left <= 0) {
       yield;

@@ -30,7 +30,7 @@ export class LeaseKeyScan implements LeaseKeys {
 function visibleRows(mvcc: Mvcc, lease: Lease, most: number): Rows {
   const { versions, log, leases, visibleRevision } = mvcc;
   const rows = new Rows(mvcc, false);
-  for (const row of lease.rows()) {
+  for (const row of leases.rowsOf(lease)) {
     if (rows.length >= most) {
       return rows;
     }

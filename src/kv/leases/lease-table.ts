@@ -9,9 +9,7 @@ import { LEASE_OVERHEAD_BYTES } from "../limits.js";
 import type { LeaseId } from "../model.js";
 import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.js";
 import { NO_ROW, type Row, type Versions } from "../versions/versions.js";
-
-/** Rows are spread over Sets by their high bits, because one Set holds at most 2^24 values and a lease may have more keys. */
-const ROWS_A_SET_BITS = 22;
+import { KeyRings } from "./key-rings.js";
 
 /** A lease from its grant to its end: another grant of the same id is another object. */
 export class Lease {
@@ -27,56 +25,15 @@ export class Lease {
   /** Neighbours in the order of the grants. */
   before: Lease | undefined;
   after: Lease | undefined;
-  /** Newest versions of the attached keys. Most leases have one key, and a Set for each would cost more than all the rest. */
-  private first: Row = NO_ROW;
-  private others: Map<number, Set<Row>> | undefined;
+  /** The ring of the attached keys' newest versions, also those of a command under way. */
+  firstRow: Row = NO_ROW;
+  keyCount = 0;
 
   constructor(id: LeaseId, ttlSeconds: number, grantSlot: number, born: number) {
     this.id = id;
     this.ttlSeconds = ttlSeconds;
     this.grantSlot = grantSlot;
     this.born = born;
-  }
-
-  attach(row: Row): void {
-    if (this.first === NO_ROW) {
-      this.first = row;
-    } else {
-      this.others ??= new Map();
-      const near = this.others.get(row >>> ROWS_A_SET_BITS);
-      if (near === undefined) {
-        this.others.set(row >>> ROWS_A_SET_BITS, new Set([row]));
-      } else {
-        near.add(row);
-      }
-    }
-  }
-
-  detach(row: Row): void {
-    if (this.first === row) {
-      this.first = NO_ROW;
-    } else {
-      this.others?.get(row >>> ROWS_A_SET_BITS)?.delete(row);
-    }
-  }
-
-  /** How many keys are attached, also by a command under way. */
-  get keyCount(): number {
-    let count = this.first === NO_ROW ? 0 : 1;
-    for (const near of this.others?.values() ?? []) {
-      count += near.size;
-    }
-    return count;
-  }
-
-  /** The rows, in no particular order. Do not attach or detach any while iterating. */
-  *rows(): Generator<Row, void, undefined> {
-    if (this.first !== NO_ROW) {
-      yield this.first;
-    }
-    for (const near of this.others?.values() ?? []) {
-      yield* near;
-    }
   }
 }
 
@@ -154,6 +111,7 @@ export class LeaseTable {
   private readonly versions: Versions;
   private readonly leases = new Map<LeaseId, Lease>();
   private readonly hasher = new ItemHasher();
+  private readonly rings = new KeyRings();
   private readonly order = new Chain<Lease>();
   private moment = 0;
   private readonly images = new Set<LeaseImage>();
@@ -166,6 +124,11 @@ export class LeaseTable {
 
   get size(): number {
     return this.leases.size;
+  }
+
+  /** Outside the JavaScript heap. */
+  get memoryBytes(): number {
+    return this.rings.memoryBytes;
   }
 
   get(id: LeaseId): Lease | undefined {
@@ -227,12 +190,23 @@ export class LeaseTable {
 
   /** `row`, which has just become the newest version of its key, belongs to the lease that it names. */
   attach(row: Row): void {
-    this.ofRow(row)?.attach(row);
+    const lease = this.ofRow(row);
+    if (lease !== undefined) {
+      this.rings.add(lease, row);
+    }
   }
 
   /** `row` is not the newest version of its key any more. */
   detach(row: Row): void {
-    this.ofRow(row)?.detach(row);
+    const lease = this.ofRow(row);
+    if (lease !== undefined) {
+      this.rings.remove(lease, row);
+    }
+  }
+
+  /** The newest versions of a lease's keys. Do not attach or detach any meanwhile. */
+  rowsOf(lease: Lease | undefined): Iterable<Row> {
+    return lease === undefined ? [] : this.rings.rowsOf(lease);
   }
 
   /** The lease that a version names, while it lives. */

@@ -69,7 +69,7 @@ export class Mvcc {
   }
 
   get memoryBytes(): number {
-    return this.versions.memoryBytes + this.index.memoryBytes + this.log.memoryBytes;
+    return this.versions.memoryBytes + this.index.memoryBytes + this.log.memoryBytes + this.leases.memoryBytes;
   }
 
   /** Sets key and value of the next `putDraft`: both lie in `source`, the value ends it at `end`. No copy. */

@@ -1,0 +1,59 @@
+/**
+ * The keys of each lease, as a ring of their rows in the order in which they were attached. A key takes eight bytes outside the
+ * JavaScript heap, and no step depends on how many keys its lease has.
+ */
+import { NumberTable } from "../versions/number-table.js";
+import { NO_ROW, type Row } from "../versions/versions.js";
+
+/** What a lease keeps of its ring. */
+export type Ring = { firstRow: Row; keyCount: number };
+
+export class KeyRings {
+  /** For each row the next and the one before. The next is NO_ROW for a row that is in no ring. */
+  private readonly links = new NumberTable();
+
+  get memoryBytes(): number {
+    return this.links.memoryBytes;
+  }
+
+  add(ring: Ring, row: Row): void {
+    ring.firstRow ||= row;
+    this.join(ring.keyCount === 0 ? row : this.before(ring.firstRow), row);
+    this.join(row, ring.firstRow);
+    ring.keyCount++;
+  }
+
+  /** Ignores a row that was never added, such as one that is older than the lease whose id it names. */
+  remove(ring: Ring, row: Row): void {
+    const next = this.after(row);
+    if (next === NO_ROW) {
+      return;
+    }
+    this.join(this.before(row), next);
+    this.links.set(2 * row, NO_ROW);
+    ring.keyCount--;
+    if (ring.firstRow === row) {
+      ring.firstRow = ring.keyCount === 0 ? NO_ROW : next;
+    }
+  }
+
+  /** Do not add or remove a row meanwhile. */
+  *rowsOf({ firstRow, keyCount }: Readonly<Ring>): Generator<Row, void, undefined> {
+    for (let row = firstRow, left = keyCount; left > 0; row = this.after(row), left--) {
+      yield row;
+    }
+  }
+
+  private after(row: Row): Row {
+    return this.links.get(2 * row);
+  }
+
+  private before(row: Row): Row {
+    return this.links.get(2 * row + 1);
+  }
+
+  private join(row: Row, next: Row): void {
+    this.links.set(2 * row, next);
+    this.links.set(2 * next + 1, row);
+  }
+}
