@@ -43,7 +43,7 @@ export { longestDelay, ownDisk, unsyncedFor } from "./safety/suspicion.js";
 export { headerOf, isNamed } from "./terms/outbox.js";
 export { createReplica, type ReplicaOptions, type ReplicaState } from "./terms/state.js";
 export { fullDisksSentence } from "./views/disks.js";
-export { smallestMemory } from "./views/memory.js";
+export { isMemoryKnown, smallestMemory } from "./views/memory.js";
 export { riskSentence } from "./views/risk.js";
 export { awaitsVote, isListedAt, unconnectedVoters } from "./views/standing.js";
 export { blockedSentence, type ReplicaStatus, statusOf } from "./views/status.js";

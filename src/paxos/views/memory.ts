@@ -3,7 +3,7 @@ import { buildOfMember } from "../membership/upgrade.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
-import { isVoter } from "../terms/configuration.js";
+import { isVoter, type RosterEntry } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { ReplicaState } from "../terms/state.js";
 
@@ -12,13 +12,31 @@ export type Memory = { readonly address: Address; readonly bytes: number };
 /** The least memory among the other members that are heard and vote, or will; null if none has announced any. */
 export function smallestMemory(state: ReplicaState): Memory | null {
   let smallest: Memory | null = null;
-  for (const entry of hasIdentity(state) ? currentConfiguration(state).roster : []) {
-    const peer = state.peers.get(entry.address);
-    const counts = peer !== undefined && isHeard(state, peer) && (entry.electable || isVoter(currentConfiguration(state), entry.replica));
-    const bytes = counts ? buildOfMember(state, entry)?.memoryBytes : undefined;
+  for (const entry of othersOf(state)) {
+    const bytes = announcedBy(state, entry);
     if (bytes !== undefined && (smallest === null || bytes < smallest.bytes)) {
       smallest = { address: entry.address, bytes };
     }
   }
   return smallest;
+}
+
+/** Whether every member that votes, or will, is heard and has announced its memory. */
+export function isMemoryKnown(state: ReplicaState): boolean {
+  return othersOf(state).every((entry) => announcedBy(state, entry) !== undefined);
+}
+
+function othersOf(state: ReplicaState): readonly RosterEntry[] {
+  if (!hasIdentity(state)) {
+    return [];
+  }
+  const configuration = currentConfiguration(state);
+  return configuration.roster.filter(
+    ({ replica, electable }) => replica !== state.durable.replica && (electable || isVoter(configuration, replica)),
+  );
+}
+
+function announcedBy(state: ReplicaState, entry: RosterEntry): number | undefined {
+  const peer = state.peers.get(entry.address);
+  return peer !== undefined && isHeard(state, peer) ? buildOfMember(state, entry)?.memoryBytes : undefined;
 }

@@ -10,7 +10,7 @@ import type { KvStore } from "../../kv/kv-store.js";
 import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.js";
 import type { Operation } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
-import { smallestMemory } from "../../paxos/replica.js";
+import { isMemoryKnown, smallestMemory } from "../../paxos/replica.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
 import type { Logger } from "../logger.js";
@@ -58,6 +58,8 @@ export class MemoryMonitor {
   private who = "this server";
   /** The memory that the store must fit into. */
   bytes: number;
+  /** Whether no voter may have less. */
+  isKnown = false;
   /** The most data that fits into it. */
   dataBytesMax: number;
 
@@ -135,6 +137,7 @@ export class MemoryMonitor {
     const isOther = smallest !== null && smallest.bytes < config.maxMemoryBytes;
     this.who = isOther ? smallest.address : "this server";
     this.bytes = isOther ? smallest.bytes : config.maxMemoryBytes;
+    this.isKnown = isMemoryKnown(driver.replica);
     this.dataBytesMax = dataBytesWithin(this.bytes);
     this.wantedBytes = this.isFull ? this.wantedBytes : 0;
     this.garbageBytes += DROPPED_BYTES_PER_FREED * Math.max(0, this.storeBytes - memoryBytes);

@@ -33,7 +33,7 @@ export type HousekeepingOptions = {
   readonly driver: Pick<ReplicaDriver, "replica">;
   readonly retention: Retention;
   /** The memory of the smallest server. */
-  readonly memory: { readonly bytes: number };
+  readonly memory: { readonly bytes: number; readonly isKnown: boolean };
   /** Whether this server started without data. */
   readonly isNew: boolean;
   readonly writes: Pick<WriteQueue, "submitOwn">;
@@ -90,11 +90,12 @@ export class Housekeeping {
     this.expireSessions(now, store);
   }
 
-  /** Without a setting, a new cluster gets the quota that its memory allows, and an existing one keeps what it has. */
+  /** Without a setting, a new cluster gets the quota that its memory allows, and the quota rises with that. It never falls. */
   private setQuota(store: KvStore): void {
     const { config, memory, isNew } = this.options;
     const { quotaBytes, quotaCountsHistory: wasNeverSet } = store.stats();
-    const usual = wasNeverSet && isNew ? quotaWithin(memory.bytes) : quotaBytes;
+    const allowed = quotaWithin(memory.bytes);
+    const usual = wasNeverSet && isNew ? allowed : Math.max(quotaBytes, memory.isKnown ? allowed : 0);
     const bytes = config.isSet.quotaBytes ? config.quotaBytes : usual;
     if (wasNeverSet || bytes !== quotaBytes) {
       this.propose({ kind: "setQuota", bytes });
