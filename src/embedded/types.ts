@@ -146,7 +146,7 @@ export type ClusterOptions = {
   readonly windowBytes?: Size;
   /** Memory that this server may use; 0: that of the container or machine. */
   readonly maxMemoryBytes?: Size;
-  /** Maximum size of keys and values, without history; if unset, a new cluster takes less where memory is short. */
+  /** Maximum size of keys and values, without history; if unset, it is less where memory is short. */
   readonly quotaBytes?: Size;
   /** Maximum age of old versions. */
   readonly historyMaxAgeMs?: Duration;
@@ -178,7 +178,7 @@ export type ClusterOptions = {
   readonly minVoters?: number;
   /** The coordinator hands over to a voter with a higher number that keeps up. Default 0. */
   readonly coordinatorPriority?: number;
-  /** Maximum number of client connections; the limit of open files may allow less. */
+  /** Maximum number of client connections; if unset, as many as memory and open files allow. */
   readonly maxConnections?: number;
   /** Calls that one client connection may have open; further ones wait. */
   readonly maxConcurrentStreams?: number;

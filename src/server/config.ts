@@ -197,7 +197,7 @@ export const SETTING_TABLE = {
   quotaBytes: number(
     "bytes",
     [64 * KIB, 2 * GIB, 1024 * GIB],
-    "maximum size of keys and values, without history; if unset, a new cluster takes less where memory is short",
+    "maximum size of keys and values, without history; if unset, it is less where memory is short",
   ),
   historyMaxAgeMs: number("duration", [0, 365 * DAY, 36_500 * DAY], "maximum age of old versions"),
   historyMaxRevisions: number("count", [0, 0, Number.MAX_SAFE_INTEGER], "number of revisions to keep in the history; 0: no limit"),
@@ -216,7 +216,11 @@ export const SETTING_TABLE = {
   stableMs: number("duration", [0, 3000, HOUR], "time until a server that is back may vote (quorum shrinking), or take over by priority"),
   minVoters: number("count", [1, 1, REPLICAS_MAX], "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
   coordinatorPriority: number("count", [0, 0, PRIORITY_MAX], "the coordinator hands over to a voter with a higher number that keeps up"),
-  maxConnections: number("count", [1, 10_000, 1_000_000], "maximum number of client connections; the limit of open files may allow less"),
+  maxConnections: number(
+    "count",
+    [1, 1_000_000, 1_000_000],
+    "maximum number of client connections; if unset, as many as memory and open files allow",
+  ),
   maxConcurrentStreams: number("count", [1, 65_536, 2 ** 32 - 1], "calls that one client connection may have open; further ones wait"),
   idleTimeoutMs: number("duration", [0, 0, 7 * DAY], "idle timeout of client connections; 0: none until max_connections is reached"),
   keepaliveIntervalMs: number("duration", [0, 2 * HOUR, 7 * DAY], "an HTTP/2 client that is silent for this time gets a ping; 0: no pings"),

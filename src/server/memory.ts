@@ -16,6 +16,8 @@ const PAGE_SLACK_BYTES = 12 * MIB;
 const HISTORY_SHARE_MIN = 1 / 8;
 /** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
 const LEASE_BYTES = 2048;
+/** An idle connection takes 18 KB, or 46 KB with TLS. So the most connections take a fifth of the memory, or nearly half. */
+const CONNECTION_BYTES = 100 * 1024;
 /** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
 const SMALL_BYTES = 512 * MIB;
 /** So does any server whose store leaves it less than this. */
@@ -54,11 +56,15 @@ export function historyBytesWithin(memoryBytes: number, liveBytes: number): numb
   return storeBytesWithin(memoryBytes) - Math.min(liveBytes, dataBytesWithin(memoryBytes));
 }
 
+export function connectionsWithinMemory(memoryBytes: number): number {
+  return Math.ceil(memoryBytes / CONNECTION_BYTES);
+}
+
 export function leasesWithin(memoryBytes: number): number {
   return Math.floor(memoryBytes / LEASE_BYTES);
 }
 
-/** The quota of a new cluster, in whole MiB. It leaves history its usual size, or a quarter of the room on a small machine. */
+/** The quota where none is set, in whole MiB. It leaves history its usual size, or a quarter of the room on a small machine. */
 export function quotaWithin(memoryBytes: number): number {
   const room = storeBytesWithin(memoryBytes);
   const bytes = Math.min(dataBytesWithin(memoryBytes), room - Math.min(room / 4, LIMITS.historyMaxBytes.default));

@@ -6,7 +6,7 @@ import { formatBytes } from "../base/quantities.js";
 import { errorText } from "../kv/error.js";
 import { KEY_BYTES_MAX, LEASE_TTL_SECONDS_MAX, LEASES_MAX, SESSIONS_MAX, TXN_OPERATIONS_MAX } from "../kv/limits.js";
 import { LIMITS, type NumberLimit, REPLICAS_MAX } from "../server/config.js";
-import { dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../server/memory.js";
+import { connectionsWithinMemory, dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../server/memory.js";
 import { WRITES_WAITING_MAX } from "../server/requests/write-queue.js";
 
 const PAGE = readFileSync(new URL("../../../docs/LIMITS.md", import.meta.url), "utf8");
@@ -37,7 +37,7 @@ test("sizes, their settings and their errors", () => {
     "time to live of a lease": ["", `${count(LEASE_TTL_SECONDS_MAX)} s`, "", error("lease-ttl-too-large")],
     "writes that wait at one server": ["", count(WRITES_WAITING_MAX)],
     sessions: ["", count(SESSIONS_MAX)],
-    "client connections": range(LIMITS.maxConnections, count),
+    "client connections": ["by memory", count(LIMITS.maxConnections.max)],
     "open calls of a connection": range(LIMITS.maxConcurrentStreams, count),
     members: ["", count(REPLICAS_MAX)],
   };
@@ -49,6 +49,10 @@ test("sizes, their settings and their errors", () => {
 test("what each size of memory holds", () => {
   for (const bytes of [256, 512, 1024, 2048, 4096, 16_384].map((mib) => mib * 2 ** 20)) {
     const sizes = [quotaWithin, dataBytesWithin, storeBytesWithin].map((within) => formatBytes(within(bytes)));
-    assert.deepEqual(cellsOf(formatBytes(bytes)), [...sizes, count(Math.min(LEASES_MAX, leasesWithin(bytes)))]);
+    assert.deepEqual(cellsOf(formatBytes(bytes)), [
+      ...sizes,
+      count(Math.min(LEASES_MAX, leasesWithin(bytes))),
+      count(connectionsWithinMemory(bytes)),
+    ]);
   }
 });

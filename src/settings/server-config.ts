@@ -7,7 +7,7 @@ import { parseAddress } from "../base/address.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../base/quantities.js";
 import { machineMemoryBytes } from "../grpc/machine-memory.js";
 import { LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../server/config.js";
-import { bufferBytes } from "../server/memory.js";
+import { bufferBytes, connectionsWithinMemory } from "../server/memory.js";
 import { connectionsWithin } from "./open-files.js";
 import { checkAll, merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { usualSecretFile } from "./secret-file.js";
@@ -146,9 +146,10 @@ function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY)
   const scalars = Object.fromEntries(checkAll(checks)) as ScalarSettings;
   const { maxKeyBytes, maxRequestBytes, windowBytes, segmentBytes, snapshotEveryBytes } = scalars;
   const maxMemoryBytes = scalars.maxMemoryBytes || machineMemoryBytes();
+  const connections = merged.has("max_connections") ? Number.POSITIVE_INFINITY : connectionsWithinMemory(maxMemoryBytes);
   return {
     ...scalars,
-    maxConnections: Math.min(scalars.maxConnections, connectionsWithin(openFiles)),
+    maxConnections: Math.min(scalars.maxConnections, connections, connectionsWithin(openFiles)),
     maxMemoryBytes,
     keepaliveIntervalMs: scalars.keepaliveTimeoutMs === 0 ? 0 : scalars.keepaliveIntervalMs,
     // A start replays this much, and leaves it behind as garbage.

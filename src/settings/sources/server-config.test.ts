@@ -9,6 +9,7 @@ import { CliError } from "#client";
 import { renderShown } from "../../cli/commands/config-show.js";
 import { startFailure } from "../../cli/commands/server.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";
+import { connectionsWithinMemory } from "../../server/memory.js";
 import { showSettings } from "../server-config.js";
 import { readSources } from "./read-sources.js";
 import { refusal, resolve, THREE, temporaryFile } from "./testing/resolve.js";
@@ -119,7 +120,7 @@ test("defaults", () => {
     quorum: "shrinking",
     join: [],
     electable: true,
-    maxConnections: 10_000,
+    maxConnections: Math.min(99_808, connectionsWithinMemory(machineMemoryBytes())),
     maxConcurrentStreams: 65_536,
     idleTimeoutMs: 0,
     watchProgressMs: 600_000,
@@ -129,7 +130,10 @@ test("defaults", () => {
 
 test("connections leave files for the log, snapshots and other servers; asking for more is answered by a warning", () => {
   const table: readonly (readonly [openFiles: number, asked: string, used: number, warnings: RegExp])[] = [
-    [1_048_576, "", 10_000, /^$/],
+    [1_048_576, "max_memory_bytes:'4GiB'", 41_944, /^$/],
+    [1_048_576, "max_memory_bytes:'256MiB'", 2622, /^$/],
+    [1_048_576, "max_memory_bytes:'256MiB' max_connections:10000", 10_000, /^$/],
+    [20_000, "max_memory_bytes:'4GiB'", 19_808, /^$/],
     [1024, "", 832, /^$/],
     [200, "", 50, /^$/],
     [1024, "max_connections:800", 800, /^$/],
@@ -237,7 +241,7 @@ test("everything can come from the environment, a JSON file or flags", () => {
 
 test("the text of config show is read back as the same configuration", () => {
   const input = { text: `${THREE} fail_rate:0.25 data_dir:'/d/it\\'s' log_format: json quota_bytes:'64MiB'` };
-  const text = renderShown(showSettings({ ...readSources(input.text, {}, {}), workingDir: "/w" }), "text");
+  const text = renderShown(showSettings({ ...readSources(input.text, {}, {}), workingDir: "/w", openFiles: 100_000 }), "text");
   assert.deepEqual(resolve({ text }).config, resolve(input).config);
 });
 
