@@ -31,6 +31,7 @@ export const LOG_CODES = {
   founded: "This server founds a new cluster.",
   founding: "A new cluster has yet to form. Start the servers that it names, with equal lists.",
   halted: "This server was removed, and exits with 78. Reset it to join again.",
+  "history-cut": "History is compacted because of its size. Watchers that are further behind must read again.",
   "join-refused": "A new server may not join. Remove the cause that it names.",
   joined: "This server has become a member.",
   joining: "This server has found a cluster, and asks to join. If it holds a restored snapshot, reset it.",

@@ -1,4 +1,4 @@
-/** Tests, on simulated servers, how quota, history and growth follow the memory, and that an existing cluster keeps its quota. */
+/** Tests, on simulated servers, how quota, history and growth follow the memory. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
@@ -51,7 +51,7 @@ test("the quota of a new cluster fits its memory, and is 2 GiB from 4 GiB of mem
   ok(dataBytesWithin(16 * GIB) > 8 * GIB, "etcd's advised maximum fits into 16 GiB");
 });
 
-test("a cluster keeps its first quota when its memory changes, warns if it cannot fit, and follows a setting", async () => {
+test("the quota follows a setting, rises when that is removed, and never falls with the memory", async () => {
   const config = { isSet: UNSET, maxMemoryBytes: GIB };
   const cluster = await TestCluster.started(1, config);
   await cluster.run(1500);
@@ -62,13 +62,28 @@ test("a cluster keeps its first quota when its memory changes, warns if it canno
     await cluster.start(0);
     await cluster.run(7000);
   };
-  await restart({ maxMemoryBytes: 64 * GIB });
-  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [409 * MIB, ""]);
   await restart({ maxMemoryBytes: 256 * MIB });
   equal(statsOf(cluster).quotaBytes, 409 * MIB);
   match(warningsOf(cluster), /^The quota of 409 MiB does not fit. The 256 MiB of memory of this server hold at most 36.8 MiB of data/);
   await restart({ isSet: { ...UNSET, quotaBytes: true }, quotaBytes: 30 * MIB });
   deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [30 * MIB, ""]);
+  await restart({ isSet: UNSET, maxMemoryBytes: 64 * GIB });
+  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [2 * GIB, ""]);
+});
+
+test("the quota rises with the smallest voter's memory, and not while that voter is away", async () => {
+  const cluster = await TestCluster.started(3, { isSet: UNSET, maxMemoryBytes: 256 * MIB, quorum: "majority" });
+  const quotaAfter = async (index: number, maxMemoryBytes?: number): Promise<number> => {
+    cluster.kill(index);
+    if (maxMemoryBytes !== undefined) {
+      cluster.reconfigure(index, { maxMemoryBytes });
+      await cluster.start(index);
+    }
+    await cluster.run(8000);
+    return statsOf(cluster).quotaBytes / MIB;
+  };
+  await cluster.run(1500);
+  deepEqual([await quotaAfter(0, 4 * GIB), await quotaAfter(1, 4 * GIB), await quotaAfter(2), await quotaAfter(2, GIB)], [31, 31, 31, 409]);
 });
 
 test("every server refuses what a small follower cannot hold; reads, deletes and writes that add nothing go on", async () => {
@@ -137,7 +152,8 @@ for (const [name, config] of Object.entries(RETENTIONS)) {
     await rewrite(cluster, 100);
     ok(statsOf(cluster).historyBytes > 0.8 * MIB && statsOf(cluster).dataBytes <= MIB);
     match(warningsOf(cluster), /History was compacted before its retention was over, .* Raise the memory of the smallest server/);
-    ok(cluster.server(0).counts().retentionCuts > 0);
+    const logged = cluster.logged.filter(({ text }) => text.startsWith("History is compacted up to revision"));
+    deepEqual([cluster.server(0).counts().retentionCuts, logged.length > 0], [logged.length, true]);
   });
 }
 

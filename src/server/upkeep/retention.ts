@@ -74,11 +74,16 @@ export class Retention {
     }
     const target = Math.min(store.revisionLeaving(limit.bytes * (isAsked ? SHARE_KEPT_OF_RETENTION : SHARE_KEPT)), store.revision - 1);
     const surplus = config.historyMaxRevisions > 0 ? store.revision - config.historyMaxRevisions - 1 : 0;
-    if (isAsked && target > Math.max(expired, surplus, store.compactedRevision)) {
-      this.warn(
-        now,
-        `History was compacted before its retention was over, because it exceeded ${formatBytes(limit.bytes)}. Raise ${limit.name}, or keep less.`,
+    if (target > Math.max(expired, surplus, store.compactedRevision)) {
+      const reason = `because it exceeded ${formatBytes(limit.bytes)}`;
+      this.options.log.log(
+        "info",
+        "history-cut",
+        `History is compacted up to revision ${target}, ${reason}: that is what ${limit.name} allows.`,
       );
+      if (isAsked) {
+        this.warn(now, `History was compacted before its retention was over, ${reason}. Raise ${limit.name}, or keep less.`);
+      }
     }
     return target;
   }

@@ -38,8 +38,8 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   "--max-request-bytes 33554432": { maxRequestBytes: 32 * MIB, windowBytes: 32 * MIB, segmentBytes: 64 * MIB },
   "--auto-compaction-retention 2": { historyMaxAgeMs: 7_200_000 },
   "--auto-compaction-retention 1m30s": { historyMaxAgeMs: 90_000 },
-  "--auto-compaction-retention 0": { historyMaxAgeMs: 365 * 24 * 3_600_000 },
-  "--auto-compaction-retention 5 --auto-compaction-mode revision": { historyMaxAgeMs: 365 * 24 * 3_600_000, historyMaxRevisions: 5 },
+  "--auto-compaction-retention 0": { historyMaxAgeMs: 36_500 * 24 * 3_600_000 },
+  "--auto-compaction-retention 5 --auto-compaction-mode revision": { historyMaxAgeMs: 36_500 * 24 * 3_600_000, historyMaxRevisions: 5 },
   "--max-request-bytes 1024": { maxRequestBytes: 1024, maxKeyBytes: 1024 },
   "--max-request-bytes 104857600": {
     maxRequestBytes: 64 * MIB,

@@ -4,6 +4,7 @@
  */
 import type { Environment, Flags } from "#client";
 import { parseDuration } from "../../../base/quantities.js";
+import { LIMITS } from "../../../server/config.js";
 import { checkAll, type RawSettings, SettingError, throwAll } from "../../raw-settings.js";
 import { webOriginOf } from "../../server-addresses.js";
 import { showSettings } from "../../server-config.js";
@@ -147,7 +148,7 @@ function applyDefaults(to: Translation): void {
   }
 }
 
-/** A periodic retention without a unit counts hours, and 0 turns compaction by age off. */
+/** A periodic retention without a unit counts hours, and 0 turns compaction by age off. etcd then keeps all history. */
 function translateCompaction(to: Translation): void {
   const mode = to.valueOr("auto-compaction-mode", "periodic");
   const retention = to.valueOr("auto-compaction-retention", "0");
@@ -158,5 +159,8 @@ function translateCompaction(to: Translation): void {
     throw new SettingError(`${mode.origin.where} is '${mode.text}'; expected periodic or revision`, `${mode.origin.prefix}periodic`);
   } else if (parseDuration(retention.text, { bareIsMs: false }) !== 0) {
     to.set("history_max_age_ms", { ...retention, text: retention.text.replace(/^[\d.]+$/, "$&h") });
+  }
+  if (!to.settings.has("history_max_bytes")) {
+    to.set("history_max_age_ms", { text: `${LIMITS.historyMaxAgeMs.max}ms`, origin: ETCD_DEFAULT });
   }
 }
