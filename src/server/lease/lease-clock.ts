@@ -193,7 +193,7 @@ export class LeaseClock implements LeaseListener {
     return this.timeAt(this.clock.nowMicros()) + ttlSeconds * MICROS_A_SECOND;
   }
 
-  private isLong({ ttlSeconds }: Lease): boolean {
+  isLong({ ttlSeconds }: Lease): boolean {
     return ttlSeconds >= this.timing.longSeconds;
   }
 

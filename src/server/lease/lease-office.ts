@@ -10,7 +10,7 @@ import { LEASE_TIMING, type LeaseTiming } from "../../kv/leases/beats.js";
 import type { Lease } from "../../kv/leases/lease-table.js";
 import type { LeaseId } from "../../kv/model.js";
 import { type Command, encodeCommand } from "../../kv/operations/command.js";
-import type { Address, Micros } from "../../paxos/terms/ids.js";
+import { type Address, type Micros, SLOT_ZERO, type Slot } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import { drawNonce } from "../draws.js";
@@ -19,6 +19,7 @@ import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Reads } from "../requests/reads.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import { BeatKeeper } from "./beat-keeper.js";
+import { endangeredBy } from "./endangered.js";
 import { LeaseClock } from "./lease-clock.js";
 import type { LeaseAnswer, LeaseQuestion } from "./lease-messages.js";
 
@@ -36,7 +37,7 @@ export type LeaseOfficeOptions = {
   readonly leaseTiming?: LeaseTiming | undefined;
   /** Ends the turn with `flush`. */
   readonly driver: Pick<ReplicaDriver, "wantTurn" | "replica">;
-  readonly applier: Pick<Applier, "store">;
+  readonly applier: Pick<Applier, "store" | "unappliedUpTo">;
   readonly reads: Pick<Reads, "read">;
   readonly writes: Pick<WriteQueue, "submitOwn">;
   /** Answers to `to`, null being this server's own clients. */
@@ -44,7 +45,7 @@ export type LeaseOfficeOptions = {
 };
 
 /** Questions that came together. */
-type Asked = { readonly from: Address | null; readonly askedAt: Micros; readonly questions: readonly LeaseQuestion[] };
+type Asked = { readonly from: Address | null; readonly askedAt: Micros; questions: readonly LeaseQuestion[] };
 
 /** An "office" is this server's time as coordinator under one ballot. */
 class Office {
@@ -59,6 +60,8 @@ class Office {
   fresh: Asked[] = [];
   /** Questions whose round is over, and which wait for the log. */
   held: Asked[] = [];
+  /** Questions whose round is over, and which wait for the state to reach a slot. */
+  readonly behind = new Map<readonly Asked[], Slot>();
   /** The number of unanswered questions. */
   waiting = 0;
 
@@ -153,8 +156,13 @@ export class LeaseOffice {
     office.fresh = [];
     this.options.reads.read({
       deadline: this.options.clock.nowMicros() + ROUND_MS_MAX * MICROS_A_MILLI,
-      answer: () => office === this.office && this.settle(office, all),
+      onBehind: (index) => office.behind.set(all, index),
+      answer: () => {
+        office.behind.delete(all);
+        return office === this.office && this.settle(office, all);
+      },
       fail: () => {
+        office.behind.delete(all);
         office.waiting -= countOf(all);
       },
     });
@@ -198,6 +206,7 @@ export class LeaseOffice {
     }
     office.ends.tick();
     this.claim(office);
+    this.renewAhead(office);
     if (office.isInForce && !office.store.isFenced) {
       for (const lease of office.ends.takeOverdue()) {
         this.proposeEnd(office, lease);
@@ -208,6 +217,26 @@ export class LeaseOffice {
       office.waiting -= countOf(office.held) - countOf(recent);
       office.held = recent;
     }
+  }
+
+  /** A large command may take longer than a lease lasts. So renewals pass it, if nothing before them can change their answer (rule L10). */
+  private renewAhead(office: Office): void {
+    const index = [...office.behind.values()].reduce((a, b) => (a > b ? a : b), SLOT_ZERO);
+    const batches = index === SLOT_ZERO ? null : this.options.applier.unappliedUpTo(index);
+    const endangered = batches === null ? "all" : endangeredBy(batches);
+    if (endangered === "all" || !office.isInForce) {
+      return;
+    }
+    const isSafe = ({ lease: id, renews }: LeaseQuestion): boolean => {
+      const lease = office.store.leases.get(id);
+      return renews && lease !== undefined && !office.ends.isLong(lease) && !endangered.has(id);
+    };
+    for (const asked of [...office.behind.keys()].flat()) {
+      const { questions } = asked;
+      asked.questions = questions.filter((question) => !isSafe(question));
+      this.settle(office, [{ ...asked, questions: questions.filter(isSafe) }]);
+    }
+    office.behind.clear();
   }
 
   /** Proposes the take-over, as soon as there is a lease, and again where it was lost or another one came after it. */

@@ -3,7 +3,7 @@
  * The rules are those of PROTOCOL §5.3.
  */
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { utf8Encode } from "../../base/utf8.js";
@@ -347,4 +347,40 @@ test("behind the fence a lease that ran out stays and can be renewed; otherwise 
     await cluster.run(TTL_MS / 2);
     equal(isHeld(cluster, at), renews);
   }
+});
+
+/** The server applies nothing until the result is called, as during a large command. Its turns take time meanwhile. */
+function keepBusy(t: TestContext, cluster: TestCluster, i: number): () => void {
+  const { life, clock, store } = cluster.server(i);
+  t.mock.method(life, "endOfTurn", (work: () => void) => void clock.after(1, work));
+  t.mock.method(store, "continueBatch", () => false);
+  return () => t.mock.restoreAll();
+}
+
+test("renewals are answered, and keep their lease, while the coordinator applies a command for longer than it lasts", async (t) => {
+  const { cluster, at, others } = await withLease(3);
+  await answerTo(cluster, ask(cluster, at, true));
+  const goOn = keepBusy(t, cluster, at);
+  await submit(cluster, present(others[0], "a follower"), { kind: "deleteRange", key: utf8Encode("other") });
+  for (let round = 0; round < 6; round++) {
+    equal(await answerTo(cluster, ask(cluster, round % 3, true, TTL_MS / 4)), TTL_MS / 1000);
+    await cluster.run(TTL_MS / 2);
+  }
+  goOn();
+  await cluster.run(100);
+  deepEqual([isHeld(cluster, at), cluster.coordinator(), cluster.server(at).inUse()["reads"]], [true, at, 0]);
+});
+
+test("a renewal does not pass the revoke of its lease, which a faster server has applied", async (t) => {
+  const { cluster, at, others } = await withLease(3);
+  await answerTo(cluster, ask(cluster, at, true));
+  const goOn = keepBusy(t, cluster, at);
+  const follower = present(others[0], "a follower");
+  await submit(cluster, follower, { kind: "deleteRange", key: utf8Encode("other") });
+  await submit(cluster, follower, { kind: "revokeLease", lease: LEASE });
+  const renewal = ask(cluster, at, true);
+  await cluster.run(500);
+  deepEqual([isHeld(cluster, follower), isHeld(cluster, at), renewal.value], [false, true, undefined]);
+  goOn();
+  equal(await answerTo(cluster, renewal), null);
 });

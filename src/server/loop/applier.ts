@@ -72,6 +72,12 @@ export class Applier {
     return this.queue.length - this.from;
   }
 
+  /** The batches up to `slot` that are not wholly applied; null if some have not been added yet. */
+  unappliedUpTo(slot: Slot): readonly Batch[] | null {
+    const count = slot - this.appliedSlot;
+    return count > this.backlog ? null : this.queue.slice(this.from, this.from + Math.max(0, count)).map(({ batch }) => batch);
+  }
+
   /** The turn of the event loop is over: the next may apply as much again. */
   endTurn(): void {
     this.units = this.options.turnUnits ?? TURN_UNITS;

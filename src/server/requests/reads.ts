@@ -19,6 +19,8 @@ export interface ReadWaiter extends CutOffWaiter {
   readonly isProbe?: true;
   /** Whether the client has stopped waiting; omitted if that cannot be known. Called rarely. */
   isGone?(): boolean;
+  /** The round is over, but the state machine has yet to apply the log up to `index`. */
+  onBehind?(index: Slot): void;
   /** The state machine is recent enough: read it and answer now. May return about how many bytes it has sent. */
   answer(): unknown;
   fail(error: StoreError): void;
@@ -104,6 +106,9 @@ export class Reads {
         this.answer({ index, group });
       } else {
         this.ready.push({ index, group });
+        for (const waiter of group.waiters) {
+          waiter.onBehind?.(index);
+        }
       }
     }
   }
