@@ -18,6 +18,7 @@ import { EarlyReplay } from "../../src/server/lifecycle/early-replay.js";
 import { EXIT_STATUS } from "../../src/server/lifecycle/exit-status.js";
 import { loadServer } from "../../src/server/lifecycle/start.js";
 import type { Logger } from "../../src/server/logger.js";
+import { buffersWithin } from "../../src/server/memory.js";
 import type { Server } from "../../src/server/server.js";
 import { openStorage, type Storage } from "../../src/storage/storage.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
@@ -262,13 +263,16 @@ export class Machine {
       ...(this.isFailing && { failRate: 1 }),
     };
     const config = join.length === 0 ? told : { ...told, replicas: [address], join };
-    const port = network.portOf(host, address);
+    const { waitingBytesMax: most, ...tiny } = this.options.limits?.server ?? {};
+    const buffers = buffersWithin(config.maxMemoryBytes, most === undefined ? {} : { client_writes: most, forwarded_writes: most });
+    const port = network.portOf(host, address, buffers);
     const { server, config: loaded } = await loadServer({
       config,
       sessions,
       replay,
       leaseTiming: this.options.leaseTiming,
-      ...this.options.limits?.server,
+      buffers,
+      ...tiny,
       ...(this.life > 1 && nextChance(this.prng, SLOW_REPLAY.chance) ? this.slowReplay(host) : { clock: this.serverClock(host) }),
       random: { bytes: (count) => this.bytes(count) },
       network: {

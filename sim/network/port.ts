@@ -4,7 +4,7 @@
  */
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
 import type { Build } from "../../src/base/levels.js";
-import { PeerLinks } from "../../src/links/peer-links.js";
+import { PeerLinks, type PeerLinksOptions } from "../../src/links/peer-links.js";
 import { encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Clock } from "../../src/ports/clock.js";
@@ -25,6 +25,7 @@ export type SimPortOptions = {
   readonly suspectMs: number;
   /** The number of the server that has this name. */
   readonly indexOf: (peer: Address) => number;
+  readonly buffers: PeerLinksOptions["buffers"];
   /** From now on the server can be dialled. */
   readonly listen: (port: SimPort) => void;
 };
@@ -35,8 +36,8 @@ export class SimPort extends PeerLinks implements Receiver {
 
   constructor(options: SimPortOptions) {
     const clock = trueTime(options);
-    const { host, self, suspectMs } = options;
-    super({ transport: transportOf(options, clock), clock, suspectMs, self, run: `${host.index} ${host.life}`, log: () => {} });
+    const { host, self, suspectMs, buffers } = options;
+    super({ transport: transportOf(options, clock), clock, suspectMs, self, buffers, run: `${host.index} ${host.life}`, log: () => {} });
     this.sim = options;
     this.host = options.host;
   }

@@ -15,7 +15,7 @@ import type { Speeds } from "../scenario/scenario.js";
 import { type Fabric, Link } from "./link.js";
 import { Names } from "./names.js";
 import { beginNetworkFault } from "./network-faults.js";
-import { SimPort } from "./port.js";
+import { SimPort, type SimPortOptions } from "./port.js";
 
 /** The servers, latencies and limits of a network. */
 export type SimNetworkOptions = {
@@ -62,10 +62,11 @@ export class SimNetwork implements Fabric {
   }
 
   /** The network of one life of a server. It can be dialled once its `start` was called. */
-  portOf(host: Host, self: Address): PeerNetwork {
+  portOf(host: Host, self: Address, buffers?: SimPortOptions["buffers"]): PeerNetwork {
     assert(this.indexes.get(self) === host.index, "a server has its own address");
     return new SimPort({
       fabric: this,
+      buffers,
       host,
       self,
       suspectMs: this.suspectMs,

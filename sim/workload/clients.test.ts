@@ -2,6 +2,7 @@
  * Tests that simulated clients handle each kind of failure correctly. The fake servers share one real store behind the real gate and handlers,
  * and a plan says how each request ends.
  */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { kvService } from "../../src/api/etcd/kv/kv-service.js";
@@ -16,6 +17,7 @@ import { type Command, encodeCommand } from "../../src/kv/operations/command.js"
 import { Store } from "../../src/kv/store.js";
 import type { Input, Operation } from "../../src/linearizability/operation.js";
 import { clusterId, replicaId } from "../../src/paxos/terms/ids.js";
+import { buffersWithin } from "../../src/server/memory.js";
 import type { ReadWaiter } from "../../src/server/requests/reads.js";
 import { StoreError } from "../../src/server/requests/store-error.js";
 import type { WriteNumber, WriteWaiter } from "../../src/server/requests/write.js";
@@ -121,7 +123,10 @@ class Fake implements World {
     const config = { maxRequestBytes: 1 << 20, requestTimeoutMs: 5000, adminFrom: "loopback" } as const;
     const random = { bytes: (count: number) => new Uint8Array(count).fill(1) };
     const logins = { identify: () => ANONYMOUS, lapseOf: () => undefined, hold: () => () => {} };
-    const gate = new Gate({ server, logins, audit: { isOn: false, wantsWrites: false, record: () => {} } }, config);
+    const gate = new Gate(
+      { server, logins, audit: { isOn: false, wantsWrites: false, record: () => {} } },
+      { ...config, openBudget: (used) => buffersWithin(2 ** 40).open("client_calls", used) },
+    );
     const services = gate.handlersOf([...kvService({ server, config }), ...sessionService(server, { ...config, random })]);
     return new ClientPort({ engine, host, clock, services, fail: monitor.fail });
   }

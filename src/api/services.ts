@@ -7,7 +7,6 @@ import { SharedIntake } from "../grpc/terms/shared-intake.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import type { Random } from "../ports/random.js";
 import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
-import { bufferBytes } from "../server/memory.js";
 import type { Server } from "../server/server.js";
 import { etcdServices } from "./etcd/services.js";
 import { type Admission, type BarOptions, barAt } from "./rpc/access.js";
@@ -107,8 +106,7 @@ function barOptionsOf({ server, config, users }: ServicesOptions): BarOptions {
 
 /** Places for probes and operators beyond max_connections. They count towards the open files that a server keeps for itself. */
 const GUESTS_MAX = 8;
-/** What all client connections together may hold: bytes, and at least so many of the largest requests. */
-const HELD_BYTES_MAX = 256 * 1024 * 1024;
+/** All client connections together may always hold so many of the largest requests. */
 const REQUESTS_HELD_MIN = 4;
 /** The large requests of one connection that are at work together: a few batches. */
 const INTAKE_BYTES_MAX = 4 * 1024 * 1024;
@@ -164,10 +162,20 @@ export function clientServices(options: ServicesOptions): ClientServices {
     users: { logins, audit },
   } = options;
   const rpcs = clientRpcs(options);
-  const heldBytesMax = Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes);
+  let heldBytes = 0;
+  const budget = server.buffers.open("connections", () => heldBytes);
+  const limitAt = (bytes: number): number => {
+    heldBytes = bytes;
+    return Math.max(budget.limitBytes(), REQUESTS_HELD_MIN * config.maxRequestBytes);
+  };
+  const heldBytesMax = limitAt(0);
   fitLongAnswers(server, config.maxMemoryBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
-  const gate = new Gate({ server, logins, audit }, config, trafficOf(server));
+  const gate = new Gate(
+    { server, logins, audit },
+    { ...config, openBudget: (used) => server.buffers.open("client_calls", used) },
+    trafficOf(server),
+  );
   return {
     ...gate.handlersOf(rpcs),
     gate,
@@ -179,6 +187,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
       connectionsMax: config.maxConnections,
       concurrentStreamsMax: config.maxConcurrentStreams,
       heldBytesMax,
+      heldBytesMaxAt: limitAt,
       receiveHeldBytesMax: heldBytesMax / 2,
       intakeBytesMax: INTAKE_BYTES_MAX,
       guestsMax: GUESTS_MAX,
@@ -218,8 +227,9 @@ export function paxosServices(
   const rpcs = paxosRpcs(options, peers.exchange);
   // Only servers pass the rules of this port. They are root, whatever name their certificates have.
   const logins = { identify: () => SECRET_HOLDER, lapseOf: () => undefined, hold: () => () => {} };
+  const openBudget = (used: () => number) => server.buffers.open("server_calls", used);
   return {
-    ...new Gate({ server, logins, audit }, { ...config, adminFrom: "loopback" }).handlersOf(rpcs),
+    ...new Gate({ server, logins, audit }, { ...config, adminFrom: "loopback", openBudget }).handlersOf(rpcs),
     limits: {
       messageBytesMax: peers.messageBytesMax,
       streamWindowBytes: PEER_STREAM_WINDOW_BYTES,

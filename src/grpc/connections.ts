@@ -296,12 +296,13 @@ export class Connections {
   /** Adds up what all connections hold, and ends the heaviest until it is allowed. */
   private boundMemory(): void {
     this.looking = false;
-    const { heldBytesMax } = this.options.limits;
+    const { limits } = this.options;
     const weights = [...this.entries].flatMap(([socket, entry]) => {
       const bytes = this.isPeer(entry) ? 0 : weightOf(entry);
       return bytes > 0 ? [{ socket, entry, bytes }] : [];
     });
     let total = weights.reduce((sum, { bytes }) => sum + bytes, 0);
+    const heldBytesMax = limits.heldBytesMaxAt?.(total) ?? limits.heldBytesMax;
     if (total > heldBytesMax) {
       weights.sort((one, other) => other.bytes - one.bytes);
       for (const { socket, entry, bytes } of weights) {

@@ -24,7 +24,7 @@ function streamAt(level: number, bytesMax = 32 * MIB) {
   const owed: Array<() => void> = [];
   const pacer: Pacer = new Pacer({
     clock: { nowMicros: () => seen.now },
-    bytesMax,
+    bytesMax: () => bytesMax,
     encode: (header, message) => {
       const { length } = encodeEnvelope(header, message);
       const send = (from: number, end: number): void => {

@@ -29,7 +29,7 @@ export type Pieces = { readonly length: number; readonly send: (from: number, en
 export type PacerOptions = {
   readonly clock: Pick<Clock, "nowMicros">;
   /** While more than this waits, further messages are dropped. */
-  readonly bytesMax: number;
+  readonly bytesMax: () => number;
   readonly encode: (header: Header, message: Message) => Pieces;
   /** Has `onReceipt` called once the peer has read all that was sent so far. */
   readonly askReceipt: () => void;
@@ -49,7 +49,7 @@ export class Pacer {
   private isWriting = false;
   /** By `nameOf`, oldest first. */
   private readonly waiting = new Map<string, Waiting>();
-  private waitingBytes = 0;
+  waitingBytes = 0;
   /** The oldest of them, once it has begun to leave. */
   private leaving: { readonly pieces: Pieces; from: number } | null = null;
   /** Messages that have left the queue and have no receipt yet, with their ends in the stream. */
@@ -122,7 +122,7 @@ export class Pacer {
   private isFullFor({ kind }: Message, now: Micros): boolean {
     const [, behind] = this.waiting.values(); // the first one is leaving, and may be of any size
     const isLate = kind === "propose" && this.batchBytes === 0 && now - (behind?.since ?? now) > PROPOSE_WAIT_MAX;
-    return isLate || this.waitingBytes > this.options.bytesMax * (kind === "promise" ? PROMISE_SHARE : 1);
+    return isLate || this.waitingBytes > this.options.bytesMax() * (kind === "promise" ? PROMISE_SHARE : 1);
   }
 
   private pump(): void {

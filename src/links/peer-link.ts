@@ -45,6 +45,8 @@ export type PeerLinkOptions = Pick<PeerNameOptions, "peer" | "log"> & {
   /** Tells this process from every other. */
   readonly run: string;
   readonly transport: PeerTransport;
+  /** Less than PEER_QUEUE_BYTES_MAX while memory is short. */
+  readonly queueBytesMax?: () => number;
   readonly clock: Pick<Clock, "nowMicros" | "after">;
   /** How long a server may be silent before the protocol suspects it. Milliseconds. */
   readonly suspectMs: number;
@@ -106,6 +108,10 @@ export class PeerLink {
 
   private get isRight(): boolean {
     return this.answeredRun !== undefined && this.answeredRun === this.heardRun;
+  }
+
+  get waitingBytes(): number {
+    return this.pacer?.waitingBytes ?? 0;
   }
 
   get connected(): boolean {
@@ -239,7 +245,7 @@ export class PeerLink {
     };
     return new Pacer({
       clock,
-      bytesMax: PEER_QUEUE_BYTES_MAX,
+      bytesMax: () => Math.min(PEER_QUEUE_BYTES_MAX, this.options.queueBytesMax?.() ?? PEER_QUEUE_BYTES_MAX),
       encode: (header, message) => {
         const frame = transport.encode(header, message);
         const send = (from: number, end: number): void => {

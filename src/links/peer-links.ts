@@ -2,6 +2,7 @@
  * The streams to and from the other servers. Each server opens one to each other server, and sends only on its own. A message for several
  * peers is encoded once. It must never repeat or judge a message.
  */
+import type { Budget, Budgets } from "../base/budgets.js";
 import { MalformedBytes } from "../base/bytes.js";
 import type { Build } from "../base/levels.js";
 import { decodeEnvelope } from "../paxos/codec/message-codec.js";
@@ -17,6 +18,7 @@ export const FLUSH_MS = 50;
 export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "suspectMs" | "log" | "run"> & {
   /** The address that this server was started with. */
   readonly self: Address;
+  readonly buffers?: Pick<Budgets<"peer_queues">, "open"> | undefined;
 };
 
 /** A stream that another server has opened. One of 0.4.0 or before names neither `to` nor `run`. */
@@ -51,12 +53,15 @@ export class PeerLinks implements PeerNetwork {
   private readonly links = new Map<Address, PeerLink>();
   /** The addresses that this server has gone by. */
   private readonly spellings: Set<string>;
+  /** Each link gets an equal part, so that a slow peer cannot crowd out the others. */
+  private readonly budget: Budget | undefined;
   private clusterId: ClusterId | null = null;
   private events: PeerEvents | null = null;
 
   constructor(options: PeerLinksOptions) {
     this.options = options;
     this.spellings = new Set([options.self]);
+    this.budget = options.buffers?.open("peer_queues", () => [...this.links.values()].reduce((sum, link) => sum + link.waitingBytes, 0));
   }
 
   /** Dials every peer. It does not listen: its owner passes the streams of peers to `accept`. */
@@ -74,6 +79,7 @@ export class PeerLinks implements PeerNetwork {
     const link = new PeerLink({
       ...this.options,
       peer,
+      queueBytesMax: () => (this.budget?.limitBytes() ?? Number.POSITIVE_INFINITY) / this.links.size,
       onConnected: () => this.events?.onConnected(peer),
       onGone: () => this.events?.onGone(peer),
       onTransfer: () => this.events?.onTransfer?.(peer),

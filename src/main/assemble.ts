@@ -2,6 +2,7 @@
  * Puts one server together: sockets, peers and services around the server layer. `synod server` and embedded servers share it.
  * It must never handle a signal, end the process, or make a decision that tests of the layers below cannot see.
  */
+
 import { randomUUID } from "node:crypto";
 import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX } from "../adapters/grpc-peer-transport.js";
 import { lookUp } from "../adapters/name-lookup.js";
@@ -28,6 +29,7 @@ import { loadServer } from "../server/lifecycle/start.js";
 import { until } from "../server/lifecycle/waiting.js";
 import type { Logger } from "../server/logger.js";
 import { buildOf } from "../server/loop/replica-options.js";
+import { buffersWithin } from "../server/memory.js";
 import type { Server } from "../server/server.js";
 import type { Disk } from "./directory/disk.js";
 import { obeyFoundedFile, writeFoundedFile } from "./founded-file.js";
@@ -94,7 +96,9 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   });
   const clock = new NodeClock();
   const security = (refusals: number) => credentials.securityAfter(refusals);
+  const buffers = buffersWithin(given.config.maxMemoryBytes);
   const network = new PeerLinks({
+    buffers,
     transport: grpcPeerTransport({ connect, lookUp, build: buildOf(given.config), security, clock }),
     clock,
     suspectMs: given.config.suspectMs,
@@ -106,6 +110,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     ...given,
     config: obeyFoundedFile(given.config),
     clock,
+    buffers,
     random: new NodeRandom(),
     network: supervisor?.networkOver(network) ?? network,
     storage: disk.storage,

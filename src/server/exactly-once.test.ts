@@ -6,6 +6,7 @@
  * acknowledged is there at the revision that was told, and what was called "not applied" is not there. The schedule comes from a seed,
  * which a failure names.
  */
+
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../sim/testing/test-clock.js";
@@ -20,6 +21,7 @@ import { encodeCommand, encodePlainPut } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
 import { type Address, address } from "../paxos/terms/ids.js";
 import type { Forward, ForwardReply } from "../paxos/terms/message.js";
+import { buffersWithin } from "./memory.js";
 import { RequestMeter } from "./meters/request-meter.js";
 import { Proposals } from "./requests/proposals.js";
 import type { WriteNumber } from "./requests/write.js";
@@ -128,6 +130,7 @@ class Swarm {
   private boot(at: number): Host {
     const canPropose = (): boolean => this.coordinator === at && this.proposed.length < 4;
     const proposals = new Proposals({
+      buffers: buffersWithin(2 ** 40),
       delay: () => 0,
       batchBytes: () => Number.POSITIVE_INFINITY,
       caps: { bytes: 4096, commands: 3 },

@@ -2,6 +2,7 @@
  * How a server divides the memory that it may use (`max_memory_bytes`). These figures differ between servers, so they may refuse a request
  * where it arrives, or make a server propose a command. They must never change what a command does.
  */
+import { Budgets, type Share } from "../base/budgets.js";
 import { LIMITS } from "./config.js";
 
 const MIB = 1024 * 1024;
@@ -25,6 +26,44 @@ const HEADROOM_BYTES = 384 * MIB;
 /** What a replay at full speed needs beside the store. Most of it is read log and dropped pages that V8 has not collected yet. */
 export const REPLAY_HEADROOM_BYTES = 512 * MIB;
 
+/**
+ * Every buffer that callers or peers can fill. Half of the memory for buffers is divided by `parts`, and the other half is lent to those
+ * that need more: at most `mostMib`, and `mostShare` of the server's memory.
+ */
+export const BUFFERS = {
+  connections: { parts: 12, mostMib: 256, mostShare: 1 },
+  client_writes: { parts: 6, mostMib: 64, mostShare: 1 / 32 },
+  watchers: { parts: 4, mostMib: 256, mostShare: 1 },
+  forwarded_writes: { parts: 3, mostMib: 64, mostShare: 1 / 32 },
+  peer_queues: { parts: 3, mostMib: 256, mostShare: 1 },
+  client_calls: { parts: 1, mostMib: 16, mostShare: 1 },
+  server_calls: { parts: 1, mostMib: 16, mostShare: 1 },
+  doubted_writes: { parts: 1, mostMib: 64, mostShare: 1 },
+  audited_writes: { parts: 1, mostMib: 32, mostShare: 1 },
+} as const;
+
+export type BufferName = keyof typeof BUFFERS;
+export type Buffers = Budgets<BufferName>;
+
+/** The memory of all buffers together. */
+export function buffersBytesWithin(memoryBytes: number): number {
+  return bufferBytes(memoryBytes, 1 / 8, 512 * MIB);
+}
+
+/** The budgets of one server. The simulator lowers some of their limits to `mostBytes`. */
+export function buffersWithin(memoryBytes: number, mostBytes: Partial<Record<BufferName, number>> = {}): Buffers {
+  const half = buffersBytesWithin(memoryBytes) / 2;
+  const allParts = Object.values(BUFFERS).reduce((sum, { parts }) => sum + parts, 0);
+  const shares = Object.entries(BUFFERS).map(([name, { parts, mostMib, mostShare }]) => [
+    name,
+    {
+      ownBytes: Math.floor((half * parts) / allParts),
+      mostBytes: mostBytes[name as BufferName] ?? bufferBytes(memoryBytes, mostShare, mostMib * MIB),
+    },
+  ]);
+  return new Budgets(Object.fromEntries(shares) as Record<BufferName, Share>, Math.floor(half));
+}
+
 /** Whether a running server must collect its garbage sooner than V8 would. */
 export function isTight(memoryBytes: number, storeBytes: number): boolean {
   return memoryBytes <= Math.max(SMALL_BYTES, storeBytes + HEADROOM_BYTES);
@@ -37,7 +76,7 @@ export function bufferBytes(memoryBytes: number, share: number, usual: number): 
 
 /** The most bytes of data and history together, counted as the quota counts them. */
 export function storeBytesWithin(memoryBytes: number): number {
-  const left = memoryBytes - PROCESS_BYTES - bufferBytes(memoryBytes, 1 / 8, 512 * MIB);
+  const left = memoryBytes - PROCESS_BYTES - buffersBytesWithin(memoryBytes);
   return Math.floor(Math.max(left * PAGE_SHARE_USED, memoryBytes / 16));
 }
 

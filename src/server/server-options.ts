@@ -8,6 +8,7 @@ import type { Random } from "../ports/random.js";
 import type { Trace } from "../ports/trace.js";
 import type { ServerConfig } from "./config.js";
 import type { Logger } from "./logger.js";
+import type { Buffers } from "./memory.js";
 import type { ServerStorage } from "./storage-port.js";
 
 export type ServerOptions = {
@@ -24,8 +25,8 @@ export type ServerOptions = {
   readonly turnUnits?: number;
   /** The same for one slice of watch events, or of freeing history. */
   readonly sliceUnits?: number;
-  /** The limit on waiting writes, which the simulator lowers. Default: a share of the memory. */
-  readonly waitingBytesMax?: number;
+  /** The memory for buffers, which the server shares with its links and its ports. */
+  readonly buffers: Buffers;
   /** The simulator scales it, for all servers alike. Default: LEASE_TIMING. */
   readonly leaseTiming?: LeaseTiming | undefined;
   /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */

@@ -46,7 +46,7 @@ import { MessageLog } from "./loop/message-log.js";
 import { Pulse } from "./loop/pulse.js";
 import { ReplicaDriver, type ServerEffect } from "./loop/replica-driver.js";
 import { replicaOptions } from "./loop/replica-options.js";
-import { bufferBytes } from "./memory.js";
+import type { Buffers } from "./memory.js";
 import { type Observation, RequestMeter } from "./meters/request-meter.js";
 import { WorkMeter } from "./meters/work-meter.js";
 import { DiskMonitor } from "./monitors/disk-monitor.js";
@@ -65,7 +65,7 @@ import { Reads, type ReadWaiter } from "./requests/reads.js";
 import { RightsNews } from "./requests/rights-news.js";
 import { StoreError } from "./requests/store-error.js";
 import type { WriteNumber, WriteWaiter } from "./requests/write.js";
-import { WRITES_WAITING_BYTES_MAX, type WriteQueue } from "./requests/write-queue.js";
+import type { WriteQueue } from "./requests/write-queue.js";
 import type { ServerOptions } from "./server-options.js";
 import { Backup } from "./snapshots/backup.js";
 import { LogSender } from "./snapshots/log-sender.js";
@@ -74,7 +74,7 @@ import type { ServerCounts, ServerStatus } from "./status.js";
 import { Housekeeping } from "./upkeep/housekeeping.js";
 import { Reclaimer } from "./upkeep/reclaimer.js";
 import { Retention } from "./upkeep/retention.js";
-import { WATCHERS_BYTES_MAX, WatchHub } from "./watch/watch-hub.js";
+import { WatchHub } from "./watch/watch-hub.js";
 
 /** A pause in the writes that is worth a sync of its own for the decided slot. */
 const REST_MS = 1000;
@@ -158,7 +158,6 @@ export class Server {
     });
     const loop = { ...options, life: this.life, driver: this.driver, meter: this.meter, recorder: this.recorder };
     const caps = { bytes: Math.min(config.batchMaxBytes, commandBytesMax(rulesOf(LEVEL_MIN))), commands: config.batchMaxCommands };
-    const waitingBytesMax = given.waitingBytesMax ?? bufferBytes(config.maxMemoryBytes, 1 / 32, WRITES_WAITING_BYTES_MAX);
     this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
     this.memberNews = new MemberNews({ ...loop, replica });
     const batchBytes = (to: Address | null): number =>
@@ -170,7 +169,6 @@ export class Server {
       batchBytes,
       notices: this.notices,
       caps,
-      waitingBytesMax,
       read: (waiter) => this.read(waiter),
     });
     this.writes = this.proposals.writes;
@@ -190,11 +188,7 @@ export class Server {
       onUnreadable: (text) => this.onUnreadable(text),
       isHeld: () => this.watches.isBehind,
     });
-    this.watches = new WatchHub({
-      ...loop,
-      bytesMax: bufferBytes(config.maxMemoryBytes, 1 / 8, WATCHERS_BYTES_MAX),
-      applier: this.applier,
-    });
+    this.watches = new WatchHub({ ...loop, applier: this.applier });
     this.reads = new Reads(this.driver, this.applier, this.meter);
     this.knowledge = new Knowledge({
       server: this,
@@ -464,10 +458,23 @@ export class Server {
     return this.driver.replica;
   }
 
+  get buffers(): Buffers {
+    return this.options.buffers;
+  }
+
   /** What is in use for calls, by name. The simulator demands that all of it is given back when the clients have left. */
   inUse(): Readonly<Record<string, number>> {
     const calls = { reads: this.reads.count, earlyCalls: this.knowledge.count, rightsListeners: this.rights.listeners };
-    return { ...calls, leaseCalls: this.leases.waitingCalls, ...this.writes.inUse(), ...this.watches.inUse(), ...this.store.inUse() };
+    // The audit log follows lost writes for ever.
+    const buffers = this.buffers.usage().flatMap(({ name, usedBytes }) => (name === "audited_writes" ? [] : [[name, usedBytes] as const]));
+    return {
+      ...Object.fromEntries(buffers),
+      ...calls,
+      leaseCalls: this.leases.waitingCalls,
+      ...this.writes.inUse(),
+      ...this.watches.inUse(),
+      ...this.store.inUse(),
+    };
   }
 
   replicaStatus(): ReplicaStatus {
@@ -518,7 +525,7 @@ export class Server {
   counts(): ServerCounts {
     const { meter, work } = this;
     const waiting = { waiting: this.writes.waiting, waitingMs: meter.waitingMs };
-    const limits = { dataBytesMax: this.memory.dataBytesMax, retentionCuts: this.retention.cuts };
+    const limits = { dataBytesMax: this.memory.dataBytesMax, retentionCuts: this.retention.cuts, buffers: this.buffers.usage() };
     const { leases, done } = this.store;
     const { failures } = this.failRate;
     return { ...meter.totals(), ...waiting, ...limits, work, watches: this.watches.counts(), leases: leases.size, done, failures };

@@ -1,6 +1,8 @@
 /** The view that a server has of itself and of the cluster, as a plain value for `synod status`. It comes from memory, also while nothing can be decided. */
+
 import type { KvStats, KvStore } from "../kv/kv-store.js";
 import type { ReplicaStatus } from "../paxos/replica.js";
+import type { Buffers } from "./memory.js";
 import type { RequestTotals } from "./meters/request-meter.js";
 import type { WorkCounts } from "./meters/work-meter.js";
 import type { WatchCounts } from "./watch/watcher.js";
@@ -15,6 +17,7 @@ export type ServerCounts = RequestTotals & {
   readonly dataBytesMax: number;
   /** Compactions by this server that cut a retention short. */
   readonly retentionCuts: number;
+  readonly buffers: ReturnType<Buffers["usage"]>;
   /** Messages that `fail_rate` refused or ignored. */
   readonly failures: number;
   /** Writes without an answer. */

@@ -9,7 +9,7 @@ import type { Command } from "../kv/operations/command.js";
 import { bytes } from "../kv/testing/kit.js";
 import { addUser, idOf, outcomeOf, permit, settingUp } from "../kv/testing/users.js";
 import type { ServerConfig } from "./config.js";
-import { WRITES_WAITING_BYTES_MAX } from "./requests/write-queue.js";
+import { BUFFERS } from "./memory.js";
 import { Backup } from "./snapshots/backup.js";
 import { Watcher } from "./watch/watcher.js";
 
@@ -108,7 +108,7 @@ test("a server that restarts without a quorum knows the last change of rights th
 
 test("writes that wait for a second look at their rights are bounded in bytes", async () => {
   const { cluster, follower } = await withAnn();
-  const large = { ...PUT, value: new Uint8Array(WRITES_WAITING_BYTES_MAX / 32) };
+  const large = { ...PUT, value: new Uint8Array((BUFFERS.doubted_writes.mostMib * 2 ** 20) / 32) };
   const outcomes = Array.from({ length: 33 }, () => begin(cluster, follower, NOBODY, large));
   deepEqual([await outcomes[31]?.(), await outcomes[32]?.()], ["user-empty", "overloaded"]);
   equal(await begin(cluster, follower, NOBODY, large)(), "user-empty");

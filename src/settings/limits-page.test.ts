@@ -6,7 +6,7 @@ import { formatBytes } from "../base/quantities.js";
 import { errorText } from "../kv/error.js";
 import { KEY_BYTES_MAX, LEASE_TTL_SECONDS_MAX, LEASES_MAX, SESSIONS_MAX, TXN_OPERATIONS_MAX } from "../kv/limits.js";
 import { LIMITS, type NumberLimit, REPLICAS_MAX } from "../server/config.js";
-import { connectionsWithinMemory, dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../server/memory.js";
+import { BUFFERS, connectionsWithinMemory, dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../server/memory.js";
 import { WRITES_WAITING_MAX } from "../server/requests/write-queue.js";
 
 const PAGE = readFileSync(new URL("../../../docs/LIMITS.md", import.meta.url), "utf8");
@@ -54,5 +54,13 @@ test("what each size of memory holds", () => {
       count(Math.min(LEASES_MAX, leasesWithin(bytes))),
       count(connectionsWithinMemory(bytes)),
     ]);
+  }
+});
+
+test("the buffers' own shares are half of their memory", () => {
+  const buffers = Object.entries(BUFFERS);
+  const all = 2 * buffers.reduce((sum, [, { parts }]) => sum + parts, 0);
+  for (const [name, { parts, mostMib }] of buffers) {
+    assert.deepEqual(cellsOf(`\`${name}\``).slice(0, 2), [`${parts}/${all}`, `${mostMib} MiB`]);
   }
 });

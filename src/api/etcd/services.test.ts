@@ -22,6 +22,7 @@ import type { Handlers, ServerStream } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../server/config.js";
+import { buffersWithin } from "../../server/memory.js";
 import { randomOf } from "../../server/testing/random-of.js";
 import { Gate } from "../rpc/gate.js";
 import { BackupStreams } from "../rpc/long/backup-streams.js";
@@ -173,7 +174,10 @@ test("a member that has none of the data yet gives no snapshot", async (t) => {
   await cluster.until(() => server.identity !== null);
   cluster.kill(1);
   cluster.kill(2);
-  const gate = new Gate({ server, ...usersOf(server) }, config);
+  const gate = new Gate(
+    { server, ...usersOf(server) },
+    { ...config, openBudget: (used) => buffersWithin(2 ** 40).open("client_calls", used) },
+  );
   const services = gate.handlersOf(snapshotService({ server, config, backups: new BackupStreams(server) }));
   const { call, next } = await open(t, services, "/etcdserverpb.Maintenance/Snapshot");
   call.send(new Uint8Array(0));

@@ -11,6 +11,7 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { Store } from "../../kv/store.js";
 import { storeWith } from "../../kv/testing/users.js";
 import { address } from "../../paxos/terms/ids.js";
+import { buffersWithin } from "../../server/memory.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import { StoreError } from "../../server/requests/store-error.js";
 import { aboutTxn } from "../etcd/kv/kv-service.js";
@@ -45,7 +46,11 @@ function gated(store: Store, identify: AuthContext["logins"]["identify"] = () =>
   const audit = { isOn: true, wantsWrites: false, record: (line: AuditEntry) => void lines.push(line) };
   const guard = { server, logins, audit } as AuthContext;
   const serve = (): void => void heard.push("served");
-  const handlers = new Gate(guard, { adminFrom: "loopback", requestTimeoutMs: 5000 }).handlersOf([
+  const handlers = new Gate(guard, {
+    adminFrom: "loopback",
+    requestTimeoutMs: 5000,
+    openBudget: (used) => buffersWithin(2 ** 40).open("client_calls", used),
+  }).handlersOf([
     raw(KV.method.put, { access: "writer", needs: "caught-up" }, serve),
     raw(KV.method.txn, { access: "writer", needs: "caught-up", about: aboutTxn }, serve),
     streaming(Lease.method.leaseKeepAlive, { access: "writer", needs: "caught-up" }, serve),

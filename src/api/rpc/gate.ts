@@ -4,6 +4,7 @@
  * let a former root act: both wait for a read round.
  */
 
+import type { Budget } from "../../base/budgets.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
@@ -31,10 +32,8 @@ import { kindOfMethod } from "./traffic/requests.js";
 import type { Traffic } from "./traffic/traffic.js";
 import { type AuthContext, type MethodContext, Who } from "./who.js";
 
-/** Requests that wait for their verdict are copies, and anybody can send them. One more may always wait, whatever its size. */
-const WAITING_BYTES_MAX = 16 * 1024 * 1024;
-/** Callers without any proof may use only this much of it, so that they cannot crowd out users. */
-const STRANGERS_BYTES_MAX = WAITING_BYTES_MAX / 16;
+/** Callers without any proof may use only this share of the budget for waiting calls, so that they cannot crowd out users. */
+const STRANGERS_SHARE = 1 / 16;
 /** The memory of a waiting call besides its request. */
 const CALL_BYTES = 1024;
 const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too many calls wait for the check of their rights."));
@@ -44,7 +43,9 @@ const SWEEP_MS = 1000;
 
 type Verdict = Identity | Failure;
 type GatedMethod = MethodContext & Pick<Rpc, "checksEachRequest" | "needs" | "needsQuorum" | "method" | "about">;
-type GateConfig = Pick<ServerConfig, "adminFrom" | "requestTimeoutMs">;
+type GateConfig = Pick<ServerConfig, "adminFrom" | "requestTimeoutMs"> & {
+  readonly openBudget: (usedBytes: () => number) => Budget;
+};
 
 /** A call that cannot begin at once. `then` gets its verdict, exactly once. */
 type Held = {
@@ -62,12 +63,15 @@ export class Gate {
   private readonly guard: AuthContext;
   private readonly adminFrom: AdminFrom;
   private readonly deadlineOf: ReturnType<typeof deadlines>;
+  /** Requests that wait for their verdict are copies, and anybody can send them. One more may always wait, whatever its size. */
   private waitingBytes = 0;
+  private readonly budget: Budget;
   private readonly holders: Poller;
   private readonly traffic: Traffic | undefined;
 
   /** `traffic` counts the calls, if it is given. */
-  constructor(guard: AuthContext, { adminFrom, requestTimeoutMs }: GateConfig, traffic?: Traffic) {
+  constructor(guard: AuthContext, { adminFrom, requestTimeoutMs, openBudget }: GateConfig, traffic?: Traffic) {
+    this.budget = openBudget(() => this.waitingBytes);
     this.traffic = traffic;
     this.guard = guard;
     this.adminFrom = adminFrom;
@@ -77,7 +81,7 @@ export class Gate {
 
   /** What is held for calls; all of it returns to zero when they have ended. */
   inUse(): Readonly<Record<string, number>> {
-    return { gateBytes: this.waitingBytes, heldTokens: this.holders.checks.size };
+    return { heldTokens: this.holders.checks.size };
   }
 
   /** The handlers of `rpcs`, behind the gate. */
@@ -103,9 +107,13 @@ export class Gate {
       count?.(message, responder, stream, userOf(found));
       if (found instanceof Who && this.isClear(door, found)) {
         handler(message, responder, stream, found);
-      } else if (found instanceof Who && this.waitingBytes + message.length > STRANGERS_BYTES_MAX && found.id === NOBODY) {
+      } else if (
+        found instanceof Who &&
+        found.id === NOBODY &&
+        !this.budget.allows((this.waitingBytes + message.length) / STRANGERS_SHARE)
+      ) {
         fail({ responder, stream }, this.refusalOf({ door, message }, found) ?? TOO_MANY);
-      } else if (this.waitingBytes > WAITING_BYTES_MAX && redirect?.waitMs !== 0) {
+      } else if (!this.budget.allows(this.waitingBytes) && redirect?.waitMs !== 0) {
         fail({ responder, stream }, TOO_MANY);
       } else {
         const kept = new Uint8Array(message);

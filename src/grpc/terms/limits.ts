@@ -24,6 +24,8 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly keepAliveTimeoutMs: number;
   /** Bytes held for all connections together, requests and answers; beyond them the connection that holds most is ended. Default: an eighth of the memory that this process may use, at most 256 MiB. */
   readonly heldBytesMax: number;
+  /** Hears what all connections hold, and gives a limit in place of `heldBytesMax`, for a server whose buffers share their memory. */
+  readonly heldBytesMaxAt?: (heldBytes: number) => number;
   /** Milliseconds within which a new connection must have revealed its protocol; else it is closed. Default 10,000. */
   readonly firstBytesMsMax: number;
   /** Bytes of incomplete or paused messages held for one connection, besides one of the largest; the call that exceeds it ends with RESOURCE_EXHAUSTED. Default 64 MiB. */

@@ -23,7 +23,7 @@ export function commandBytesMax({ batchBytesMax }: LevelRules): number {
   return batchBytesMax - 1024;
 }
 
-type Parts = Pick<ServerOptions, "clock" | "finishesUpgrade"> & {
+type Parts = Pick<ServerOptions, "clock" | "finishesUpgrade" | "buffers"> & {
   readonly server: Reader;
   readonly life: Lifecycle;
   readonly driver: ReplicaDriver;
@@ -40,7 +40,7 @@ export class Admission {
 
   constructor(parts: Parts) {
     this.parts = parts;
-    this.secondLooks = new SecondLooks(parts.server);
+    this.secondLooks = new SecondLooks(parts.server, parts.buffers);
   }
 
   submit(command: Command, waiter: WriteWaiter, number: WriteNumber | undefined, caller: Caller): void {

@@ -2,8 +2,10 @@
  * Only so many writes of our clients are under way at once. The others are held back, and their callers take turns. So a caller that asks
  * for little passes one that asks for much, here and at the coordinator, and only the greediest is refused when too many are held.
  */
+import type { Budget } from "../../base/budgets.js";
 import { type Caller, NOBODY } from "../../kv/auth/model.js";
 import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
+import type { Buffers } from "../memory.js";
 import { CallerQueue } from "./caller-queue.js";
 import { isWaiting, type Load, type Write, type WriteWaiter } from "./write.js";
 
@@ -13,8 +15,7 @@ export const WRITES_UNDER_WAY_BYTES_MAX = 8 * 1024 * 1024;
 
 export type HeldWritesOptions = {
   readonly writesMax: number;
-  /** For held writes and those under way together. */
-  readonly bytesMax: number;
+  readonly buffers: Buffers;
   readonly windowBytes: number;
   /** The clients' writes that are under way. */
   readonly underWay: Readonly<Load>;
@@ -26,39 +27,39 @@ export class HeldWrites {
   /** Writes that were settled meanwhile stay until their turn, or until `prune`. */
   private readonly queue = new CallerQueue<Write>();
   private readonly options: HeldWritesOptions;
+  /** For held writes and those under way together. The latter take half of it at most. */
+  private readonly budget: Budget;
   private readonly underWayBytesMax: number;
 
   constructor(options: HeldWritesOptions) {
     this.options = options;
-    this.underWayBytesMax = Math.min(Math.max(WRITES_UNDER_WAY_BYTES_MAX, options.windowBytes), options.bytesMax / 2);
+    this.underWayBytesMax = Math.max(WRITES_UNDER_WAY_BYTES_MAX, options.windowBytes);
+    this.budget = options.buffers.open("client_writes", () => this.queue.bytes + options.underWay.bytes);
   }
 
   get size(): number {
     return this.queue.size;
   }
 
-  get bytes(): number {
-    return this.queue.bytes;
-  }
-
   /** Whether one more write of a client may be under way. */
   get hasRoom(): boolean {
     const { writes, bytes } = this.options.underWay;
-    return writes < WRITES_UNDER_WAY_MAX && bytes < this.underWayBytesMax;
+    return writes < WRITES_UNDER_WAY_MAX && bytes < this.underWayBytesMax && this.budget.allows(2 * bytes + 1);
   }
 
   private get isFull(): boolean {
-    return this.size >= this.options.writesMax || this.bytes >= this.options.bytesMax - this.underWayBytesMax;
+    const limit = this.budget.limitBytes();
+    return this.size >= this.options.writesMax || this.queue.bytes >= limit - Math.min(this.underWayBytesMax, limit / 2);
   }
 
   /** Lets the write wait for its turn. If too many do, the caller that holds the most loses its newest ones. */
   hold(write: Write, waiter: WriteWaiter, user?: Caller): void {
-    const { writesMax, bytesMax, onShed } = this.options;
+    const { writesMax, onShed } = this.options;
     const wasFull = this.isFull;
     this.queue.push(callerOf(waiter, user), write, write.command.length);
     while (wasFull && this.isFull) {
       for (const shed of this.queue.shed().filter(isWaiting)) {
-        onShed(shed, `At most ${writesMax} writes or ${bytesMax} bytes of them may wait, and this caller has the most.`);
+        onShed(shed, `At most ${writesMax} writes or ${this.budget.limitBytes()} bytes of them may wait, and this caller has the most.`);
       }
     }
   }

@@ -1,4 +1,5 @@
 /** When batches are cut, where commands go, and what happens when the coordinator changes, with replica and network played by the test. */
+
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
@@ -10,6 +11,7 @@ import { encodePlainPut } from "../../kv/operations/command.js";
 import { encodeReply, type Reply } from "../../kv/operations/reply.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { Forward, ForwardReply } from "../../paxos/terms/message.js";
+import { buffersWithin } from "../memory.js";
 import { RequestMeter } from "../meters/request-meter.js";
 import { randomOf } from "../testing/random-of.js";
 import { REPLY_BYTES_MAX } from "./forwards.js";
@@ -40,6 +42,7 @@ function harness(nonce = 5n) {
   const rounds: ReadWaiter[] = [];
   const state = { now: 0, room: 1000, turnsWanted: 0, batchBytes: Number.POSITIVE_INFINITY };
   const proposals = new Proposals({
+    buffers: buffersWithin(2 ** 40),
     caps: { bytes: 1 << 20, commands: 4 },
     delay: () => 0,
     batchBytes: () => state.batchBytes,

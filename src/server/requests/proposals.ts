@@ -6,6 +6,7 @@
  * When the coordinator changes, unanswered writes are resent under the same numbers.
  * No write waits longer than the take-over, and none is applied twice.
  */
+
 import { MalformedBytes } from "../../base/bytes.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { BatchBuilder } from "../../kv/operations/batch.js";
@@ -17,6 +18,7 @@ import type { Random } from "../../ports/random.js";
 import type { ServerConfig } from "../config.js";
 import { drawNonce } from "../draws.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
+import type { Buffers } from "../memory.js";
 import type { RequestMeter } from "../meters/request-meter.js";
 import type { Notices } from "../monitors/notices.js";
 import type { Recorder } from "../recording/recorder.js";
@@ -24,7 +26,7 @@ import { ForwardQueries } from "./forward-queries.js";
 import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.js";
 import type { ReadWaiter } from "./reads.js";
 import type { Sent } from "./write.js";
-import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WriteQueue } from "./write-queue.js";
+import { type BatchCaps, WriteQueue } from "./write-queue.js";
 
 /** A Forward that nobody answered for this long is sent again. */
 export const FORWARD_RETRY_MS = 1000;
@@ -50,7 +52,7 @@ export type ProposalsOptions = {
   readonly batchBytes: (to: Address | null) => number;
   /** The longest recent round trip to a voter, with the wait behind data. */
   readonly delay: () => Micros;
-  readonly waitingBytesMax?: number;
+  readonly buffers: Buffers;
   readonly config?: Pick<ServerConfig, "windowBytes">;
   readonly clock: Pick<Clock, "nowMicros">;
   readonly random: Random;
@@ -83,9 +85,9 @@ export class Proposals {
   constructor(options: ProposalsOptions) {
     this.options = options;
     this.replies = new ForwardReplies(options.driver);
-    const { driver, meter, random, waitingBytesMax = WRITES_WAITING_BYTES_MAX } = options;
+    const { driver, meter, random, buffers } = options;
     const windowBytes = options.config?.windowBytes ?? 0;
-    this.writes = new WriteQueue({ nonce: drawNonce(random), driver, replies: this.replies, meter, waitingBytesMax, windowBytes });
+    this.writes = new WriteQueue({ nonce: drawNonce(random), driver, replies: this.replies, meter, buffers, windowBytes });
     this.queries = new ForwardQueries(this.writes, driver);
     this.nextForward = Number(BigInt.asUintN(FORWARD_ID_BITS, drawNonce(options.random)));
   }

@@ -2,14 +2,14 @@
  * Tells calls whether it was their own command that ran under their number, for the audit log. A reply does not say so: it may be the kept
  * reply to another command, and none comes after the deadline, though the write may still be applied.
  */
+import type { Budget } from "../../base/budgets.js";
 import { equalBytes } from "../../base/bytes.js";
 import { NO_SESSION } from "../../kv/model.js";
 import type { Execution, Reply } from "../../kv/operations/reply.js";
+import type { Buffers } from "../memory.js";
 import type { Write, WriteNumber, WriteWaiter } from "./write.js";
 
-/** Of the commands that are followed after their calls failed. The oldest give way: most of them were lost, and never run. */
-const OVERDUE_BYTES_MAX = 32 * 1024 * 1024;
-/** The memory of one besides its command. */
+/** The memory of a command that is followed after its call failed, besides its bytes. */
 const OVERDUE_OVERHEAD_BYTES = 1024;
 
 export type ExpiryListener = (reply: Reply, execution: Execution) => void;
@@ -24,6 +24,12 @@ export class Witnesses {
   private overdueBytes = 0;
   /** Whether anybody has asked. Until then there is nothing to tell. */
   isUsed = false;
+  /** Beyond it the oldest overdue commands give way: most of them were lost, and never run. */
+  private readonly budget: Budget;
+
+  constructor(buffers: Buffers) {
+    this.budget = buffers.open("audited_writes", () => this.overdueBytes);
+  }
 
   /** Calls `listener` for each lease that runs out. No call stands behind that. */
   onExpiry(listener: ExpiryListener): void {
@@ -50,7 +56,7 @@ export class Witnesses {
       this.overdueBytes += command.length + OVERDUE_OVERHEAD_BYTES;
     }
     for (const oldest of this.overdue.keys()) {
-      if (this.overdueBytes <= OVERDUE_BYTES_MAX) {
+      if (this.budget.allows(this.overdueBytes)) {
         break;
       }
       this.take(oldest);

@@ -2,6 +2,7 @@
  * The life of a write from any source: numbers, asking again, deadlines, bounds, sessions that end.
  * Network, log and state machine are played by the test; that all parts together execute once is shown in exactly-once.test.ts.
  */
+
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
@@ -14,13 +15,14 @@ import { BatchBuilder, BatchCursor } from "../../kv/operations/batch.js";
 import { encodeCommand, encodePlainPut } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import { address } from "../../paxos/terms/ids.js";
+import { BUFFERS, buffersWithin } from "../memory.js";
 import { RequestMeter } from "../meters/request-meter.js";
 import { isKept } from "../testing/is-kept.js";
 import { SCAN_WAITING_MIN } from "./abandoned-scan.js";
 import { Arena } from "./arena.js";
 import { readForward } from "./forwards.js";
 import { WRITES_UNDER_WAY_BYTES_MAX, WRITES_UNDER_WAY_MAX } from "./held-writes.js";
-import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WRITES_WAITING_MAX, WriteQueue } from "./write-queue.js";
+import { type BatchCaps, WRITES_WAITING_MAX, WriteQueue } from "./write-queue.js";
 
 const CAPS = { bytes: 1 << 20, commands: 1000 };
 const MANY = { bytes: 1 << 30, commands: 1 << 20 };
@@ -45,11 +47,14 @@ type Call = {
   readonly user?: Caller;
 };
 
+const WRITES_WAITING_BYTES_MAX = BUFFERS.client_writes.mostMib * 2 ** 20;
+
 class World {
   readonly gone = new Set<string>();
   /** The answers to calls, in order: the name of the call and the answer. */
   readonly told: string[] = [];
   readonly writes = new WriteQueue({
+    buffers: buffersWithin(2 ** 40),
     nonce: NONCE,
     driver: { wantTurn: () => {} },
     meter: new RequestMeter(new TestClock()),

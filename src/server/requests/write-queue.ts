@@ -5,6 +5,7 @@
  *
  * A call must never be answered twice. Once its write was sent, it must never be told "not applied", unless the state machine refused it.
  */
+import type { Budget } from "../../base/budgets.js";
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import type { Caller } from "../../kv/auth/model.js";
 import type { KvErrorKind } from "../../kv/error.js";
@@ -14,6 +15,7 @@ import { encodeCommand } from "../../kv/operations/command.js";
 import type { Execution, Reply, ReplySink } from "../../kv/operations/reply.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
+import type { Buffers } from "../memory.js";
 import type { RequestMeter } from "../meters/request-meter.js";
 import { AbandonedRequestScan } from "./abandoned-scan.js";
 import { ARENA_BYTES } from "./arena.js";
@@ -26,9 +28,8 @@ import { numberTaken, StoreError, type StoreErrorCode } from "./store-error.js";
 import { Witnesses } from "./witnesses.js";
 import { type ForwardedCall, isWaiting, type Load, type Sent, type Write, type WriteNumber, type WriteWaiter } from "./write.js";
 
-/** Limits on waiting writes, by count and by bytes. They apply separately to our own clients and to other servers. */
+/** The limit on waiting writes. It applies separately to our own clients and to other servers. */
 export const WRITES_WAITING_MAX = 65_536;
-export const WRITES_WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Calls that repeat a waiting write take no room in the queue, and are refused once this many calls wait. */
 const CALLS_MAX = 2 * WRITES_WAITING_MAX;
 
@@ -38,8 +39,7 @@ export type BatchCaps = { readonly bytes: number; readonly commands: number };
 export type WriteQueueOptions = {
   /** 64 unpredictable bits, by which this server knows the reply to its registration. */
   readonly nonce: bigint;
-  /** Less than WRITES_WAITING_BYTES_MAX where memory is short. */
-  readonly waitingBytesMax?: number;
+  readonly buffers: Buffers;
   /** The replica's window. More than WRITES_UNDER_WAY_BYTES_MAX may be under way if it is wider. */
   readonly windowBytes?: number;
   /** Calls for the end of the turn, in which the queue is sent. */
@@ -55,10 +55,10 @@ const NOBODY: readonly WriteWaiter[] = [];
 const UNNUMBERED: WriteNumber = { session: NO_SESSION, seq: 0, firstUnacked: 0 };
 
 export class WriteQueue implements ReplySink {
-  readonly witnesses = new Witnesses();
+  readonly witnesses: Witnesses;
   private readonly options: WriteQueueOptions;
-  /** The write that crosses this bound is still taken, so that one of any size gets through. */
-  private readonly bytesMax: number;
+  /** The write that crosses its limit is still taken, so that one of any size gets through. */
+  private readonly forwarded: Budget;
   private readonly held: HeldWrites;
   /** Writes to be sent, in this order; those that were settled meanwhile are skipped. */
   private queue: Write[] = [];
@@ -80,10 +80,12 @@ export class WriteQueue implements ReplySink {
 
   constructor(options: WriteQueueOptions) {
     this.options = options;
-    this.bytesMax = options.waitingBytesMax ?? WRITES_WAITING_BYTES_MAX;
+    const { buffers } = options;
+    this.witnesses = new Witnesses(buffers);
+    this.forwarded = buffers.open("forwarded_writes", () => this.ofServers.bytes);
     this.held = new HeldWrites({
       writesMax: WRITES_WAITING_MAX,
-      bytesMax: this.bytesMax,
+      buffers,
       windowBytes: options.windowBytes ?? 0,
       underWay: this.ofClients,
       onShed: (write, why) => this.onShed(write, why),
@@ -99,8 +101,8 @@ export class WriteQueue implements ReplySink {
   inUse(): Readonly<Record<string, number>> {
     const { held, ofClients, ofServers } = this;
     return {
-      ...{ writeCalls: this.calls, heldWrites: held.size, heldBytes: held.bytes },
-      ...{ clientWrites: ofClients.writes, clientBytes: ofClients.bytes, serverWrites: ofServers.writes, serverBytes: ofServers.bytes },
+      ...{ writeCalls: this.calls, heldWrites: held.size },
+      ...{ clientWrites: ofClients.writes, serverWrites: ofServers.writes },
       ...{ queuedWrites: this.queue.length + this.unnumbered.length, writingSessions: this.others.size },
     };
   }
@@ -153,7 +155,10 @@ export class WriteQueue implements ReplySink {
    */
   submitForwarded(asked: readonly ForwardedCommand[], call: ForwardedCall): boolean {
     const fresh = asked.filter(({ session, seq }) => this.find(session, seq) === undefined);
-    if (this.ofServers.writes + fresh.length > WRITES_WAITING_MAX || (fresh.length > 0 && this.ofServers.bytes >= this.bytesMax)) {
+    if (
+      this.ofServers.writes + fresh.length > WRITES_WAITING_MAX ||
+      (fresh.length > 0 && !this.forwarded.allows(this.ofServers.bytes + 1))
+    ) {
       return false;
     }
     const isPart = fresh.length < asked.length; // do not keep the whole message alive for a part of it

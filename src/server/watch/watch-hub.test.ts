@@ -2,6 +2,7 @@
  * Watches over a real state machine, in virtual time. Random watchers follow random commands, held against the reference model: clients take
  * nothing for a while, history is compacted under them, snapshots replace the state. Then the promises one by one.
  */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Model } from "../../../sim/model/model.js";
@@ -17,6 +18,7 @@ import { SESSION_LIMITS } from "../../kv/sessions/session-table.js";
 import { Store } from "../../kv/store.js";
 import { randomCommand, randomKey } from "../../kv/testing/generate.js";
 import { bytes, chunksOf, DEAF, payloadOf, restoreFrom } from "../../kv/testing/kit.js";
+import { buffersWithin } from "../memory.js";
 import { StoreError } from "../requests/store-error.js";
 import type { Interest } from "./interest.js";
 import { REVISIONS_BEHIND_MAX, WatchHub } from "./watch-hub.js";
@@ -42,7 +44,12 @@ class World {
       takesStreams: true,
       absence: () => GONE,
     } as const;
-    this.hub = new WatchHub({ applier: this.applier, life, ...(sliceUnits === undefined ? {} : { sliceUnits }) });
+    this.hub = new WatchHub({
+      buffers: buffersWithin(2 ** 40),
+      applier: this.applier,
+      life,
+      ...(sliceUnits === undefined ? {} : { sliceUnits }),
+    });
   }
 
   /** Applies one batch and tells the hub. */

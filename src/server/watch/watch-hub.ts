@@ -3,11 +3,13 @@
  * Those that keep up share one walk along the end of the history, those that lag share another. Both work in slices, and writes do not wait
  * for them. A client that takes nothing delays nobody: its watcher remembers where it is, and no event waits in memory for it.
  */
+import type { Budget } from "../../base/budgets.js";
 import { SLICE_UNITS } from "../../base/slices.js";
 import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
 import { type Revision, revision } from "../../kv/model.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
+import type { Buffers } from "../memory.js";
 import { StoreError } from "../requests/store-error.js";
 import { CatchUp, mayJoin } from "./catch-up.js";
 import type { Interest } from "./interest.js";
@@ -24,10 +26,9 @@ const WATCHER_UNITS = 1;
 export const REVISIONS_BEHIND_MAX = 10_000;
 
 /**
- * The memory limit for all watchers, and the cost of one besides its keys. Events stay in the history and do not count.
+ * The memory of a watcher besides its keys. Events stay in the history and do not count.
  * A connection may use as much as is still free, so a single one gets half and there is always room for the next.
  */
-export const WATCHERS_BYTES_MAX = 256 * 1024 * 1024;
 const WATCHER_BYTES = 1024;
 
 /** Receives the progress of some watchers; null if none of them is left. */
@@ -38,8 +39,7 @@ type Question = { readonly watchers: ReadonlySet<Watcher>; readonly tell: Tell; 
 export type WatchHubOptions = {
   readonly applier: Pick<Applier, "store">;
   readonly life: Pick<Lifecycle, "after" | "endOfTurn" | "takesStreams" | "absence">;
-  /** Less than WATCHERS_BYTES_MAX where memory is short. */
-  readonly bytesMax?: number;
+  readonly buffers: Buffers;
   /** Less in tests and in the simulator. */
   readonly sliceUnits?: number;
 };
@@ -60,6 +60,7 @@ export class WatchHub {
   private receivers: Iterator<Watcher, undefined> | null = null;
   private questions: Question[] = [];
   private bytes = 0;
+  private readonly budget: Budget;
   /** By connection. */
   private readonly bytesOf = new Map<object, number>();
   /** Events that were given to watchers that keep up. */
@@ -71,6 +72,7 @@ export class WatchHub {
 
   constructor(options: WatchHubOptions) {
     this.options = options;
+    this.budget = options.buffers.open("watchers", () => this.bytes);
     this.sliceUnits = options.sliceUnits ?? TURN_UNITS;
     this.catchUp = new CatchUp({
       store: () => options.applier.store,
@@ -102,7 +104,7 @@ export class WatchHub {
       return life.absence();
     }
     const weight = weightOf(interest);
-    if (weight + (this.bytesOf.get(owner) ?? 0) > (this.options.bytesMax ?? WATCHERS_BYTES_MAX) - this.bytes - weight) {
+    if (weight + (this.bytesOf.get(owner) ?? 0) > this.budget.limitBytes() - this.bytes - weight) {
       const text = "This connection has its share of the watchers that this server can hold: ask another server, or end some of them.";
       return new StoreError("overloaded", "not-applied", text);
     }
@@ -191,7 +193,7 @@ export class WatchHub {
 
   inUse(): Readonly<Record<string, number>> {
     const work = { progressRequests: this.questions.length, catchUps: Number(!this.catchUp.idle) };
-    return { ...work, watchers: this.watchers.size, watcherBytes: this.bytes, watchingConnections: this.bytesOf.size };
+    return { ...work, watchers: this.watchers.size, watchingConnections: this.bytesOf.size };
   }
 
   counts(): WatchCounts {

@@ -14,6 +14,7 @@ import { GrpcServer } from "../../../grpc/server.js";
 import { callerOf } from "../../../grpc/terms/caller.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import { buffersWithin } from "../../../server/memory.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import { WatchHub } from "../../../server/watch/watch-hub.js";
 import type { WatchClient } from "../../../server/watch/watcher.js";
@@ -38,6 +39,7 @@ class World extends StoreBackend {
   withoutCoordinatorMs = 0;
   takesStreams = true;
   readonly watches = new WatchHub({
+    buffers: buffersWithin(2 ** 40),
     applier: { store: this.store },
     life: {
       after: (millis, work) => {

@@ -70,6 +70,16 @@ function store({ status: { store: stats, diskBytes }, counts }: Facts): readonly
     gauge("synod_data_max_bytes", "Data that the memory of the smallest server holds. Above it, writes are refused.", counts.dataBytesMax),
     counter("synod_retention_cuts_total", "Compactions by this server that came before the retention was over.", counts.retentionCuts),
     gauge("synod_store_memory_bytes", "Memory that this server uses for the store.", stats.memoryBytes),
+    gauge(
+      "synod_buffer_bytes",
+      "Memory that a buffer holds.",
+      counts.buffers.map(({ name, usedBytes }) => ({ labels: { buffer: name }, value: usedBytes })),
+    ),
+    gauge(
+      "synod_buffer_max_bytes",
+      "Limit of synod_buffer_bytes. It falls while other buffers hold much.",
+      counts.buffers.map(({ name, limitBytes }) => ({ labels: { buffer: name }, value: limitBytes })),
+    ),
     gauge("synod_disk_bytes", "Bytes in the data directory.", diskBytes),
     gauge("synod_sessions", "Sessions of clients and servers.", stats.sessions),
   ];
