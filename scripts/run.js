@@ -10,6 +10,7 @@ const PROGRAMS = {
     large: ["dist/bench/large/main.js", "much data, large answers and greedy clients"],
     distance: ["dist/bench/distance/main.js", "joining members, and long or thin links"],
     budgets: ["dist/bench/budgets/main.js", "memory, restart and idle cost"],
+    memory: ["dist/bench/memory.js", "the peak of memory under a limit, while a full store is deleted"],
     users: ["dist/bench/users.js", "the cost of users and logins"],
     lease: ["dist/bench/long-lease.js", "a long lease under failovers"],
     snapshot: ["dist/bench/snapshot-file.js", "moving a snapshot from etcd and back"],
