@@ -92,7 +92,7 @@ test("a resend is dropped until its first copy has a receipt", () => {
 });
 
 test("a full queue drops batches, but not the parts of a Promise", () => {
-  const { take, drain, seen } = streamAt(12, MIB);
+  const { take, drain, seen } = streamAt(12, 1000);
   const part = (part: number): Message => {
     const entries = [{ slot: slot(part + 1), acceptedAt: ballot, batch: LARGE }];
     return { kind: "promise", ballot, replyId: { boot: 1, counter: 1 }, decided: slot(0), trimmed: slot(0), part, parts: 2, entries };

@@ -14,8 +14,8 @@ import { LinkWindow } from "./link-window.js";
 /** Only a batch that level 9 does not allow makes a message larger than this. Its servers know no pieces, so they never get one. */
 const WHOLE_BYTES_MAX = rulesOf(LEVEL_MIN).batchBytesMax + 64 * 1024;
 export const PIECE_BYTES_MAX = 256 * 1024;
-/** A Promise is of use only with all its parts, so it may fill the queue this many times over. */
-const PROMISE_SHARE = 16;
+/** A Promise is of use only with all its parts, and those hold no more than the acceptor does anyway. So the queue's limit is not theirs. */
+const PROMISE_BYTES_MAX = 512 * 1024 * 1024;
 /** A Propose does not join a queue that is this far behind. Either a quorum decides without this voter, or the Propose is resent. */
 const PROPOSE_WAIT_MAX: Micros = 3_000_000;
 /** Replies to Forwards up to this size pass the queue, so that their writes are not forwarded again. */
@@ -122,7 +122,7 @@ export class Pacer {
   private isFullFor({ kind }: Message, now: Micros): boolean {
     const [, behind] = this.waiting.values(); // the first one is leaving, and may be of any size
     const isLate = kind === "propose" && this.batchBytes === 0 && now - (behind?.since ?? now) > PROPOSE_WAIT_MAX;
-    return isLate || this.waitingBytes > this.options.bytesMax() * (kind === "promise" ? PROMISE_SHARE : 1);
+    return isLate || this.waitingBytes > (kind === "promise" ? PROMISE_BYTES_MAX : this.options.bytesMax());
   }
 
   private pump(): void {
