@@ -222,9 +222,9 @@ export class LeaseOffice {
   /** A large command may take longer than a lease lasts. So renewals pass it, if nothing before them can change their answer (rule L10). */
   private renewAhead(office: Office): void {
     const index = [...office.behind.values()].reduce((a, b) => (a > b ? a : b), SLOT_ZERO);
-    const batches = index === SLOT_ZERO ? null : this.options.applier.unappliedUpTo(index);
+    const batches = index === SLOT_ZERO || !office.isInForce ? null : this.options.applier.unappliedUpTo(index);
     const endangered = batches === null ? "all" : endangeredBy(batches);
-    if (endangered === "all" || !office.isInForce) {
+    if (endangered === "all") {
       return;
     }
     const isSafe = ({ lease: id, renews }: LeaseQuestion): boolean => {
