@@ -272,7 +272,7 @@ function eightAt(bytes: Uint8Array, at: number): DataView {
 
 /** Reads what `ByteWriter` wrote. `bytes` and `raw` return views into the input, not copies. Throws `MalformedBytes`. */
 export class ByteReader {
-  private readonly input: Uint8Array;
+  readonly input: Uint8Array;
   private at = 0;
 
   constructor(input: Uint8Array) {

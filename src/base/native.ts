@@ -10,8 +10,6 @@ type Builtins = {
   readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
   readonly "node:zlib": { readonly crc32?: (bytes: Uint8Array) => number };
   readonly "node:crypto": { createHash(name: "sha256"): Digest; randomFill(bytes: Uint8Array, done: () => void): void };
-  readonly "node:v8": { setFlagsFromString(flags: string): void; getHeapStatistics(): { readonly used_heap_size: number } };
-  readonly "node:vm": { runInNewContext(code: "gc"): () => void };
 };
 declare const process: { getBuiltinModule?<Name extends keyof Builtins>(name: Name): Builtins[Name] } | undefined;
 
@@ -48,25 +46,6 @@ const COLLECTION_BYTES = 65 * 1024 * 1024;
  */
 export function promptCollection(): void {
   uncleared(COLLECTION_BYTES);
-}
-
-/** A larger heap would stand still for too long. */
-const PAUSED_HEAP_BYTES_MAX = 64 * 1024 * 1024;
-let gc: (() => void) | undefined;
-
-/** Collects garbage at once if the heap is small, and otherwise soon. Large requests leave it faster than small steps free it. */
-export function collectGarbage(): void {
-  const v8 = host?.getBuiltinModule?.("node:v8");
-  if (v8 === undefined || v8.getHeapStatistics().used_heap_size > PAUSED_HEAP_BYTES_MAX) {
-    promptCollection();
-    return;
-  }
-  if (gc === undefined) {
-    v8.setFlagsFromString("--expose-gc");
-    gc = host?.getBuiltinModule?.("node:vm").runInNewContext("gc");
-    v8.setFlagsFromString("--no-expose-gc");
-  }
-  gc?.();
 }
 
 const POLYNOMIAL = 0xedb88320;

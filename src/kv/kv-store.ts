@@ -93,6 +93,8 @@ export interface Restore {
   write(chunk: Uint8Array): void;
   /** Works for about `units` microseconds; true when the chunk was consumed. */
   step(units: number): boolean;
+  /** As `KvStore.fitTo`. */
+  fitTo(memoryBytes: number): void;
   /** Gives the store a whole array of LARGE_PAGE_BYTES, which the caller must not touch again. */
   donate(page: Uint8Array): void;
   /** After the last chunk: verifies counts and state hash and hands out the store. */
@@ -185,6 +187,8 @@ export type KvStats = {
   readonly sessions: number;
   /** Bytes this process allocated for all of it; differs between replicas. */
   readonly memoryBytes: number;
+  /** The part of it that versions have left behind, and that only new versions can use. */
+  readonly idleBytes: number;
 };
 
 export interface KvStore {
@@ -196,6 +200,8 @@ export interface KvStore {
   /** As in `stats`, without the cost of the rest. */
   readonly liveBytes: number;
   readonly isFenced: boolean;
+  /** The keys that a command has changed which is not finished yet. */
+  readonly changesUnderWay: number;
 
   /** Applies a batch of commands to its end, however long that takes. Slots rise. Throws MalformedBytes on a corrupt payload. */
   applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;
@@ -237,6 +243,8 @@ export interface KvStore {
   pinEvents(wanted: EventsWanted): PinnedPairs;
   /** A transaction that cannot write (txn.ts: `mayWrite`), answered from the visible state without a slot. */
   readTxn(txn: TxnRequest): TxnResult | KvError;
+  /** Whether the reads of a transaction may find more pairs than a reply can name. Deleted keys count until they are compacted. */
+  listsTooMuch(txn: TxnRequest): boolean;
   /**
    * The history from revision `from` on, which is above the compacted revision and at most one above the newest.
    * The reader becomes invalid if a compaction overtakes it, unless it `follows`: then its events are kept until it has read them.
@@ -279,8 +287,8 @@ export interface KvStore {
   maintain(units: number): boolean;
   /** While the store is filled as fast as possible, another thread prepares its memory. */
   expectGrowth(isExpected: boolean): void;
-  /** From now on, takes and frees memory in steps that are small beside `memoryBytes`. */
-  fitPagesTo(memoryBytes: number): void;
+  /** From now on, takes and frees memory in steps that are small beside `memoryBytes`, and drops replies that do not fit. */
+  fitTo(memoryBytes: number): void;
   /** The hash of the whole replicated state; equal states have equal hashes. Not while a batch is under way. */
   stateHash(): Hash64;
   stats(): KvStats;

@@ -18,7 +18,7 @@ export const VALUE_BYTES_MAX = 64 * MIB;
 /** The operations of one transaction that every level allows (etcd's default); base/levels.ts has the rest. Also the deepest nesting. */
 export const TXN_OPERATIONS_MAX = 128;
 
-/** The most bytes of pairs that are copied into the reply of one command, and kept in its session. base/levels.ts says what comes of more. */
+/** The most bytes of pairs in a reply that its session keeps. base/levels.ts says what comes of more. */
 export const REPLY_BYTES_MAX = 16 * MIB;
 
 /** The most requests a session may have between its `firstUnacked` and its newest sequence number. */

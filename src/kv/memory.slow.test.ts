@@ -115,7 +115,7 @@ test("large pages are emptied and given up while values grow and shrink", () => 
 test("a small server's store never holds much more than its data, also while pages are emptied", () => {
   const store = Store.empty();
   const prng = seedPrng(7);
-  store.fitPagesTo(256 * PAGE_BYTES);
+  store.fitTo(256 * PAGE_BYTES);
   fill(store, 400, 100_000);
   for (let i = 0; i < 2000; i++) {
     run(store, { kind: "put", key: keyOf(nextInt(prng, 0, 400)), value: new Uint8Array(100_000) });

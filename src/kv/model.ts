@@ -80,11 +80,14 @@ export interface PairList {
   pin(): Pin;
 }
 
+/** A list that knows the bytes of all its keys and values. */
+export type ReplyList = PairList & { readonly pairBytes: number };
+
 /**
- * The result of a command has `list` beside its copies of pairs once its reply is long. The copies end at REPLY_BYTES_MAX; the list is
- * always complete. Only the server that applied the command has it, and only for its first execution.
+ * The result of a command has `list` once its reply is long. The list is complete. The copies beside it may then end after the first
+ * pair, because each takes many times the size of a small pair.
  */
-export type Listed = { readonly list?: PairList };
+export type Listed = { readonly list?: ReplyList };
 
 /**
  * The end of a key range. Absent: just `key`. A single zero byte: every key from `key` on. Otherwise: the keys in [key, rangeEnd).

@@ -65,6 +65,7 @@ import { BatchCursor } from "./operations/batch.js";
 import { type Budget, runToEnd, type Sliced } from "./operations/budget.js";
 import { COMMAND_TAG, decodeCommand, readSignature } from "./operations/command.js";
 import { type ApplyContext, refusal } from "./operations/context.js";
+import { listsTooMuch } from "./operations/listing.js";
 import { PinnedRangeRead, pinEvents } from "./operations/pinned.js";
 import { Quota } from "./operations/quota.js";
 import { checkRange, RangeWork } from "./operations/range.js";
@@ -180,6 +181,10 @@ export class Store implements KvStore {
     return this.context.quota.isFenced;
   }
 
+  get changesUnderWay(): number {
+    return this.work === undefined ? 0 : this.mvcc.log.end - this.workFrom;
+  }
+
   inUse(): Readonly<Record<string, number>> {
     return { pinnedRevisions: this.mvcc.pins.revisions, rowHolds: this.mvcc.holds };
   }
@@ -287,6 +292,10 @@ export class Store implements KvStore {
     return refused ?? runToEnd(this.readBudget, readTxn(this.mvcc, txn, this.context.quota, this.readBudget));
   }
 
+  listsTooMuch(txn: TxnRequest): boolean {
+    return listsTooMuch(this.mvcc, txn);
+  }
+
   history(from: number, follows = false): HistoryReader {
     assert(from > this.compactedRevision && from <= this.revision + 1, "a walk begins within the history that is kept");
     return new HistoryWalk(this.mvcc, from, follows);
@@ -344,8 +353,8 @@ export class Store implements KvStore {
     this.mvcc.versions.slab.expectGrowth(isExpected);
   }
 
-  fitPagesTo(memoryBytes: number): void {
-    this.mvcc.versions.slab.fitPagesTo(memoryBytes);
+  fitTo(memoryBytes: number): void {
+    this.mvcc.fitTo(memoryBytes);
   }
 
   stateHash(withBeats = true): Hash64 {
@@ -399,6 +408,7 @@ export class Store implements KvStore {
       isFenced: quota.isFenced,
       sessions: this.sessions.size,
       memoryBytes: mvcc.memoryBytes,
+      idleBytes: mvcc.versions.idleBytes,
     };
   }
 

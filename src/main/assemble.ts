@@ -115,6 +115,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     network: supervisor?.networkOver(network) ?? network,
     storage: disk.storage,
     replay: disk.replay,
+    memoryLimit: disk.memoryLimit,
     trace: null,
     finishesUpgrade: given.isLocal === true || supervisor != null,
     rootPasswordHash: userParts.rootPasswordHash,

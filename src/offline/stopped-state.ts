@@ -6,7 +6,7 @@ import { slot } from "../paxos/terms/ids.js";
 import { heldValue } from "../paxos/terms/record.js";
 import type { FileSystem } from "../ports/file.js";
 import { takeOrigin } from "../server/lifecycle/origin.js";
-import { applyPiece } from "../server/lifecycle/replay.js";
+import { applyEntries, levelsOf } from "../server/lifecycle/replay.js";
 import { readDirectory } from "../storage/directory/read-directory.js";
 import { stateOf } from "./state.js";
 
@@ -22,7 +22,7 @@ export async function lastStateOf(fileSystem: FileSystem, directory: string): Pr
     const entries = Array.from({ length: last - appliedSlot }, (_, i) => heldValue(durable, slot(appliedSlot + 1 + i)) ?? NOOP_BATCH);
     const configuration = durable.snapshot?.configuration ?? durable.trimmedConfiguration;
     if (configuration !== null) {
-      applyPiece(store, entries, configuration);
+      applyEntries(store, entries, levelsOf(configuration, entries));
     }
     return store;
   } finally {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { TestCluster } from "../../sim/testing/test-cluster.js";
 import { utf8Encode } from "../base/utf8.js";
 import { NO_LEASE, newFound } from "../kv/model.js";
+import { Store } from "../kv/store.js";
 import { slot } from "../paxos/terms/ids.js";
 import { Knowledge, type Stage } from "./knowledge.js";
 import { SILENT_LOGGER } from "./logger.js";
@@ -31,7 +32,8 @@ test("a server knows nothing until it has applied its own log, and says how far 
   const { cluster, follower } = await withFollower();
   await cluster.outcomeOf(cluster.put(follower, "k", "v"));
   const server = cluster.server(follower);
-  const applier = { applied: slot(1), isDropped: false };
+  const applier = { applied: slot(1), isDropped: false, store: Store.empty() };
+  applier.store.skipSlot(1);
   const knowledge = new Knowledge({ server, log: SILENT_LOGGER, replica: server.replicaState, applier, cutOffMs: 0, obstacle: () => null });
   const { decided } = server.replicaState;
   knowledge.onStarted();

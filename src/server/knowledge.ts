@@ -3,6 +3,7 @@
  * It must never report more than the state machine holds: in doubt a call waits, and fails at its deadline.
  */
 import { MICROS_A_MILLI } from "../base/time.js";
+import type { KvStore } from "../kv/kv-store.js";
 import { awaitsVote, isListedAt, type ReplicaState, unconnectedVoters } from "../paxos/replica.js";
 import type { Logger } from "./logger.js";
 import type { Applier } from "./loop/applier.js";
@@ -36,7 +37,7 @@ export type KnowledgeOptions = {
   };
   readonly log: Logger;
   readonly replica: Readonly<ReplicaState>;
-  readonly applier: Pick<Applier, "applied" | "isDropped">;
+  readonly applier: Pick<Applier, "applied" | "isDropped" | "store">;
   /** A server that has had no coordinator for this long is cut off. */
   readonly cutOffMs: number;
   /** Why this server cannot be served by the cluster now; null if nothing is known to stand in the way. */
@@ -96,7 +97,7 @@ export class Knowledge {
       return null;
     }
     if (this.stage === "nothing" && this.options.server.serves) {
-      return replayText(applier.applied, this.ownLogLast);
+      return replayText(applier.store, this.ownLogLast);
     }
     return obstacle() ?? (this.round === "answered" ? AWAITS_VOTE : `This server catches up, and has applied slot ${applier.applied}.`);
   }
@@ -198,8 +199,9 @@ export class Knowledge {
 export const AWAITS_VOTE =
   "This server waits for its vote, which the coordinator gives once it keeps up. If none comes, use `synod member promote`.";
 
-export function replayText(applied: number, last: number): string {
-  return `This server replays its log: slot ${applied} of ${last}.`;
+export function replayText({ appliedSlot, changesUnderWay }: Pick<KvStore, "appliedSlot" | "changesUnderWay">, last: number): string {
+  const changes = changesUnderWay > 0 ? ` A large command has changed ${changesUnderWay} keys so far.` : "";
+  return `This server replays its log: slot ${appliedSlot} of ${last}.${changes}`;
 }
 
 export function loadingText(slot: number): string {

@@ -15,16 +15,11 @@ const PAGE_SHARE_USED = 3 / 4;
 const PAGE_SLACK_BYTES = 12 * MIB;
 /** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
 const HISTORY_SHARE_MIN = 1 / 8;
+const IDLE_SHARE_FREE = 1 / 32;
 /** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
 const LEASE_BYTES = 2048;
 /** An idle connection takes 18 KB, or 46 KB with TLS. So the most connections take a fifth of the memory, or nearly half. */
 const CONNECTION_BYTES = 100 * 1024;
-/** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
-const SMALL_BYTES = 512 * MIB;
-/** So does any server whose store leaves it less than this. */
-const HEADROOM_BYTES = 384 * MIB;
-/** What a replay at full speed needs beside the store. Most of it is read log and dropped pages that V8 has not collected yet. */
-export const REPLAY_HEADROOM_BYTES = 512 * MIB;
 
 /**
  * Every buffer that callers or peers can fill. Half of the memory for buffers is divided by `parts`, and the other half is lent to those
@@ -39,7 +34,7 @@ export const BUFFERS = {
   client_calls: { parts: 1, mostMib: 16, mostShare: 1 },
   server_calls: { parts: 1, mostMib: 16, mostShare: 1 },
   doubted_writes: { parts: 1, mostMib: 64, mostShare: 1 },
-  audited_writes: { parts: 1, mostMib: 32, mostShare: 1 },
+  audited_writes: { parts: 1, mostMib: 32, mostShare: 1 / 128 },
 } as const;
 
 export type BufferName = keyof typeof BUFFERS;
@@ -64,11 +59,6 @@ export function buffersWithin(memoryBytes: number, mostBytes: Partial<Record<Buf
   return new Budgets(Object.fromEntries(shares) as Record<BufferName, Share>, Math.floor(half));
 }
 
-/** Whether a running server must collect its garbage sooner than V8 would. */
-export function isTight(memoryBytes: number, storeBytes: number): boolean {
-  return memoryBytes <= Math.max(SMALL_BYTES, storeBytes + HEADROOM_BYTES);
-}
-
 /** The bound of one kind of buffer: `usual`, or `share` of the memory if that is less. */
 export function bufferBytes(memoryBytes: number, share: number, usual: number): number {
   return Math.min(usual, Math.floor(memoryBytes * share));
@@ -78,6 +68,14 @@ export function bufferBytes(memoryBytes: number, share: number, usual: number): 
 export function storeBytesWithin(memoryBytes: number): number {
   const left = memoryBytes - PROCESS_BYTES - buffersBytesWithin(memoryBytes);
   return Math.floor(Math.max(left * PAGE_SHARE_USED, memoryBytes / 16));
+}
+
+/**
+ * The memory that counts beside `idleBytes`, which deleted keys have left behind. A 32nd may be idle at no cost, because history comes
+ * and goes.
+ */
+export function usableBytesOf(memoryBytes: number, idleBytes: number): number {
+  return memoryBytes - Math.max(0, Math.floor(idleBytes - memoryBytes * IDLE_SHARE_FREE));
 }
 
 /** The most memory that the pages of a store with `bytes` of data and history need. */

@@ -3,6 +3,7 @@ import type { KvStore, Restore } from "../kv/kv-store.js";
 import type { LeaseTiming } from "../kv/leases/beats.js";
 import type { Durable } from "../paxos/terms/record.js";
 import type { Clock } from "../ports/clock.js";
+import type { MemoryLimit } from "../ports/memory-limit.js";
 import type { PeerNetwork } from "../ports/peer-network.js";
 import type { Random } from "../ports/random.js";
 import type { Trace } from "../ports/trace.js";
@@ -27,6 +28,8 @@ export type ServerOptions = {
   readonly sliceUnits?: number;
   /** The memory for buffers, which the server shares with its links and its ports. */
   readonly buffers: Buffers;
+  /** The simulator has none. */
+  readonly memoryLimit?: MemoryLimit | undefined;
   /** The simulator scales it, for all servers alike. Default: LEASE_TIMING. */
   readonly leaseTiming?: LeaseTiming | undefined;
   /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */

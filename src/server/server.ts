@@ -50,6 +50,7 @@ import type { Buffers } from "./memory.js";
 import { type Observation, RequestMeter } from "./meters/request-meter.js";
 import { WorkMeter } from "./meters/work-meter.js";
 import { DiskMonitor } from "./monitors/disk-monitor.js";
+import { LargeCommandMonitor } from "./monitors/large-command-monitor.js";
 import { MemberNews } from "./monitors/member-news.js";
 import { MemoryMonitor } from "./monitors/memory-monitor.js";
 import { Notices } from "./monitors/notices.js";
@@ -115,6 +116,7 @@ export class Server {
   private readonly reclaimer: Reclaimer;
   private readonly disk: DiskMonitor;
   private readonly quota: QuotaMonitor;
+  readonly largeCommand: LargeCommandMonitor;
   private readonly memory: MemoryMonitor;
   private readonly retention: Retention;
   private readonly notices: Notices;
@@ -213,6 +215,7 @@ export class Server {
     this.disk = new DiskMonitor(parts);
     this.admission = new Admission({ ...parts, disk: this.disk, memory: this.memory, changes: this.changes, server: this });
     this.quota = new QuotaMonitor(parts);
+    this.largeCommand = new LargeCommandMonitor(parts);
     this.departure = new Departure({ ...parts, changes: this.changes, endWatches: (why) => this.endWatches(why) });
     this.pulse = new Pulse({
       ...parts,
@@ -246,6 +249,7 @@ export class Server {
 
   /** The event loop's turn ends: its writes become one batch, or go to the coordinator; its reads share one round. */
   private onTurnEnd(mayCut: boolean): boolean {
+    this.options.memoryLimit?.watch();
     this.applier.endTurn();
     this.proposals.cut(mayCut && !this.memory.holdsWrites);
     this.leases.flush();
@@ -501,7 +505,7 @@ export class Server {
         ...config.warnings,
         ...storage.warnings,
         ...replica.warnings,
-        ...[disk, storage.logDamage()?.text].filter((text) => text != null),
+        ...[disk, storage.logDamage()?.text, this.largeCommand.progress].filter((text) => text != null),
         ...this.quota.warnings,
         ...this.memory.warnings,
         ...this.retention.warningsAt(this.nowMicros()),
@@ -513,7 +517,12 @@ export class Server {
   /** Why a write sent to this server would not be answered within `withinMs`; null if it would. */
   async probe(withinMs: number): Promise<string | null> {
     const works = await takesWrites(this, this.meter, withinMs);
-    return works ? null : (this.obstacle() ?? whatIsMissing(this.replicaStatus(), this.applier.applied));
+    return works ? null : (this.obstacle() ?? this.missing());
+  }
+
+  /** Why requests wait. */
+  private missing(): string {
+    return this.largeCommand.progress ?? whatIsMissing(this.replicaStatus(), this.applier.applied);
   }
 
   /** The requests answered since the piece of time `after`, and the writes that wait. */
@@ -537,7 +546,9 @@ export class Server {
   /** See loop/pulse.ts for how often. */
   private onTick(): void {
     const now = this.nowMicros();
-    const missing = (): string => whatIsMissing(this.replicaStatus(), this.applier.applied);
+    const missing = (): string => this.missing();
+    this.options.memoryLimit?.watch();
+    this.largeCommand.tick(now);
     this.disk.tick();
     if (this.watches.isWatched !== this.driver.replica.isEager) {
       this.driver.deliver({ kind: "eager", isEager: this.watches.isWatched });

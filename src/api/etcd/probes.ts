@@ -12,7 +12,7 @@ import type { Server } from "../../server/server.js";
 import { ofStoreError } from "../rpc/terms/etcd-errors.js";
 import { alarmsOf } from "./maintenance/maintenance-service.js";
 
-export type Probed = Pick<Server, "knowledge" | "status" | "isAlive" | "coordinator" | "read" | "readStale" | "nowMicros">;
+export type Probed = Pick<Server, "knowledge" | "status" | "isAlive" | "coordinator" | "read" | "readStale" | "nowMicros" | "largeCommand">;
 
 type HealthQuery = { readonly serializable?: boolean; readonly exclude?: readonly string[] };
 
@@ -26,7 +26,7 @@ export const PROBES: ReadonlyArray<readonly [path: string, checks: readonly Chec
     [
       { name: "data_corruption", run: findCorruption },
       { name: "serializable_read", run: (server) => tryRead(server, true) },
-      { name: "linearizable_read", run: (server) => tryRead(server, false) },
+      { name: "linearizable_read", run: findUnread },
       { name: "non_learner", run: findLearner },
       { name: "voters_connected", run: findUnconnected },
     ],
@@ -64,6 +64,14 @@ export async function tryRead(server: Probed, serializable: boolean): Promise<st
       server[serializable ? "readStale" : "read"]({ deadline, needsCoordinator: true, answer, fail });
     }))
   );
+}
+
+/** Every server applies a large command at about the same time. If it made them unready, new clients would be refused rather than wait. */
+async function findUnread(server: Probed): Promise<string | null> {
+  const isExcused = (): boolean =>
+    server.largeCommand.progress !== null && server.coordinator !== null && server.knowledge.has("caught-up");
+  const flaw = isExcused() ? null : await tryRead(server, false);
+  return isExcused() ? null : flaw;
 }
 
 function findCorruption(server: Probed): string | null {

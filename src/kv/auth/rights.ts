@@ -2,13 +2,16 @@
  * Decides who may do what (PROTOCOL §5.5). Each check returns etcd's refusal, or undefined if the caller may go on, as everybody may
  * while users are off. None depends on which keys exist, except those of leases.
  */
+
 import { unreachable } from "../../base/assert.js";
 import { type KvError, kvError } from "../error.js";
+import type { Listed } from "../model.js";
 import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Operation, type OperationResult, type Pair, type RangeEnd } from "../model.js";
 import type { Sliced } from "../operations/budget.js";
 import type { Command } from "../operations/command.js";
 import type { ApplyContext } from "../operations/context.js";
 import type { Reply } from "../operations/reply.js";
+import { eachPair } from "../operations/reply-pairs.js";
 import type { Auth, Rights } from "./auth-table.js";
 import { type Access, type Caller, FIRST_USER, NOBODY, SERVER, STRANGER } from "./model.js";
 import { covers } from "./ranges.js";
@@ -140,14 +143,21 @@ function* checkLeaseKeys({ auth, caller, mvcc, budget }: ApplyContext, leases: R
 
 /** Whether the caller may still read every pair in a kept reply. */
 export function mayReadReply(auth: Auth, caller: Caller, reply: Reply | OperationResult): boolean {
-  const mayRead = ({ key }: Pair): boolean => checkRange(auth, caller, "read", { key }) === undefined;
+  const mayRead = (copies: readonly Pair[], listed: Listed): boolean => {
+    for (const { key } of eachPair(copies, listed)) {
+      if (checkRange(auth, caller, "read", { key }) !== undefined) {
+        return false;
+      }
+    }
+    return true;
+  };
   switch (reply.kind) {
     case "put":
-      return reply.previous === undefined || mayRead(reply.previous);
+      return reply.previous === undefined || mayRead([reply.previous], reply);
     case "deleteRange":
-      return reply.previous.every(mayRead);
+      return mayRead(reply.previous, reply);
     case "range":
-      return reply.pairs.every(mayRead);
+      return mayRead(reply.pairs, reply);
     case "txn":
       return reply.results.every((result) => mayReadReply(auth, caller, result));
     default:

@@ -78,6 +78,18 @@ export class IndexCursor {
     return leaves.rowAt(this.leaf, this.slot);
   }
 
+  /** The keys in a range that has an end, tombstones included, or `most` if there are more. It visits leaves, not keys. Uses up the cursor. */
+  count(most: number): number {
+    const { leaves } = this.index;
+    this.resume();
+    let count = -this.nextSlot;
+    let leaf = this.nextLeaf;
+    for (; leaf !== this.endLeaf && leaf !== NO_LEAF && count < most; leaf = leaves.next(leaf)) {
+      count += leaves.count(leaf);
+    }
+    return this.exhausted ? 0 : Math.min(most, count + (leaf === NO_LEAF ? 0 : this.endSlot));
+  }
+
   /** Remembers the key of `row`, the last that `next` returned. */
   park(lastKey: Uint8Array): void {
     this.from = lastKey;

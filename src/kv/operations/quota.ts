@@ -33,8 +33,7 @@ export class Quota {
 
   /** Whether the last refused command would be refused again. One huge write does not make a store full that is not nearly so. */
   get isFull(): boolean {
-    const { usedBytes } = this;
-    return usedBytes + this.wantedBytes > this.bytes && usedBytes >= this.bytes * QUOTA_SHARE_HIGH;
+    return isFullFor(this.wantedBytes, { usedBytes: this.usedBytes, bytes: this.bytes });
   }
 
   private get usedBytes(): number {
@@ -90,4 +89,9 @@ export class Quota {
     const row = this.mvcc.readKey(key, this.mvcc.visibleRevision);
     return row === NO_ROW ? 0 : this.mvcc.versions.weightOf(row);
   }
+}
+
+/** Whether a write of `wantedBytes` is refused because the room is full, and not only because that write is huge. */
+export function isFullFor(wantedBytes: number, { usedBytes, bytes }: { readonly usedBytes: number; readonly bytes: number }): boolean {
+  return usedBytes + wantedBytes > bytes && usedBytes >= bytes * QUOTA_SHARE_HIGH;
 }

@@ -7,6 +7,7 @@ import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { errorKindOf, errorNumber, type KvError } from "../error.js";
 import type { DeleteRangeResult, LeaseId, OperationResult, Pair, PutResult, Revision, SessionId, TxnResult } from "../model.js";
 import { leaseId, revision, sessionId } from "../model.js";
+import { bytesOfPairs, readPairs, writePairs } from "./reply-pairs.js";
 
 /** `revision` is the store's after the command. A refusal changed nothing. */
 export type Reply =
@@ -45,21 +46,28 @@ export interface ReplySink {
   onReply(session: SessionId, seq: number, reply: Reply, execution?: Execution | "repeat"): void;
 }
 
-/** Whether a reply has copies of all its pairs. Otherwise it cannot be encoded: see `Listed`. */
-export function isWhole(reply: Reply | OperationResult): boolean {
+/** The bytes of the keys and values in a reply, and `extraBytes` for each pair. */
+export function pairBytesOf(reply: Reply | OperationResult, extraBytes = 0): number {
   switch (reply.kind) {
     case "put":
-      return reply.list === undefined || reply.previous !== undefined;
+      return reply.previous === undefined && reply.list === undefined ? 0 : bytesOfPairs(previousOf(reply), reply, extraBytes);
     case "deleteRange":
-      return reply.list === undefined || reply.list.length === reply.previous.length;
+      return bytesOfPairs(reply.previous, reply, extraBytes);
     case "range":
-      return reply.list === undefined || reply.list.length === reply.pairs.length;
+      return bytesOfPairs(reply.pairs, reply, extraBytes);
     case "txn":
-      return reply.results.every(isWhole);
+      return reply.results.reduce((sum, result) => sum + pairBytesOf(result, extraBytes), 0);
     default:
-      return true;
+      return 0;
   }
 }
+
+function previousOf({ previous }: PutResult): readonly Pair[] {
+  return previous === undefined ? [] : [previous];
+}
+
+/** What the lengths and numbers of a pair usually take at most. */
+const PAIR_EXTRA_BYTES = 24;
 
 const TAG = {
   put: 1,
@@ -77,48 +85,20 @@ const TAG = {
   auth: 32,
 } as const;
 
-function writePair(writer: ByteWriter, pair: Pair): void {
-  writer.bytes(pair.key).bytes(pair.value);
-  writer.varint(pair.createRevision).varint(pair.modRevision).varint(pair.version).big64(pair.lease);
-}
-
-function readPair(reader: ByteReader): Pair {
-  const key = reader.bytes().slice();
-  const value = reader.bytes().slice();
-  const createRevision = revision(reader.varint());
-  const modRevision = revision(reader.varint());
-  return { key, value, createRevision, modRevision, version: reader.varint(), lease: leaseId(reader.big64()) };
-}
-
-function writePairs(writer: ByteWriter, pairs: readonly Pair[]): void {
-  writer.varint(pairs.length);
-  for (const pair of pairs) {
-    writePair(writer, pair);
-  }
-}
-
-function readPairs(reader: ByteReader): readonly Pair[] {
-  const pairs: Pair[] = [];
-  for (let left = reader.varint(); left > 0; left--) {
-    pairs.push(readPair(reader));
-  }
-  return pairs;
-}
-
 /** Nesting is bounded by TXN_OPERATIONS_MAX: each level of a transaction takes from one budget. */
 function writeResult(writer: ByteWriter, result: OperationResult): void {
   writer.u8(TAG[result.kind]).varint(result.revision);
   switch (result.kind) {
     case "put":
-      writePairs(writer, result.previous === undefined ? [] : [result.previous]);
+      writePairs(writer, previousOf(result), result);
       return;
     case "deleteRange":
       writer.varint(result.deleted);
-      writePairs(writer, result.previous);
+      writePairs(writer, result.previous, result);
       return;
     case "range":
       writer.boolean(result.more).varint(result.count);
-      writePairs(writer, result.pairs);
+      writePairs(writer, result.pairs, result);
       return;
     case "txn":
       writer.boolean(result.succeeded).varint(result.results.length);
@@ -132,19 +112,21 @@ function writeResult(writer: ByteWriter, result: OperationResult): void {
 }
 
 function readPut(reader: ByteReader, at: Revision): WriteResult {
-  const previous = readPairs(reader)[0];
+  const [previous] = readPairs(reader).copies;
   return previous === undefined ? { kind: "put", revision: at } : { kind: "put", revision: at, previous };
 }
 
 function readDelete(reader: ByteReader, at: Revision): WriteResult {
   const deleted = reader.varint();
-  return { kind: "deleteRange", revision: at, deleted, previous: readPairs(reader) };
+  const { copies, ...listed } = readPairs(reader);
+  return { kind: "deleteRange", revision: at, deleted, previous: copies, ...listed };
 }
 
 function readRange(reader: ByteReader, at: Revision): OperationResult {
   const more = reader.boolean();
   const count = reader.varint();
-  return { kind: "range", revision: at, more, count, pairs: readPairs(reader) };
+  const { copies, ...listed } = readPairs(reader);
+  return { kind: "range", revision: at, more, count, pairs: copies, ...listed };
 }
 
 function readTxn(reader: ByteReader, at: Revision): WriteResult {
@@ -185,7 +167,7 @@ function readWrite(reader: ByteReader, tag: number, at: Revision): WriteResult |
 
 /** The reply as bytes: for the cache, for snapshots, and for a server that forwards it. */
 export function encodeReply(reply: Reply): Uint8Array {
-  const writer = new ByteWriter(64);
+  const writer = new ByteWriter(64 + pairBytesOf(reply, PAIR_EXTRA_BYTES));
   switch (reply.kind) {
     case "put":
     case "deleteRange":
@@ -221,7 +203,7 @@ export function encodeReply(reply: Reply): Uint8Array {
   return writer.finish();
 }
 
-/** The reply of `bytes`; throws MalformedBytes. */
+/** The reply of `bytes`, which a long one keeps. Throws MalformedBytes. */
 export function decodeReply(bytes: Uint8Array): Reply {
   const reader = new ByteReader(bytes);
   const reply = readReply(reader);

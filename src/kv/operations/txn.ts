@@ -4,7 +4,7 @@
  * writes. A refusal at any point leaves no trace.
  */
 import { assert } from "../../base/assert.js";
-import { isKvError, type KvError } from "../error.js";
+import { isKvError, type KvError, kvError } from "../error.js";
 import {
   type Compare,
   type Operation,
@@ -89,7 +89,7 @@ function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResul
     : writes.listed({ kind: "range", revision: result.revision, pairs, more: result.more, count: result.count }, rows);
 }
 
-/** Runs a transaction whose shape was checked (`checkTxn`). A refusal has changed nothing. */
+/** Runs a transaction whose shape was checked (`checkTxn`). A refusal has changed nothing; "reply-dropped" is none. */
 export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced<OpenResult | KvError> {
   const { mvcc, budget } = writes;
   const steps: Step[] = [];
@@ -98,8 +98,13 @@ export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced
   if (refused !== undefined) {
     return refused;
   }
+  let isWhole = true;
   for (let at = 0; at < steps.length; at++) {
     const { operation, results } = steps[at] as Step;
+    if (operation.kind === "range" && writes.isReplyTooLong) {
+      isWhole = false;
+      continue;
+    }
     const result =
       operation.kind === "put"
         ? writes.put(operation)
@@ -123,7 +128,7 @@ export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced
   }
   writes.commit();
   writes.mvcc.done.txns++;
-  return top;
+  return isWhole ? top : kvError("reply-dropped");
 }
 
 /** Whether either branch, nested ones included, may write. */

@@ -21,9 +21,13 @@ import type { Mvcc } from "../versions/mvcc.js";
 import { Rows } from "../versions/rows.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 import type { Budget, Sliced } from "./budget.js";
+import { COPIES_MAX } from "./reply-pairs.js";
 
 /** From this many bytes on, a reply names its pairs in the store too, so that a slow client holds no copies. */
 const LONG_REPLY_BYTES = 64 * 1024;
+
+/** The most bytes of pairs that are copied for one reply, beside the first of each operation. */
+const COPIED_BYTES_MAX = 1024 * 1024;
 
 /** Filled anew for each pair. */
 const found = newFound();
@@ -36,6 +40,7 @@ export class WriteSet {
   private readonly firstEvent: number;
   private readonly refusesLongReplies: boolean;
   private replyBytes = 0;
+  private replyPairs = 0;
 
   constructor(mvcc: Mvcc, budget: Budget, refusesLongReplies = false) {
     this.refusesLongReplies = refusesLongReplies;
@@ -157,23 +162,35 @@ export class WriteSet {
     this.budget.left -= mvcc.index.writeUnits;
   }
 
+  /**
+   * Whether the reply names more pairs than this server has memory for. No session keeps such a reply, so the rest of the reads may be
+   * left out, although other servers may do them.
+   */
+  get isReplyTooLong(): boolean {
+    return this.replyPairs > this.mvcc.listedMax && this.replyBytes > REPLY_BYTES_MAX;
+  }
+
   /** Counts a pair of the reply, and adds it to `copies` unless the reply has grown too large for that. */
   copy(rows: Rows, index: number, copies: Pair[]): KvError | undefined {
     rows.find(index, found);
     const bytes = found.valueEnd - found.keyFrom;
+    rows.pairBytes += bytes;
     this.replyBytes += bytes;
-    if (this.replyBytes <= REPLY_BYTES_MAX) {
+    this.replyPairs++;
+    if (this.replyBytes > REPLY_BYTES_MAX) {
+      return this.refusesLongReplies ? kvError("reply-too-large", REPLY_BYTES_MAX, this.replyBytes) : undefined;
+    }
+    if (index === 0 || (this.replyPairs <= COPIES_MAX && this.replyBytes <= COPIED_BYTES_MAX)) {
       copies.push(rows.pairAt(index));
       this.budget.left -= 0.6 + bytes / 4096;
-    } else if (this.refusesLongReplies) {
-      return kvError("reply-too-large", REPLY_BYTES_MAX, this.replyBytes);
     }
     return undefined;
   }
 
   /** `result` with what it has of `rows`, once they are counted. */
   listed<const T extends OperationResult>(result: T, rows: Rows | undefined): T {
-    return rows !== undefined && rows.length > 0 && this.replyBytes >= LONG_REPLY_BYTES ? { ...result, list: rows } : result;
+    const isLong = this.replyBytes >= LONG_REPLY_BYTES || this.replyPairs > COPIES_MAX;
+    return rows !== undefined && rows.length > 0 && isLong ? { ...result, list: rows } : result;
   }
 }
 

@@ -1,8 +1,10 @@
 /** Converts replies to and from the form in which sessions cache them: a few numbers if that suffices, otherwise the encoded bytes. */
+
 import { present } from "../../base/assert.js";
 import { errorKindOf, errorNumber, kvError } from "../error.js";
+import { REPLY_BYTES_MAX } from "../limits.js";
 import { revision } from "../model.js";
-import { decodeReply, encodeReply, isWhole, type Reply } from "../operations/reply.js";
+import { decodeReply, encodeReply, pairBytesOf, type Reply } from "../operations/reply.js";
 import { type KeptReply, REPLY_STATE } from "./session.js";
 
 /** Fills `kept` with the form of `reply`; the one object is used over and over. */
@@ -10,11 +12,12 @@ export function keptForm(reply: Reply, kept: KeptReply): void {
   kept.revision = reply.revision;
   kept.detail = 0;
   kept.bytes = undefined;
-  if (!isWhole(reply)) {
+  const pairBytes = pairBytesOf(reply);
+  if (pairBytes > REPLY_BYTES_MAX || (reply.kind === "error" && reply.error.kind === "reply-dropped")) {
     kept.state = REPLY_STATE.dropped;
-  } else if (reply.kind === "put" && reply.previous === undefined) {
+  } else if (reply.kind === "put" && pairBytes === 0) {
     kept.state = REPLY_STATE.put;
-  } else if (reply.kind === "deleteRange" && reply.previous.length === 0) {
+  } else if (reply.kind === "deleteRange" && pairBytes === 0) {
     kept.state = REPLY_STATE.deleteRange;
     kept.detail = reply.deleted;
   } else if (reply.kind === "error" && reply.error.limit === 0 && reply.error.size === 0) {

@@ -178,6 +178,10 @@ export class SnapshotRestore implements Restore {
     }
   }
 
+  fitTo(memoryBytes: number): void {
+    this.mvcc.fitTo(memoryBytes);
+  }
+
   donate(page: Uint8Array): void {
     this.mvcc.versions.slab.donated = page;
   }

@@ -16,6 +16,8 @@ import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
 
 /** The work of visiting one event, in units of a budget. */
 const EVENT_UNITS = 0.2;
+/** A reply names each pair in four bytes, and so takes a sixteenth of the memory at most. */
+const MEMORY_BYTES_PER_LISTED = 64;
 
 export class Mvcc {
   readonly versions = new Versions();
@@ -39,9 +41,16 @@ export class Mvcc {
   keys = 0;
   /** While above zero somebody holds row numbers, and no version may be freed. */
   holds = 0;
+  /** The most pairs that one reply may name. It follows this server's memory, so it must never change what a command does. */
+  listedMax = Number.POSITIVE_INFINITY;
   /** For monitoring only: no part of the replicated state. */
   readonly done = { puts: 0, deletes: 0, txns: 0, leasesGranted: 0, leasesEnded: 0 };
   readonly pins = new Pins(this.freed, this.freedCompacted);
+
+  fitTo(memoryBytes: number): void {
+    this.listedMax = Math.floor(memoryBytes / MEMORY_BYTES_PER_LISTED);
+    this.versions.slab.fitPagesTo(memoryBytes);
+  }
 
   /** Keeps all that can be read now, and the events from revision `from` on, which must still be in memory. */
   pin(from = Number.POSITIVE_INFINITY): Pin {

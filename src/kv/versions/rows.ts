@@ -8,6 +8,8 @@ const ROWS_MIN = 16;
 
 export class Rows implements PairList {
   length = 0;
+  /** Of a reply: the bytes of the keys and values that its command has counted. */
+  pairBytes = 0;
   private readonly mvcc: Mvcc;
   private readonly withValues: boolean;
   private rows = new Uint32Array(ROWS_MIN);

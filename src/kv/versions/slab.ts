@@ -42,6 +42,11 @@ export function recordBytes(keyLength: number, valueLength: number): number {
   return (RECORD_HEADER_BYTES + keyLength + valueLength + 3) & ~3;
 }
 
+/** Whether a server with this much memory uses large pages whole. */
+export function hasLargePages(memoryBytes: number): boolean {
+  return memoryBytes * PAGE_SHARE_MAX >= LARGE_PAGE_BYTES;
+}
+
 /** Below this a loop beats making a view for `set`. */
 const COPY_LOOP_BYTES = 24;
 
@@ -157,7 +162,7 @@ export class Slab {
     }
   }
 
-  /** While growth is expected, each large page has the next one prepared. */
+  /** While growth is expected, each large page that is used whole has the next one prepared. */
   expectGrowth(isExpected: boolean): void {
     this.isGrowing = isExpected;
     this.donated = undefined;
@@ -192,7 +197,7 @@ export class Slab {
 
   private newPage(bytes: number): Page {
     const { donated } = this;
-    if (this.isGrowing && !this.isPreparing && bytes === LARGE_PAGE_BYTES) {
+    if (this.isGrowing && !this.isPreparing && Math.min(bytes, this.pageBytesMax) === LARGE_PAGE_BYTES) {
       this.isPreparing = true;
       touchElsewhere(bytes, (page) => {
         this.isPreparing = false;

@@ -1,8 +1,10 @@
 /** Opens the data directory of a server and finds out which server it belongs to. It must never start anything. */
+import { Collector } from "../../adapters/collector.js";
 import { NodeClock } from "../../adapters/node-clock.js";
 import { NodeRandom } from "../../adapters/node-random.js";
 import { UNASSIGNED } from "../../paxos/terms/ids.js";
 import type { FileSystem } from "../../ports/file.js";
+import type { MemoryLimit } from "../../ports/memory-limit.js";
 import type { ServerConfig } from "../../server/config.js";
 import { newestConfiguration, ownerOf } from "../../server/lifecycle/directory-checks.js";
 import { EarlyReplay, type EarlyReplayOptions } from "../../server/lifecycle/early-replay.js";
@@ -20,6 +22,7 @@ export type Disk = {
   readonly storage: Storage;
   /** It may have loaded the state while the log was read. */
   readonly replay: EarlyReplay;
+  readonly memoryLimit: MemoryLimit;
   /** The Paxos address of the server that wrote it; null if it holds no data yet. */
   readonly owner: string | null;
   /** Whether the store is in the folder `member`. */
@@ -82,7 +85,8 @@ async function open(config: ServerConfig, fileSystem: FileSystem, onProgress: On
     early = failure;
   };
   const clock = new NodeClock();
-  const replay = new EarlyReplay({ clock, onProgress, memoryBytes: config.maxMemoryBytes });
+  const memoryLimit = new Collector(config.maxMemoryBytes);
+  const replay = new EarlyReplay({ clock, onProgress, memoryLimit });
   const storage = await openStorage({
     fileSystem,
     clock,
@@ -96,6 +100,7 @@ async function open(config: ServerConfig, fileSystem: FileSystem, onProgress: On
   return {
     storage,
     replay,
+    memoryLimit,
     owner: ownerOf(storage.durable),
     onFailure(listener) {
       report = listener;

@@ -3,16 +3,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
 import { Store } from "../../kv/store.js";
-import { bytes, chunksOf, payloadOf } from "../../kv/testing/kit.js";
+import { bytes, chunksOf, payloadOf, run } from "../../kv/testing/kit.js";
 import { commandsBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
 import { slot } from "../../paxos/terms/ids.js";
 import { lastStored, type WalRecord } from "../../paxos/terms/record.js";
 import { segmentName, snapshotName } from "../../storage/directory/layout.js";
 import { BLOCK_BYTES } from "../../storage/limits.js";
 import { commit, DIRECTORY, IDENTITY, openWorld, snapshotBase, trimTo } from "../../storage/testing/storage-world.js";
+import { replayText } from "../knowledge.js";
 import { EarlyReplay } from "./early-replay.js";
 import { loadStore } from "./load-store.js";
-import { applyEntries, replayStored } from "./replay.js";
+import { applyEntries, applyPiece, replayStored } from "./replay.js";
 
 const SLOTS = 40;
 const SNAPSHOT_SLOT = 9;
@@ -66,7 +67,7 @@ test("the store is the one that a second reading gives, with a snapshot and with
     const { storage, store, progress } = await start(await diskOf(shape));
     const { snapshot } = storage.durable;
     const second = snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
-    await replayStored(second, storage, DIRECTORY);
+    await replayStored(second, storage, DIRECTORY, { clock: { endOfTurn: (resume) => resume() } });
     assert.ok(second.appliedSlot > 2 * SNAPSHOT_SLOT);
     assert.deepEqual([store?.appliedSlot, store?.stateHash()], [second.appliedSlot, second.stateHash()]);
     assert.match(progress(), new RegExp(`^This server replays its log: slot ${second.appliedSlot} of [34]\\d`));
@@ -117,4 +118,21 @@ test("a large segment is applied over several turns", async () => {
   await storage.close();
   const { store, turns } = await start(disk, segmentBytes);
   assert.deepEqual([store?.appliedSlot, turns], [8, 1]);
+});
+
+test("a replay lets probes in during one large delete, and tells how far that is", async () => {
+  const store = Store.empty();
+  for (let i = 0; i < 100_000; i++) {
+    run(store, { kind: "put", key: bytes(`k${i}`), value: bytes("") });
+  }
+  const command = { kind: "deleteRange", key: bytes("k"), rangeEnd: bytes("l") } as const;
+  const told: string[] = [];
+  const endOfTurn = (resume: () => void): void => {
+    told.push(replayText(store, 100_001));
+    resume();
+  };
+  const piece = [commandsBatch(payloadOf([{ session: 0, seq: 1, firstUnacked: 0, command }]))];
+  await applyPiece(store, piece, snapshotBase(1).configuration, { clock: { endOfTurn } });
+  assert.match(told[0] ?? "", /slot 100000 of 100001. A large command has changed \d{5} keys so far/);
+  assert.equal(store.stats().keys, 0);
 });

@@ -11,18 +11,15 @@ import { Store } from "../../kv/store.js";
 import type { Configuration } from "../../paxos/terms/configuration.js";
 import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import { type Durable, durableDecided, heldValue, lastStored } from "../../paxos/terms/record.js";
-import type { Clock } from "../../ports/clock.js";
 import type { LogFollower } from "../../ports/log-follower.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
 import { loadingText, replayText } from "../knowledge.js";
 import { loadStore } from "./load-store.js";
 import { takeOrigin } from "./origin.js";
-import { applyPiece, pieceOf, stayWithin } from "./replay.js";
+import { applyPiece, pause, pieceOf, type ReplayParts } from "./replay.js";
 
-export type EarlyReplayOptions = {
-  readonly clock: Pick<Clock, "endOfTurn">;
+export type EarlyReplayOptions = ReplayParts & {
   readonly sessions?: SessionLimits | undefined;
-  readonly memoryBytes?: number;
   /** Told at each stage how to ask for its progress. */
   readonly onProgress?: ((progress: () => string) => void) | undefined;
 };
@@ -69,14 +66,17 @@ export class EarlyReplay implements LogFollower {
   }
 
   private async load(outlook: () => Durable, snapshots: Pick<SnapshotStore, "chunks">): Promise<Attempt> {
-    const { sessions, onProgress } = this.options;
+    const { sessions, onProgress, memoryLimit } = this.options;
     const expected = outlook();
     const { snapshot, trimmedConfiguration } = expected;
     const configuration = present(snapshot?.configuration ?? trimmedConfiguration, "a log with values has a configuration");
     const base = snapshot?.index ?? 0;
     onProgress?.(() => loadingText(base));
-    const store = snapshot === null ? Store.empty(sessions) : await loadStore(snapshots, snapshot, Store.restore(sessions));
-    onProgress?.(() => replayText(Math.max(base, this.applied), durableDecided(expected)));
+    const store =
+      snapshot === null ? Store.empty(sessions) : await loadStore(snapshots, snapshot, Store.restore(sessions), { memoryLimit });
+    onProgress?.(() =>
+      replayText(this.attempt?.store ?? { appliedSlot: Math.max(base, this.applied), changesUnderWay: 0 }, durableDecided(expected)),
+    );
     takeOrigin(store, expected);
     store.expectGrowth(true);
     return { store, base, digests: [], configuration };
@@ -84,7 +84,6 @@ export class EarlyReplay implements LogFollower {
 
   private async apply(attempt: Attempt, durable: Durable, decided: Slot): Promise<Attempt> {
     const { store, digests } = attempt;
-    stayWithin(store, this.options.memoryBytes);
     // Only commands are left on disk. The replica applies whatever follows the last of them.
     let last = decided;
     while (last > store.appliedSlot && heldValue(durable, last)?.kind !== "commands") {
@@ -92,11 +91,11 @@ export class EarlyReplay implements LogFollower {
     }
     while (store.appliedSlot < last) {
       const piece = pieceOf(durable, slotOf(store.appliedSlot + 1), last);
-      attempt.configuration = applyPiece(store, piece, attempt.configuration);
+      attempt.configuration = await applyPiece(store, piece, attempt.configuration, this.options);
       digests.push(...piece.map(({ digest }) => digest));
       this.applied = store.appliedSlot;
       if (store.appliedSlot < last) {
-        await new Promise<void>((resolve) => this.options.clock.endOfTurn(resolve)); // a segment may be large, and probes want answers
+        await pause(this.options); // a segment may be large, and probes want answers
       }
     }
     return attempt;

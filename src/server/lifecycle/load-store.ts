@@ -3,22 +3,30 @@ import { EMPTY_BYTES } from "../../base/bytes.js";
 import { uncleared } from "../../base/native.js";
 import { LONG_SLICE_UNITS } from "../../base/slices.js";
 import type { KvStore, Restore } from "../../kv/kv-store.js";
-import { LARGE_PAGE_BYTES } from "../../kv/versions/slab.js";
+import { hasLargePages, LARGE_PAGE_BYTES } from "../../kv/versions/slab.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
+import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
 
 /** Lets requests in between two slices of work. A server that is starting has none, and needs no slices. */
 type Pause = () => Promise<void>;
+
+type LoadOptions = { readonly pause?: Pause; readonly memoryLimit?: MemoryLimit | undefined };
 
 /** Fills `restore` with all chunks of the snapshot. Throws what the storage or the state machine finds wrong. */
 export async function loadStore(
   snapshots: Pick<SnapshotStore, "chunks">,
   meta: SnapshotMeta,
   restore: Restore,
-  pause?: Pause,
+  { pause, memoryLimit = NO_MEMORY_LIMIT }: LoadOptions = {},
 ): Promise<KvStore> {
-  const pages = meta.bytes > LARGE_PAGE_BYTES ? new ReadPages() : undefined;
-  return await loadChunks(snapshots.chunks(meta.index, pages?.roomFor), restore, pages, pause);
+  restore.fitTo(memoryLimit.bytes);
+  const pages = meta.bytes > LARGE_PAGE_BYTES && hasLargePages(memoryLimit.bytes) ? new ReadPages() : undefined;
+  const roomFor = (bytes: number): Uint8Array => {
+    memoryLimit.watch();
+    return pages?.roomFor(bytes) ?? uncleared(bytes);
+  };
+  return await loadChunks(snapshots.chunks(meta.index, roomFor), restore, pages, pause);
 }
 
 /** The same from any source. It is read one chunk ahead, so a chunk must stay valid while the next is made. */
@@ -52,7 +60,7 @@ class ReadPages {
   private used = 0;
   private full: Uint8Array = EMPTY_BYTES;
 
-  readonly roomFor = (bytes: number): Uint8Array => {
+  roomFor(bytes: number): Uint8Array {
     if (this.used + bytes > this.current.length) {
       this.full = this.current;
       this.current = uncleared(LARGE_PAGE_BYTES);
@@ -60,7 +68,7 @@ class ReadPages {
     }
     this.used += bytes;
     return this.current.subarray(this.used - bytes, this.used);
-  };
+  }
 
   /** Gives away the page that is full. All chunks but the newest must have been consumed. */
   donateTo(restore: Restore): void {

@@ -5,34 +5,37 @@
 import { present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
-import { collectGarbage } from "../../base/native.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { ReplySink } from "../../kv/operations/reply.js";
 import { type Batch, batchBytes, configurationAfter } from "../../paxos/terms/batch.js";
 import { type Configuration, levelOf } from "../../paxos/terms/configuration.js";
 import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import { type Durable, heldValue, lastStored } from "../../paxos/terms/record.js";
+import type { Clock } from "../../ports/clock.js";
+import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.js";
 import type { Storage } from "../../storage/storage.js";
 import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
-import { REPLAY_HEADROOM_BYTES } from "../memory.js";
 import { takeOrigin } from "./origin.js";
 
 /** The most that is read or applied at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 const PIECE_SLOTS = 4096;
+/** A command that takes longer than this, in microseconds, lets probes in. */
+const PAUSE_UNITS = 50_000;
 
 const NO_SINK: ReplySink = { onReply: () => {} };
 
 type Log = Pick<Storage, "durable" | "wal">;
 
+export type ReplayParts = { readonly clock: Pick<Clock, "endOfTurn">; readonly memoryLimit?: MemoryLimit | undefined };
+
 /** Brings `store`, which holds the newest snapshot, to the last slot that recovery left on disk. Rejects with a StorageFailure. */
-export async function replayStored(store: KvStore, log: Log, directory: string, memoryBytes?: number): Promise<void> {
+export async function replayStored(store: KvStore, log: Log, directory: string, parts: ReplayParts): Promise<void> {
   const { durable } = log;
   const last = lastStored(durable);
   takeOrigin(store, durable);
   let configuration = durable.snapshot?.configuration ?? durable.trimmedConfiguration;
   while (store.appliedSlot < last) {
-    stayWithin(store, memoryBytes);
     const from = slotOf(store.appliedSlot + 1);
     const digests = pieceOf(durable, from, last).map(({ digest }) => digest);
     const piece = await log.wal.read(from, digests);
@@ -43,19 +46,10 @@ export async function replayStored(store: KvStore, log: Log, directory: string, 
       });
     }
     try {
-      configuration = applyPiece(store, piece, present(configuration, "a log with values has a configuration"));
+      configuration = await applyPiece(store, piece, present(configuration, "a log with values has a configuration"), parts);
     } catch (error) {
       throw error instanceof MalformedBytes ? unreadable(store.appliedSlot + 1, error, directory) : error;
     }
-  }
-}
-
-/** Between the steps of a replay: gives up speed if memory is short. A server that is killed for memory here could never start again. */
-export function stayWithin(store: KvStore, memoryBytes = Number.POSITIVE_INFINITY): void {
-  store.fitPagesTo(memoryBytes);
-  if (store.stats().memoryBytes + REPLAY_HEADROOM_BYTES > memoryBytes) {
-    store.expectGrowth(false);
-    collectGarbage();
   }
 }
 
@@ -71,12 +65,21 @@ export function pieceOf(durable: Durable, from: Slot, last: Slot): readonly Batc
 }
 
 /** Applies the values of the next slots, which follow the configuration `base`. Returns the configuration after them. */
-export function applyPiece(store: KvStore, piece: readonly Batch[], base: Configuration): Configuration {
-  applyEntries(store, piece, levelsOf(base, piece));
-  while (!store.maintain(Number.MAX_SAFE_INTEGER)) {
-    // What the piece has compacted is freed before the next one comes.
+export async function applyPiece(store: KvStore, piece: readonly Batch[], base: Configuration, parts: ReplayParts): Promise<Configuration> {
+  const { memoryLimit = NO_MEMORY_LIMIT } = parts;
+  store.fitTo(memoryLimit.bytes);
+  memoryLimit.watch();
+  const slices = applyInSlices(store, piece, levelsOf(base, piece), NO_SINK);
+  // What the piece has compacted is freed before the next one comes.
+  while (slices.next().done !== true || !store.maintain(PAUSE_UNITS)) {
+    await pause(parts);
   }
   return piece.reduce(configurationAfter, base);
+}
+
+export function pause({ clock, memoryLimit }: ReplayParts): Promise<void> {
+  memoryLimit?.watch();
+  return new Promise((resolve) => clock.endOfTurn(resolve));
 }
 
 function unreadable(slot: number, { message }: MalformedBytes, directory: string): StorageFailure {
@@ -98,11 +101,24 @@ export function levelsOf(base: Configuration, entries: readonly Batch[]): readon
 
 /** Applies the values of the next slots as a server does. One that cannot be read is cut short, or throws MalformedBytes, by its level. */
 export function applyEntries(store: KvStore, entries: readonly Batch[], levels: readonly number[] = [], sink = NO_SINK): void {
+  for (const _ of applyInSlices(store, entries, levels, sink)) {
+    // Nobody waits for a turn.
+  }
+}
+
+function* applyInSlices(store: KvStore, entries: readonly Batch[], levels: readonly number[], sink: ReplySink): Generator<void, void> {
   for (const [i, { kind, payload }] of entries.entries()) {
     const slot = store.appliedSlot + 1;
     const level = levels[i] ?? LEVEL_MIN;
+    if (kind !== "commands") {
+      store.skipSlot(slot);
+      continue;
+    }
     try {
-      kind === "commands" ? store.applyBatch(slot, payload, sink, level) : store.skipSlot(slot);
+      store.startBatch(slot, payload, sink, level);
+      while (!store.continueBatch(PAUSE_UNITS)) {
+        yield;
+      }
     } catch (error) {
       if (!(error instanceof MalformedBytes && rulesOf(level).skipsUnreadable)) {
         throw error;

@@ -57,15 +57,18 @@ export async function loadServer({
   return { server: new Server({ ...options, config, durable, store, restore }), config };
 }
 
-async function loadState({ storage, sessions, config }: StartOptions, onProgress: StartOptions["onProgress"]): Promise<KvStore> {
+async function loadState(options: StartOptions, onProgress: StartOptions["onProgress"]): Promise<KvStore> {
+  const { storage, sessions, config } = options;
   const { durable, snapshots } = storage;
   onProgress?.(() => loadingText(durable.snapshot?.index ?? 0));
   const store =
     durable.snapshot === null
       ? Store.empty(sessions)
-      : await loadStore(snapshots, durable.snapshot, Store.restore(sessions)).catch((error) => refuseSnapshot(error, config.dataDir));
-  onProgress?.(() => replayText(store.appliedSlot, durableDecided(durable)));
-  await replayStored(store, storage, config.dataDir, config.maxMemoryBytes);
+      : await loadStore(snapshots, durable.snapshot, Store.restore(sessions), options).catch((error) =>
+          refuseSnapshot(error, config.dataDir),
+        );
+  onProgress?.(() => replayText(store, durableDecided(durable)));
+  await replayStored(store, storage, config.dataDir, options);
   return store;
 }
 

@@ -7,10 +7,8 @@ import { utf8Encode } from "../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { ServerConfig } from "../config.js";
-import { SILENT_LOGGER } from "../logger.js";
 import { dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../memory.js";
 import { REVISIONS_INTERVAL_MS } from "../upkeep/retention.js";
-import { MemoryMonitor } from "./memory-monitor.js";
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;
@@ -137,6 +135,37 @@ test("leases are refused before they fill the heap", async () => {
   match(await grant(2n), /hold at most 524288 leases. Revoke leases/);
 });
 
+test("memory that deleted keys left behind counts against large values, until a restart", async () => {
+  const cluster = await TestCluster.started(1, { maxMemoryBytes: TINY });
+  const { store } = cluster.server(0);
+  const stats = store.stats.bind(store);
+  store.stats = () => ({ ...stats(), idleBytes: TINY / 2 });
+  for (const key of ["a", "b", "c"]) {
+    equal(await cluster.outcomeOf(cluster.put(0, key, VALUE)), "ok");
+  }
+  await cluster.run(1500);
+  const remedy = /Deleted keys have left 512 KiB .* may not grow beyond 29.8 KiB. Restart all servers/;
+  match(cluster.put(0, "d", VALUE).outcome?.error?.message ?? "", remedy);
+  match(warningsOf(cluster), remedy);
+  cluster.kill(0);
+  await cluster.start(0);
+  equal(await cluster.outcomeOf(cluster.put(0, "d", VALUE)), "ok");
+});
+
+test("a transaction whose reads do not fit is refused before it is proposed, with the remedy", async () => {
+  const cluster = await TestCluster.started(1, { maxMemoryBytes: TINY });
+  for (let i = 0; i < 200; i++) {
+    await cluster.outcomeOf(cluster.put(0, `k${i}`, ""));
+  }
+  await cluster.run(500);
+  const all = { kind: "range", key: utf8Encode("k"), rangeEnd: utf8Encode("l") } as const;
+  const read = (times: number) => submit(cluster, 0, { kind: "txn", compares: [], success: Array(times).fill(all), failure: [] });
+  equal(await read(80), "txn");
+  const { decided } = cluster.server(0).replicaState;
+  match(await read(90), /cover more keys than this server has memory for. Give them a limit/);
+  equal(cluster.server(0).replicaState.decided, decided);
+});
+
 const RETENTIONS: Readonly<Record<string, Partial<ServerConfig>>> = {
   "by age": { isSet: { ...UNSET, historyMaxAgeMs: true } },
   "by revisions": { isSet: UNSET, historyMaxRevisions: 1000 },
@@ -216,42 +245,4 @@ test("a server without room for two states drops its own to load a snapshot, and
   deepEqual([...seen], ["4 keys, serves", "0 keys, refuses"]);
   equal(await cluster.outcomeOf(cluster.put(behind, "b", "new")), "ok");
   equal(await cluster.outcomeOf(cluster.get(behind, "a")), `${VALUE.slice(2)}59`);
-});
-
-/** A monitor of an idle server with `memoryMib`, whose store takes as much as each `tick` says. */
-async function monitorOf(memoryMib: number) {
-  const { store, replicaState } = (await TestCluster.started(1)).server(0);
-  const config = { maxMemoryBytes: memoryMib * MIB, quotaBytes: 0, historyMaxBytes: 0, isSet: UNSET };
-  const monitor = new MemoryMonitor({ config, log: SILENT_LOGGER, applier: { store }, driver: { replica: replicaState } });
-  const stats = store.stats();
-  const tick = (storeMib: number): void => {
-    store.stats = () => ({ ...stats, memoryBytes: storeMib * MIB });
-    monitor.tick(0);
-  };
-  const isDueAfterPut = (mib: number): boolean => {
-    monitor.refusalOf({ kind: "put", key: utf8Encode("k"), value: new Uint8Array(mib * MIB) });
-    return monitor.isFilling;
-  };
-  return { tick, isDueAfterPut };
-}
-
-for (const [memoryMib, storeMib, isDue] of [
-  [512, 0, true],
-  [1024, 600, false],
-  [1024, 700, true],
-] as const) {
-  test(`with a store of ${storeMib} in ${memoryMib} MiB, garbage is ${isDue ? "collected early" : "left to V8"}`, async () => {
-    const { tick, isDueAfterPut } = await monitorOf(memoryMib);
-    tick(storeMib);
-    deepEqual([isDueAfterPut(5), isDueAfterPut(5)], [false, isDue]);
-    tick(storeMib);
-    equal(isDueAfterPut(5), false);
-  });
-}
-
-test("the pages that a shrinking store drops count as garbage", async () => {
-  const { tick, isDueAfterPut } = await monitorOf(512);
-  tick(100);
-  tick(99);
-  equal(isDueAfterPut(5), true);
 });

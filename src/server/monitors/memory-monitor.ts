@@ -3,20 +3,20 @@
  * It counts bytes as the quota does, so a delete makes room at once. It must never refuse a write that adds nothing.
  */
 import type { LogCode } from "../../base/log-codes.js";
-import { collectGarbage } from "../../base/native.js";
 import { formatBytes } from "../../base/quantities.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.js";
 import type { Operation } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
+import { isFullFor } from "../../kv/operations/quota.js";
 import { isMemoryKnown, smallestMemory } from "../../paxos/replica.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
 import type { Logger } from "../logger.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
-import { dataBytesWithin, isTight, leasesWithin, pageBytesFor, storeBytesWithin } from "../memory.js";
+import { dataBytesWithin, leasesWithin, pageBytesFor, storeBytesWithin, usableBytesOf } from "../memory.js";
 import { StoreError } from "../requests/store-error.js";
 
 const CHECK_INTERVAL_MS = 1000;
@@ -24,10 +24,8 @@ const CHECK_INTERVAL_MS = 1000;
 const FILLING_BYTES = 256 * 1024;
 /** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
 export const WAIT_MS_MAX = 3000;
-const COLLECTION_BYTES = 8 * 1024 * 1024;
-/** The store shrinks by moving records out of pages that are a quarter free, and then drops the whole pages. */
-const DROPPED_BYTES_PER_FREED = 4;
 const REMEDY = "give it more memory (max_memory_bytes)";
+const IDLE_REMEDY = "Restart all servers, one at a time.";
 
 export type MemoryMonitorOptions = {
   readonly config: Pick<ServerConfig, "maxMemoryBytes" | "quotaBytes" | "historyMaxBytes" | "isSet">;
@@ -46,12 +44,8 @@ export class MemoryMonitor {
   private cloggedSince: Micros | null = null;
   /** Whether no batch may be proposed now. */
   holdsWrites = false;
-  /** Since the last collection: dropped pages, and writes that arrived or were decided. Refused ones leave garbage too. */
-  private garbageBytes = 0;
   /** The bytes that the last refused write would have added; 0 once there was room for them. */
   private wantedBytes = 0;
-  /** The store's memory at the last tick. */
-  private storeBytes = 0;
   /** The bytes that were decided at the last tick. */
   private tickedAt = 0;
   /** The server that has only `bytes`. */
@@ -76,20 +70,27 @@ export class MemoryMonitor {
   /** Whether the last refused write would be refused again. As for the quota, one huge write does not make a store full. */
   get isFull(): boolean {
     const { liveBytes } = this.options.applier.store;
-    const isClogged = this.cloggedSince !== null && !this.holdsWrites;
-    return isClogged || (liveBytes + this.wantedBytes > this.dataBytesMax && liveBytes >= this.dataBytesMax * QUOTA_SHARE_HIGH);
+    return this.isClogged || isFullFor(this.wantedBytes, { usedBytes: liveBytes, bytes: this.dataBytesMax });
+  }
+
+  /** Whether writes have waited long enough for compacted history to be freed. */
+  private get isClogged(): boolean {
+    return this.cloggedSince !== null && !this.holdsWrites;
   }
 
   /** Why there is no memory for `command`; null if there is. This is the hot path. */
   refusalOf(command: Command): StoreError | null {
     const growth = command.kind === "put" || command.kind === "txn" ? growthOf(command, null) : 0;
-    this.garbageBytes += growth;
+    if (command.kind === "txn" && this.options.applier.store.listsTooMuch(command)) {
+      const text = "The reads of this transaction cover more keys than this server has memory for.";
+      return new StoreError("too-large", "not-applied", `${text} Give them a limit, or read outside of it. Nothing was written.`);
+    }
     const lack = this.lackOfRoom(command, growth);
     if (lack !== null) {
       this.wantedBytes = growth;
       return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
     }
-    if (this.cloggedSince !== null && !this.holdsWrites && growth > 0) {
+    if (this.isClogged && growth > 0) {
       const text = `The memory of this server is full until a snapshot, backup or long read ends. Try again, or ${REMEDY}.`;
       return new StoreError("overloaded", "not-applied", `${text} Nothing was written.`);
     }
@@ -111,41 +112,35 @@ export class MemoryMonitor {
     const room = Math.max(0, this.dataBytesMax - store.liveBytes);
     const isPut = command.kind === "put" || command.kind === "txn";
     const fits = isPut ? growth <= room || growthOf(command, store) <= room : !isLease || LEASE_OVERHEAD_BYTES <= room;
-    return fits ? null : `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)} Delete keys, or ${REMEDY}.`;
-  }
-
-  private get isCollectionDue(): boolean {
-    return isTight(this.options.config.maxMemoryBytes, this.storeBytes) && this.garbageBytes >= COLLECTION_BYTES;
+    if (fits) {
+      return null;
+    }
+    const idle = this.notices.find(({ code }) => code === "memory-idle");
+    return idle?.text ?? `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)} Delete keys, or ${REMEDY}.`;
   }
 
   /** Whether so much was written since the last tick that the next one should come soon. */
   get isFilling(): boolean {
-    return this.holdsWrites || this.isCollectionDue || this.options.driver.replica.decidedBytes - this.tickedAt >= FILLING_BYTES;
+    return this.holdsWrites || this.options.driver.replica.decidedBytes - this.tickedAt >= FILLING_BYTES;
   }
 
   tick(now: Micros): void {
     const { config, driver, log, applier } = this.options;
-    this.garbageBytes += driver.replica.decidedBytes - this.tickedAt;
     this.tickedAt = driver.replica.decidedBytes;
-    applier.store.fitPagesTo(config.maxMemoryBytes); // each time, because a snapshot replaces the store
-    const { memoryBytes, dataBytes } = applier.store.stats();
+    applier.store.fitTo(config.maxMemoryBytes); // each time, because a snapshot replaces the store
+    const { memoryBytes, dataBytes, idleBytes } = applier.store.stats();
     const isClogged =
       applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(config.maxMemoryBytes)));
     this.cloggedSince = isClogged ? (this.cloggedSince ?? now) : null;
     this.holdsWrites = this.cloggedSince !== null && now - this.cloggedSince < WAIT_MS_MAX * MICROS_A_MILLI;
+    const usableBytes = usableBytesOf(config.maxMemoryBytes, idleBytes);
     const smallest = smallestMemory(driver.replica);
-    const isOther = smallest !== null && smallest.bytes < config.maxMemoryBytes;
+    const isOther = smallest !== null && smallest.bytes < usableBytes;
     this.who = isOther ? smallest.address : "this server";
-    this.bytes = isOther ? smallest.bytes : config.maxMemoryBytes;
+    this.bytes = isOther ? smallest.bytes : usableBytes;
     this.isKnown = isMemoryKnown(driver.replica);
     this.dataBytesMax = dataBytesWithin(this.bytes);
     this.wantedBytes = this.isFull ? this.wantedBytes : 0;
-    this.garbageBytes += DROPPED_BYTES_PER_FREED * Math.max(0, this.storeBytes - memoryBytes);
-    this.storeBytes = memoryBytes;
-    if (this.isCollectionDue) {
-      this.garbageBytes = 0;
-      collectGarbage();
-    }
     if (now >= this.nextCheck) {
       this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
       const before = this.notices;
@@ -164,7 +159,7 @@ export class MemoryMonitor {
   private check(): readonly Notice[] {
     const { config, applier } = this.options;
     const { maxMemoryBytes, historyMaxBytes, isSet } = config;
-    const { liveBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
+    const { liveBytes, idleBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
     const dataBytesMax = dataBytesWithin(maxMemoryBytes);
     const holds = this.holds(`${formatBytes(dataBytesMax)} of data`, "this server", maxMemoryBytes);
     const quota = isSet.quotaBytes ? config.quotaBytes : quotaCountsHistory ? 0 : quotaBytes;
@@ -178,6 +173,12 @@ export class MemoryMonitor {
         code: "memory-quota",
         text: `The quota of ${formatBytes(quota)} does not fit. ${holds} Lower quota_bytes, or ${REMEDY}.`,
       });
+    }
+    const usableBytes = usableBytesOf(maxMemoryBytes, idleBytes);
+    const dataBytesNow = dataBytesWithin(usableBytes);
+    if (dataBytesNow < Math.min(quota, dataBytesMax) && liveBytes >= dataBytesNow * QUOTA_SHARE_HIGH) {
+      const text = `Deleted keys have left ${formatBytes(idleBytes)} of memory that large values cannot use.`;
+      notices.push({ code: "memory-idle", text: `${text} The data may not grow beyond ${formatBytes(dataBytesNow)}. ${IDLE_REMEDY}` });
     }
     if (isSet.historyMaxBytes && Math.min(historyMaxBytes, quota) > storeBytesWithin(maxMemoryBytes)) {
       const text = `history_max_bytes of ${formatBytes(historyMaxBytes)} does not fit, so less history is kept. ${holds}`;

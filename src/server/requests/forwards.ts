@@ -6,7 +6,7 @@ import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { type SessionId, sessionId } from "../../kv/model.js";
 import { BatchCursor } from "../../kv/operations/batch.js";
 import { decodeCommand } from "../../kv/operations/command.js";
-import { decodeReply, encodeReply, isWhole, type Reply } from "../../kv/operations/reply.js";
+import { decodeReply, encodeReply, pairBytesOf, type Reply } from "../../kv/operations/reply.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { ForwardedCall, WriteNumber } from "./write.js";
 
@@ -32,7 +32,7 @@ export class ForwardReplies {
   }
 
   add(call: ForwardedCall, { session, seq, reply }: ForwardedReply): void {
-    const encoded = isWhole(reply) ? encodeReply(reply) : undefined;
+    const encoded = pairBytesOf(reply) <= REPLY_BYTES_MAX ? encodeReply(reply) : undefined;
     if (encoded === undefined || encoded.length > REPLY_BYTES_MAX) {
       return;
     }

@@ -17,6 +17,7 @@ import { type Micros, type Slot, slot as slotOf } from "../../paxos/terms/ids.js
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Durable } from "../../paxos/terms/record.js";
 import type { Clock } from "../../ports/clock.js";
+import type { MemoryLimit } from "../../ports/memory-limit.js";
 import type { PeerNetwork } from "../../ports/peer-network.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
@@ -47,6 +48,7 @@ export type SnapshotsOptions = {
   readonly restore: () => Restore;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
   readonly applier: Applier;
+  readonly memoryLimit?: MemoryLimit | undefined;
   readonly memory: Pick<MemoryMonitor, "hasRoomBeside">;
   /** Fails all requests and ends all watches. */
   readonly failAll: (why: string) => void;
@@ -345,7 +347,8 @@ export class Snapshots {
   /** Builds the received state. Null if its bytes are intact but do not form the state that the sender announced. */
   private async restore(meta: SnapshotMeta): Promise<KvStore | null> {
     try {
-      const store = await loadStore(this.options.storage.snapshots, meta, this.options.restore(), () => this.pause());
+      const { storage, restore, memoryLimit } = this.options;
+      const store = await loadStore(storage.snapshots, meta, restore(), { memoryLimit, pause: () => this.pause() });
       if (store.appliedSlot === meta.index && store.stateHash() === meta.stateHash) {
         return store;
       }

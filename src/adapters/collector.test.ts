@@ -1,0 +1,52 @@
+/** When garbage is collected: on a runtime and a clock that the test controls, and once on V8. */
+import { deepEqual, equal } from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Collector } from "./collector.js";
+
+const MIB = 1024 * 1024;
+
+function processOf(t: TestContext, residentMib: number) {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const seen = { arrayMib: 0, collections: 0, looks: 0 };
+  const collector = new Collector(1024 * MIB, {
+    residentBytes: () => {
+      seen.looks++;
+      return residentMib * MIB;
+    },
+    arrayBytes: () => seen.arrayMib * MIB,
+    collect: () => void seen.collections++,
+  });
+  const allocate = (mib: number): number => {
+    seen.arrayMib += mib;
+    collector.watch();
+    t.mock.timers.tick(200);
+    return seen.collections;
+  };
+  return { seen, allocate };
+}
+
+test("far from the limit, garbage is left to V8", (t) => {
+  deepEqual([50, 50].map(processOf(t, 800).allocate), [0, 0]);
+});
+
+test("near the limit, every few MiB of new arrays bring a collection, counted from what the last one left", (t) => {
+  deepEqual([5, 5, 5, -15, 5, 5].map(processOf(t, 900).allocate), [0, 1, 1, 1, 1, 2]);
+});
+
+test("an idle process is left alone", (t) => {
+  const { seen, allocate } = processOf(t, 900);
+  allocate(1);
+  for (let i = 0; i < 10; i++) {
+    t.mock.timers.tick(1000);
+  }
+  equal(seen.looks, 2);
+});
+
+test("V8 frees a dropped array when it is told to", async () => {
+  const dropped = new WeakRef(new Uint8Array(16 * MIB));
+  await sleep(1);
+  new Collector(MIB).watch();
+  await sleep(20);
+  equal(dropped.deref(), undefined);
+});
