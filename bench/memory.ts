@@ -3,10 +3,9 @@
  * It prints the largest resident memory of any server in each step, as a share of the limit. The exit status is 1 if a server was killed,
  * or a share reached 90 %.
  */
-import { mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { messageOf } from "../src/base/errors.js";
-import { whyNoSandbox } from "../test/deploy/sandbox.js";
 import { type Cluster, withCluster } from "../test/support/cluster.js";
 import { fail, flagsOf } from "../test/support/flags.js";
 
@@ -122,10 +121,11 @@ async function measure(mib: number, shapeName: string, kind: string): Promise<bo
       { size: SERVERS.length, settings: { quorum: "majority", request_timeout_ms: WAIT_MS }, commandOf },
       async (cluster) => {
         for (const [name, step] of Object.entries(stepsOf(cluster, SHAPES[shapeName] ?? fail(USAGE), kind))) {
+          const from = performance.now();
           await step();
           await awaitAll(cluster);
           const share = Math.max(...cluster.servers.map(({ pid }) => takePeakBytes(pid))) / (mib * MIB);
-          cells.push(`${name} ${Math.round(100 * share)} %`);
+          cells.push(`${name} ${Math.round(100 * share)} % (${Math.round((performance.now() - from) / 1000)} s)`);
           fits &&= share < SHARE_MAX;
         }
       },
@@ -145,8 +145,8 @@ async function measure(mib: number, shapeName: string, kind: string): Promise<bo
 const list = (usual: readonly unknown[]) => ({ type: "string", default: usual.join() }) as const;
 const options = { mib: list([256, 1024, 2048]), shapes: list(Object.keys(SHAPES)), deletes: list(Object.keys(DELETES)) };
 const flags = flagsOf(() => parseArgs({ options }).values, USAGE);
-if (whyNoSandbox() !== false) {
-  fail(`Limits cannot be set here: ${whyNoSandbox()}.`);
+if (process.getuid?.() !== 0 || !existsSync("/sys/fs/cgroup/memory/tasks")) {
+  fail("To set the limits, this needs root on Linux, and cgroups of version 1.");
 }
 for (const mib of flags.mib.split(",").map(Number)) {
   for (const shape of flags.shapes.split(",")) {

@@ -12,6 +12,7 @@ const PROGRAMS = {
     budgets: ["dist/bench/budgets/main.js", "memory, restart and idle cost"],
     memory: ["dist/bench/memory.js", "the peak of memory under a limit, while a full store is deleted"],
     users: ["dist/bench/users.js", "the cost of users and logins"],
+    delete: ["dist/bench/large-delete.js", "one delete of very many keys, and what else happens meanwhile"],
     lease: ["dist/bench/long-lease.js", "a long lease under failovers"],
     snapshot: ["dist/bench/snapshot-file.js", "moving a snapshot from etcd and back"],
     move: ["dist/test/real/move-pause.js", "the pause of writes when a mirror moves a cluster"],
