@@ -7,11 +7,10 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { flagsOf } from "../test/support/flags.js";
 import type { Servers } from "../test/support/stores.js";
+import { fill, TINY } from "./fill.js";
 import { etcdIfAny, type System, start, synodAt } from "./systems.js";
 
 const USAGE = "npm run bench -- delete [--keys 100000,1000000] [--only synod]";
-const PUTS_AT_ONCE = 125;
-const WRITERS = 8;
 const TTL_SECONDS = 3;
 const PAUSE_MS = 20;
 /** Snapshots of the fill may end in this time, and work that the delete puts off may begin. */
@@ -25,17 +24,6 @@ async function call(servers: Servers, index: number, path: string, request?: obj
   const answer = await fetch(`http://${servers.cluster.server(index).clientAddress}/${path}`, body);
   await answer.text();
   return answer.ok;
-}
-
-async function fill(servers: Servers, index: number, keys: number): Promise<void> {
-  let count = 0;
-  const put = (): object => ({ request_put: { key: btoa(`k${Math.imul(count++, 0x9e3779b1) >>> 0}`), value: btoa("four") } });
-  const write = async (): Promise<void> => {
-    while (count < keys) {
-      await servers.ask(index, "kv/txn", { success: Array.from({ length: PUTS_AT_ONCE }, put) });
-    }
-  };
-  await Promise.all(Array.from({ length: WRITERS }, write));
 }
 
 async function repeat(signal: AbortSignal, ask: () => Promise<boolean>): Promise<Waits> {
@@ -54,7 +42,7 @@ async function measure(system: System, keys: number): Promise<boolean> {
     const leader = await servers.leader();
     const other = (leader + 1) % 3;
     const termOf = async (): Promise<string> => (await servers.ask<{ raftTerm: string }>(leader, "maintenance/status")).raftTerm;
-    await fill(servers, leader, keys);
+    await fill(servers.cluster.server(leader).clientAddress, TINY, { most: keys });
     await sleep(SETTLE_MS);
     const term = await termOf();
     const { ID } = await servers.ask<{ ID: string }>(leader, "lease/grant", { TTL: TTL_SECONDS });

@@ -3,62 +3,55 @@
  * It prints the largest resident memory of any server in each step, as a share of the limit. The exit status is 1 if a server was killed,
  * or a share reached 90 %.
  */
+
+import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { connect, type IncomingHttpHeaders } from "node:http2";
 import { parseArgs } from "node:util";
+import { type DescMethod, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
 import { messageOf } from "../src/base/errors.js";
+import { KV, Lease } from "../src/gen/etcd/rpc_pb.js";
 import { type Cluster, withCluster } from "../test/support/cluster.js";
 import { fail, flagsOf } from "../test/support/flags.js";
+import { fill, type Shape, TINY } from "./fill.js";
+import { grpcMessage } from "./load/protobuf.js";
 
 const MIB = 1024 * 1024;
 const SHARE_MAX = 0.9;
 const SERVERS = [0, 1, 2];
 const WAIT_MS = 600_000;
-const WRITERS = 8;
 const LEASE = 1;
 const ALL = { key: btoa("k"), range_end: btoa("l") };
 
-type Shape = { readonly keyBytes: number; readonly valueBytes: number; readonly putsAtOnce: number };
-
 const LARGE: Shape = { keyBytes: 11, valueBytes: 100_000, putsAtOnce: 2 };
 const SHAPES: Readonly<Record<string, Shape>> = {
-  tiny: { keyBytes: 11, valueBytes: 4, putsAtOnce: 128 },
+  tiny: TINY,
   "long-keys": { keyBytes: 2000, valueBytes: 4, putsAtOnce: 100 },
   large: LARGE,
 };
 
-const DELETES: Readonly<Record<string, readonly [path: string, request: object]>> = {
-  range: ["kv/deleterange", ALL],
-  prev_kv: ["kv/deleterange", { ...ALL, prev_kv: true }],
-  txn: ["kv/txn", { success: [{ request_range: ALL }, { request_delete_range: { ...ALL, prev_kv: true } }] }],
-  lease: ["lease/revoke", { ID: LEASE }],
+const DELETES: Readonly<Record<string, readonly [DescMethod, JsonObject]>> = {
+  range: [KV.method.deleteRange, ALL],
+  prev_kv: [KV.method.deleteRange, { ...ALL, prev_kv: true }],
+  txn: [KV.method.txn, { success: [{ request_range: ALL }, { request_delete_range: { ...ALL, prev_kv: true } }] }],
+  lease: [Lease.method.leaseRevoke, { ID: LEASE }],
 };
 
 const USAGE = `npm run bench -- memory [--mib 256,1024,2048] [--shapes ${Object.keys(SHAPES)}] [--deletes ${Object.keys(DELETES)}]`;
 
-/** Reads the answer without keeping it. False if the store is full. */
-async function ask(cluster: Cluster, path: string, request: object): Promise<boolean> {
-  const answer = await fetch(`http://${cluster.server(0).clientAddress}/v3/${path}`, { method: "POST", body: JSON.stringify(request) });
-  if (answer.ok) {
-    await answer.body?.pipeTo(new WritableStream());
-    return true;
+/** Reads the answer, of any size, without keeping it. */
+async function ask(cluster: Cluster, { parent, name, input }: DescMethod, request: JsonObject): Promise<void> {
+  const session = connect(`http://${cluster.server(0).clientAddress}`).on("error", () => {}); // its stream fails too
+  const stream = session.request({ ":method": "POST", ":path": `/${parent.typeName}/${name}`, "content-type": "application/grpc" });
+  const told: IncomingHttpHeaders = {};
+  for (const event of ["response", "trailers"]) {
+    stream.on(event, (headers) => Object.assign(told, headers));
   }
-  const text = await answer.text();
-  return text.includes("database space exceeded") ? false : Promise.reject(new Error(text));
-}
-
-/** Writes keys in a scattered order, until there are `most` or the store is full. Returns about how many. */
-async function fill(cluster: Cluster, { keyBytes, valueBytes, putsAtOnce }: Shape, lease: number, most: number): Promise<number> {
-  const value = btoa("v".repeat(valueBytes));
-  const keyOf = (i: number): string => btoa(`k${(Math.imul(i, 0x9e3779b1) >>> 0).toString().padStart(10, "0")}`.padEnd(keyBytes, "k"));
-  let count = 0;
-  const write = async (): Promise<void> => {
-    for (let hasRoom = true; hasRoom && count < most; ) {
-      const success = Array.from({ length: putsAtOnce }, () => ({ request_put: { key: keyOf(count++), value, lease } }));
-      hasRoom = await ask(cluster, "kv/txn", { success });
-    }
-  };
-  await Promise.all(Array.from({ length: WRITERS }, write));
-  return count;
+  stream.end(grpcMessage(toBinary(input, fromJson(input, request)))).resume();
+  await once(stream, "close").finally(() => session.close());
+  if (told["grpc-status"] !== "0") {
+    throw new Error(`${name}: ${told["grpc-message"] ?? "no answer"}`);
+  }
 }
 
 async function awaitAll(cluster: Cluster): Promise<void> {
@@ -80,21 +73,22 @@ async function restart(cluster: Cluster, indices: readonly number[], isWiped = f
 
 function stepsOf(cluster: Cluster, shape: Shape, kind: string): Readonly<Record<string, () => Promise<unknown>>> {
   const lease = kind === "lease" ? LEASE : 0;
-  const [path, request] = DELETES[kind] ?? fail(USAGE);
+  const address = cluster.server(0).clientAddress;
+  const [method, request] = DELETES[kind] ?? fail(USAGE);
   return {
     async fill() {
-      await ask(cluster, "lease/grant", { ID: LEASE, TTL: 100_000 });
-      await fill(cluster, shape, lease, (await fill(cluster, shape, lease, Number.POSITIVE_INFINITY)) / 3);
+      await ask(cluster, Lease.method.leaseGrant, { ID: LEASE, TTL: 100_000 });
+      await fill(address, shape, { lease, most: (await fill(address, shape, { lease })) / 3 });
     },
     restart: () => restart(cluster, SERVERS),
     replace: () => restart(cluster, [2], true),
-    delete: () => ask(cluster, path, request),
+    delete: () => ask(cluster, method, request),
     replay: () => restart(cluster, SERVERS),
     async compact() {
-      await ask(cluster, "kv/put", { key: btoa("later") });
-      await ask(cluster, "kv/compaction", { revision: String((await cluster.statusOf(0)).revision) });
+      await ask(cluster, KV.method.put, { key: btoa("later") });
+      await ask(cluster, KV.method.compact, { revision: String((await cluster.statusOf(0)).revision) });
     },
-    "fill with large values": () => fill(cluster, LARGE, 0, Number.POSITIVE_INFINITY),
+    "fill with large values": () => fill(address, LARGE, {}),
   };
 }
 
