@@ -35,7 +35,7 @@ export const LOG_CODES = {
   "join-refused": "A new server may not join. Remove the cause that it names.",
   joined: "This server has become a member.",
   joining: "This server has found a cluster, and asks to join. If it holds a restored snapshot, reset it.",
-  "large-command": "One command changes very many keys. Writes and linearizable reads wait for its end.",
+  "large-command": "One command reads or changes very many keys. Writes and linearizable reads wait for its end.",
   "last-steps": "The protocol's last steps before a bug. Add them to the report.",
   listening: "The ports are open.",
   locked: "Another process has the data directory, and this server waits; or the wait is over. Stop that process.",

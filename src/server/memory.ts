@@ -34,7 +34,7 @@ export const BUFFERS = {
   client_calls: { parts: 1, mostMib: 16, mostShare: 1 },
   server_calls: { parts: 1, mostMib: 16, mostShare: 1 },
   doubted_writes: { parts: 1, mostMib: 64, mostShare: 1 },
-  audited_writes: { parts: 1, mostMib: 32, mostShare: 1 / 128 },
+  audited_writes: { parts: 1, mostMib: 32, mostShare: 1 / 32 },
 } as const;
 
 export type BufferName = keyof typeof BUFFERS;

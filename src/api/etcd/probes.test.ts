@@ -21,7 +21,7 @@ test("during a large command a server stays ready, and says how far it is; witho
   const write = cluster.put(0, "k", "w", 2500);
   await cluster.run(100);
   deepEqual(await failing(), []);
-  const progress = /applies a large command, which has changed 12345 keys in \d s/;
+  const progress = /A large command has run for \d s on this server, and has changed 12345 keys/;
   match(write.outcome?.error?.message ?? "", progress);
   match(server.status().warnings.join(), progress);
   const health = flawOf(server);

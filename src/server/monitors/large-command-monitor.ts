@@ -25,8 +25,9 @@ export class LargeCommandMonitor {
     if (this.batch?.after !== applied || this.batch.millis < LARGE_MS) {
       return null;
     }
-    const done = `changed ${store.changesUnderWay} keys in ${Math.ceil(this.batch.millis / MILLIS_A_SECOND)} s`;
-    return `This server applies a large command, which has ${done}. Writes and linearizable reads wait for its end.`;
+    const changes = store.changesUnderWay > 0 ? `, and has changed ${store.changesUnderWay} keys` : "";
+    const seconds = Math.ceil(this.batch.millis / MILLIS_A_SECOND);
+    return `A large command has run for ${seconds} s on this server${changes}. Writes and linearizable reads wait for its end.`;
   }
 
   tick(now: Micros): void {

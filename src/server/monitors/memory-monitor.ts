@@ -91,8 +91,8 @@ export class MemoryMonitor {
       return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
     }
     if (this.isClogged && growth > 0) {
-      const text = `The memory of this server is full until a snapshot, backup or long read ends. Try again, or ${REMEDY}.`;
-      return new StoreError("overloaded", "not-applied", `${text} Nothing was written.`);
+      const text = "The memory of this server is full until compacted history is freed, which a snapshot, backup or long read puts off.";
+      return new StoreError("overloaded", "not-applied", `${text} Try again, or ${REMEDY}. Nothing was written.`);
     }
     return null;
   }
