@@ -52,6 +52,7 @@ async function measure(system: System, keys: number): Promise<boolean> {
       repeat(end.signal, () => call(servers, other, "v3/lease/keepalive", { ID })),
       repeat(end.signal, () => call(servers, other, "readyz")),
     ]);
+    await sleep(1000); // the clients get under way
     const from = performance.now();
     await call(servers, leader, "v3/kv/deleterange", { key: btoa("k"), range_end: btoa("l") });
     while (!(await call(servers, leader, "v3/kv/put", { key: btoa("later") }))) {

@@ -6,13 +6,20 @@
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { AlarmType } from "../../gen/etcd/rpc_pb.js";
 import { AWAITS_VOTE } from "../../server/knowledge.js";
+import { endsWithin } from "../../server/lifecycle/waiting.js";
 import { PROBE_MS } from "../../server/requests/probe.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import { ofStoreError } from "../rpc/terms/etcd-errors.js";
 import { alarmsOf } from "./maintenance/maintenance-service.js";
 
-export type Probed = Pick<Server, "knowledge" | "status" | "isAlive" | "coordinator" | "read" | "readStale" | "nowMicros" | "largeCommand">;
+export type Probed = Pick<
+  Server,
+  "knowledge" | "status" | "isAlive" | "coordinator" | "read" | "readStale" | "nowMicros" | "clock" | "largeCommand"
+>;
+
+/** By then a command that held up a probe is known to be large. Kubernetes waits 1 s by default. */
+const EXCUSED_AFTER_MS = 900;
 
 type HealthQuery = { readonly serializable?: boolean; readonly exclude?: readonly string[] };
 
@@ -70,8 +77,12 @@ export async function tryRead(server: Probed, serializable: boolean): Promise<st
 async function findUnread(server: Probed): Promise<string | null> {
   const isExcused = (): boolean =>
     server.largeCommand.progress !== null && server.coordinator !== null && server.knowledge.has("caught-up");
-  const flaw = isExcused() ? null : await tryRead(server, false);
-  return isExcused() ? null : flaw;
+  if (isExcused()) {
+    return null;
+  }
+  const flaw = tryRead(server, false);
+  await endsWithin(server.clock, flaw, EXCUSED_AFTER_MS);
+  return isExcused() ? null : await flaw;
 }
 
 function findCorruption(server: Probed): string | null {

@@ -17,7 +17,7 @@ export async function until(clock: Clock, reached: () => boolean, withinMs: numb
 }
 
 /** Whether `work` finishes within `withinMs`; it is not cancelled otherwise. Rejects if `work` rejects within that time. */
-export function endsWithin(clock: Clock, work: Promise<void>, withinMs: number): Promise<boolean> {
+export function endsWithin(clock: Clock, work: Promise<unknown>, withinMs: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const timer = clock.after(withinMs, () => resolve(false));
     work.finally(() => timer.cancel()).then(() => resolve(true), reject);

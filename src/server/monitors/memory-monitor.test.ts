@@ -217,7 +217,7 @@ test("while a backup keeps compacted history in memory, writes wait, then puts a
   equal(box.outcome, null, "a write waits");
   ok(statsOf(cluster).memoryBytes < 16 * MIB);
   equal(await cluster.outcomeOf(box), "ok");
-  match(await cluster.outcomeOf(cluster.put(0, "k", value)), /full until a snapshot, backup or long read ends/);
+  match(await cluster.outcomeOf(cluster.put(0, "k", value)), /full until compacted history is freed/);
   equal(await submit(cluster, 0, { kind: "deleteRange", key: utf8Encode("other") }), "deleteRange");
   backup.close();
   await cluster.run(500);
