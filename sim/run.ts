@@ -73,7 +73,8 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     ],
   });
   const { engine, monitor } = cluster;
-  const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng), slowMs: slowMs(scenario) });
+  const mayFillMemory = scenario.limits?.memoryBytes !== undefined;
+  const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng), slowMs: slowMs(scenario), mayFillMemory });
   // These have their own random streams, so that they do not shift the others.
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const holders = new Holders({ cluster, replay: witness.replay, ...holdersOf(scenario) }, seedPrng(scenario.seed ^ 0x1ea5e));

@@ -259,12 +259,15 @@ export class Machine {
       ...this.options.config,
       quorum: policy,
       levelMax: this.levelMax,
+      maxMemoryBytes: this.options.limits?.memoryBytes?.[index] ?? this.options.config.maxMemoryBytes,
       ...this.overrides,
       ...(this.isFailing && { failRate: 1 }),
     };
     const config = join.length === 0 ? told : { ...told, replicas: [address], join };
     const { waitingBytesMax: most, ...tiny } = this.options.limits?.server ?? {};
-    const buffers = buffersWithin(config.maxMemoryBytes, most === undefined ? {} : { client_writes: most, forwarded_writes: most });
+    // The audit log is checked for every late write, and a tiny buffer would forget some.
+    const memoryBytes = config.auditLog !== null ? this.options.config.maxMemoryBytes : config.maxMemoryBytes;
+    const buffers = buffersWithin(memoryBytes, most === undefined ? {} : { client_writes: most, forwarded_writes: most });
     const port = network.portOf(host, address, buffers);
     const { server, config: loaded } = await loadServer({
       config,

@@ -77,6 +77,8 @@ export type TinyLimits = {
   readonly fragmentBytesMax: number;
   /** Some turns of the event loop take up to this long, so that requests arrive between two slices. */
   readonly turnMs: number;
+  /** The memory of each machine, if it is tiny. Buffers, data and history all follow it. */
+  readonly memoryBytes?: readonly number[];
 };
 
 /** A server's setting `quorum`. */

@@ -5,10 +5,12 @@ import type { Scenario, TinyLimits } from "./scenario.js";
 
 /** The other scenarios are scripts, which count on their load and timing. */
 const UNSCRIPTED: readonly string[] = ["swarm", "storm", "rolling upgrade"];
-const CHANCE = { limits: 0.35, shape: 0.25, kubernetes: 0.3, explorer: 0.3, operatorUsers: 0.5 } as const;
+const CHANCE = { limits: 0.35, memory: 0.4, shape: 0.25, kubernetes: 0.3, explorer: 0.3, operatorUsers: 0.5 } as const;
 /** Each loop of the rarer clients takes about this many steps, however long the run is. */
 const STEPS = 120;
 const PROGRESS_NOTICES = 60;
+/** The smallest holds 28 KiB of data, and has 64 KiB for buffers. */
+const MEMORIES_KIB = [512, 512, 1024, 4096];
 
 export function addVariety(prng: Prng, scenario: Scenario): Scenario {
   const { operator, settings, workload, users, durationMs } = scenario;
@@ -30,14 +32,15 @@ export function addVariety(prng: Prng, scenario: Scenario): Scenario {
       ...(nextChance(prng, CHANCE.explorer) && { explorerPauseMs: pauseMs }),
     },
     ...(users && { users: { ...users, ...shape } }),
-    ...(nextChance(prng, CHANCE.limits) && { limits: drawLimits(prng) }),
+    ...(nextChance(prng, CHANCE.limits) && { limits: drawLimits(prng, scenario.servers) }),
   };
 }
 
-function drawLimits(prng: Prng): TinyLimits {
+function drawLimits(prng: Prng, servers: number): TinyLimits {
   return {
     server: { waitingBytesMax: pick(prng, [100, 400, 8000]), turnUnits: pick(prng, [3, 10, 100]), sliceUnits: pick(prng, [1, 1, 4]) },
     fragmentBytesMax: pick(prng, [100, 1000]),
     turnMs: pick(prng, [1, 4]),
+    ...(nextChance(prng, CHANCE.memory) && { memoryBytes: range(servers).map(() => pick(prng, MEMORIES_KIB) * 1024) }),
   };
 }

@@ -30,6 +30,8 @@ export type ClientsOptions = {
   readonly after?: Clients;
   /** Milliseconds that lasting slowness adds to each time limit. */
   readonly slowMs?: number;
+  /** Whether the data may fill the memory. Servers then refuse a put before it is proposed, so only a delete shows that they decide. */
+  readonly mayFillMemory?: boolean;
 };
 
 /** One key in this many is long, up to this many bytes. */
@@ -51,6 +53,7 @@ export class Clients {
   private readonly context: ClientContext;
   private readonly log: History;
   private readonly slowMs: number;
+  private readonly insistedKind: "put" | "delete";
   private nextId: number;
   private readonly clients: readonly Client[];
   /** One client per server, for requests that must go to that server. */
@@ -60,7 +63,8 @@ export class Clients {
   /** The answers to the final reads. */
   readonly finalReads: Operation[] = [];
 
-  constructor({ cluster, workload, prng, after, slowMs = 0 }: ClientsOptions) {
+  constructor({ cluster, workload, prng, after, slowMs = 0, mayFillMemory = false }: ClientsOptions) {
+    this.insistedKind = mayFillMemory ? "delete" : "put";
     this.slowMs = slowMs;
     this.cluster = cluster;
     this.nextId = after?.nextId ?? 0;
@@ -157,7 +161,7 @@ export class Clients {
     return keys[server % keys.length] as Key;
   }
 
-  private insistAs(visitor: Client, server: number, done: () => void, kind: "put" | "get" = "put"): void {
+  private insistAs(visitor: Client, server: number, done: () => void, kind: "put" | "delete" | "get" = this.insistedKind): void {
     const { cluster } = this;
     const key = this.keyFor(server);
     const again = (): void => {
