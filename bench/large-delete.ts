@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { fill, TINY } from "../test/support/fill.js";
 import { flagsOf } from "../test/support/flags.js";
 import type { Servers } from "../test/support/stores.js";
-import { fill, TINY } from "./fill.js";
 import { etcdIfAny, type System, start, synodAt } from "./systems.js";
 
 const USAGE = "npm run bench -- delete [--keys 100000,1000000] [--only synod]";

@@ -5,15 +5,16 @@
  */
 
 import { once } from "node:events";
-import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import { parseArgs } from "node:util";
 import { type DescMethod, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
 import { messageOf } from "../src/base/errors.js";
 import { KV, Lease } from "../src/gen/etcd/rpc_pb.js";
 import { type Cluster, withCluster } from "../test/support/cluster.js";
+import { fill, type Shape, TINY } from "../test/support/fill.js";
 import { fail, flagsOf } from "../test/support/flags.js";
-import { fill, type Shape, TINY } from "./fill.js";
+import { LACKS_MEMORY_LIMITS, withMemoryLimit } from "../test/support/memory-limit.js";
 import { grpcMessage } from "./load/protobuf.js";
 
 const MIB = 1024 * 1024;
@@ -100,37 +101,25 @@ function takePeakBytes(pid: number | undefined): number {
 }
 
 async function measure(mib: number, shapeName: string, kind: string): Promise<boolean> {
-  const own = /^\d+:memory:(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
-  const cgroups = SERVERS.map((index) => `/sys/fs/cgroup/memory${own}/synod-${process.pid}-${index}`);
-  const commandOf = ([, ...command]: readonly string[], index: number): readonly string[] =>
-    ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec sh "$@"', cgroups[index] ?? ""].concat(command);
   const cells: string[] = [];
   let fits = true;
-  for (const path of cgroups) {
-    mkdirSync(path);
-    writeFileSync(`${path}/memory.limit_in_bytes`, String(mib * MIB));
-  }
+  const run = async (cluster: Cluster): Promise<void> => {
+    for (const [name, step] of Object.entries(stepsOf(cluster, SHAPES[shapeName] ?? fail(USAGE), kind))) {
+      const from = performance.now();
+      await step();
+      await awaitAll(cluster);
+      const share = Math.max(...cluster.servers.map(({ pid }) => takePeakBytes(pid))) / (mib * MIB);
+      cells.push(`${name} ${Math.round(100 * share)} % (${Math.round((performance.now() - from) / 1000)} s)`);
+      fits &&= share < SHARE_MAX;
+    }
+  };
   try {
-    await withCluster(
-      { size: SERVERS.length, settings: { quorum: "majority", request_timeout_ms: WAIT_MS }, commandOf },
-      async (cluster) => {
-        for (const [name, step] of Object.entries(stepsOf(cluster, SHAPES[shapeName] ?? fail(USAGE), kind))) {
-          const from = performance.now();
-          await step();
-          await awaitAll(cluster);
-          const share = Math.max(...cluster.servers.map(({ pid }) => takePeakBytes(pid))) / (mib * MIB);
-          cells.push(`${name} ${Math.round(100 * share)} % (${Math.round((performance.now() - from) / 1000)} s)`);
-          fits &&= share < SHARE_MAX;
-        }
-      },
+    await withMemoryLimit({ bytes: mib * MIB, servers: SERVERS.length }, (commandOf) =>
+      withCluster({ size: SERVERS.length, settings: { quorum: "majority", request_timeout_ms: WAIT_MS }, commandOf }, run),
     );
   } catch (error) {
     cells.push(`FAILED: ${messageOf(error).split("\n")[0]}`);
     fits = false;
-  } finally {
-    for (const path of cgroups) {
-      rmdirSync(path);
-    }
   }
   console.log(`${mib} MiB, ${shapeName}, ${kind}: ${cells.join(", ")}`);
   return fits;
@@ -139,8 +128,8 @@ async function measure(mib: number, shapeName: string, kind: string): Promise<bo
 const list = (usual: readonly unknown[]) => ({ type: "string", default: usual.join() }) as const;
 const options = { mib: list([256, 1024, 2048]), shapes: list(Object.keys(SHAPES)), deletes: list(Object.keys(DELETES)) };
 const flags = flagsOf(() => parseArgs({ options }).values, USAGE);
-if (process.getuid?.() !== 0 || !existsSync("/sys/fs/cgroup/memory/tasks")) {
-  fail("To set the limits, this needs root on Linux, and cgroups of version 1.");
+if (LACKS_MEMORY_LIMITS !== false) {
+  fail(`This cannot run here: ${LACKS_MEMORY_LIMITS}.`);
 }
 for (const mib of flags.mib.split(",").map(Number)) {
   for (const shape of flags.shapes.split(",")) {

@@ -1,8 +1,8 @@
 /** Fills a store with keys of one shape, in scattered order. All begin with "k". */
 import { setTimeout as sleep } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { TxnRequestSchema } from "../src/gen/etcd/rpc_pb.js";
-import { type CallResult, RawChannel } from "../test/support/grpc-call.js";
+import { TxnRequestSchema } from "../../src/gen/etcd/rpc_pb.js";
+import { type CallResult, RawChannel } from "./grpc-call.js";
 
 const WRITERS = 8;
 const TIMEOUT_MS = 600_000;
