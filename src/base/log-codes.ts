@@ -46,7 +46,7 @@ export const LOG_CODES = {
   members: "The members or their votes have changed.",
   "memory-high": "The data nears what the memory holds. Delete keys, or add memory.",
   "memory-history": "`history_max_bytes` does not fit the memory. Lower it, or add memory.",
-  "memory-idle": "Deleted keys have left memory behind that large values cannot use. Restart all servers, one at a time.",
+  "memory-idle": "Deleted keys have left memory behind that large values cannot use. Pause the writes, and restart all servers.",
   "memory-quota": "The quota does not fit the memory. Lower it, or add memory.",
   moved: "This server's address is not the listed one. If it does not vote, correct DNS or run `synodctl member update`.",
   "no-secret": "There is no secret. Copy a member's secret file, or set `SYNOD_SECRET`.",

@@ -205,7 +205,7 @@ export class Server {
     this.leases = new Leases({ ...parts, pingMs: config.pingMs, notices: this.notices });
     this.failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
     this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate: this.failRate, messageLog });
-    this.memory = new MemoryMonitor(parts);
+    this.memory = new MemoryMonitor({ ...parts, takeSnapshot: () => this.serves && this.snapshots.takeNow() });
     this.snapshots = new Snapshots({ ...parts, memory: this.memory, failAll: (why) => this.failAll(why) });
     this.logSender = new LogSender(parts);
     this.retention = new Retention({ ...parts, memory: this.memory });
@@ -221,7 +221,7 @@ export class Server {
       ...parts,
       pingMs: config.pingMs,
       onTick: () => this.onTick(),
-      hasChores: () => this.writes.hasWork || this.leases.hasWork || this.memory.isFilling,
+      hasChores: () => this.writes.hasWork || this.leases.hasWork || this.memory.isFilling || this.applier.isBusy,
       hasRequests: () => this.writes.waiting + this.reads.count + this.knowledge.count > 0,
     });
   }
@@ -283,7 +283,7 @@ export class Server {
       case "sendEvicted":
         return this.logSender.send(effect);
       case "takeSnapshot":
-        return this.snapshots.takeNow();
+        return void this.snapshots.takeNow();
       case "sendChunk":
       case "receiveSnapshot":
       case "storeChunk":
@@ -470,7 +470,9 @@ export class Server {
   inUse(): Readonly<Record<string, number>> {
     const calls = { reads: this.reads.count, earlyCalls: this.knowledge.count, rightsListeners: this.rights.listeners };
     // The audit log follows lost writes for ever.
-    const buffers = this.buffers.usage().flatMap(({ name, usedBytes }) => (name === "audited_writes" ? [] : [[name, usedBytes] as const]));
+    const buffers = this.buffers
+      .usage()
+      .flatMap(({ name, usedBytes }) => (name === "audited_writes" ? [] : [[`buffer ${name}`, usedBytes] as const]));
     return {
       ...Object.fromEntries(buffers),
       ...calls,

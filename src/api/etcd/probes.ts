@@ -82,7 +82,8 @@ async function findUnread(server: Probed): Promise<string | null> {
   }
   const flaw = tryRead(server, false);
   await endsWithin(server.clock, flaw, EXCUSED_AFTER_MS);
-  return isExcused() ? null : await flaw;
+  const found = isExcused() ? null : await flaw;
+  return isExcused() ? null : found;
 }
 
 function findCorruption(server: Probed): string | null {

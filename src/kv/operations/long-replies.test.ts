@@ -89,6 +89,9 @@ test("only reads that cover too many keys together are too much", () => {
   for (const [at, [isTooMuch, success, failure]] of cases.entries()) {
     equal(store.listsTooMuch(txnOf(success, failure)), isTooMuch, `case ${at}`);
   }
+  const before = { ...READ_ALL, revision: store.revision };
+  run(store, { kind: "deleteRange", ...ALL });
+  equal(store.listsTooMuch(txnOf(times(4, before))), true, "deleted keys can still be read");
 });
 
 test("a cursor counts the keys of any range", () => {

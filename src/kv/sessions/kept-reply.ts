@@ -2,10 +2,13 @@
 
 import { present } from "../../base/assert.js";
 import { errorKindOf, errorNumber, kvError } from "../error.js";
-import { REPLY_BYTES_MAX } from "../limits.js";
+import { CACHED_REPLY_BYTES_MAX, REPLY_BYTES_MAX } from "../limits.js";
 import { revision } from "../model.js";
 import { decodeReply, encodeReply, pairBytesOf, type Reply } from "../operations/reply.js";
 import { type KeptReply, REPLY_STATE } from "./session.js";
+
+/** Two lengths, three numbers and a lease. */
+const PAIR_EXTRA_BYTES_MIN = 13;
 
 /** Fills `kept` with the form of `reply`; the one object is used over and over. */
 export function keptForm(reply: Reply, kept: KeptReply): void {
@@ -13,7 +16,7 @@ export function keptForm(reply: Reply, kept: KeptReply): void {
   kept.detail = 0;
   kept.bytes = undefined;
   const pairBytes = pairBytesOf(reply);
-  if (pairBytes > REPLY_BYTES_MAX || (reply.kind === "error" && reply.error.kind === "reply-dropped")) {
+  if (isDropped(reply, pairBytes)) {
     kept.state = REPLY_STATE.dropped;
   } else if (reply.kind === "put" && pairBytes === 0) {
     kept.state = REPLY_STATE.put;
@@ -27,6 +30,14 @@ export function keptForm(reply: Reply, kept: KeptReply): void {
     kept.state = REPLY_STATE.bytes;
     kept.bytes = encodeReply(reply);
   }
+}
+
+/** The table would drop a reply that exceeds all its room, so that one is not even encoded. */
+function isDropped(reply: Reply, pairBytes: number): boolean {
+  if (reply.kind === "error") {
+    return reply.error.kind === "reply-dropped";
+  }
+  return pairBytes > REPLY_BYTES_MAX || (pairBytes > 0 && pairBytesOf(reply, PAIR_EXTRA_BYTES_MIN) > CACHED_REPLY_BYTES_MAX);
 }
 
 /** The reply that was kept: equal to the one first given, except where it was too large to keep. */

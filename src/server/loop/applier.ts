@@ -67,6 +67,11 @@ export class Applier {
     return this.appliedSlot;
   }
 
+  /** Whether a batch has begun, and will go on. */
+  get isBusy(): boolean {
+    return this.kv.busy && !this.stopped;
+  }
+
   /** Decided batches that are not applied yet. */
   get backlog(): number {
     return this.queue.length - this.from;

@@ -8,7 +8,7 @@ import type { Applier } from "../loop/applier.js";
 const LARGE_MS = 500;
 const LOG_INTERVAL_MS = 5000;
 
-type LargeCommandMonitorOptions = { readonly log: Logger; readonly applier: Pick<Applier, "store" | "applied"> };
+type LargeCommandMonitorOptions = { readonly log: Logger; readonly applier: Pick<Applier, "store" | "applied" | "isBusy"> };
 
 export class LargeCommandMonitor {
   private readonly options: LargeCommandMonitorOptions;
@@ -32,7 +32,7 @@ export class LargeCommandMonitor {
 
   tick(now: Micros): void {
     const { applier, log } = this.options;
-    if (!applier.store.busy) {
+    if (!applier.isBusy) {
       this.batch = null;
       return;
     }

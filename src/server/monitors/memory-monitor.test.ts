@@ -144,9 +144,10 @@ test("memory that deleted keys left behind counts against large values, until a 
     equal(await cluster.outcomeOf(cluster.put(0, key, VALUE)), "ok");
   }
   await cluster.run(1500);
-  const remedy = /Deleted keys have left 512 KiB .* may not grow beyond 29.8 KiB. Restart all servers/;
+  const remedy = /Deleted keys have left 512 KiB .* may not grow beyond 29.8 KiB. Pause the writes, and restart all servers/;
   match(cluster.put(0, "d", VALUE).outcome?.error?.message ?? "", remedy);
   match(warningsOf(cluster), remedy);
+  ok(cluster.server(0).replicaState.durable.snapshot !== null, "the restart will not replay the deleted keys");
   cluster.kill(0);
   await cluster.start(0);
   equal(await cluster.outcomeOf(cluster.put(0, "d", VALUE)), "ok");

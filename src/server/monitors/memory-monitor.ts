@@ -25,11 +25,13 @@ const FILLING_BYTES = 256 * 1024;
 /** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
 export const WAIT_MS_MAX = 3000;
 const REMEDY = "give it more memory (max_memory_bytes)";
-const IDLE_REMEDY = "Restart all servers, one at a time.";
+const IDLE_REMEDY = "Pause the writes, and restart all servers, one at a time.";
 
 export type MemoryMonitorOptions = {
   readonly config: Pick<ServerConfig, "maxMemoryBytes" | "quotaBytes" | "historyMaxBytes" | "isSet">;
   readonly log: Logger;
+  /** Returns false if none can begin now. */
+  readonly takeSnapshot: () => boolean;
   readonly applier: Pick<Applier, "store">;
   readonly driver: Pick<ReplicaDriver, "replica">;
 };
@@ -39,6 +41,8 @@ type Notice = { readonly code: LogCode; readonly text: string };
 export class MemoryMonitor {
   private readonly options: MemoryMonitorOptions;
   private notices: readonly Notice[] = [];
+  /** A start from an older snapshot would replay the deleted keys, and leave their memory idle again. */
+  private wantsSnapshot = false;
   private nextCheck: Micros = 0;
   /** Since when compacted history fills this server's memory. It cannot be freed while a snapshot, a backup or a long read uses it. */
   private cloggedSince: Micros | null = null;
@@ -147,7 +151,9 @@ export class MemoryMonitor {
       this.notices = this.check();
       for (const { code, text } of this.notices.filter((notice) => !before.some(({ code }) => code === notice.code))) {
         log.log("warn", code, text);
+        this.wantsSnapshot ||= code === "memory-idle";
       }
+      this.wantsSnapshot &&= !this.options.takeSnapshot();
     }
   }
 

@@ -97,11 +97,13 @@ export class Snapshots {
     this.takeIfDue(now);
   }
 
-  /** Takes a snapshot, unless one is in progress or nothing was applied since the last. */
-  takeNow(): void {
-    if (this.canBegin) {
+  /** Takes a snapshot, unless one is in progress or nothing was applied since the last. Returns whether it has begun one. */
+  takeNow(): boolean {
+    const { canBegin } = this;
+    if (canBegin) {
       this.begin();
     }
+    return canBegin;
   }
 
   /** The state in memory is whole, so damaged files can be replaced from it before the next start needs them. */

@@ -11,6 +11,7 @@ import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { nextInt, seedPrng } from "../../../base/prng.js";
 import { sized } from "../../../base/testing/run-settings.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
+import { kvError } from "../../../kv/error.js";
 import { FIRST_KEY, leaseId, OPEN_END, type Operation, type SessionId } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
@@ -208,4 +209,15 @@ test("the end of a large lease names its first keys, and counts the others", asy
   await world.write({ kind: "revokeLease", lease });
   const deletes = (await world.lines()).filter(({ op }) => op === "delete");
   deepEqual([deletes.length, deletes[0]?.key, deletes.at(-1)?.key, deletes.at(-1)?.deleted], [LEASE_KEYS_MAX + 1, "0", undefined, 100]);
+});
+
+test("a transaction whose reply was too long for the server is recorded as made, with its revision", () => {
+  const lines: [string, object][] = [];
+  const who = { record: (result: string, { revision }: { revision?: number }) => lines.push([result, { revision }]) };
+  const put = { kind: "put", key: utf8Encode("k"), value: EMPTY_BYTES } as const;
+  const waiter = { deadline: 0, done: () => {}, fail: () => {} };
+  const txn = { kind: "txn", compares: [], success: [put], failure: [] } as const;
+  const { witness } = audited(who as never, txn, waiter, { wantsWrites: true, number: undefined });
+  witness?.({ kind: "error", revision: 7, error: kvError("reply-dropped") } as Reply, {} as never);
+  deepEqual(lines, [["ok", { revision: 7 }]]);
 });

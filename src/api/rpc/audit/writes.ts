@@ -52,6 +52,8 @@ export function audited(
     const repeat = number !== undefined && (execution === "repeat" || (execution === undefined && reply.kind !== "error"));
     if (reply.kind === "error" && OF_RIGHTS.has(reply.error.kind)) {
       record(errorText(reply.error.kind), { ...aboutRefused(who, spansOf(outline)), repeat });
+    } else if (isWanted && reply.kind === "error" && reply.error.kind === "reply-dropped" && typeof execution === "object") {
+      record(success, { ...aboutAll(writes()), revision: reply.revision }); // it ran, but which branch is not known
     } else if (isWanted && reply.kind === "error") {
       record(errorText(reply.error.kind), { ...aboutAll(writes()), repeat });
     } else if (isWanted && repeat) {
