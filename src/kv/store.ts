@@ -408,7 +408,7 @@ export class Store implements KvStore {
       isFenced: quota.isFenced,
       sessions: this.sessions.size,
       memoryBytes: mvcc.memoryBytes,
-      idleBytes: mvcc.versions.idleBytes,
+      idleBytes: mvcc.idleBytes,
     };
   }
 

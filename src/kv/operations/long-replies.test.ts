@@ -109,9 +109,9 @@ test("compacted versions leave idle memory, which new ones use up", () => {
   const { store } = filled("v");
   run(store, { kind: "deleteRange", ...ALL });
   run(store, { kind: "compact", revision: store.revision });
-  store.maintain(Number.MAX_SAFE_INTEGER);
   const { idleBytes } = store.stats();
   ok(idleBytes >= 64 * KEYS);
+  store.maintain(Number.MAX_SAFE_INTEGER);
   for (let i = 0; i < KEYS / 2; i++) {
     put(store, `new ${i}`, "v");
   }

@@ -18,6 +18,8 @@ import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
 const EVENT_UNITS = 0.2;
 /** A reply names each pair in four bytes, and so takes a sixteenth of the memory at most. */
 const MEMORY_BYTES_PER_LISTED = 64;
+/** A free row with its tombstone, and the places that it had in the index, the event log and a lease. */
+const IDLE_ROW_BYTES = 140;
 
 export class Mvcc {
   readonly versions = new Versions();
@@ -79,6 +81,11 @@ export class Mvcc {
 
   get memoryBytes(): number {
     return this.versions.memoryBytes + this.index.memoryBytes + this.log.memoryBytes + this.leases.memoryBytes;
+  }
+
+  /** What compacted versions leave behind for new ones, whether or not they are reclaimed yet. Only the slab gives memory back. */
+  get idleBytes(): number {
+    return Math.max(0, this.versions.rowCount - this.retained.count) * IDLE_ROW_BYTES;
   }
 
   /** Sets key and value of the next `putDraft`: both lie in `source`, the value ends it at `end`. No copy. */

@@ -23,8 +23,6 @@ const CHUNK_MASK = CHUNK_ROWS - 1;
 const ROW_WORDS = 16;
 const ROW_FLOATS = ROW_WORDS / 2;
 const CHUNK_BYTES = CHUNK_ROWS * ROW_WORDS * 4;
-/** A free row with its tombstone, and the places that it had in the index and among the keys of a lease. */
-const IDLE_ROW_BYTES = 104;
 
 /** Positions in a row, of floats. A free row has revision 0. One that has only a tombstone has its revision, and version 0. */
 const REVISION = 0;
@@ -91,15 +89,14 @@ export class Versions {
   private readonly hasher = new ItemHasher();
   private nextRow: Row = 1;
   private freeRow: Row = NO_ROW;
-  private freeRows = 0;
 
   get memoryBytes(): number {
     return this.words.length * CHUNK_BYTES + this.tombstones.memoryBytes + this.slab.memoryBytes;
   }
 
-  /** What waits for new versions. Only the slab gives memory back. */
-  get idleBytes(): number {
-    return this.freeRows * IDLE_ROW_BYTES;
+  /** The most rows that were ever in use. */
+  get rowCount(): number {
+    return this.nextRow - 1;
   }
 
   /** Stores the version in `draft` and returns its row. */
@@ -157,7 +154,6 @@ export class Versions {
       floats[at + REVISION] = 0;
       words[base + PREVIOUS] = this.freeRow;
       this.freeRow = row;
-      this.freeRows++;
     } else if (version === row) {
       this.slab.cutValue(words[base + PAGE] as number, words[base + OFFSET] as number);
       floats[at + REVISION] = endedAt;
@@ -357,7 +353,6 @@ export class Versions {
     const free = this.freeRow;
     if (free !== NO_ROW) {
       this.freeRow = this.word(free, PREVIOUS);
-      this.freeRows--;
       return free;
     }
     if (this.nextRow >>> CHUNK_BITS === this.words.length) {
