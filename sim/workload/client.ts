@@ -43,7 +43,7 @@ export type ClientContext = {
 type Open = { readonly request: Request; readonly parts: readonly Part[]; readonly start: number; server: number };
 
 /** A request outside the client's loop. */
-export type OneRequest = { readonly server: number; readonly key: Key; readonly kind: "get" | "put"; readonly timeoutMs: number };
+export type OneRequest = { readonly server: number; readonly key: Key; readonly kind: Input["op"]; readonly timeoutMs: number };
 
 /** Runs its own loop, or single requests. */
 export class Client {
