@@ -43,6 +43,19 @@ test("an idle process is left alone", (t) => {
   equal(seen.looks, 2);
 });
 
+test("a busy process is left alone soon after its server has stopped", (t) => {
+  const { seen, allocate } = processOf(t, 900);
+  allocate(1);
+  const looksAfter = (millis: number): number => {
+    for (let i = 0; i < millis; i++) {
+      seen.arrayMib++;
+      t.mock.timers.tick(1);
+    }
+    return seen.looks;
+  };
+  equal(looksAfter(1000), looksAfter(1000));
+});
+
 test("V8 frees a dropped array when it is told to", async () => {
   const dropped = new WeakRef(new Uint8Array(16 * MIB));
   await sleep(1);

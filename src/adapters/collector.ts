@@ -17,6 +17,8 @@ const STEP_BYTES = 8 * MIB;
 /** No work fills memory faster, so the time until the next look follows from the room that is left. */
 const BYTES_A_MILLI = 2 * MIB;
 const LOOK_MS = { min: 4, max: 200 };
+/** One call of `watch` lasts this long. So it ends with its server, although the process may go on. */
+const WATCH_MS = 1000;
 /** A larger heap would stand still for too long. */
 const PAUSED_HEAP_BYTES_MAX = 64 * MIB;
 
@@ -45,6 +47,7 @@ export class Collector implements MemoryLimit {
   readonly bytes: number;
   private readonly runtime: Runtime;
   private isWatching = false;
+  private leftMs = 0;
   /** The bytes of arrays at the last look, and the fewest since the last collection. */
   private seenBytes = 0;
   private keptBytes = 0;
@@ -55,6 +58,7 @@ export class Collector implements MemoryLimit {
   }
 
   watch(): void {
+    this.leftMs = WATCH_MS;
     if (!this.isWatching) {
       this.lookIn(LOOK_MS.min);
     }
@@ -62,6 +66,7 @@ export class Collector implements MemoryLimit {
 
   private lookIn(millis: number): void {
     this.isWatching = true;
+    this.leftMs -= millis;
     setTimeout(() => this.look(), millis).unref();
   }
 
@@ -76,7 +81,7 @@ export class Collector implements MemoryLimit {
       this.keptBytes = runtime.arrayBytes();
     }
     this.isWatching = false;
-    if (bytes !== this.seenBytes) {
+    if (bytes !== this.seenBytes && this.leftMs > 0) {
       this.seenBytes = bytes;
       this.lookIn(Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, Math.floor(roomBytes / BYTES_A_MILLI))));
     }
