@@ -1,13 +1,14 @@
-/** When garbage is collected: on a runtime and a clock that the test controls, and once on V8. */
-import { deepEqual, equal } from "node:assert/strict";
-import { type TestContext, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+/** When garbage is collected: on a runtime and a clock that the test controls, and once on V8, whose heap must be small. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { mock, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { Collector } from "./collector.js";
 
 const MIB = 1024 * 1024;
 
-function processOf(t: TestContext, residentMib: number) {
-  t.mock.timers.enable({ apis: ["setTimeout"] });
+mock.timers.enable({ apis: ["setTimeout"] });
+
+function processOf(residentMib: number) {
   const seen = { arrayMib: 0, collections: 0, looks: 0 };
   const collector = new Collector(1024 * MIB, {
     residentBytes: () => {
@@ -20,36 +21,36 @@ function processOf(t: TestContext, residentMib: number) {
   const allocate = (mib: number): number => {
     seen.arrayMib += mib;
     collector.watch();
-    t.mock.timers.tick(200);
+    mock.timers.tick(200);
     return seen.collections;
   };
   return { seen, allocate };
 }
 
-test("far from the limit, garbage is left to V8", (t) => {
-  deepEqual([50, 50].map(processOf(t, 800).allocate), [0, 0]);
+test("far from the limit, garbage is left to V8", () => {
+  deepEqual([50, 50].map(processOf(800).allocate), [0, 0]);
 });
 
-test("near the limit, every few MiB of new arrays bring a collection, counted from what the last one left", (t) => {
-  deepEqual([5, 5, 5, -15, 5, 5].map(processOf(t, 900).allocate), [0, 1, 1, 1, 1, 2]);
+test("near the limit, every few MiB of new arrays bring a collection, counted from what the last one left", () => {
+  deepEqual([5, 5, 5, -15, 5, 5].map(processOf(900).allocate), [0, 1, 1, 1, 1, 2]);
 });
 
-test("an idle process is left alone", (t) => {
-  const { seen, allocate } = processOf(t, 900);
+test("an idle process is left alone", () => {
+  const { seen, allocate } = processOf(900);
   allocate(1);
   for (let i = 0; i < 10; i++) {
-    t.mock.timers.tick(1000);
+    mock.timers.tick(1000);
   }
   equal(seen.looks, 2);
 });
 
-test("a busy process is left alone soon after its server has stopped", (t) => {
-  const { seen, allocate } = processOf(t, 900);
+test("a busy process is left alone soon after its server has stopped", () => {
+  const { seen, allocate } = processOf(900);
   allocate(1);
   const looksAfter = (millis: number): number => {
     for (let i = 0; i < millis; i++) {
       seen.arrayMib++;
-      t.mock.timers.tick(1);
+      mock.timers.tick(1);
     }
     return seen.looks;
   };
@@ -58,8 +59,8 @@ test("a busy process is left alone soon after its server has stopped", (t) => {
 
 test("V8 frees a dropped array when it is told to", async () => {
   const dropped = new WeakRef(new Uint8Array(16 * MIB));
-  await sleep(1);
+  await nextTurn();
   new Collector(MIB).watch();
-  await sleep(20);
-  equal(dropped.deref(), undefined);
+  mock.timers.tick(200);
+  ok(dropped.deref() === undefined);
 });
