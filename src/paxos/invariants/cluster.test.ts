@@ -233,6 +233,13 @@ test("11: a value that a quorum accepted stays, and phase 1 obliges", () => {
   violates(11, () => checkActivation(made, { ballot: ballot(4, 1), decided: slot(0), own: [], counted: new Map() }));
 });
 
+test("11: a promise that is ahead of the candidate does not count, and does no harm beside a quorum", () => {
+  const phase1 = { ballot: ballot(3, 1), decided: slot(0), own: [] };
+  const counted = new Map([[replicaId(2), [{ ...promise([]), decided: slot(1) }]]]);
+  violates(11, () => checkActivation(history(), { ...phase1, counted }));
+  checkActivation(history(), { ...phase1, counted: counted.set(replicaId(3), [promise([])]) });
+});
+
 test("14: no pledge leaves before its record is synced", () => {
   const made = history([1, b1, 1, text("x")]);
   checkPledge(made, pledge(1, { kind: "accepted", ballot: b1, slots: [slot(1)], boot: 1 }), { boot: 1, synced: synced(b1) });

@@ -310,20 +310,21 @@ export function checkActivation(
   const { ballot, decided } = phase1;
   const key = formatBallot(ballot);
   const configuration = governing(history, decided + 1);
-  const isIn = (replica: ReplicaId): boolean => replica === ballot.replica || phase1.counted.has(replica);
-  demand(configuration === undefined || isQuorumOf(configuration, isIn), 11, () => `${key} becomes active without a quorum of promises`);
+  // A Promise leaves out its sender's decided slots, so it is of no use to a candidate that lacks some. A quorum must remain without it.
+  const usable = new Map([...phase1.counted].filter(([, parts]) => parts.every((part) => part.decided <= decided)));
+  const isIn = (replica: ReplicaId): boolean => replica === ballot.replica || usable.has(replica);
+  demand(
+    configuration === undefined || isQuorumOf(configuration, isIn),
+    11,
+    () => `${key} becomes active without a quorum of promises whose decided slots it has`,
+  );
   const best = new Map<Slot, PromiseEntry>();
   let last = decided;
   // A replica that the next slot's configuration does not list is ignored, whatever it promised before.
   const isListed = (replica: ReplicaId): boolean => configuration?.roster.some((entry) => entry.replica === replica) !== false;
-  const counted = [...phase1.counted].flatMap(([replica, parts]) => (isListed(replica) ? [parts] : []));
+  const counted = [...usable].flatMap(([replica, parts]) => (isListed(replica) ? [parts] : []));
   for (const parts of counted) {
     checkParts(key, parts);
-    demand(
-      parts.every((part) => part.decided <= decided),
-      11,
-      () => `${key} becomes active below a decided slot its promises name`,
-    );
   }
   for (const entry of [...phase1.own, ...counted.flat().flatMap((part) => part.entries)]) {
     if (entry.slot > decided) {
