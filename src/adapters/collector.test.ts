@@ -32,7 +32,7 @@ test("far from the limit, garbage is left to V8", () => {
 });
 
 test("near the limit, every few MiB of new arrays bring a collection, counted from what the last one left", () => {
-  deepEqual([5, 5, 5, -15, 5, 5].map(processOf(900).allocate), [0, 1, 1, 1, 1, 2]);
+  deepEqual([5, 5, 5, -15, 5, 5].map(processOf(820).allocate), [0, 1, 1, 1, 1, 2]);
 });
 
 test("an idle process is left alone", () => {

@@ -11,7 +11,8 @@ const MIB = 1024 * 1024;
 
 /** Garbage is left to V8 until the resident memory comes within MARGIN_BYTES of this share of the limit. */
 const SHARE_NEAR = 0.87;
-const MARGIN_BYTES = 40 * MIB;
+/** The allocator keeps what garbage once took, and a snapshot then pins history on top of that. So a small server must begin early. */
+const MARGIN_BYTES = 72 * MIB;
 /** Near the limit, this many bytes of new arrays bring a collection. */
 const STEP_BYTES = 8 * MIB;
 /** No work fills memory faster, so the time until the next look follows from the room that is left. */
