@@ -1,12 +1,16 @@
 /** A directory whose last delete got 0.4.0 killed for its memory, and does so again at each start. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
+import { DISK_TMPDIR } from "../../src/base/testing/run-settings.js";
 import { KV } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../support/api-client.js";
 import { withCluster } from "../support/cluster.js";
 import { fill } from "../support/fill.js";
 import { LACKS_MEMORY_LIMITS, withMemoryLimit } from "../support/memory-limit.js";
 import { buildOf } from "../support/release.js";
+
+// Files in memory would count against the limit.
+process.env["TMPDIR"] = DISK_TMPDIR;
 
 const WAIT_MS = 120_000;
 const LONG_KEYS = { keyBytes: 2000, valueBytes: 4, putsAtOnce: 100 };
