@@ -111,11 +111,15 @@ func TestWatchInFragments(t *testing.T) {
 	// The one revision that deletes all keys is larger than this client accepts in a message.
 	ctx, db, prefix := connect(t, func(config *clientv3.Config) { config.MaxCallRecvMsgSize = 3 << 20 })
 	const count, valueBytes = 8, 500_000
+	var filled int64
 	for i := range count {
-		must(db.Put(ctx, prefix+strconv.Itoa(i), strings.Repeat("v", valueBytes)))
+		filled = must(db.Put(ctx, prefix+strconv.Itoa(i), strings.Repeat("v", valueBytes))).Header.Revision
 	}
-	deleted := must(db.Delete(ctx, prefix, clientv3.WithPrefix())).Header.Revision
-	response := <-db.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(deleted), clientv3.WithPrevKV(), clientv3.WithFragment())
+	// etcd can send a revision whole if it is ready before the watch is confirmed, so the delete comes after that.
+	watch := db.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(filled+1), clientv3.WithPrevKV(), clientv3.WithFragment(), clientv3.WithCreatedNotify())
+	require.True(t, (<-watch).Created)
+	must(db.Delete(ctx, prefix, clientv3.WithPrefix()))
+	response := <-watch
 	require.NoError(t, response.Err())
 	require.Equal(t, count, len(response.Events))
 	for _, event := range response.Events {
