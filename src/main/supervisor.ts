@@ -30,8 +30,8 @@ export type ToSupervisor =
   | Traced;
 /** A warning or an error from the server's log. */
 export type Warning = { readonly kind: "warning"; readonly code: string; readonly text: string };
-/** A line of the log that `synod up --trace` shows. */
-export type Traced = { readonly kind: "traced"; readonly text: string };
+/** A line of the log that `synod up --trace` shows. `at` is in nanoseconds of a clock that all processes of the machine share. */
+export type Traced = { readonly kind: "traced"; readonly at: number; readonly text: string };
 
 /** The codes of those lines. `acceptor` is left out: its lines show the same messages from the other end. */
 const TRACED: ReadonlySet<LogCode> = new Set(["paxos", "fail-rate", "coordination", "caught-up"]);
@@ -94,7 +94,12 @@ export class Supervisor {
           process.send?.({ kind: "warning", code, text } satisfies Warning, undefined, undefined, () => {}); // the log has it anyway
         } else if (logLevel === "trace" && TRACED.has(code) && waiting < TRACED_WAITING_MAX && process.connected) {
           waiting++;
-          process.send?.({ kind: "traced", text } satisfies Traced, undefined, undefined, () => waiting--);
+          process.send?.(
+            { kind: "traced", at: Number(process.hrtime.bigint()), text } satisfies Traced,
+            undefined,
+            undefined,
+            () => waiting--,
+          );
         }
       },
     };

@@ -20,7 +20,7 @@ import { clusterCommands } from "../up/commands.js";
 import { clusterFileOf, paxosOf, planUp, type UpPlan, upDataDir } from "../up/plan.js";
 import { checkPortsFree } from "../up/ports.js";
 import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "../up/state.js";
-import { traceLine } from "../up/trace.js";
+import { Trace } from "../up/trace.js";
 import { Trial } from "../up/trial/trial.js";
 import { warningsOnce } from "../up/warnings.js";
 
@@ -67,23 +67,23 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   const trial = new Trial(cluster, options, url);
   cluster.answer = trial.answer;
   cluster.onWarning = warningsOnce((text) => reports.warn(asTyped(harmless(text))));
+  const trace = new Trace(plan);
+  cluster.onTraced = (number, line) => trace.take(number, line);
   let endedAlone = false;
   let exitCode: number = EXIT.ok;
   try {
     process.stdout.write(`${intro(plan, isResumed)}\n`);
     cluster.startAll(access.plainText ? "" : "https://");
     const web = (clusterId: string): string => webAddress(url, access.secret, clusterId);
-    await reportAgreement(cluster, { ...options, web, access }, AbortSignal.any([stops.asked.signal, ended.signal]));
+    await reportAgreement(cluster, { ...options, web, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
-      if (plan.isTraced) {
-        // Only from here on: the lines of the start would push the addresses off the screen.
-        cluster.onTraced = (number, text) => reports.announce(harmless(traceLine(plan, number, text)));
-      }
+      trace.follow((text) => reports.announce(harmless(text)));
       exitCode = await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
     }
     endedAlone = ended.signal.aborted && !stops.asked.signal.aborted;
   } finally {
     trial.close();
+    trace.follow(() => {});
     await stopCluster(cluster, stops);
   }
   if (stops.isTerminalGone) {
@@ -138,9 +138,9 @@ async function servePipe(interpreter: Interpreter, stop: AbortSignal): Promise<n
   return await Promise.race([stopped, piped.then(({ isExit, exitCode }) => (isExit ? exitCode : stopped))]);
 }
 
-type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string; readonly access: Access };
+type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string; readonly access: Access; readonly trace: Trace };
 
-async function reportAgreement(cluster: Cluster, { web, access, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
+async function reportAgreement(cluster: Cluster, { web, access, trace, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
   using client = new AdminClient({ ...options, timeoutMs: STATUS_MS });
   const endpoints = (): readonly string[] => cluster.running.map((server) => server.planned.clientAddress);
   const { coordinator, rows } = await waitForAgreement(client, endpoints, {
@@ -154,6 +154,8 @@ async function reportAgreement(cluster: Cluster, { web, access, ...options }: Ag
   if (coordinator !== undefined) {
     const clusterId = rows.map(({ status }) => status?.clusterId).find(Boolean) ?? "";
     const flags = clientFlags(cluster.plan, access, await hasUsers(options));
+    const election = trace.election().map(harmless);
+    process.stdout.write(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
     process.stdout.write(`${describeReady(coordinator, web(clusterId), cluster.plan, flags)}\n`);
     return;
   }
@@ -165,7 +167,6 @@ async function reportAgreement(cluster: Cluster, { web, access, ...options }: Ag
 
 async function stopCluster(cluster: Cluster, stops: Stops): Promise<void> {
   stops.asked.abort();
-  cluster.onTraced = () => {};
   const count = cluster.running.length;
   if (count > 0) {
     process.stdout.write(`Stopping ${count} ${count === 1 ? "server" : "servers"} ...\n`);

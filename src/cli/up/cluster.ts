@@ -5,6 +5,7 @@
 
 import { asTyped, CliError, EXIT } from "#client";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import type { Traced } from "../../main/supervisor.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
 import { FaultPlan } from "./faults.js";
 import type { PlannedServer, UpPlan } from "./plan.js";
@@ -28,7 +29,7 @@ export class Cluster {
   /** Hears the warnings and errors that the servers log. */
   onWarning: WarningListener = () => {};
   /** Hears the lines that `--trace` shows, with the number of their server. */
-  onTraced: (number: number, text: string) => void = () => {};
+  onTraced: (number: number, line: Traced) => void = () => {};
   private readonly processes = new Map<number, ServerProcess>();
   private readonly onDeath: DeathListener;
 
@@ -137,7 +138,7 @@ export class Cluster {
     const server = new ServerProcess(planned, this.faults.of(planned.number), {
       answer: (method, message) => this.answer(method, message),
       onWarning: (warning) => this.onWarning(planned.number, warning),
-      onTraced: (text) => this.onTraced(planned.number, text),
+      onTraced: (line) => this.onTraced(planned.number, line),
     });
     this.processes.set(planned.number, server);
     this.save();

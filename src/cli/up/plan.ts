@@ -17,7 +17,6 @@ export type UpPlan = {
   readonly dataDirShown: string;
   readonly host: string;
   readonly failRate: string | undefined;
-  readonly isTraced: boolean;
   readonly quorum: string | undefined;
   readonly servers: readonly PlannedServer[];
 };
@@ -92,7 +91,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
       argument: settings.join(" "),
     };
   });
-  return { dataDir, dataDirShown: shown, host, failRate, isTraced, quorum, servers };
+  return { dataDir, dataDirShown: shown, host, failRate, quorum, servers };
 }
 
 /** The Paxos addresses by client address, including servers that never answered. */

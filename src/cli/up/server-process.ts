@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { CliError, EXIT } from "#client";
 import type { ApiError } from "../../api/rpc/terms/synod-errors.js";
 import { LAUNCHER } from "../../main/package.js";
-import type { Faults, ToServer, ToSupervisor, UP_VARIABLE, Warning } from "../../main/supervisor.js";
+import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } from "../../main/supervisor.js";
 import { makeDirectories } from "./directories.js";
 import type { PlannedServer } from "./plan.js";
 import { type ProcessRecord, recordOf } from "./processes.js";
@@ -24,7 +24,7 @@ export type AnswerTrial = (method: string, message: Uint8Array) => Promise<Uint8
 type Listeners = {
   readonly answer: AnswerTrial;
   readonly onWarning: (warning: Warning) => void;
-  readonly onTraced: (text: string) => void;
+  readonly onTraced: (line: Traced) => void;
 };
 
 /** Tells a server that `up` is its parent. The name is repeated here, because the server's module is slow to load. */
@@ -64,7 +64,7 @@ export class ServerProcess {
       if (said.kind === "warning") {
         onWarning(said);
       } else if (said.kind === "traced") {
-        onTraced(said.text);
+        onTraced(said);
       } else {
         void answer(said.method, said.message).then((told) => this.tell({ kind: "answer", id: said.id, answer: told }));
       }

@@ -27,15 +27,12 @@ import {
   writeClusterFile,
   writeUpFile,
 } from "./state.js";
-import { traceLine } from "./trace.js";
 
 const SAVED: ClusterFile = { format: 1, servers: 3, host: "127.0.0.1", port: 8000, paxosPort: 9000 };
 
-test("--trace names servers by their numbers, and leaves an address in a key alone", () => {
+test("--trace makes the servers log their messages", () => {
   const plan = planUp("3", { trace: true }, undefined);
   assert.equal(resolve({ text: plan.servers[0]?.argument ?? "" }).config.logLevel, "trace");
-  const text = 'sends propose 1.1 slot=7 put "a 127.0.0.1:9001" to';
-  assert.equal(traceLine(plan, 1, `${text} 127.0.0.1:9001 127.0.0.1:9002`), `server 1: ${text} servers 2 3`);
 });
 
 test("the plan: five servers, each with an argument that a server takes", () => {

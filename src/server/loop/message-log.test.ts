@@ -30,6 +30,16 @@ test("an election, a write and a read show their messages and the answers, and n
   match(take(coordinator), /^sends ping (\d+) .*\nreceives pong \1 /);
 });
 
+test("a forwarded write is one line, also if its server has to ask about it", async () => {
+  const { cluster, take, follower } = await traced({ failRate: 0.6 });
+  take();
+  for (let i = 0; i < 40; i++) {
+    await cluster.outcomeOf(cluster.put(follower, "apple", "green"));
+  }
+  const forwards = take(follower).match(/^sends forward .*(?= to )/gm);
+  deepEqual([...new Set(forwards)], ['sends forward put "apple"']);
+});
+
 test("an idle cluster logs only a heartbeat now and then, with its answers", async () => {
   const { cluster, take, coordinator } = await traced();
   take();

@@ -94,6 +94,9 @@ export class MessageLog {
         return this.takePing(shown, message, asker) ? shortened(message) : null;
       case "pong":
         return shown.seqs.includes(message.seq) ? shortened(message) : null;
+      case "forward":
+        // An empty one only asks whether an earlier Forward is still held.
+        return message.payload.length === 0 ? null : `forward ${describeCommands(message.payload)}`;
       case "inform":
         takeInform(shown, message.inform.decided);
         return shortened(message);
