@@ -42,11 +42,15 @@ const CITY = { kind: "ask", client: 0, key: "city" } as const;
 
 const STORIES: Readonly<Record<StoryName, Story>> = {
   basics: {
-    title: "PUT, GET and DELETE on servers that fail",
+    title: "An election, then PUT, GET and DELETE on servers that fail",
     about:
       "Three servers keep one log, and each write takes a slot of it. A write is decided once two of the three have it on disk. With fail_rate 0.3 each server refuses or ignores three in ten of the proposals that reach it. That costs time, but never a write.",
     scenario: trio(7500, 0.3, []),
     steps: [
+      say(
+        0,
+        "The start. The servers found their cluster, and elect a coordinator: a candidate sends Prepare, and needs a majority's Promise.",
+      ),
       say(3000, "PUT. n1 is the coordinator. It proposes the write for the next slot, and needs one more server to accept it."),
       { at: 3000, ...CITY, server: 0, input: { op: "put", value: "Paris" } },
       say(4000, "GET, through n2. A read takes no slot. n2 asks the coordinator how far the log is decided, and then answers from memory."),
@@ -58,6 +62,9 @@ const STORIES: Readonly<Record<StoryName, Story>> = {
       say(7000, "The end. Some proposals were refused or ignored, but the coordinator sent them again, and all servers have the same log."),
     ],
     shows: [
+      /^n1 sends prepare/,
+      /^n. sends promise/,
+      /^n1 coordinates/,
       /^n1 sends propose .* put city/,
       /^n. sends nack .* failing/,
       /put city .* is done/,
