@@ -1,7 +1,17 @@
 /** Tests the reading of addresses: a table of texts with the host, port and canonical form of each, or the problem that is named. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { asksForTls, isLoopback, isSameAddress, isWildcard, joinAddress, parseAddress, splitAddress, urlOf } from "./address.js";
+import {
+  asksForTls,
+  isLoopback,
+  isSameAddress,
+  isWildcard,
+  joinAddress,
+  parseAddress,
+  splitAddress,
+  splitAddresses,
+  urlOf,
+} from "./address.js";
 
 const GOOD: ReadonlyArray<readonly [text: string, host: string, port: number, canonical: string]> = [
   ["127.0.0.1:9000", "127.0.0.1", 9000, "127.0.0.1:9000"],
@@ -22,6 +32,14 @@ for (const [text, host, port, canonical] of GOOD) {
     assert.deepEqual(parseAddress(text), { host, port, canonical });
   });
 }
+
+test("a list may have commas, spaces and line ends", () => {
+  for (const text of ["a:1,b:2", "a:1 b:2", " a:1 ,\tb:2, ", "a:1\nb:2\n", "a:1,\r\n  b:2"]) {
+    assert.deepEqual(splitAddresses(text), ["a:1", "b:2"]);
+  }
+  assert.deepEqual(splitAddresses("a:1 unix:///my run/s unixs://t\nb:2"), ["a:1", "unix:///my run/s", "unixs://t", "b:2"]);
+  assert.doesNotMatch(splitAddresses("unix:///s\nhttp://ada:my secret@a:1").join(), /my|secret/);
+});
 
 const BAD: ReadonlyArray<readonly [text: string, problem: string]> = [
   ["", "is empty"],

@@ -3,6 +3,7 @@
  * or open a socket.
  */
 
+import { withoutLogin } from "./passwords.js";
 import { utf8Encode } from "./utf8.js";
 
 /** An address that was understood. */
@@ -38,6 +39,14 @@ const HOST_LENGTH_MAX = 253;
 const ALLOWED_FORM = "host:port, such as 127.0.0.1:9000, localhost:9000, [::1]:9000 or db1.example.org:9000";
 const ALLOWED_PORT = `a port from 1 to ${PORT_MAX}`;
 const HOST_NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/;
+
+/** The items of a list with commas, spaces or line ends. The path of a socket may have spaces, and a login is hidden. */
+export function splitAddresses(text: string): readonly string[] {
+  return withoutLogin(text)
+    .split(/[,\r\n]|\s(?="?unixs?:)/i)
+    .flatMap((part) => (/^\s*"?unixs?:/i.test(part) ? part.trim() : part.split(/\s+/)))
+    .filter((part) => part !== "");
+}
 
 /** Reads `text` as an address. Accepts `host:port`, `:port` (every interface) and `[ipv6]:port`. */
 export function parseAddress(text: string, options: AddressOptions = {}): Address | AddressProblem {

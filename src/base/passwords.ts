@@ -12,6 +12,6 @@ export function hidePasswords(text: string): string {
 
 /** For text that was meant as an address or a list of them. It hides all before the last `@`, since a password may hold any character. */
 export function withoutLogin(text: string): string {
-  const hasLogin = text.split(",").some((part) => part.includes("@") && !/^\s*unixs?:/i.test(part));
+  const hasLogin = text.split(/[,\r\n]/).some((part) => part.includes("@") && !/^\s*unixs?:/i.test(part));
   return hasLogin ? text.replace(/^\s*(https?:\/\/)?.*@/is, "$1***@") : text;
 }

@@ -6,9 +6,9 @@ import { dirname, join } from "node:path";
 import { after, beforeEach, test } from "node:test";
 import { operatorSecret } from "../operator-secret.js";
 import { resolveServerConfig } from "../server-config.js";
-import { readEtcdFile } from "./etcd/yaml.js";
 import { readSources } from "./read-sources.js";
 import { type Input, refusal, THREE } from "./testing/resolve.js";
+import { YAML_READERS } from "./yaml.js";
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), "synod-files-")));
 const home = join(root, "home");
@@ -29,7 +29,7 @@ const own = (content: string | Uint8Array): Input => ({ text: THREE, flags: { co
 
 /** With paths relative to the working directory. */
 function configOf({ text, flags = {}, env = {} }: Input) {
-  const sources = readSources(text, flags, env, readEtcdFile);
+  const sources = readSources(text, flags, env, YAML_READERS);
   const { config } = resolveServerConfig({ ...sources, version: "1", workingDir: process.cwd() });
   return { ...config, dataDir: config.dataDir.replace(`${process.cwd()}/`, "") };
 }
@@ -69,6 +69,25 @@ test("Synod's own file, as Windows saves it", () => {
     deepEqual([configOf(own(text)).name, configOf(own(Buffer.from(text, "utf16le"))).name], ["é", "é"]);
   }
 });
+
+const OWN_YAML: ReadonlyArray<readonly [file: string, expected: object]> = [
+  ["# one\nname: é # the first\ndata_dir: /srv/ann's\n", { name: "é", dataDir: "/srv/ann's" }],
+  [
+    "---\nping_ms: 50\nsuspect_ms: 1s\ngrant_ms: 1s\nquota_bytes: 64MiB\nelectable: true\n",
+    { pingMs: 50, grantMs: 1000, quotaBytes: 2 ** 26 },
+  ],
+  ["\ufeffname: 010\r\ndata_dir: >\r\n  /srv/d\r\n", { name: "010", dataDir: "/srv/d" }],
+  ["x-usual: &usual {name: a, data_dir: d}\n<<: *usual\nname: b\n", { name: "b", dataDir: "d" }],
+  ...["\n  - a:1\n  - b:2", " [a:1, 'b:2']", " a:1,b:2", " a:1 b:2", " |\n  a:1\n  b:2", " a:1\nallowed_hosts: b:2"].map(
+    (list) => [`allowed_hosts:${list}\n`, { allowedHosts: ["a:1", "b:2"] }] as const,
+  ),
+];
+for (const [file, expected] of OWN_YAML) {
+  test(`Synod's own file in YAML, ${JSON.stringify(file)}`, () => {
+    const config = configOf(own(file));
+    deepEqual(config, { ...config, ...expected, warnings: [] });
+  });
+}
 
 test("doubtful files that started a server still do, with a warning", () => {
   for (const [input, name, warning] of [
@@ -129,6 +148,17 @@ const REFUSED: ReadonlyArray<readonly [input: typeof etcd, file: string | Uint8A
   [etcd, "listen-client-urls: http://localhost:2380", /such as listen-client-urls: http:\/\/127.0.0.1:1380$/],
   [etcd, "data_dir: 'd'", /\| data-dir\n.* goes to --config$/],
   [own, "name: a\ndata-dir: d\n", /\| --config-file f\n/],
+  [own, "my_addr: a:1\ndata-dir: d\n", /^unknown field 'data-dir' \(f 2\) \| data_dir$/],
+  [own, "data_dir: d\nping_ms: soon\n", /\(f 2\).*\| ping_ms: 100$/],
+  [own, "data_dir: d\ndata_dir: e\n", /^data_dir is given twice \(f 1, then f 2\)/],
+  [own, "data_dir:\n", /^data_dir \(f 1\) has no value/],
+  [own, "data_dir:\n  - d\n", /^data_dir \(f 1\) is a list/],
+  [own, "data_dir: /d ping_ms:50\n", /^data_dir \(f 1\) runs on into ping_ms/],
+  [own, "name: a\n---\nname: b\n", /^f 3: a second YAML document/],
+  [(file) => ({ flags: { config: saved("f.yaml", file) } }), "name: a\n  data_dir: d\n", /^f.yaml 1: this is not valid YAML/],
+  [own, '// one\n{"name":"a"}', /^f 1: JSON has no comments/],
+  [own, '{"name":"http://a",\n/* one */ "ping_ms":50}', /^f 2: JSON has no comments/],
+  [etcd, '// one\n{"name":"a"}', /^f 1: JSON has no comments/],
   [own, '{"ping_ms":"soon"}', /\| "ping_ms": 100$/],
   [own, '{\n"name":"a"\n"ping_ms":1}', /^f is not valid JSON: .* in line 3 /],
   [own, deep(30_000), /^name \(f\) is a list or an object/],
@@ -146,7 +176,7 @@ test("two new servers with one name are told so", () => {
     "initial-cluster-state: existing",
     ..."ab".split("").map((host) => `initial-advertise-peer-urls: http://${host}:1`),
   ]) {
-    const sources = readSources(undefined, etcd(list + rest).flags ?? {}, {}, readEtcdFile);
+    const sources = readSources(undefined, etcd(list + rest).flags ?? {}, {}, YAML_READERS);
     throws(() => sources.layersFor(null), /repeats the name 'default'/);
     equal(sources.layersFor("a:1").length, 1, "a server with data starts");
   }

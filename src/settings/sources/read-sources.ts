@@ -1,6 +1,6 @@
 /** Gathers the layers of a server's configuration from the process: flags, argument, environment, file. It must never judge a value. */
 import { decodeText, type Environment, type Flags, isInUse, readPath, strayAt, textFlag, variable } from "#client";
-import { assert } from "../../base/assert.js";
+import { present } from "../../base/assert.js";
 import { openFilesMax } from "../open-files.js";
 import { merge, type RawSettings, type RawValue } from "../raw-settings.js";
 import { SECRET_VARIABLE } from "../secret-file.js";
@@ -11,7 +11,7 @@ import { readFormerFile } from "./etcd/former-yaml.js";
 import type { Given, Value } from "./etcd/given.js";
 import { etcdTranslator } from "./etcd/translate.js";
 import { readConfigFile } from "./files.js";
-import { fromEnvironment, fromFile, fromFlags, fromText } from "./sources.js";
+import { fromEnvironment, fromFile, fromFlags, fromText, type YamlReader } from "./sources.js";
 
 export type Sources = {
   readonly layers: readonly RawSettings[];
@@ -33,39 +33,31 @@ export type Sources = {
 
 type Warn = (sentence: string) => void;
 type Input = { readonly text: string | undefined; readonly flags: Flags; readonly environment: Environment };
+type YamlReaders = { readonly own: YamlReader; readonly etcd: (text: string, path: string, warn: Warn) => Given };
 /** A way from the bytes of files to their settings. */
-type Reading = {
-  readonly decode: (bytes: Buffer, path: string) => string;
-  readonly yaml: (text: string, path: string, warn: Warn) => Given;
-};
+type Reading = { readonly decode: (bytes: Buffer, path: string) => string; readonly yaml: YamlReaders | undefined };
 
 /** How version 0.1.0 read files. */
 const FORMER: Reading = {
   decode: (bytes) => bytes.toString(),
-  yaml: readFormerFile,
+  yaml: { own: () => null, etcd: readFormerFile },
 };
 
-/** The sources of this process. Only etcd's file makes it load the YAML library. */
+/** The sources of this process. Only a file of settings makes it load the YAML library. */
 export async function loadSources(text: string | undefined, flags: Flags): Promise<Sources> {
-  const hasYaml = (textFlag(flags, "configFile") ?? variable(process.env, "ETCD_CONFIG_FILE")) !== undefined;
-  return readSources(text, flags, process.env, hasYaml ? (await import("./etcd/yaml.js")).readEtcdFile : undefined);
+  const file = textFlag(flags, "config") ?? textFlag(flags, "configFile");
+  const hasFile = (file ?? variable(process.env, "SYNOD_CONFIG") ?? variable(process.env, "ETCD_CONFIG_FILE")) !== undefined;
+  return readSources(text, flags, process.env, hasFile ? (await import("./yaml.js")).YAML_READERS : undefined);
 }
 
 /**
  * Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where a file cannot be read.
  * A server that has its store where version 0.1.0 misread its file keeps that reading: with the right one it would start empty.
  */
-export function readSources(text: string | undefined, flags: Flags, environment: Environment, yaml?: Reading["yaml"]): Sources {
+export function readSources(text: string | undefined, flags: Flags, environment: Environment, yaml?: YamlReaders): Sources {
   const files = new Map<string, Buffer>(); // each is read once, because it may be a pipe
   const read = (reading: Reading): Sources => gather({ text, flags, environment }, reading, files);
-  const current: Reading = {
-    decode: decodeText,
-    yaml: (...file) => {
-      assert(yaml !== undefined, "etcd's file needs the YAML reader");
-      return yaml(...file);
-    },
-  };
-  const now = attempt(() => read(current));
+  const now = attempt(() => read({ decode: decodeText, yaml }));
   const former = files.size === 0 ? now : attempt(() => read(FORMER));
   const [store, dataDir] = former === now ? [] : [former, now].map(dataDirOf);
   if (!(former instanceof Error) && store !== undefined && store !== dataDir && isInUse(store)) {
@@ -88,13 +80,14 @@ function gather({ text, flags, environment }: Input, reading: Reading, files: Ma
     files.set(path, bytes);
     return reading.decode(bytes, path);
   };
+  const yaml = (): YamlReaders => present(reading.yaml, "a file of settings needs the YAML readers");
   const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromVariables.settings];
   const flag = textFlag(flags, "config");
   const path = flag ?? variable(environment, "SYNOD_CONFIG");
   if (path !== undefined) {
-    layers.push(fromFile(textAt(path, flag === undefined ? "SYNOD_CONFIG" : "--config"), path, warn));
+    layers.push(fromFile(textAt(path, flag === undefined ? "SYNOD_CONFIG" : "--config"), path, warn, yaml().own));
   }
-  const readEtcdFile = (file: Value): Given => reading.yaml(textAt(file.text, file.origin.where), file.text, warn);
+  const readEtcdFile = (file: Value): Given => yaml().etcd(textAt(file.text, file.origin.where), file.text, warn);
   const translate = etcdTranslator(merge(layers), flags, environment, readEtcdFile);
   const { settings, notes, discovery, given } = translate(undefined);
   return {

@@ -4,7 +4,7 @@
  */
 
 import { badArgument, CliError, lineFinder, messageOf } from "#client";
-import { withoutLogin } from "../../base/passwords.js";
+import { splitAddresses } from "../../base/address.js";
 import { nearest } from "../../base/suggest.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../raw-settings.js";
 import { SECRET_VARIABLE } from "../secret-file.js";
@@ -108,17 +108,37 @@ export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings
   return settings;
 }
 
-/** Reads a configuration file: JSON where it begins with a brace, text format otherwise. */
-export function fromFile(text: string, name: string, warn: (sentence: string) => void): RawSettings {
+/** Reads a file in YAML; null if it is none. */
+export type YamlReader = (text: string, name: string) => RawSettings | null;
+
+/** Reads a configuration file: JSON where it begins with a brace, else text format, else YAML. */
+export function fromFile(text: string, name: string, warn: (sentence: string) => void, yaml: YamlReader): RawSettings {
   try {
-    return /^\s*\{/.test(text) ? fromJson(text, name, warn) : fromText(text, "file", name);
+    if (/^\s*(\{|\/[/*])/.test(text)) {
+      return fromJson(text, name, warn);
+    }
+    try {
+      return fromText(text, "file", name);
+    } catch (error) {
+      const settings = text.length > TEXT_LENGTH_MAX ? null : yaml(text, name);
+      if (settings === null) {
+        throw error;
+      }
+      return settings;
+    }
   } catch (error) {
-    const isOfEtcd =
-      /\.ya?ml$/.test(name) || ETCD_FLAGS.some((flag) => flag.name.includes("-") && new RegExp(`(^|")${flag.name}"?:`, "m").test(text));
-    throw error instanceof CliError && isOfEtcd
+    throw error instanceof CliError && isOfEtcd(text)
       ? error.with({ hint: `--config-file ${name}\nreads etcd's file; --config reads Synod's own` })
       : error;
   }
+}
+
+/** Whether a file has keys that only etcd knows, and none that only Synod knows. --config-file would refuse those. */
+function isOfEtcd(text: string): boolean {
+  const keys = Array.from(text.matchAll(/(?:^|")([\w-]+)"?:/gm), ([, key = ""]) => key);
+  const isEtcds = (key: string): boolean => ETCD_FLAGS.some(({ name }) => name === key);
+  const isOwn = (key: string): boolean => !isEtcds(key) && settingNamed(key.replaceAll("-", "_")) !== undefined;
+  return keys.some((key) => key.includes("-") && isEtcds(key)) && !keys.some(isOwn);
 }
 
 /** Warns about repeated names, of which `JSON.parse` keeps the last. */
@@ -136,6 +156,10 @@ function parseJson(text: string, name: string, warn: (sentence: string) => void)
   try {
     return JSON.parse(text);
   } catch (error) {
+    const comment = [...text.matchAll(/"(?:[^"\\]|\\.?)*"?|\/[/*]/g)].find(([found]) => found.startsWith("/"));
+    if (comment !== undefined) {
+      throw badArgument(`${name} ${lineAt(comment.index)}: JSON has no comments`, "leaving it out, or YAML, where a comment begins with #");
+    }
     const reason = messageOf(error).replace(/ at position (\d+).*/s, (_, offset: string) => ` in line ${lineAt(Number(offset))}`);
     throw badArgument(`${name} is not valid JSON: ${reason}`, "correcting the file");
   }
@@ -198,18 +222,12 @@ function isNumeric(setting: Setting): boolean {
   return setting.limit !== undefined;
 }
 
-/** A flag or variable holds text; several addresses are separated by commas. */
-function split(setting: Setting, text: string, origin: Origin): RawValue[] {
-  const parts =
-    setting.kind === "addresses"
-      ? withoutLogin(text)
-          .split(",")
-          .filter((part) => part.trim() !== "")
-      : [text];
-  return parts.map((part) => ({ value: part.trim(), isQuoted: true, origin }));
+/** A flag or variable holds text, which may list several addresses. */
+export function split(setting: Setting, text: string, origin: Origin): RawValue[] {
+  return (setting.kind === "addresses" ? splitAddresses(text) : [text.trim()]).map((value) => ({ value, isQuoted: true, origin }));
 }
 
-function unknownField(name: string, where: string): CliError {
+export function unknownField(name: string, where: string): CliError {
   const guess = nearest(name, SETTING_NAMES);
   return badArgument(`unknown field '${name}' (${where})`, guess === undefined ? `one of ${SETTING_NAMES.join(", ")}` : guess);
 }

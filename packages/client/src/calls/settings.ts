@@ -1,6 +1,6 @@
 /** Checks the options of a client and fills in the defaults. It must never dial. */
 
-import { asksForTls, parseAddress } from "../../../../src/base/address.js";
+import { asksForTls, parseAddress, splitAddresses } from "../../../../src/base/address.js";
 import { withoutLogin } from "../../../../src/base/passwords.js";
 import { TIMEOUT_MS_MAX } from "../../../../src/grpc/deadlines.js";
 import type { ClientEvent, ConnectOptions } from "../api.js";
@@ -83,9 +83,7 @@ export function isToken(login: CallerOptions["login"]): login is { readonly toke
 
 function listOf(endpoints: unknown): readonly string[] {
   const texts: readonly unknown[] = [endpoints].flat();
-  const list = texts.every((text) => typeof text === "string")
-    ? texts.flatMap((text) => withoutLogin(text).split(",")).filter((text) => text.trim() !== "")
-    : [];
+  const list = texts.every((text) => typeof text === "string") ? texts.flatMap(splitAddresses) : [];
   if (list.length === 0) {
     throw invalid("endpoints", endpoints, 'at least one address, such as "localhost:8000"');
   }

@@ -9,7 +9,7 @@ import { SYNOD } from "../../../cli/program.js";
 import { LIMITS, type ServerConfig } from "../../../server/config.js";
 import { readSources } from "../read-sources.js";
 import { refusal, resolve, THREE, temporaryFile } from "../testing/resolve.js";
-import { readEtcdFile } from "./yaml.js";
+import { YAML_READERS } from "../yaml.js";
 
 const MIB = 1024 ** 2;
 const HTTPS = "--listen-client-urls https://10.0.0.1:2379 --cert-file c --key-file k";
@@ -20,7 +20,7 @@ function input(line: string, env: Environment = {}) {
   return { flags: parseWords({ ...target, path }, words).flags, env };
 }
 
-const sourcesOf = (line: string, env: Environment = {}) => readSources(undefined, input(line).flags, env, readEtcdFile);
+const sourcesOf = (line: string, env: Environment = {}) => readSources(undefined, input(line).flags, env, YAML_READERS);
 const fileFlag = (yaml: string): string => `--config-file ${temporaryFile("etcd.yml", yaml)}`;
 const at = (port: number, ...hosts: readonly string[]) => hosts.map((host) => ({ host, port }));
 

@@ -4,7 +4,7 @@ import { SettingError } from "../../raw-settings.js";
 import { readFormerFile } from "./former-yaml.js";
 import { etcdFile, type FileEntry, type Given, SECURITY_WORD } from "./given.js";
 
-const NULL = /^(~|null|Null|NULL)$/;
+export const NULL = /^(~|null|Null|NULL)$/;
 
 /** Throws `SettingError`, which names `path` and the line. */
 export function readEtcdFile(text: string, path: string, warn: (sentence: string) => void): Given {

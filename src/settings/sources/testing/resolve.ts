@@ -6,13 +6,13 @@ import type { Environment, Flags } from "#client";
 import { temporaryFolder } from "../../../base/testing/temporary-folder.js";
 import { toCliError } from "../../../cli/failures.js";
 import { resolveServerConfig } from "../../server-config.js";
-import { readEtcdFile } from "../etcd/yaml.js";
 import { readSources } from "../read-sources.js";
+import { YAML_READERS } from "../yaml.js";
 
 export type Input = { readonly text?: string; readonly flags?: Flags; readonly env?: Environment; readonly openFiles?: number };
 
 export function resolve({ text, flags = {}, env = {}, openFiles = 100_000 }: Input) {
-  return resolveServerConfig({ ...readSources(text, flags, env, readEtcdFile), openFiles, version: "1.2.3", workingDir: "/w" });
+  return resolveServerConfig({ ...readSources(text, flags, env, YAML_READERS), openFiles, version: "1.2.3", workingDir: "/w" });
 }
 
 export function refusal(input: Input): string {

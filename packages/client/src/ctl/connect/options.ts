@@ -3,8 +3,7 @@
  * certificates or the user of the current context for servers that were named elsewhere.
  */
 
-import { asksForTls, parseAddress } from "../../../../../src/base/address.js";
-import { withoutLogin } from "../../../../../src/base/passwords.js";
+import { asksForTls, parseAddress, splitAddresses } from "../../../../../src/base/address.js";
 import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SILENCE_MS_MIN } from "../../calls/settings.js";
 import type { StoreError } from "../../error.js";
 import { badArgument, reasonOf } from "../frame/errors.js";
@@ -200,15 +199,7 @@ async function loginOf(lookup: Lookup): Promise<CallerOptions["login"]> {
 
 /** As etcdctl does, it drops the quotes that a file of variables leaves around an endpoint, and the path of a URL. */
 function splitList(text: string): readonly string[] {
-  return withoutLogin(text)
-    .split(",")
-    .flatMap(
-      (part) =>
-        part
-          .trim()
-          .replace(/^"(.*)"$/, "$1")
-          .replace(/^(https?:\/\/[^/]+)\/[^@]+$/i, "$1") || [],
-    );
+  return splitAddresses(text).flatMap((part) => part.replace(/^"(.*)"$/, "$1").replace(/^(https?:\/\/[^/]+)\/[^@]+$/i, "$1") || []);
 }
 
 /** The value of a switch, if it was given. */

@@ -29,6 +29,15 @@ const TEXT_TAG = /^(!|tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|
 
 /** The entries of each document that has any, in order. A key may come twice. Throws `YamlError`. */
 export function readYaml(text: string): ReadonlyArray<readonly YamlEntry[]> {
+  try {
+    return documentsOf(text);
+  } catch (error) {
+    const line = /^\s*\/[/*]/.exec(text)?.[0].split("\n").length;
+    throw line === undefined ? error : new YamlError("JSON has no comments, and those of YAML begin with #", line);
+  }
+}
+
+function documentsOf(text: string): ReadonlyArray<readonly YamlEntry[]> {
   const lines = new LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, merge: false, uniqueKeys: false });
