@@ -15,6 +15,14 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   return best;
 }
 
+/** The commands of other stores and shells, by ours. `set` is one letter from `get`, and means the opposite. */
+const SYNONYMS: Readonly<Record<string, readonly string[]>> = { put: ["set", "write"], del: ["rm", "remove", "delete"], get: ["read"] };
+
+/** As `nearest`, for the name of a command. */
+export function nearestCommand(word: string, commands: readonly string[]): string | undefined {
+  return commands.find((command) => SYNONYMS[simplify(command)]?.includes(simplify(word))) ?? nearest(word, commands);
+}
+
 /** `failRate`, `fail-rate` and `FAIL_RATE` are one word. */
 function simplify(word: string): string {
   return word.replace(/[-_. ]/g, "").toLowerCase();

@@ -233,6 +233,7 @@ test("exit statuses, and one thing to try", async () => {
     [["restore", "b", "--to", "d"], 128, /^Error: --address is missing: the my_paxos of the server that will run on it\ntry: --address /],
     [["restore", "/no/b", "--to", "/no/d", "--address", "a:9000"], 1, /^Error: \/no\/b: there is no such file\.\ntry: /],
     [["recover", "--from", "d", "--address", "a:9000"], 128, /^Error: --to is missing: a directory that does not exist yet\ntry: --to /],
+    [["set", "k", "v"], 128, /^Error: unknown command 'set'\ntry: bin\/synod put\n$/],
     [["gett", "k"], 128, /^Error: unknown command 'gett'\ntry: bin\/synod get\n$/],
     [["mutex", "--help"], 128, /^Error: unknown command 'mutex'\ntry: bin\/synod --help\n$/],
     [["mutex", "hall", "--ttl", "5"], 128, /^Error: unknown command 'mutex'\n/],

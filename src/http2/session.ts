@@ -13,6 +13,8 @@ import { Output, type OutputOwner } from "./output.js";
 import { readSettings } from "./peer-settings.js";
 import { Sender } from "./sender.js";
 
+const NOT_HTTP2 = "it does not speak HTTP/2: it is not Synod or etcd, or it needs TLS";
+
 /** The largest frame we take: a batch of 1 MiB with its envelope is one frame. */
 export const RECEIVE_FRAME_BYTES_MAX = 1024 * 1024 + 64 * 1024;
 /** The window of each stream that we receive: several batches. */
@@ -238,7 +240,9 @@ export class Session implements FrameSink {
   }
 
   onOversizedFrame(length: number): void {
-    this.close(ERROR.FRAME_SIZE_ERROR, `frame of ${length} bytes is above ${RECEIVE_FRAME_BYTES_MAX}`);
+    // The first bytes of any other protocol read as such a length.
+    const text = this.settingsSeen ? `frame of ${length} bytes is above ${RECEIVE_FRAME_BYTES_MAX}` : NOT_HTTP2;
+    this.close(ERROR.FRAME_SIZE_ERROR, text);
   }
 
   onFrame(bytes: Buffer, at: number, length: number): void {

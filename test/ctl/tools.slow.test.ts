@@ -1,6 +1,8 @@
 /** The commands that etcdctl does not have, run as a user runs them against a real server. Each test has its own keys. */
 import { deepEqual, equal, match } from "node:assert/strict";
+import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { bytes } from "../../packages/client/src/index.js";
 import { User } from "./user.js";
@@ -127,6 +129,20 @@ test("-c wins over variables, and variables win over the current context", async
   await refused("get where --command-timeout 1s", 2, /no connection to 127\.0\.0\.1:1 /, elsewhere);
   await user.output("context remove prod");
   await refused("-c prod get where", 128, /^Error: there is no context 'prod'\ntry: synodctl context list\n$/);
+});
+
+test("endpoints may stand on lines of their own, and a web server among them is called that", async (t) => {
+  const web = createServer((socket) =>
+    socket
+      .on("error", () => {})
+      .resume()
+      .write("HTTP/1.1 400 Bad Request\r\n\r\n"),
+  );
+  await once(web.listen(0, "127.0.0.1"), "listening");
+  t.after(() => web.close());
+  const other = `127.0.0.1:${(web.address() as AddressInfo).port}`;
+  await refused(`get a --endpoints ${other} --command-timeout 3s`, 2, /it is not Synod or etcd/);
+  equal(await user.output("put lines yes", { env: { ETCDCTL_ENDPOINTS: `${other}\n${user.cluster.endpoints}\n` } }), "OK\n");
 });
 
 test("bench and check perf count their writes, and clean up only their own keys", async () => {

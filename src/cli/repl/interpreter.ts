@@ -17,6 +17,7 @@ import {
   readLevel,
   type StoreClient,
 } from "#client";
+import { nearestCommand } from "../../base/suggest.js";
 import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";
 import { PromptWatch } from "./watch.js";
@@ -80,7 +81,11 @@ export class Interpreter {
     }
     const command = this.find(name);
     if (command === undefined) {
-      return { ...NOTHING, error: this.invalid(undefined) };
+      const guess = nearestCommand(
+        name,
+        this.commands.flatMap(({ name, aliases = [] }) => [name, ...aliases]),
+      );
+      return { ...NOTHING, error: this.invalid(guess && `Did you mean ${this.find(guess)?.name}?`) };
     }
     if (words.length < command.wordsMin || words.length > command.wordsMax) {
       return { ...NOTHING, error: this.invalid(`Usage: ${command.usage}${quotesHint(command, words)}`) };

@@ -101,6 +101,9 @@ test("GET, PUT and DELETE in any case; an absent key; an empty value", async () 
 
 const INVALID: ReadonlyArray<readonly [line: string, message: string]> = [
   ["FETCH a", "Invalid command."],
+  ["GTE a", "Invalid command. Did you mean GET?"],
+  ["set a b", "Invalid command. Did you mean PUT?"],
+  ["RM a", "Invalid command. Did you mean DELETE?"],
   ["GET", "Invalid command. Usage: GET key"],
   ["GET a b", "Invalid command. Usage: GET key. Put quotes around text with spaces: PUT city 'New York'"],
   ["PUT a", "Invalid command. Usage: PUT key value"],
@@ -108,7 +111,7 @@ const INVALID: ReadonlyArray<readonly [line: string, message: string]> = [
   ["DELETE", "Invalid command. Usage: DELETE key"],
   ["EXIT now", "Invalid command. Usage: EXIT"],
   ["PUT a 'b", "Invalid command. the ' at column 7 is never closed"],
-  ["'GET a'", "Invalid command."],
+  ["'GET a'", "Invalid command. Did you mean GET?"],
 ];
 
 for (const [line, message] of INVALID) {

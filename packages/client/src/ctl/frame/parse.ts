@@ -2,7 +2,7 @@
  * Reads a command line by the tables of command.ts, with etcdctl's syntax: flags may stand anywhere, and a switch may be given as
  * `--name=false`. It must never run a command.
  */
-import { nearest } from "../../../../../src/base/suggest.js";
+import { nearest, nearestCommand } from "../../../../../src/base/suggest.js";
 import { allFlags, type Command, commandsOf, type Group, type Input, type Program, type Terms } from "./command.js";
 import { badArgument, type CliError } from "./errors.js";
 import { camelCase, parseSwitch } from "./flags.js";
@@ -53,7 +53,7 @@ export function findCommand(program: Program, words: readonly string[]): Found {
     if (target === undefined) {
       parseWords({ path: found.path, flags }, words.slice(0, index)); // after a mistyped flag, the word may be a password
       const known = commands.map(({ name }) => name);
-      throw badArgument(`unknown command '${value}'`, `${found.path} ${nearest(value, known) ?? "--help"}`);
+      throw badArgument(`unknown command '${value}'`, `${found.path} ${nearestCommand(value, known) ?? "--help"}`);
     }
     found = { target, path: `${found.path} ${target.name}`, words: found.words.toSpliced(index - depth, 1) };
   }
