@@ -192,7 +192,7 @@ export function passage(run: Run): string {
   return [`${[names, ...times].join(", ")}. ${MACHINE_TEXT}`, ...tables, ...remarksText(run)].join("\n\n");
 }
 
-/** Writes `latest.svg`, the chart of docs/PERFORMANCE.md, and `latest.json` with the figures of every round. */
+/** Writes `latest.svg`, the chart of docs/internals/performance.md, and `latest.json` with the figures of every round. */
 export function writeLatest(run: Run, folder: string): void {
   const systems = run.systems.map(({ name, version, node }) => ({ name, version, node: node?.version }));
   writeFileSync(join(folder, "latest.json"), `${JSON.stringify({ ...run, systems, machine: MACHINE, node: process.version }, rounded)}\n`);

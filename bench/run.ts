@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: measures Synod against etcd, or with `--compare` against another commit of itself, row by row and in turns. Prints a table;
- * `--write` puts it into bench/results/. docs/PERFORMANCE.md says what the figures mean.
+ * `--write` puts it into bench/results/. docs/internals/performance.md says what the figures mean.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -35,7 +35,7 @@ const HELP = `Usage: npm run bench -- [options]
   --apis          Synod's etcd API against its own, in place of etcd
   --tls           clients with TLS against clients without, in place of etcd
   --write         write the table to bench/results/; "npm run bench -- all" writes the manual
-  --floods        in place of the rows: memory and latency under the floods of docs/SECURITY.md
+  --floods        in place of the rows: memory and latency under the floods of docs/reference/access.md
   --seconds N     the length of each flood; default 10
 
 Rows: ${ROWS.map((row) => row.name).join(", ")}`;

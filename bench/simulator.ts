@@ -2,7 +2,7 @@
  * `npm run bench -- sim`: measures the simulator's speed, or runs many seeds and sums their coverage. Each result is saved in dist/, so a
  * stopped run resumes, unless the simulated code has changed.
  *
- * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See docs/PERFORMANCE.md.
+ * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See docs/internals/performance.md.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -42,7 +42,7 @@ function write(bugs, record) {
     `# Planted bugs
 
 These bugs test the tests. Each is [planted](README.md) in a copy of the program, and the ordinary checks
-must catch it. Every implemented invariant of [PROTOCOL §7.1](../../docs/PROTOCOL.md) has at least one.
+must catch it. Every implemented invariant of [PROTOCOL §7.1](../../docs/internals/protocol.md) has at least one.
 The files in \`sim/mutants\` say in a sentence what each does wrong.
 
 \`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\` if the seed is a storm.

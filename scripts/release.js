@@ -17,8 +17,8 @@ const PLACES = {
   "package-lock.json": MANIFEST,
   "packages/client/package.json": MANIFEST,
   "deploy/chart/Chart.yaml": /(?<=^(version|appVersion): ).+/gm,
-  "docs/DEPLOYING.md": IMAGE_TAG,
-  "docs/MIGRATING.md": IMAGE_TAG,
+  "docs/operate/containers.md": IMAGE_TAG,
+  "docs/etcd/migration.md": IMAGE_TAG,
 };
 
 const read = (path) => readFileSync(join(root, path), "utf8");

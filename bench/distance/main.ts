@@ -1,4 +1,4 @@
-/** `npm run bench -- distance`: joining members, and links with a delay and a speed, beside etcd. See docs/PERFORMANCE.md. */
+/** `npm run bench -- distance`: joining members, and links with a delay and a speed, beside etcd. See docs/internals/performance.md. */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";

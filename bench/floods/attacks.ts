@@ -1,4 +1,7 @@
-/** The floods of docs/SECURITY.md as bytes: what one connection sends first, and what it goes on to send. Knows nothing of sockets and time. */
+/**
+ * The floods of docs/reference/access.md as bytes: what one connection sends first, and what it goes on to send. Knows nothing of sockets
+ * and time.
+ */
 import { compressedMessage, gzipOfZeros } from "../../src/grpc/testing/wire.js";
 import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "../../src/http2/frames.js";
 import { HpackEncoder } from "../../src/http2/hpack-encoder.js";

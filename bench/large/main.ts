@@ -1,4 +1,7 @@
-/** `npm run bench -- large`: much data, large answers and greedy clients, on one server of Synod and one of etcd. See docs/PERFORMANCE.md. */
+/**
+ * `npm run bench -- large`: much data, large answers and greedy clients, on one server of Synod and one of etcd. See
+ * docs/internals/performance.md.
+ */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { totalmem } from "node:os";

@@ -2,7 +2,7 @@
 image: ""
 imagePullSecrets: []
 
-# Three or five. Before you lower it, or raise it from fewer than three, read docs/DEPLOYING.md.
+# Three or five. Before you lower it, or raise it from fewer than three, read docs/operate/containers.md.
 replicas: 3
 # Each server needs a node of its own, and stays Pending without one. On one node, as with kind or minikube, set this
 # to true. The loss of one node can then end the quorum.
@@ -15,11 +15,11 @@ updateStrategy:
 # revision alone; true skips it always.
 skipUpgradeCheck: false
 
-# All data is in memory, and the quota follows the limit: 962 MiB in 2 GiB. See docs/LIMITS.md.
+# All data is in memory, and the quota follows the limit: 962 MiB in 2 GiB. See docs/reference/limits.md.
 resources:
   requests: { cpu: 500m, memory: 2Gi }
   limits: { memory: 2Gi }
-# To change the size later, see docs/DEPLOYING.md.
+# To change the size later, see docs/operate/containers.md.
 storage:
   size: 8Gi
   className: ""
@@ -51,7 +51,7 @@ backup:
   className: ""
   existingClaim: ""
 
-# Continuous backup: see docs/ARCHIVE.md.
+# Continuous backup: see docs/operate/continuous-backup.md.
 archive:
   # s3://BUCKET/PATH, or the path at which to mount existingClaim. Empty: no archive.
   url: ""
@@ -89,7 +89,7 @@ monitoring:
 # The setting coordinator_priority of the pods, in their order: [2, 1] prefers pod 0, then pod 1.
 coordinatorPriorities: []
 
-# Any of docs/SETTINGS.md, such as { history_max_age_ms: 1h }. These beat the chart's own.
+# Any of docs/reference/settings.md, such as { history_max_age_ms: 1h }. These beat the chart's own.
 settings: {}
 
 clusterDomain: cluster.local

@@ -17,7 +17,7 @@ import { type Observer, Violation } from "../observer.js";
 /** The newest format that each old build opens. */
 const FORMATS: Readonly<Record<number, number>> = { 9: 7, 10: 8, 11: 9 };
 const FORMAT_FILE = "synod-format";
-/** A snapshot file names its format this many bytes before its end (docs/STORAGE.md). */
+/** A snapshot file names its format this many bytes before its end (docs/internals/storage.md). */
 const SNAPSHOT_FORMAT_BACK = 12;
 
 export type LevelAt = (slot: number) => number;

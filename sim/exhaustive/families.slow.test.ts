@@ -20,7 +20,7 @@ const CATCHES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   reads: { "read-before-recovery": /^invariant 18:/, "asker-is-a-quorum": /^invariant 18:/, "read-reply-of-former-life": /^invariant 18:/ },
 };
 
-const manual = readFileSync(new URL("docs/SIMULATOR.md", REPOSITORY), "utf8");
+const manual = readFileSync(new URL("docs/internals/simulator.md", REPOSITORY), "utf8");
 
 for (const [i, family] of real.FAMILIES.entries()) {
   test(`${family.name}: every schedule is clean`, () => {
@@ -29,7 +29,7 @@ for (const [i, family] of real.FAMILIES.entries()) {
     deepEqual(missed, []);
     // The number moves with the length of a dialogue, so the manual gives it roughly.
     const stated = Number(new RegExp(`^\\| \`${family.name}\` \\|.*\\| ([\\d,]+) \\|.*\\|.*\\|$`, "m").exec(manual)?.[1]?.replace(",", ""));
-    ok(schedules > stated / 2 && schedules < 2 * stated, `${schedules} schedules, and docs/SIMULATOR.md says ${stated}`);
+    ok(schedules > stated / 2 && schedules < 2 * stated, `${schedules} schedules, and docs/internals/simulator.md says ${stated}`);
   });
 
   test(`${family.name}: planted bugs are caught`, { skip: ONLY_IN_FULL }, async () => {

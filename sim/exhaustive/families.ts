@@ -1,4 +1,4 @@
-/** The families of schedules with their bounds, and the loop that runs every schedule of one. docs/SIMULATOR.md has the table. */
+/** The families of schedules with their bounds, and the loop that runs every schedule of one. docs/internals/simulator.md has the table. */
 import { ballots } from "./ballots.js";
 import { changes } from "./changes.js";
 import { Choices } from "./choices.js";

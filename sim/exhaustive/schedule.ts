@@ -1,6 +1,6 @@
 /**
- * One schedule: a transcript (docs/TESTING.md) that is written while it runs. These are the moves that the families share. Only commands
- * change the cluster, so `commands` alone repeats the run.
+ * One schedule: a transcript (docs/internals/testing.md) that is written while it runs. These are the moves that the families share. Only
+ * commands change the cluster, so `commands` alone repeats the run.
  */
 
 import { Runner } from "../../src/paxos/testing/transcript.js";

@@ -23,7 +23,7 @@ test("each test that a bug names is there", () => {
 });
 
 test("each invariant that is built has a bug that breaks it", () => {
-  const rows = readDocument("docs/PROTOCOL.md").matchAll(/^\| (\d+) \| .* \| [AST ]+ \|$/gm);
+  const rows = readDocument("docs/internals/protocol.md").matchAll(/^\| (\d+) \| .* \| [AST ]+ \|$/gm);
   const built = [...rows].map(([, number]) => `invariant ${number}`);
   ok(built.length > 30);
   const broken = new Set(bugs.map(({ breaks }) => breaks));

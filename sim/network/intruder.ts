@@ -1,6 +1,6 @@
 /**
  * An outsider that knows the cluster's secret: a server of another cluster, an older program, or a copy. It overhears one server and
- * repeats its messages late, some damaged. It must invent nothing that only a member could say (docs/SECURITY.md).
+ * repeats its messages late, some damaged. It must invent nothing that only a member could say (docs/reference/access.md).
  */
 import { MalformedBytes } from "../../src/base/bytes.js";
 import { LEVEL_MIN } from "../../src/base/levels.js";

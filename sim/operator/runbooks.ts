@@ -1,4 +1,4 @@
-/** The runbooks of MEMBERSHIP and RECOVERY, step by step. Each ends when the probes say so, and the next may begin at once. */
+/** The runbooks of docs/operate/, step by step. Each ends when the probes say so, and the next may begin at once. */
 import { concatBytes } from "../../src/base/bytes.js";
 import { nextChance, nextInt, splitPrng } from "../../src/base/prng.js";
 import { AlarmRequest_AlarmAction as Action, AlarmType, Cluster, Maintenance, type Member } from "../../src/gen/etcd/rpc_pb.js";
@@ -138,7 +138,7 @@ async function restore(site: Site): Promise<void> {
     await restoreOn(index, index === wrong ? bump + 1 : bump);
   }
   if (wrong !== undefined && again !== undefined) {
-    // A founder that cannot see the others stop may name a disk that is gone, and a restored one never joins (RECOVERY).
+    // A founder that cannot see the others stop may name a disk that is gone, and a restored one never joins.
     await site.until("no fault is due", async () => (site.isCalm(site.now, CORRECTION_MS) ? null : "faults"));
     await startInTurn(site, members);
     site.say(`n${wrong + 1} got another bump, so it is restored again, and n${again + 1} too`, "restore corrected");

@@ -28,7 +28,7 @@ const SWITCHED_OFF = "switched off";
 const POLL_MS = 100;
 const CALL_MS = 5000;
 const STOP_MS = 3000;
-/** A step must be done this long after the last fault. Under `shrinking` a vote may take five minutes more (MEMBERSHIP). */
+/** A step must be done this long after the last fault. Under `shrinking` a vote may take five minutes more. */
 const STEP_MS = { majority: 60_000, shrinking: 360_000 } as const;
 
 export class Site {
@@ -164,7 +164,7 @@ export class Site {
     return this.finish(this.api.call(pick(this.prng, others), method, request, { deadlineMs: CALL_MS }));
   }
 
-  /** Polls the member's probe, and believes it. Only a server that lists just itself must also show the cluster's id (MEMBERSHIP). */
+  /** Polls the member's probe, and believes it. Only a server that lists just itself must also show the cluster's id. */
   awaitReady(index: number): Promise<void> {
     const isAlone = this.visitors.directories.get(index)?.aloneSince !== undefined;
     return this.until(

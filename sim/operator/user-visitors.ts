@@ -1,6 +1,6 @@
 /**
  * Callers without the secret, in a cluster that was founded with a root password. Whatever the runbooks do, no server serves a stranger or
- * a token from before a restore, and root's password stays valid (USERS.md, "Expiry and revocation").
+ * a token from before a restore, and root's password stays valid (docs/reference/access.md).
  */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";

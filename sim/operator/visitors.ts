@@ -133,7 +133,7 @@ export class Visitors {
 
   /**
    * Resolves to what is wrong, or null if the probe passes. Then the member must have a vote, and show from now on all that was
-   * acknowledged before the probe (MONITORING, "Probes").
+   * acknowledged before the probe (docs/operate/monitoring.md).
    */
   async probe(index: number, probe: Probe, exclude: readonly string[] = []): Promise<string | null> {
     const { engine, tally } = this.cluster;

@@ -1,6 +1,6 @@
 /**
- * Allows one process per data directory (docs/STORAGE.md §1). The holder has a file lock, which reaches other machines. It also listens on
- * a Unix socket in the directory, which is all that earlier releases know, and all there is where files cannot be locked.
+ * Allows one process per data directory (docs/internals/storage.md §1). The holder has a file lock, which reaches other machines. It also
+ * listens on a Unix socket in the directory, which is all that earlier releases know, and all there is where files cannot be locked.
  *
  * A process listens under a name that is never used again, and only then connects to the other sockets. It gives up if one accepts, and
  * removes those that refuse: their processes are dead, or on another machine. So no process of any release gets the directory while another

@@ -1,6 +1,6 @@
 /**
  * The code of every line that a server logs: what it means, and what to do if anything. Operators filter by codes, so a released one is
- * never renamed. docs/LOG-CODES.md is made from this table.
+ * never renamed. docs/reference/log-codes.md is made from this table.
  */
 export const LOG_CODES = {
   acceptor: "A request of another server, or this server's answer (level trace).",

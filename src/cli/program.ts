@@ -3,7 +3,7 @@
  * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
 import { badArgument, COMMANDS, CONNECTION_FLAGS, type Command, type Group, type Program, type Terms } from "#client";
-import { flagOf, SETTINGS } from "../settings/settings.js";
+import { flagOf, SETTINGS, type Setting, settingsBySubject } from "../settings/settings.js";
 import { ETCD_FLAGS, spellingsOf } from "../settings/sources/etcd/flags.js";
 import { archive } from "./archive/group.js";
 import { DEFAULT_DATA_DIR } from "./local-cluster.js";
@@ -26,6 +26,8 @@ In another terminal:
 
 Help for one command: synod put --help`;
 
+const helpLine = ({ name, summary, isRequired }: Setting): string => `  ${name.padEnd(22)} ${summary}${isRequired ? " (required)" : ""}`;
+
 const SERVER_HELP = `
 The argument is a string of name:'value' pairs. This example starts the first of three servers:
   synod server "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000'
@@ -40,17 +42,18 @@ To see each value, defaults included, and where it comes from: synod config show
 
 etcd's flags and ETCD_* variables work too, but not together with my_addr, my_paxos, replica or join:
   synod server --name one --listen-client-urls http://127.0.0.1:2379
-etcd's defaults then apply: ports 2379 and 2380, a cluster of one. See docs/ETCD-FLAGS.md.
+etcd's defaults then apply: ports 2379 and 2380, a cluster of one. See docs/etcd/flags.md.
 
 Below, a batch is a group of writes, and a slot is the log entry that holds one batch.
 
-Settings:
-${SETTINGS.map((setting) => `  ${setting.name.padEnd(22)} ${setting.summary}${setting.isRequired ? " (required)" : ""}`).join("\n")}
+${settingsBySubject()
+  .map(({ title, settings }) => `${title}:\n${settings.map(helpLine).join("\n")}`)
+  .join("\n\n")}
 `;
 
 const CHECK_HISTORY_HELP = `
 A line: {"client":1,"start_ns":0,"end_ns":900,"op":"put","key":"k","input":"v","output":null,"outcome":"ok"}
-op is get, put, delete or cas; outcome is ok, fail (never happened) or unknown (end_ns may be null). See docs/HISTORIES.md.
+op is get, put, delete or cas; outcome is ok, fail (never happened) or unknown (end_ns may be null). See docs/internals/histories.md.
 Exit status: 0 linearizable, 1 not linearizable, 3 a line is wrong, 6 the file cannot be read, 7 undecided within the limits.
 `;
 
@@ -79,7 +82,7 @@ Exit status:
   4  refused: the change would leave no quorum, or another reason that the message names
   5  decided, but not yet on all disks within --wait
 
-docs/MEMBERSHIP.md has examples.
+docs/operate/members.md has examples.
 `;
 
 const CERTS_HELP = `
@@ -93,11 +96,11 @@ Later runs add servers and users to the same CA, or renew their certificates. No
 
 const ETCD_SWITCHES = ETCD_FLAGS.filter(({ isSwitch }) => isSwitch).map(({ name }) => `--${name}`);
 /** A setting with the name of one of etcd's switches is written as that switch, without a value. */
-const isNoSwitch = (setting: (typeof SETTINGS)[number]): boolean => !ETCD_SWITCHES.includes(flagOf(setting));
+const isNoSwitch = (setting: Setting): boolean => !ETCD_SWITCHES.includes(flagOf(setting));
 
-/** The flags of settings are hidden, because `SERVER_HELP` lists them, and docs/ETCD-FLAGS.md those of etcd. */
+/** The flags of settings are hidden, because `SERVER_HELP` lists them, and docs/etcd/flags.md those of etcd. */
 const SETTING_FLAGS: Terms = {
-  "--config <file>": "configuration file, text format or JSON (SYNOD_CONFIG)",
+  "--config <file>": "configuration file: YAML, JSON or text format (SYNOD_CONFIG)",
   ...Object.fromEntries(ETCD_FLAGS.flatMap((flag) => spellingsOf(flag).map((name) => [`--${name}${flag.isSwitch ? "" : " <value>"}`, ""]))),
   ...Object.fromEntries(
     SETTINGS.filter(isNoSwitch).map((setting) => [`${flagOf(setting)} <${setting.kind === "addresses" ? "values..." : "value"}>`, ""]),
@@ -249,7 +252,8 @@ const handover: Command = {
 const upgrade: Group = {
   name: "upgrade",
   summary: "finish an upgrade of the servers",
-  notes: "Restart the servers with the new release, one at a time. Until you finish, you can go back the same way. See docs/UPGRADING.md.",
+  notes:
+    "Restart the servers with the new release, one at a time. Until you finish, you can go back the same way. See docs/operate/upgrading.md.",
   commands: [
     {
       ...CHANGE,
@@ -304,7 +308,7 @@ const snapshotRestore: Command = {
     ...IGNORED_CONNECTION_FLAGS,
   },
   formats: ["simple"],
-  notes: "Run it on each member, with the same file. Keys, history, leases and users are kept. See docs/RECOVERY.md.",
+  notes: "Run it on each member, with the same file. Keys, history, leases and users are kept. See docs/reference/restore.md.",
   run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotRestore(file, flags),
 };
 

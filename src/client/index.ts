@@ -1,4 +1,4 @@
-/** The entry of `synod/client`: that of `synod-client`, and the deprecated exports of the first release (docs/UPGRADING.md). */
+/** The entry of `synod/client`: that of `synod-client`, and the deprecated exports of the first release (docs/reference/client-api.md). */
 export * from "../../packages/client/src/index.js";
 export * from "./addresses.js";
 export type * from "./messages.js";

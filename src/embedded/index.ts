@@ -1,5 +1,5 @@
 /**
- * `import { startServer } from "synod"`: real servers inside the caller's process (docs/EMBEDDING.md).
+ * `import { startServer } from "synod"`: real servers inside the caller's process (docs/develop/embedding.md).
  * It must never handle a signal, end the process, read a setting from the environment, or print without being asked.
  */
 import { launch, stopAll } from "./launch.js";

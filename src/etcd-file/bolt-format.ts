@@ -1,6 +1,6 @@
 /**
- * The layout of a bbolt database, for the writer and the reader alike (docs/STORAGE.md §3). It is an array of pages: two meta pages,
- * a B+ tree of bucket names, and a B+ tree for each bucket. Only the meta pages have a checksum. Numbers are little-endian.
+ * The layout of a bbolt database, for the writer and the reader alike (docs/internals/storage.md §3). It is an array of pages: two meta
+ * pages, a B+ tree of bucket names, and a B+ tree for each bucket. Only the meta pages have a checksum. Numbers are little-endian.
  */
 
 /** Page number u64, kind u16, count of elements u16, further pages u32. */

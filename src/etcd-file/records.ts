@@ -1,4 +1,7 @@
-/** What etcd keeps in its buckets, in both directions (docs/STORAGE.md §3). Numbers in keys are big-endian. Readers throw MalformedBytes. */
+/**
+ * What etcd keeps in its buckets, in both directions (docs/internals/storage.md §3). Numbers in keys are big-endian. Readers throw
+ * MalformedBytes.
+ */
 import { MalformedBytes } from "../base/bytes.js";
 import { FENCE_ID } from "../base/fence.js";
 import { utf8Decode, utf8Encode } from "../base/utf8.js";

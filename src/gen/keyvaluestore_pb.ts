@@ -393,7 +393,7 @@ export const KeyValueStore: GenService<{
     output: typeof CompareAndSetResponseSchema;
   },
   /**
-   * A session, under which writes may be asked again, of any server, and are applied once (docs/PROTOCOL.md §5.1).
+   * A session, under which writes may be asked again, of any server, and are applied once (PROTOCOL §5.1).
    * It ends by CloseSession, when it was not used for an hour, or when the store holds too many.
    *
    * @generated from rpc keyvaluestore.KeyValueStore.RegisterSession
@@ -479,7 +479,7 @@ export const MultiPaxos: GenService<{
     output: typeof EmptyMessageSchema;
   },
   /**
-   * The messages of the protocol (docs/PROTOCOL.md §1.3): each server opens one such stream to each other server and speaks only on its own.
+   * The messages of the protocol (PROTOCOL §1.3): each server opens one such stream to each other server and speaks only on its own.
    *
    * @generated from rpc keyvaluestore.MultiPaxos.Exchange
    */

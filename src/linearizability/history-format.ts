@@ -1,5 +1,5 @@
 /**
- * Histories as text, one operation a line in JSON; docs/HISTORIES.md is the definition for users. Reading checks every field and
+ * Histories as text, one operation a line in JSON; docs/internals/histories.md is the definition for users. Reading checks every field and
  * says what is wrong, where, and what to write instead. It must never guess: a wrong history gives a wrong verdict.
  */
 import type { Input, Operation, Outcome, Output } from "./operation.js";
@@ -273,11 +273,11 @@ function parseObject(line: number, text: string): Readonly<Record<string, unknow
     throw new HistoryError(
       line,
       `not JSON (${error instanceof Error ? error.message : String(error)})`,
-      "one JSON object a line: docs/HISTORIES.md",
+      "one JSON object a line: docs/internals/histories.md",
     );
   }
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) {
-    throw new HistoryError(line, "not a JSON object", "one JSON object a line: docs/HISTORIES.md");
+    throw new HistoryError(line, "not a JSON object", "one JSON object a line: docs/internals/histories.md");
   }
   return parsed as Readonly<Record<string, unknown>>;
 }

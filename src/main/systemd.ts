@@ -21,7 +21,7 @@ export function reportToSystemd(server: RunningServer, log: Logger): RunningServ
     return server;
   }
   if (!descriptor) {
-    log.log("info", "systemd", "Readiness is reported by systemd-notify, so the unit needs NotifyAccess=all. See docs/OPERATIONS.md.");
+    log.log("info", "systemd", "Readiness is reported by systemd-notify, so the unit needs NotifyAccess=all. See docs/operate/deploy.md.");
   }
   const notify = (state: string): void => {
     try {

@@ -58,7 +58,7 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
   const privateKey = jwtKey === null ? null : await read("jwt_key", jwtKey);
   const publicKey = jwtPublicKey === null ? null : await read("jwt_public_key", jwtPublicKey);
   const { Jwt } = await import("../adapters/jwt.js");
-  const remedy = `one pair of keys for ${method}, without a passphrase; docs/USERS.md shows how to make it`;
+  const remedy = `one pair of keys for ${method}, without a passphrase; docs/reference/access.md shows how to make it`;
   return attempt([jwtKey, jwtPublicKey].filter(Boolean).join(" with "), () => Jwt.open({ method, privateKey, publicKey }), remedy);
 }
 

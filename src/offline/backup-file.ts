@@ -1,6 +1,6 @@
 /**
- * A backup file has the format of a snapshot file (docs/STORAGE.md §3). It is written under a temporary name, synced, renamed and read
- * back. It is verified by loading its whole state, and restored as the start of a new cluster. So is a snapshot of etcd.
+ * A backup file has the format of a snapshot file (docs/internals/storage.md §3). It is written under a temporary name, synced, renamed and
+ * read back. It is verified by loading its whole state, and restored as the start of a new cluster. So is a snapshot of etcd.
  */
 
 import { equalBytes, MalformedBytes } from "../base/bytes.js";

@@ -32,7 +32,7 @@ const WAITS = "Requests wait, then fail with UNAVAILABLE.";
 const MAKE_ROOM = "Delete what is not needed, or raise quota_bytes on every server.";
 const ADD_MEMORY = "Delete what is not needed, or give the servers more memory (max_memory_bytes).";
 const IF_LOST =
-  "Are their disks gone for good? Read “When a majority is lost for good” in docs/RECOVERY.md first: starting over can lose writes.";
+  "Are their disks gone for good? Read “When a majority is lost for good” in docs/operate/recovery.md first: starting over can lose writes.";
 
 const REFUSALS: Readonly<Record<Refusal, { readonly one: string; readonly many: string; readonly remedy: string }>> = {
   "refuses us": {

@@ -1,6 +1,7 @@
 /**
- * The table of a server's settings, and its configuration as a plain value. Checks, flags, variables, the help and docs/SETTINGS.md
- * all follow from the table. The server only reads the configuration: src/main/config fills it in and has checked it.
+ * The table of a server's settings, and its configuration as a plain value. Checks, flags, variables, the help and
+ * docs/reference/settings.md all follow from the table. The server only reads the configuration: src/main/config fills it in and has
+ * checked it.
  */
 
 import { LEVEL_MAX, rulesOf } from "../base/levels.js";
@@ -87,8 +88,16 @@ export const SETTING_TABLE = {
   ),
   join: text("addresses", "127.0.0.1:9000", "to join a running cluster: my_paxos of some of its servers (needs an empty data_dir)"),
   electable: choice(["true", "false"], "true", "if false, a new server is a learner until you run: synod member promote"),
-  foundingWaitMs: number("duration", [0, 1000, HOUR], "how long an empty founder waits for a call from its former cluster; synod up: 0"),
-  foundedFile: text("path", "/etc/synod/founded", "file outside data_dir that a member makes; once it exists, an empty server only joins"),
+  foundingWaitMs: number(
+    "duration",
+    [0, 1000, HOUR],
+    "how long an empty initial member waits for a call from its former cluster; synod up: 0",
+  ),
+  foundedFile: text(
+    "path",
+    "/etc/synod/founded",
+    "marker file outside data_dir; once it exists, an empty server never bootstraps a cluster",
+  ),
   forceNewCluster: choice(["true", "false"], "false", "after the quorum is lost for good: make this server the only member; acts once"),
   name: text("name", "node1", "name of this server in lists of members; default: my_paxos"),
   clientListen: text("addresses", "127.0.0.1:8000", "addresses or unix://PATH to listen on for clients; my_addr is then only advertised"),
@@ -100,7 +109,7 @@ export const SETTING_TABLE = {
   peerUrls: text(
     "addresses",
     "https://db1:9000",
-    "how etcd's MemberList spells members; all get the scheme of the first; http admits the secret beside certificates",
+    "peer URLs for etcd's MemberList; if the first has http://, peers may use the secret instead of a certificate",
   ),
   allowedHosts: text(
     "addresses",
@@ -108,7 +117,6 @@ export const SETTING_TABLE = {
     "further host names by which browsers may ask, such as that of a Service or Ingress",
   ),
   allowedOrigins: text("addresses", "https://app.example.org", "origins of other websites whose pages may call the JSON API (CORS)"),
-  failRate: number("ratio", [0, 0, 1], "for tests: share of messages that this server refuses or ignores"),
   dataDir: text("path", "./synod-data/one", "directory for the log and the snapshots"),
   dataLayout: choice(["flat", "member"], "flat", "where a new data_dir keeps its files; member: in that folder, as etcd does"),
   secretFile: text("path", "/etc/synod/secret", "file with the secret that all servers of the cluster share; made if it is missing"),
@@ -131,7 +139,7 @@ export const SETTING_TABLE = {
     "/etc/synod/peer-ca.pem",
     "CA certificates that verify peer_cert, PEM; use these CAs for this cluster's servers only",
   ),
-  peerAllowSecret: choice(["true", "false"], "false", "whether the secret proves a server beside peer_ca, while a cluster changes over"),
+  peerAllowSecret: choice(["true", "false"], "false", "whether peers may still use the secret while a cluster changes over to peer_ca"),
   peerNames: text("name", "node1,node2,node3", "common names that the certificates of other servers may have, with commas; default: any"),
   peerCertHosts: text("name", "db1,db2,db3", "hosts, with commas: another server's certificate must be valid for one; default: any"),
   peerCrl: text("path", "/etc/synod/peer-crl.pem", "revocation lists for the certificates of other servers, PEM or DER"),
@@ -144,7 +152,11 @@ export const SETTING_TABLE = {
     "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
     "suites of TLS 1.2, with commas; default: ECDHE with GCM or ChaCha20",
   ),
-  rootPasswordFile: text("path", "/etc/synod/root-password", "file with the password of user root: a new cluster starts with users on"),
+  rootPasswordFile: text(
+    "path",
+    "/etc/synod/root-password",
+    "file with the password of user root: a new cluster starts with authentication",
+  ),
   bcryptCost: number("count", [4, 10, 31], "cost of new password hashes; each step doubles the time of a login"),
   tokenTtlMs: number("duration", [1000, 5 * MINUTE, 36_500 * DAY], "a token ends after this time without use; a JWT, after its login"),
   jwtMethod: choice(JWT_METHODS, "none", "signature method that turns tokens into JWTs (same value on every server)"),
@@ -155,11 +167,11 @@ export const SETTING_TABLE = {
     "true",
     "whether a client without a token is the user that its certificate names; with etcd's flags, --client-cert-auth",
   ),
-  openMemberList: choice(["true", "false"], "false", "whether etcd's MemberList needs no login while users are on, for older Patroni"),
+  openMemberList: choice(["true", "false"], "false", "whether etcd's MemberList works without a login, for older Patroni"),
   adminFrom: choice(
     ["loopback", "certificate", "anywhere"],
     "loopback",
-    "while users are off: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients, and snapshots without users for all",
+    "without authentication: who may change members, move the leader and save snapshots by etcd's API",
   ),
   auditLog: text("path", "/var/log/synod/audit.log", "file for the audit log: logins, refusals, changes of users and members"),
   auditWrites: choice(["true", "false"], "false", "whether audit_log also gets a line for each write of keys"),
@@ -216,6 +228,7 @@ export const SETTING_TABLE = {
   stableMs: number("duration", [0, 3000, HOUR], "time until a server that is back may vote (quorum shrinking), or take over by priority"),
   minVoters: number("count", [1, 1, REPLICAS_MAX], "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
   coordinatorPriority: number("count", [0, 0, PRIORITY_MAX], "the coordinator hands over to a voter with a higher number that keeps up"),
+  failRate: number("ratio", [0, 0, 1], "for tests: share of messages that this server refuses or ignores"),
   maxConnections: number(
     "count",
     [1, 1_000_000, 1_000_000],

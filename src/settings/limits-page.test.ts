@@ -1,4 +1,4 @@
-/** The figures in the tables of docs/LIMITS.md are those of the code. */
+/** The figures in the tables of docs/reference/limits.md are those of the code. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ import { LIMITS, type NumberLimit, REPLICAS_MAX } from "../server/config.js";
 import { BUFFERS, connectionsWithinMemory, dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../server/memory.js";
 import { WRITES_WAITING_MAX } from "../server/requests/write-queue.js";
 
-const PAGE = readFileSync(new URL("../../../docs/LIMITS.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../docs/reference/limits.md", import.meta.url), "utf8");
 const ROWS = PAGE.replace(/\[(.*?)\]\(.*?\)/g, "$1")
   .split("\n")
   .map((line) =>

@@ -1,11 +1,11 @@
-/** The table of docs/SETTINGS.md is made from the table of settings. To write it anew, run this file with `--rewrite`. */
+/** The table of docs/reference/settings.md is made from the table of settings. To write it anew, run this file with `--rewrite`. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { formatBytes, formatDuration } from "../base/quantities.js";
-import { SETTINGS, type Setting } from "./settings.js";
+import { type Setting, settingsBySubject } from "./settings.js";
 
-const PAGE = new URL("../../../docs/SETTINGS.md", import.meta.url);
+const PAGE = new URL("../../../docs/reference/settings.md", import.meta.url);
 const HEAD = "| Setting | Default | Values | Meaning |\n|---|---|---|---|\n";
 
 function amount({ kind }: Setting, value: number): string {
@@ -29,10 +29,10 @@ function rowOf(setting: Setting): string {
 
 test("the page on settings is up to date", () => {
   const page = readFileSync(PAGE, "utf8");
-  const start = page.indexOf(HEAD);
-  assert.notEqual(start, -1, "the page has its table");
-  const end = start + HEAD.length;
-  const fresh = page.slice(0, end) + SETTINGS.map(rowOf).join("") + page.slice(end).replace(/^(\|.*\n)*/, "");
+  const tables = settingsBySubject().map(({ title, settings }) => `## ${title}\n${HEAD}${settings.map(rowOf).join("")}\n`);
+  const marked = /(?<=<!-- Generated [^\n]* -->\n\n).*(?=<!-- end -->)/s;
+  assert.match(page, marked, "the page has its marks");
+  const fresh = page.replace(marked, () => tables.join(""));
   if (process.argv.includes("--rewrite")) {
     writeFileSync(PAGE, fresh);
   } else {

@@ -27,6 +27,28 @@ export const SETTINGS: readonly Setting[] = Object.entries(SETTING_TABLE).map(([
   ...declared,
 }));
 
+/** Each subject begins with this setting, and goes on until the next subject. */
+const SUBJECTS: ReadonlyArray<readonly [first: keyof typeof SETTING_TABLE, title: string]> = [
+  ["myAddr", "Members"],
+  ["clientListen", "More addresses"],
+  ["dataDir", "Data directory"],
+  ["secretFile", "Secret and TLS"],
+  ["rootPasswordFile", "Authentication"],
+  ["logLevel", "Logs and metrics"],
+  ["pingMs", "Timeouts"],
+  ["maxKeyBytes", "Requests and batches"],
+  ["maxMemoryBytes", "Memory, quota and history"],
+  ["segmentBytes", "Log files and snapshots"],
+  ["quorum", "Quorum and coordinator"],
+  ["maxConnections", "Connections"],
+];
+
+/** The settings by subject, for the help and the manual. */
+export function settingsBySubject(): ReadonlyArray<{ readonly title: string; readonly settings: readonly Setting[] }> {
+  const starts = SUBJECTS.map(([first]) => SETTINGS.findIndex(({ key }) => key === first));
+  return SUBJECTS.map(([, title], at) => ({ title, settings: SETTINGS.slice(starts[at], starts[at + 1]) }));
+}
+
 export const SETTING_NAMES: readonly string[] = SETTINGS.map((setting) => setting.name);
 
 /** The setting with this snake-case name. */

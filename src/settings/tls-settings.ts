@@ -118,7 +118,7 @@ function suitesOf(merged: RawSettings, { tlsMinVersion }: ScalarSettings): Pick<
   const lacking = names.filter((name) => !SUITES.has(name) && !SUITES_OF_TLS_13.includes(name));
   if (lacking.length === names.length) {
     const guess = [...SUITES].find(([, name]) => name === names[0])?.[0] ?? nearest(names[0] ?? "", [...SUITES.keys()]);
-    throw new SettingError(`${setting} is '${text}', and has no suite that Synod offers`, guess ?? "the names in docs/SECURITY.md");
+    throw new SettingError(`${setting} is '${text}', and has no suite that Synod offers`, guess ?? "the names in docs/reference/tls.md");
   }
   return {
     cipherSuites: names.filter((name) => SUITES.has(name)),

@@ -52,5 +52,5 @@ test("a median takes three runs", () => {
 });
 
 test("the manual shows the recorded runs", () => {
-  assert.ok(readFileSync(join(ROOT, "docs", "BAD-DAYS.md"), "utf8").includes(pageOf(readResults())));
+  assert.ok(readFileSync(join(ROOT, "docs/internals/bad-days.md"), "utf8").includes(pageOf(readResults())));
 });

@@ -35,7 +35,7 @@ export function readResults(): readonly Measurement[] {
 export function writeResults(fresh: readonly Measurement[]): void {
   const all = merge(readResults(), fresh);
   writeFileSync(FILE, `[\n${all.map((measurement) => `  ${JSON.stringify(measurement)}`).join(",\n")}\n]\n`);
-  writeFigures("BAD-DAYS", "bad days", pageOf(all));
+  writeFigures("internals/bad-days", "bad days", pageOf(all));
 }
 
 /** One measurement for each row and store, in the order of the table. */

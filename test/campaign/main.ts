@@ -4,7 +4,7 @@
  * bench/results/ too. Exits 1 where something is wrong, and names the folder with the history and the servers' logs and data.
  *
  * This is the outer half: it makes the folder and, where the system allows, network and mount namespaces for run.ts, and removes all
- * of that, also on Ctrl-C. See docs/TESTING.md.
+ * of that, also on Ctrl-C. See docs/internals/testing.md.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

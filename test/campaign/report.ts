@@ -65,7 +65,7 @@ export function writePage(outcome: Outcome): string {
   writeFileSync(`${path}.json`, `${JSON.stringify({ date, commit, machine, ...outcome }, null, 2)}\n`);
   const heading =
     `# Campaign, ${outcome.servers} servers, ${date}, commit ${commit}\n\n` +
-    `${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node}; see ../../docs/TESTING.md.\n\n| what | seen |\n|---|---|\n`;
+    `${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node}; see ../../docs/internals/testing.md.\n\n| what | seen |\n|---|---|\n`;
   const table = rows(outcome).map(([name, value]) => `| ${name} | ${value.replaceAll("|", "\\|").replaceAll("\n", "<br>")} |`);
   writeFileSync(`${path}.md`, `${heading}${table.join("\n")}\n`);
   return `${path}.md`;

@@ -1,6 +1,6 @@
 /**
- * The code in docs/CLIENT.md compiles, and does on both kinds of servers what the page says. The five programs run as processes, most
- * of them twice, while each server is killed in turn. The first example names the ports of `npm start`, so test/package runs it.
+ * The code in docs/develop/client.md compiles, and does on both kinds of servers what the page says. The five programs run as processes,
+ * most of them twice, while each server is killed in turn. The first example names the ports of `npm start`, so test/package runs it.
  */
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";

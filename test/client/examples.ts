@@ -1,4 +1,4 @@
-/** The TypeScript blocks of the client's page, as programs. They must run as they are printed: only their types are removed. */
+/** The TypeScript blocks of the client's pages, as programs. They must run as they are printed: only their types are removed. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { buildSync, transformSync } from "esbuild";
 import { ROOT, type RunResult, runProgram } from "../support/processes.js";
 
-const PAGE = "docs/CLIENT.md";
+const PAGES = ["docs/develop/client.md", "docs/etcd/etcd3.md"];
 const LIBRARY = join(ROOT, "packages/client/src/index.ts");
 const COMPILE_MS = 300_000;
 
@@ -33,7 +33,7 @@ export class Examples {
     for (const name of ["zod", "@types"]) {
       symlinkSync(join(ROOT, "node_modules", name), join(this.folder, "node_modules", name));
     }
-    const sections = readFileSync(join(ROOT, PAGE), "utf8").split(/^#+ /m);
+    const sections = PAGES.flatMap((page) => readFileSync(join(ROOT, page), "utf8").split(/^#+ /m));
     this.all = sections.flatMap((section) =>
       [...section.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, source = ""]) => this.write(section.slice(0, section.indexOf("\n")), source)),
     );

@@ -9,7 +9,7 @@ import { GO } from "./toolchains.js";
 const RUN_MS_MAX = 600_000;
 /** The suite retries no call, so a stall of a busy machine must not start an election. Synod's test servers are as patient. */
 const etcdFlags = [...QUICK_PROGRESS.etcdFlags, "--election-timeout", "3000"];
-const promised = Number(/all (\d+) storage tests/.exec(readFileSync(join(ROOT, "docs", "ETCD-COMPATIBILITY.md"), "utf8"))?.[1]);
+const promised = Number(/all (\d+) storage tests/.exec(readFileSync(join(ROOT, "docs/etcd/compatibility.md"), "utf8"))?.[1]);
 
 testWithControl("Kubernetes' storage tests", { toolchain: GO, ...QUICK_PROGRESS, etcdFlags }, async (servers, build, t) => {
   const args = ["-test.v", "-test.parallel=32", `-endpoints=${servers.endpoints.join()}`];
@@ -20,5 +20,5 @@ testWithControl("Kubernetes' storage tests", { toolchain: GO, ...QUICK_PROGRESS,
   t.diagnostic(count);
   const complaints = stdout.replaceAll(/^(=== | *--- PASS| *feature_gate\.go).*\n/gm, "");
   assert.deepEqual({ status, others }, { status: 0, others: [] }, `${count}\n${complaints}${stderr}`);
-  assert.equal(results.length, promised, "docs/ETCD-COMPATIBILITY.md gives another count");
+  assert.equal(results.length, promised, "docs/etcd/compatibility.md gives another count");
 });

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { ending, ROOT, SECRET, startProgram } from "../support/processes.js";
 
-const DOCS = ["HTTP-API", "SECURITY", "MONITORING", "TROUBLESHOOTING", "CONSOLE"];
+const DOCS = ["develop/http-api", "operate/security", "operate/monitoring", "operate/troubleshooting"];
 /** A command with the comments right below it, or one within a sentence. */
 const EXAMPLE = /^ *(curl .*(?:\n(?! *(?:#|curl |```|$)).*)*)((?:\n *#.*)*)|`(curl [^`]+)`/gm;
 const SKIP = spawnSync("curl", ["--version"]).status === 0 ? false : "curl is not installed";

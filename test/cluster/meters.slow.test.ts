@@ -27,7 +27,7 @@ test("a server's count of its requests", async (t) => {
   });
 });
 
-/** The metrics that etcd's dashboards and alerts use. docs/METRICS.md explains those left out. */
+/** The metrics that etcd's dashboards and alerts use. docs/reference/metrics.md explains those left out. */
 const ETCD_NAMES = `
   etcd_server_has_leader etcd_server_is_leader etcd_server_leader_changes_seen_total etcd_server_proposals_pending
   etcd_server_proposals_committed_total etcd_server_proposals_applied_total etcd_server_proposals_failed_total

@@ -1,4 +1,7 @@
-/** The recipes of docs/SECURITY.md and docs/USERS.md, and those that commands print, run from their own text but for ports and hosts. */
+/**
+ * The recipes of docs/operate/security.md and docs/operate/users.md, and those that commands print, run from their own text but for ports
+ * and hosts.
+ */
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -65,16 +68,16 @@ function machine(t: TestContext, port: number) {
 const isHealthy = (ask: () => Promise<string>, count: number) =>
   until("a healthy cluster", async () => match(await ask(), new RegExp(`healthy.*${count} of ${count}`)));
 
-test("SECURITY on one machine: TLS and users, kept by a later up, and dropped only aloud", { skip: LACKS_OPENSSL }, async (t) => {
+test("security on one machine: TLS and users, kept by a later up, and dropped only aloud", { skip: LACKS_OPENSSL }, async (t) => {
   const [port = 0] = await freePorts(8);
   const { home, run, up } = machine(t, port);
-  const [certs = "", start = ""] = recipe("SECURITY", "**On this machine:**");
+  const [certs = "", start = ""] = recipe("operate/security", "**On this machine:**");
   const words = (line = ""): readonly string[] => line.split(/ +/);
   deepEqual(words(printed(await run(certs))[0]), words(start));
   const first = await up(start, 2);
   await run(printed(first.output));
-  await run(recipe("SECURITY", "Then, in another terminal"));
-  const [get = "", curl = ""] = recipe("SECURITY", "## TLS for clients");
+  await run(recipe("operate/security", "Then, in another terminal"));
+  const [get = "", curl = ""] = recipe("operate/security", "## TLS for clients");
   equal(await run(get), "city\nParis\n");
   match(await run(curl), /"UGFyaXM="/);
   await isHealthy(() => run("synod status"), 2);
@@ -89,9 +92,9 @@ test("SECURITY on one machine: TLS and users, kept by a later up, and dropped on
   match(await run(get.replaceAll("alice", "eve"), 1), /permission denied: user "eve" needs the right to read "city"/);
   match(await run("synod get city --endpoints localhost:8000 --user root:$(cat synod-certs/root-password)", 1), /by TLS only/);
 
-  await run(recipe("SECURITY", "1. Put a new secret on top"));
+  await run(recipe("operate/security", "1. Put a new secret on top"));
   await isHealthy(() => run("synod status"), 2);
-  await run(recipe("SECURITY", "2. When every server has logged"));
+  await run(recipe("operate/security", "2. When every server has logged"));
   await isHealthy(() => run("synod status"), 2);
 
   await second.status("SIGTERM");
@@ -111,24 +114,24 @@ test("after an earlier up, certs says how to turn users on, and up warns until t
   await isHealthy(() => run("synod status"), 1);
 });
 
-test("USERS: turned on in a running cluster", async (t) => {
+test("users: turned on in a running cluster", async (t) => {
   const [port = 0] = await freePorts(8);
   const { run, up } = machine(t, port);
   const running = await up("synod up", 3);
-  await run(recipe("USERS", "**A running cluster**"));
-  equal(await run(recipe("USERS", "## Grant rights")), "OK\n");
+  await run(recipe("operate/users", "**A running cluster**"));
+  equal(await run(recipe("operate/users", "## Grant rights")), "OK\n");
   match(await run("synod --user ada put city Paris", 1), /permission denied/);
-  await run(recipe("USERS", "### Reset a lost root password"));
+  await run(recipe("operate/users", "## Reset a lost root password"));
   await isHealthy(() => run("synod status --user root"), 3);
   running.child.stdin.write("KILL coordinator\n");
   await running.prints(/server \d is killed/);
   await until("a true status", async () => match(await run("synod status --user root", 5), /2 of 3/));
 });
 
-test("SECURITY on three machines, each with a home of its own", { skip: LACKS_ADDRESSES }, async (t) => {
+test("security on three machines, each with a home of its own", { skip: LACKS_ADDRESSES }, async (t) => {
   const [port = 0] = await freePorts(8);
   const desk = machine(t, port);
-  const [certs = ""] = recipe("SECURITY", "**On several machines:**");
+  const [certs = ""] = recipe("operate/security", "**On several machines:**");
   const commands = printed(await desk.run(certs.replace(/db(\d)(,\S+)?/g, (_, number) => `127.0.0.${Number(number) + 1}`)));
   const [status = "", get = ""] = commands.slice(3);
   const servers = commands.slice(0, 3).map((command) => {
@@ -147,10 +150,10 @@ test("SECURITY on three machines, each with a home of its own", { skip: LACKS_AD
   }
 });
 
-test("USERS: a new cluster with JWTs, and a login without a quorum", { skip: LACKS_OPENSSL }, async (t) => {
+test("users: a new cluster with JWTs, and a login without a quorum", { skip: LACKS_OPENSSL }, async (t) => {
   const [port = 0] = await freePorts(8);
   const { run, start } = machine(t, port);
-  const [makeKey = "", server = ""] = recipe("USERS", "For JWTs, set");
+  const [makeKey = "", server = ""] = recipe("reference/access", "For JWTs, set");
   await run(makeKey);
   const [first, second] = [0, 1].map((at) => {
     const own = `--my-addr 127.0.0.1:${port + at} --my-paxos 127.0.0.1:${port + 5 + at}`;

@@ -1,6 +1,6 @@
 /**
  * The life of a cluster under the chart and a real kubelet, with TLS, client certificates and users. Each step does what
- * docs/DEPLOYING.md says.
+ * docs/operate/containers.md says.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * `npm run check -- chart`: the chart under Kubernetes' own controller manager and scheduler, on made-up nodes (docs/DEPLOYING.md). It
- * begins with the released chart. Each step builds on the one before.
+ * `npm run check -- chart`: the chart under Kubernetes' own controller manager and scheduler, on made-up nodes (docs/internals/testing.md).
+ * It begins with the released chart. Each step builds on the one before.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

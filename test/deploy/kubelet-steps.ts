@@ -1,4 +1,4 @@
-/** Synod as the store of kubeadm's control plane, as docs/MIGRATING.md configures it. Must run in the sandbox. */
+/** Synod as the store of kubeadm's control plane, as docs/etcd/migration.md configures it. Must run in the sandbox. */
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ const API_MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml";
 const PKI = "/etc/kubernetes/pki/etcd";
 const TLS = `--cacert=${PKI}/ca.crt --cert=${PKI}/server.crt --key=${PKI}/server.key`;
 
-const manual = readFileSync(join(ROOT, "docs/MIGRATING.md"), "utf8").replaceAll("YOUR_REGISTRY", "localhost");
+const manual = readFileSync(join(ROOT, "docs/etcd/migration.md"), "utf8").replaceAll("YOUR_REGISTRY", "localhost");
 const { etcd: ON_SYNOD } = parse(/```yaml\n( *etcd:[^`]*)/.exec(manual)?.[1] ?? "");
 const [, ROOT_DOCKERFILE = "", ROOT_IMAGE = ""] = /printf '(.*)' \| docker build -t (\S+)/.exec(manual) ?? [];
 

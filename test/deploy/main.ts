@@ -1,4 +1,4 @@
-/** `npm run check -- deploy`: builds the image, and runs it under podman and under a kubelet (docs/DEPLOYING.md). */
+/** `npm run check -- deploy`: builds the image, and runs it under podman and under a kubelet (docs/internals/testing.md). */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";

@@ -54,7 +54,7 @@ async function startPodman(archive: string): Promise<string> {
   return run("podman --version");
 }
 
-/** The command of docs/DEPLOYING.md, with more flags. */
+/** The command of docs/operate/containers.md, with more flags. */
 async function startAlone(flags: string): Promise<void> {
   const usual = "-p 127.0.0.1:2379:2379 -e ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379";
   await run(`podman run -d --name=alone --pull=never --read-only --read-only-tmpfs=false --cap-drop=all ${usual} ${flags} ${IMAGE}`);

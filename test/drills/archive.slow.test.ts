@@ -1,6 +1,7 @@
 /**
- * docs/ARCHIVE.md from its own text, from top to bottom: with default settings, on machines of their own, with Garage as S3 and a key of
- * the real age. Only keys and the time `10m ago` are filled in. The history is made to have the revisions that the page names.
+ * docs/operate/continuous-backup.md from its own text, from top to bottom: with default settings, on machines of their own, with Garage as
+ * S3 and a key of the real age. Only keys and the time `10m ago` are filled in. The history is made to have the revisions that the page
+ * names.
  */
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -22,7 +23,7 @@ const GOOD_REVISION = 4711;
 const APP_KEYS = 120;
 
 class Drill {
-  readonly manual = new Manual("ARCHIVE");
+  readonly manual = new Manual("archive");
   private readonly site: Site;
   /** The page's dots, and what stands in for them. */
   private readonly keys: Readonly<Record<string, string>>;
@@ -90,7 +91,7 @@ class Drill {
     });
   }
 
-  /** Loses the cluster, and starts another as RECOVERY says for a restore on one server. */
+  /** Loses the cluster, and starts another as docs/operate/backup.md says. */
   private async restore(block: string, wanted: Contents): Promise<void> {
     const { site } = this;
     const [first, ...others] = site.hosts;

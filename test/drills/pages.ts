@@ -1,21 +1,29 @@
-/** The commands of docs/ARCHIVE.md and docs/RECOVERY.md, as the drills take them from the pages' text. */
+/** The commands of the pages on backups and recovery, as the drills take them from the pages' text. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../support/processes.js";
 
-export type Page = "ARCHIVE" | "RECOVERY";
+/** The pages that each drill follows. */
+const PAGES = {
+  archive: ["operate/continuous-backup", "reference/archive"],
+  recovery: ["operate/backup", "operate/recovery", "reference/restore"],
+  deploy: ["operate/deploy"],
+} as const;
+
+export type Page = "archive" | "recovery";
 
 /** The blocks that the drill of each page must run, each by words that only it has. */
 export const DRILLED = {
-  ARCHIVE: {
+  archive: {
     record: "age-keygen",
     check: "synod archive list",
     undo: "synod archive revert",
     restore: "synod archive extract",
     systemd: "systemctl",
   },
-  RECOVERY: {
+  recovery: {
+    save: "$ synod backup",
     recover: "$ synod recover",
     learner: "--electable false",
     lag: "synod_revision",
@@ -29,24 +37,26 @@ export const DRILLED = {
 
 /** The other blocks, and why no drill runs them. */
 export const EXCUSED: Readonly<Record<Page, Readonly<Record<string, string>>>> = {
-  ARCHIVE: {
+  archive: {
     "helm upgrade": "It needs Kubernetes. test/deploy/archiver.slow.test.ts runs the commands that the chart makes of such values.",
     "TIMELINE/base/": "It shows the names of objects, and has no command.",
   },
-  RECOVERY: {},
+  recovery: {},
 };
 
-function textOf(page: string): string {
-  return readFileSync(join(ROOT, "docs", `${page}.md`), "utf8");
+function textOf(page: keyof typeof PAGES): string {
+  return PAGES[page].map((name) => readFileSync(join(ROOT, "docs", `${name}.md`), "utf8")).join("\n");
 }
 
-/** Every fenced block of a page, with each continued line joined to the one before it. */
-export function blocksOf(page: string): readonly string[] {
-  return [...textOf(page).matchAll(/^ *```\w*\n(.*?)\n *```$/gms)].map(([, text = ""]) => text.replaceAll(/\\\n */g, ""));
+/** Every fenced block of a page that is not mere output, with each continued line joined to the one before it. */
+export function blocksOf(page: keyof typeof PAGES): readonly string[] {
+  return [...textOf(page).matchAll(/^ *```(\w*)\n(.*?)\n *```$/gms)].flatMap(([, kind, text = ""]) =>
+    kind === "text" ? [] : text.replaceAll(/\\\n */g, ""),
+  );
 }
 
 /** The one block of a page that has `words`. */
-export function blockWith(page: string, words: string): string {
+export function blockWith(page: keyof typeof PAGES, words: string): string {
   const [block, ...more] = blocksOf(page).filter((text) => text.includes(words));
   assert.ok(block !== undefined && more.length === 0, `exactly one block of ${page} has "${words}"`);
   return block;

@@ -1,6 +1,6 @@
 /**
- * docs/RECOVERY.md from its own text: with default settings, on machines of their own. Only the names of files and members are filled in.
- * Each kind of copy is restored, and each kind of restore is used.
+ * The pages on backups and recovery, from their text: with default settings, on machines of their own. Only the names of files and members
+ * are filled in. Each kind of copy is restored, and each kind of restore is used.
  */
 import { doesNotMatch, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -15,7 +15,7 @@ const LACKS_ETCDCTL = spawnSync("etcdctl", ["version"]).status !== 0 && "etcdctl
 const DRILL_MS = 600_000;
 const NAMES = ["a", "b", "c"];
 
-const manual = new Manual("RECOVERY");
+const manual = new Manual("recovery");
 
 function assertShows(output: string, patterns: readonly RegExp[]): void {
   for (const pattern of patterns) {
@@ -25,7 +25,8 @@ function assertShows(output: string, patterns: readonly RegExp[]): void {
 
 /** Leaves `monday`, `monday.gz` and `monday.db` on the operator's machine. */
 async function backUp({ operator }: Site): Promise<void> {
-  await operator.run(filled(manual.inline("synod backup FILE"), { FILE: "monday" }));
+  const { command, patterns } = transcriptOf(filled(manual.block("save"), { "/srv": operator.folder }));
+  assertShows(await operator.run(command), patterns);
   await operator.run(manual.block("pipe"));
   await operator.run(filled(manual.inline("synod snapshot save FILE --secret-file ~/.synod_secret"), { FILE: "monday.db" }));
   await operator.run(filled(manual.inline("synod snapshot status FILE"), { FILE: "monday.db" }));
@@ -115,8 +116,13 @@ async function drill(site: Site): Promise<void> {
 }
 
 for (const hasUsers of [false, true]) {
-  await networkTest(import.meta.url, `RECOVERY, ${hasUsers ? "with" : "without"} users`, { timeout: DRILL_MS, skip: LACKS_ETCDCTL }, () => {
-    const site = new Site(hasUsers);
-    return site.drill(() => drill(site));
-  });
+  await networkTest(
+    import.meta.url,
+    `backup and recovery, ${hasUsers ? "with" : "without"} users`,
+    { timeout: DRILL_MS, skip: LACKS_ETCDCTL },
+    () => {
+      const site = new Site(hasUsers);
+      return site.drill(() => drill(site));
+    },
+  );
 }

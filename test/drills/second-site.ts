@@ -1,11 +1,11 @@
-/** RECOVERY's "A standby at a second site". The operator's machine is that site. */
+/** "A standby at a second site" of docs/operate/recovery.md. The operator's machine is that site. */
 import assert from "node:assert/strict";
 import { until } from "../support/wait.js";
 import type { Manual } from "./pages.js";
 import type { Site } from "./site.js";
 
 /** The link between the sites breaks, the first takes one more write and dies, and later it returns although it should not. */
-export async function loseFirstSite(site: Site, manual: Manual<"RECOVERY">): Promise<void> {
+export async function loseFirstSite(site: Site, manual: Manual<"recovery">): Promise<void> {
   const { operator: standby, hosts } = site;
   const [first] = hosts;
   const second = { from: standby, endpoint: `${standby.address}:8000` };

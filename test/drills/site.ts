@@ -38,9 +38,9 @@ export class Site {
     return [at(this.hosts[0]), at(this.hosts[1]), at(this.hosts[2])];
   }
 
-  /** The command with which OPERATIONS starts the server of this machine. */
+  /** The command with which the manual starts the server of this machine. */
   serverCommand({ address }: Host): string {
-    const [command = ""] = blockWith("OPERATIONS", "--my-addr 10.0.0.1:8000").split("\n");
+    const [command = ""] = blockWith("deploy", "--my-addr 10.0.0.1:8000").split("\n");
     return command.replaceAll(/(?<=--my-\w+ )10\.0\.0\.1/g, address);
   }
 

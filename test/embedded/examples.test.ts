@@ -1,5 +1,5 @@
 /**
- * Runs each program of docs/EMBEDDING.md, and the README's embedded server, against the built package in an empty folder. Its closing
+ * Runs each program of docs/develop/embedding.md against the built package in an empty folder. Its closing
  * comments are its expected output.
  */
 import assert from "node:assert/strict";
@@ -11,8 +11,7 @@ import { transformSync } from "esbuild";
 import { ending, freePorts, ROOT, runProgram, startProgram } from "../support/processes.js";
 import { until } from "../support/wait.js";
 
-const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
-const page = `${read("docs/EMBEDDING.md")}${/^## An etcd for unit tests.*?^(?=## )/ms.exec(read("README.md"))?.[0] ?? assert.fail()}`;
+const page = readFileSync(join(ROOT, "docs/develop/embedding.md"), "utf8");
 const examples = [...page.matchAll(/^## ([^\n]+)\n```ts\n(.*?)```/gms)];
 
 /** An empty folder in which the package is installed. */
@@ -41,10 +40,10 @@ for (const [, title = "", source = ""] of examples) {
   });
 }
 
-test("A cluster of several processes", async (context) => {
+test("A cluster of three processes", async (context) => {
   const cwd = project(context);
   const ports = await freePorts(3);
-  const source = /^## A cluster of several processes\n```js\n(.*?)```/ms.exec(page)?.[1] ?? assert.fail();
+  const source = /^## A cluster of three processes\n```js\n(.*?)```/ms.exec(page)?.[1] ?? assert.fail();
   writeFileSync(
     join(cwd, "app.mjs"),
     source.replace(/:900(\d)/g, (_, digit) => `:${ports[digit - 1]}`),

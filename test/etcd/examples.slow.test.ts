@@ -1,4 +1,4 @@
-/** The programs of docs/GO-AND-PYTHON.md, taken from its text, run on Synod and print what the page says. */
+/** The programs of docs/develop/other-languages.md, taken from its text, run on Synod and print what the page says. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ const PYTHON = "/usr/bin/python3";
 const GO_RUN_MS = 300_000;
 
 const hasPython = spawnSync(PYTHON, ["-c", "import etcd3"]).status === 0;
-const page = readFileSync(join(ROOT, "docs", "GO-AND-PYTHON.md"), "utf8");
+const page = readFileSync(join(ROOT, "docs/develop/other-languages.md"), "utf8");
 
 function block(language: string): string {
   return new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, "s").exec(page)?.[1] ?? assert.fail(`the page has no block of ${language}`);

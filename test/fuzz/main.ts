@@ -1,7 +1,7 @@
 /**
  * `npm run check -- fuzz --minutes M [--seed N]`: hostile callers and damaged files against real servers, in rounds of a minute. The seed
  * of a round says what kind it is and what is sent, so `--minutes 1 --seed N` repeats it. Prints a line for each round; exits 1 unless all
- * were clean, and then names the folders with the servers' logs and what was sent last. See docs/TESTING.md.
+ * were clean, and then names the folders with the servers' logs and what was sent last. See docs/internals/testing.md.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

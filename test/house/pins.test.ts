@@ -11,7 +11,7 @@ type Pin = { readonly file: string; readonly name: string; readonly version: str
 const { PIN_FILES, pinsOf, behind } = await import(pathToFileURL(join(root, "scripts", "newer-clients.js")).href);
 
 test("the table of clients has each pinned one with its version", () => {
-  const page = readFileSync(join(root, "docs", "ETCD-COMPATIBILITY.md"), "utf8");
+  const page = readFileSync(join(root, "docs/etcd/compatibility.md"), "utf8");
   const rows = page.split("\n").map((line) => line.split(" | "));
   const pins: readonly Pin[] = Object.keys(PIN_FILES).flatMap((file) => (file.startsWith("test/clients/") ? pinsOf(file) : []));
   assert.equal(pins.length, 6);

@@ -1,4 +1,7 @@
-/** The tables of docs/METRICS.md and docs/LOG-CODES.md are made from the program. To write them anew, run this file with `--rewrite`. */
+/**
+ * The tables of docs/reference/metrics.md and docs/reference/log-codes.md are made from the program. To write them anew, run this file with
+ * `--rewrite`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mirrorMetrics, newMirrorStatus } from "../../packages/client/src/ctl/move/status.js";
@@ -41,13 +44,13 @@ test("the page on metrics has those that a server, an archiver and a mirror serv
     mirror: rowsOf(mirrorMetrics({ ...newMirrorStatus(), shortestLeaseSeconds: 1 })),
   };
   for (const [name, rows] of Object.entries(tables)) {
-    checkTable("METRICS", name, tableOf(["Metric", "Type", "Meaning"], rows));
+    checkTable("reference/metrics", name, tableOf(["Metric", "Type", "Meaning"], rows));
   }
 });
 
 test("the page on log codes is up to date", () => {
   const rows = Object.entries(LOG_CODES).map(([code, text]) => [`\`${code}\``, text]);
-  checkTable("LOG-CODES", "codes", tableOf(["Code", "Meaning, and what to do"], rows));
+  checkTable("reference/log-codes", "codes", tableOf(["Code", "Meaning, and what to do"], rows));
 });
 
 // The compiler checks the reverse: no other code can be logged.

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/MIRRORING.md, as they stand there, on a real etcd and a real Synod. */
+/** Runs the commands of docs/etcd/mirror.md, as they stand there, on a real etcd and a real Synod. */
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ import { toolOf } from "../support/snapshots.js";
 import { PATIENCE_MS, until } from "../support/wait.js";
 import { DIRECTIONS, ETCD, Store, withStores } from "./stores.js";
 
-const PAGE = readFileSync(join(ROOT, "docs", "MIRRORING.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs/etcd/mirror.md"), "utf8");
 const [MIRROR = "", SAVE = "", RESTORE = "", FENCE = "", COPY = ""] = Array.from(PAGE.matchAll(/```sh\n(.*?)```/gs), ([, text]) =>
   text?.trim(),
 );

@@ -92,7 +92,7 @@ function checkContents(project: string, tarball: string): void {
   }
   const code = paths.flatMap((path) => (/\.c?js$/.test(path) ? read(path) : [])).join("");
   assert.equal(NOT_THE_PRODUCT.exec(code)?.[0], undefined);
-  for (const [cited] of code.matchAll(/(?<![\w-])docs\/[A-Z-]+\.md/g)) {
+  for (const [cited] of code.matchAll(/(?<![\w-])docs\/[\w/-]+\.md/g)) {
     assert.ok(paths.includes(cited), `${cited} is cited, and not shipped`);
   }
   for (const page of paths.filter((path) => path.endsWith(".md"))) {
@@ -139,7 +139,10 @@ async function runFirstPrograms(t: TestContext, checkout: string, project: strin
     await once(probe.close(), "close");
   }
   await whileUp(checkout, ["npm", "start"], () => {
-    for (const [page, prints] of Object.entries({ "README.md": /^(green|Paris)$/m, "docs/CLIENT.md": /^Paris\nundefined\n$/ })) {
+    for (const [page, prints] of Object.entries({
+      "README.md": /^green\nlocked\nleading\n$/,
+      "docs/develop/client.md": /^Paris\nundefined\n$/,
+    })) {
       const blocks = [...readFileSync(join(checkout, page), "utf8").matchAll(/^```[jt]s\n(.*?)^```$/gms)].map(([, text = ""]) => text);
       const program = blocks.find((text) => text.includes('connect("')) ?? assert.fail(`${page} has no program that connects`);
       writeFileSync(join(checkout, "app.mjs"), program);

@@ -1,4 +1,4 @@
-/** Real proxies on loopback, with the configurations of docs/PROXIES.md. */
+/** Real proxies on loopback, with the configurations of docs/operate/proxies.md. */
 import { ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -32,9 +32,7 @@ export const lacksProgram = (program: string): string | false =>
   spawnSync(program, ["-h"]).error !== undefined && `${program} is not installed (Debian: ${program})`;
 
 export function documented(program: Program): string {
-  const text = readFileSync(join(ROOT, "docs", "PROXIES.md"), "utf8")
-    .split(`\`\`\`${program}\n`)[1]
-    ?.split("```")[0];
+  const text = readFileSync(join(ROOT, "docs/operate/proxies.md"), "utf8").split(`\`\`\`${program}\n`)[1]?.split("```")[0];
   ok(text, `the manual has a configuration for ${program}`);
   return text;
 }

@@ -1,6 +1,6 @@
 /**
- * `npm run check -- kubernetes`: the real kube-apiserver on three store servers (docs/KUBERNETES.md). A step must never report more than it
- * has checked.
+ * `npm run check -- kubernetes`: the real kube-apiserver on three store servers (docs/internals/testing.md). A step must never report more
+ * than it has checked.
  */
 import assert from "node:assert/strict";
 import { ApiServer } from "../support/api-server.js";

@@ -39,6 +39,6 @@ await runTrip(flags.keep, async (trip) => {
   const text = `${table}\n\n${MACHINE_TEXT}\nThe load was ${load} before the run.`;
   console.log(`\n${text}`);
   if (flags.write) {
-    writeFigures("PERFORMANCE", "move", text);
+    writeFigures("internals/performance", "move", text);
   }
 });

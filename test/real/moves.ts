@@ -1,4 +1,4 @@
-/** The two kinds of move, by the commands of docs/MIGRATING.md and docs/MIRRORING.md. They must never touch a client. */
+/** The two kinds of move, by the commands of docs/etcd/migration.md and docs/etcd/mirror.md. They must never touch a client. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * `npm run check -- patroni`: three PostgreSQL nodes under Patroni on three store servers, through failures of both (docs/PATRONI.md). A
- * step must never report more than it has checked.
+ * `npm run check -- patroni`: three PostgreSQL nodes under Patroni on three store servers, through failures of both
+ * (docs/internals/testing.md). A step must never report more than it has checked.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
  * `npm run check -- round-trip`: the store of a running kube-apiserver moves from three etcd servers to three of Synod and back, under
- * kubeadm's flags and certificates. It does so in place (docs/MIGRATING.md), and then by a mirror (docs/MIRRORING.md).
+ * kubeadm's flags and certificates. It does so in place (docs/etcd/migration.md), and then by a mirror (docs/etcd/mirror.md).
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -66,7 +66,7 @@ async function compare(trip: Trip, before: Awaited<ReturnType<typeof pairsOf>>):
 }
 
 async function upgrade({ plane }: Trip, synod: Programs): Promise<string> {
-  const page = readFileSync(join(ROOT, "docs", "MIGRATING.md"), "utf8").replaceAll("YOUR_REGISTRY", "registry.example");
+  const page = readFileSync(join(ROOT, "docs/etcd/migration.md"), "utf8").replaceAll("YOUR_REGISTRY", "registry.example");
   await plane.upgrade(synod, parse(/```yaml\n(.*?)```/s.exec(page)?.[1] ?? "").etcd.local);
   for (const node of [0, 1, 2]) {
     assert.equal((await plane.etcdctl(node, "member", "list")).match(/, started,/g)?.length, 3);

@@ -104,7 +104,7 @@ async function checkDirectory(dataDir: string, written: Written, format?: number
   assert.ok(statSync(join(dataDir, "member")).isFile(), "the data stays where it is, and etcd is kept out");
 }
 
-/** A restore and a recovery compact the history on purpose (docs/RECOVERY.md). */
+/** A restore and a recovery compact the history on purpose (docs/reference/restore.md). */
 function withoutHistory(written: Written): Written {
   return { ...written, revisionFirst: Number.POSITIVE_INFINITY };
 }

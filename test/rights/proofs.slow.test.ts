@@ -1,6 +1,7 @@
 /**
- * Each cell of the table "Expiry and revocation" in docs/USERS.md, which is read from that page. For each row, every proof starts calls of all
- * kinds over all its transports (`probes.ts`); then the event happens, and what became of the calls must be what the cell's word means.
+ * Each cell of the table "Expiry and revocation" in docs/reference/access.md, which is read from that page. For each row, every proof
+ * starts calls of all kinds over all its transports (`probes.ts`); then the event happens, and what became of the calls must be what the
+ * cell's word means.
  */
 import { deepEqual, equal } from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -33,7 +34,7 @@ const MEANINGS: Readonly<Record<string, Readonly<Record<Kind, readonly Outcome[]
   "is denied": { ...REFUSED, request: ["refused"], wait: ["refused"] },
 };
 
-const section = readFileSync(join(ROOT, "docs/USERS.md"), "utf8").split("## Expiry and revocation")[1] ?? "";
+const section = readFileSync(join(ROOT, "docs/reference/access.md"), "utf8").split("## Expiry and revocation")[1] ?? "";
 const [[[, ...PROOFS] = [], ...ROWS] = [], [, ...LEGEND] = []] = [...section.matchAll(/(?:^\|.*\n)+/gm)].map(([table]) =>
   [...table.matchAll(/^\| (.*) \|$/gm)].map(([, row = ""]) => row.split(" | ")),
 );

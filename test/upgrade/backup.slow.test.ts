@@ -39,7 +39,7 @@ test(
       assert.equal((await synod(["user", "add", "alice", "--no-password", ...at])).status, 0);
       await saves(LAST, "users", /1 key, .* 1 user,/);
       const none = join(cluster.folder, "none");
-      assert.match((await by(FIRST, "backup", none, ...at)).stderr, /MalformedBytes/); // as UPGRADING.md quotes it
+      assert.match((await by(FIRST, "backup", none, ...at)).stderr, /MalformedBytes/); // as CHANGELOG.md quotes it
       assert.equal(existsSync(none), false);
     }),
 );

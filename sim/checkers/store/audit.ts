@@ -1,5 +1,5 @@
 /**
- * Each server's audit log agrees with the decided log (USERS.md, "The audit log"). No line names a change that did not happen. None is
+ * Each server's audit log agrees with the decided log (docs/reference/audit-log.md). No line names a change that did not happen. None is
  * omitted by a life that has applied it, unless that life caught up by a snapshot.
  */
 import { utf8Encode } from "../../../src/base/utf8.js";

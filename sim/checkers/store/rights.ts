@@ -1,5 +1,5 @@
 /**
- * No answer, event or lock by an ended right or proof, and no refusal of one that holds (USERS.md, "Expiry and revocation"). It judges by the
+ * No answer, event or lock by an ended right or proof, and no refusal of one that holds (docs/reference/access.md). It judges by the
  * users of the decided log: a verdict must be right for some state between what the server had to know when it was asked, and the answer.
  */
 import type { Command } from "../../../src/kv/operations/command.js";

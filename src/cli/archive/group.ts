@@ -7,6 +7,6 @@ import { revert } from "./revert-command.js";
 export const archive: Group = {
   name: "archive",
   summary: "back up continuously, restore to any second, and undo mistakes",
-  notes: "An archive is a directory or s3://bucket/path. The commands work on Synod and on etcd. See docs/ARCHIVE.md.",
+  notes: "An archive is a directory or s3://bucket/path. The commands work on Synod and on etcd. See docs/operate/continuous-backup.md.",
   commands: [...RECORD_COMMANDS, ...READ_COMMANDS, revert],
 };

@@ -91,7 +91,7 @@ function startOf(servers: readonly Server[], file: (name: string) => string, sec
 function forRunningCluster({ stem, host }: Server, file: (name: string) => string): string {
   const [cert, key] = [file(`${stem}.crt`), file(`${stem}.key`)];
   return [
-    `A cluster that runs already keeps its addresses and its secret: follow "Secure a running cluster" in docs/SECURITY.md.`,
+    `A cluster that runs already keeps its addresses and its secret: follow "Secure a running cluster" in docs/operate/security.md.`,
     `In etcd's flags, the files of ${host} are:`,
     `    --cert-file ${cert} --key-file ${key} \\`,
     `    --trusted-ca-file ${file(`${CLIENT_CA}.crt`)} --client-cert-auth \\`,

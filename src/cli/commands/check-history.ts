@@ -32,7 +32,7 @@ export async function runCheckHistory(file: string, flags: Flags): Promise<numbe
   if (operations.length === 0) {
     throw new CliError(`${name} holds no operation`, {
       exitCode: EXIT.invalidInput,
-      hint: "a file with one JSON object per line: docs/HISTORIES.md",
+      hint: "a file with one JSON object per line: docs/internals/histories.md",
     });
   }
   const result = checkHistory(operations, {

@@ -13,7 +13,7 @@ Run each step on every member before you go on to the next. Each may be repeated
   synod migrate verify -- FLAGS    compares every key with the old store's last state
   synod migrate undo   -- FLAGS    gives up: puts the old files back, unless the new store has taken writes
 
-Certificates and root's login go before the two dashes, or into ETCDCTL_* variables. See docs/MIGRATING.md.`;
+Certificates and root's login go before the two dashes, or into ETCDCTL_* variables. See docs/etcd/migration.md.`;
 
 /** `serverFlags` are those of `synod server`. */
 export function migrateCommand(serverFlags: Terms): Command {

@@ -65,6 +65,6 @@ export async function checkPeerCertificate(config: ServerConfig, address: string
   socket.destroy();
   listener.close();
   if (problem !== undefined) {
-    throw refusal(`the other servers would refuse ${address}: ${problem}`, "a peer certificate as docs/SECURITY.md describes it");
+    throw refusal(`the other servers would refuse ${address}: ${problem}`, "a peer certificate as docs/reference/tls.md describes it");
   }
 }

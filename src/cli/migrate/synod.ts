@@ -58,7 +58,7 @@ export const SYNOD: Store = {
     const room = Math.min(config.quotaBytes, dataBytesWithin(config.maxMemoryBytes));
     if (store.liveBytes >= room) {
       const problem = `the data take ${formatBytes(store.liveBytes)}, and Synod would refuse writes above ${formatBytes(room)}`;
-      throw refusal(problem, "a larger --quota-backend-bytes, or more memory: see docs/LIMITS.md");
+      throw refusal(problem, "a larger --quota-backend-bytes, or more memory: see docs/reference/limits.md");
     }
     for (const warning of warnings) {
       warn(warning);

@@ -1,6 +1,6 @@
 /**
- * A data directory as etcd and its scripts see it (docs/STORAGE.md §1). The store's files are in the folder `member`, or flat in the
- * directory itself. Either way a plain file stands where etcd needs a folder, so that etcd cannot start there with an empty store.
+ * A data directory as etcd and its scripts see it (docs/internals/storage.md §1). The store's files are in the folder `member`, or flat in
+ * the directory itself. Either way a plain file stands where etcd needs a folder, so that etcd cannot start there with an empty store.
  */
 
 import { codeOf } from "../../base/errors.js";

@@ -51,7 +51,7 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
     throw new StorageFailure("foreign", "this directory holds the data of etcd, which Synod cannot read", {
       path: dataDir,
       remedy:
-        "Nothing was changed. Move a running etcd with `synod migrate` (docs/MIGRATING.md), or its snapshot with `synod snapshot restore`.",
+        "Nothing was changed. Move a running etcd with `synod migrate` (docs/etcd/migration.md), or its snapshot with `synod snapshot restore`.",
     });
   }
   const { restoreFounder } = await import("../../offline/restored-founder.js");

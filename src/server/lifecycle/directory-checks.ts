@@ -34,7 +34,7 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
   if (owner !== null && owner !== paxosAddress && !mayHaveMoved(durable, config)) {
     throw new StorageFailure("foreign", `this directory belongs to the server ${owner}, not to ${paxosAddress}`, {
       path: dataDir,
-      remedy: `Start it with my_paxos '${owner}', or give this server a data_dir of its own. docs/MEMBERSHIP.md says how a server moves.`,
+      remedy: `Start it with my_paxos '${owner}', or give this server a data_dir of its own. docs/operate/members.md says how a server moves.`,
     });
   }
   // etcd's operators restore a backup on every member. After `synod restore`, each copy would be a cluster of its own, and accept writes.

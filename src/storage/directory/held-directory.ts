@@ -1,6 +1,7 @@
 /**
- * The disk for the holder of a lock that can be lost (docs/STORAGE.md §1). Each change asks for the lock first, so that it does not harm a
- * successor's files. A durable write asks again before it counts as done: if the lock is held then, every successor will read that write.
+ * The disk for the holder of a lock that can be lost (docs/internals/storage.md §1). Each change asks for the lock first, so that it does
+ * not harm a successor's files. A durable write asks again before it counts as done: if the lock is held then, every successor will read
+ * that write.
  */
 
 import { codeOf } from "../../base/errors.js";

@@ -1,6 +1,6 @@
 /**
  * The format of a snapshot file: a short head, the chunks as they came, a footer with the facts and the place and hash of each chunk, and a
- * tail of fixed size that finds the footer. A file without a good tail is not a snapshot. Layout in docs/STORAGE.md.
+ * tail of fixed size that finds the footer. A file without a good tail is not a snapshot. Layout in docs/internals/storage.md.
  */
 import { present } from "../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";

@@ -1,6 +1,6 @@
 /**
  * The header before each batch of the log, and alone as a seal: 104 bytes with a checksum of their own, so that a damaged
- * body still leaves known what was promised and which slots were lost (PROTOCOL §6). Layout in docs/STORAGE.md.
+ * body still leaves known what was promised and which slots were lost (PROTOCOL §6). Layout in docs/internals/storage.md.
  */
 import { crc32c } from "../../base/crc32c.js";
 import { type Ballot, ballot } from "../../paxos/terms/ballot.js";

@@ -1,7 +1,7 @@
 /**
  * The header of a segment. It holds our identity, our promise and the start of the log, so that the newest segment alone tells them
  * (PROTOCOL §6). It also says where the previous segment ended, so that a tail cut off by one recovery does not look like damage to the
- * next. The layout is in docs/STORAGE.md; magic, version, length and checksum keep their positions in every later format.
+ * next. The layout is in docs/internals/storage.md; magic, version, length and checksum keep their positions in every later format.
  */
 import { assert } from "../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";

@@ -1,6 +1,6 @@
 /**
- * Runs the text of "Secure a running cluster" in docs/SECURITY.md with real etcdctl, but for its addresses. A program writes all the time.
- * Whenever a member is down, the other two must take a write, so no step can rely on a quick restart.
+ * Runs the text of "Secure a running cluster" in docs/operate/security.md with real etcdctl, but for its addresses. A program writes all
+ * the time. Whenever a member is down, the other two must take a write, so no step can rely on a quick restart.
  */
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
@@ -22,7 +22,8 @@ const HOSTS = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
 const WRITE_EVERY_MS = 100;
 
 const [port = 0, peerPort = 0] = await freePorts(2);
-const section = readFileSync(join(ROOT, "docs/SECURITY.md"), "utf8").split("## Secure a running cluster")[1]?.split("\n## ")[0] ?? "";
+const section =
+  readFileSync(join(ROOT, "docs/operate/security.md"), "utf8").split("## Secure a running cluster")[1]?.split("\n## ")[0] ?? "";
 const BLOCKS = [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, text = ""]) =>
   text
     .replaceAll("10.0.0.", "127.0.1.")

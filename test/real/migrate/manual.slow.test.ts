@@ -1,4 +1,4 @@
-/** Runs the commands of docs/MIGRATING.md, as they stand there, on real servers of both stores. */
+/** Runs the commands of docs/etcd/migration.md, as they stand there, on real servers of both stores. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";

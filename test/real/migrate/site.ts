@@ -1,4 +1,7 @@
-/** An operator's machines: members that run either store with the same flags, and a shell on each that runs the text of docs/MIGRATING.md. */
+/**
+ * An operator's machines: members that run either store with the same flags, and a shell on each that runs the text of
+ * docs/etcd/migration.md.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +14,7 @@ import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/process
 import type { Kind } from "../../support/stores.js";
 import { pause, until } from "../../support/wait.js";
 
-const PAGE = readFileSync(join(ROOT, "docs", "MIGRATING.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs/etcd/migration.md"), "utf8");
 const ETCD = etcdWithAllChecks()?.program;
 export const skip = ETCD === undefined && "etcd 3.5.30 is not installed (scripts/fetch-etcd.sh)";
 

@@ -1,6 +1,6 @@
 /**
  * The metrics of etcd that its dashboards and alerts use, with what they mean in Synod. A name that is missing here is explained in
- * docs/METRICS.md.
+ * docs/reference/metrics.md.
  */
 import { lowestLevel } from "../../../base/levels.js";
 import { AlarmType } from "../../../gen/etcd/rpc_pb.js";

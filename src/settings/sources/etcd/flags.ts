@@ -1,5 +1,5 @@
 /**
- * Every flag of etcd 3.4 to 3.7, and whether Synod translates, ignores or refuses it. docs/ETCD-FLAGS.md shows the same table.
+ * Every flag of etcd 3.4 to 3.7, and whether Synod translates, ignores or refuses it. docs/etcd/flags.md shows the same table.
  * A flag that restricts access must never be ignored, unless Synod is at least as strict without it.
  */
 import { parseDuration } from "../../../base/quantities.js";

@@ -228,7 +228,7 @@ test("every ignored value is named for the log", () => {
   assert.deepEqual(
     sourcesOf("--pre-vote --cert-file c --peer-client-cert-auth", { ETCD_LOG_PACKAGE_LEVELS: "a=INFO", ETCD_CLIENT_CERT_AUTH: "1" }).notes,
     [
-      "Ignored, because Synod has no such setting (docs/ETCD-FLAGS.md): ETCD_LOG_PACKAGE_LEVELS, --pre-vote.",
+      "Ignored, because Synod has no such setting (docs/etcd/flags.md): ETCD_LOG_PACKAGE_LEVELS, --pre-vote.",
       "Ignored, as by etcd, because no client URL has https: --cert-file, ETCD_CLIENT_CERT_AUTH.",
       "Ignored, because the cluster's secret authenticates servers: --peer-client-cert-auth.",
     ],

@@ -80,7 +80,7 @@ function untranslated(to: Translation, address: string | undefined): Translated 
   if (flag !== undefined) {
     throw new SettingError(
       `${flag.origin.where} is a flag of etcd, and cannot be combined with ${address}`,
-      "etcd's flags for all addresses (join is --initial-cluster-state existing), or only Synod's settings; docs/ETCD-FLAGS.md lists the pairs",
+      "etcd's flags for all addresses (join is --initial-cluster-state existing), or only Synod's settings; docs/etcd/flags.md lists the pairs",
     );
   }
   to.ignore(foreign, `because ${address} is set`);
@@ -100,7 +100,7 @@ function applyRules(to: Translation): void {
     } else if (rule.kind === "refused" && rule.by === "new" && !rule.isMet(text)) {
       to.ignore([{ text, origin }], `but refused by a server without data, because ${rule.reason}`);
     } else if (rule.kind === "ignored" && rule.isMet?.(text) !== true) {
-      const { reason = "Synod has no such setting (docs/ETCD-FLAGS.md)" } = rule;
+      const { reason = "Synod has no such setting (docs/etcd/flags.md)" } = rule;
       ignored.set(reason, [...(ignored.get(reason) ?? []), { text, origin }]);
     }
   }

@@ -1,4 +1,4 @@
-/** Every reason for which the exact mirror stops, with its remedy. docs/MIRRORING.md lists them. */
+/** Every reason for which the exact mirror stops, with its remedy. docs/etcd/mirror.md lists them. */
 import { CliError, EXIT } from "../frame/errors.js";
 
 const ANEW = "a new snapshot of the source: restore the target from it, and start the mirror again";
