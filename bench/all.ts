@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- all`: measures the tables of docs/PERFORMANCE.md, the most important first, and writes each as soon as it has it.
- * Nothing else writes that page. It must never leave figures of two commits there.
+ * `npm run bench -- all`: measures the tables of docs/internals/performance.md, the most important first, and writes each as soon as it has
+ * it. Nothing else writes that page. It must never leave figures of two commits there.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,14 +10,14 @@ import { text } from "node:stream/consumers";
 import { parseArgs } from "node:util";
 import { isRecent } from "../test/support/etcd.js";
 import { fail, flagsOf } from "../test/support/flags.js";
-import { HARDWARE_TEXT, RESULTS, writeFigures } from "../test/support/page.js";
+import { HARDWARE_TEXT, MACHINE, RESULTS, writeFigures } from "../test/support/page.js";
 import { ROOT } from "../test/support/processes.js";
 import type { Pace } from "./contest.js";
 import { FULL, measureAll } from "./measure.js";
 import { headline, isProduction, publishedTable } from "./published.js";
 import { fullName, type Run, remarksText, writeLatest } from "./report.js";
 import { pickRows } from "./rows.js";
-import { type Played, scenarioSentence, scenarioTable } from "./scenarios.js";
+import { type Played, scenarioTable } from "./scenarios.js";
 import { etcdIfAny, type System, synodAt } from "./systems.js";
 
 const TRIAL: Pace = {
@@ -61,7 +61,7 @@ const NAMES = PARTS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench -- all [options]
 
-Measures every table of docs/PERFORMANCE.md, in about 35 minutes. It needs etcd 3.7, kube-apiserver and Patroni.
+Measures every table of docs/internals/performance.md, in about 35 minutes. It needs etcd 3.7, kube-apiserver and Patroni.
 
   --node PATH   the Node.js of the image, on which Synod is measured; some tables have the running Node.js beside it
   --write       write the page, the chart and the README's figures
@@ -82,7 +82,7 @@ const synods = [...(flags.node === undefined ? [] : [synodAt(ROOT, { node: flags
 const synod = synods[0] as System;
 const etcd = etcdIfAny().find(({ version }) => isRecent(version)) ?? fail("this needs etcd 3.7 or newer\ntry: set SYNOD_ETCD to its path");
 
-function publish(mark: string, figures: string, page = "PERFORMANCE"): void {
+function publish(mark: string, figures: string, page = "internals/performance"): void {
   if (flags.write) {
     writeFigures(page, mark, figures);
   } else {
@@ -108,7 +108,7 @@ async function measureRows(): Promise<void> {
   const publishRun = (soFar: Run): void => {
     publish("production", publishedTable(soFar, isProduction));
     publish("benchmark", [publishedTable(soFar, (row) => !isProduction(row)), ...remarksText(soFar)].join("\n\n"));
-    publish("headline", headline(soFar), "../README");
+    publish("headline", headline(soFar, MACHINE.cores), "../README");
     if (flags.write) {
       writeLatest(soFar, RESULTS);
     }
@@ -127,7 +127,6 @@ async function playScenarios(): Promise<void> {
     const files = [`${script}-synod-node${Number.parseInt(synod.node?.version ?? "", 10)}.txt`, `${script}-etcd.txt`] as const;
     all.push({ name, synod: ours, etcd: theirs, files });
     publish("scenarios", scenarioTable(all));
-    publish("scenarios", scenarioSentence(all), "../README");
   }
 }
 
@@ -146,15 +145,12 @@ function begin(): void {
     console.log(`${setUp}\n`);
     return;
   }
-  if (flags.only !== undefined && !readFileSync(join(ROOT, "docs", "PERFORMANCE.md"), "utf8").includes(`\n${setUp}\n`)) {
+  if (flags.only !== undefined && !readFileSync(join(ROOT, "docs/internals/performance.md"), "utf8").includes(`\n${setUp}\n`)) {
     fail("the page has figures of another commit, Node.js or machine\ntry: the same command without --only");
   }
   publish("measured", setUp);
   for (const mark of parts.flatMap(({ marks }) => marks)) {
     publish(mark, NOT_MEASURED);
-  }
-  if (parts.some(({ name }) => name === "scenarios")) {
-    publish("scenarios", "", "../README");
   }
 }
 

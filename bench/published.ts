@@ -1,22 +1,21 @@
 /**
- * A run of Synod, under one or two versions of Node.js, and of etcd, as docs/PERFORMANCE.md and the README show it. Pure. It must never
- * leave out a row that Synod does not win.
+ * A run of Synod, under one or two versions of Node.js, and of etcd, as docs/internals/performance.md and the README show it. Pure. It must
+ * never leave out a row that etcd wins.
  */
-import { MACHINE, tableOf } from "../test/support/page.js";
+import { tableOf } from "../test/support/page.js";
 import { ratioText } from "./chart.js";
 import { cell, fullName, pairsOf, type RowResult, type Run, rangeText, ratioOf, ratiosOf } from "./report.js";
 import type { Row } from "./rows.js";
 import { type Spread, spread } from "./statistics.js";
 
-const LINE_CHARS = 120;
-
-/** The rows whose figures the README shows, with titles that need no other page. */
+/** The wins that the README shows, and the losses, with titles that need no other page. A loss that is not here keeps its own title. */
 const HEADLINE_ROWS: ReadonlyMap<string, string> = new Map([
-  ["production at 600/s, p50", "median time of an update, under a load like Kubernetes' at 600 calls a second"],
-  ["production at saturation", "most calls a second under such a load"],
-  ["put 16x16", "rate of small writes, 256 at once"],
-  ["memory with a million keys", "memory of a lone server with a million keys"],
+  ["production at saturation", "calls a second, under a load like Kubernetes'"],
+  ["put 16x16", "small writes a second, 256 at once"],
   ["coordinator killed", "pause of writes when the leader is killed"],
+  ["memory with a million keys", "memory of a server with a million keys"],
+  ["one put every 20 ms", "time of one write on a quiet cluster"],
+  ["keep-alive 16x16", "lease renewals a second"],
 ]);
 
 export const isProduction = ({ kind }: Row): boolean => kind === "production";
@@ -47,26 +46,23 @@ export function publishedTable(run: Run, isShown: (row: Row) => boolean): string
   );
 }
 
-/** For the README: a few rows as times better than etcd, then by name every row that Synod does not win. */
-export function headline(run: Run): string {
+/** For the README, in their units: a few rows that Synod wins, and every row that etcd wins. The better figure is bold. */
+export function headline(run: Run, cores: number): string {
   const [main = run] = pairsOf(run);
-  const { results, systems } = main;
-  const figures = results.flatMap(({ row, figures }) => {
-    const title = HEADLINE_ROWS.get(row.name);
-    return title === undefined ? [] : [[title, ratioText(spread(ratiosOf(row, figures)).median)]];
-  });
-  const list = (title: string, better: string): string[] => {
-    const found = results.filter((result) => betterOne(result) === better);
-    return found.length === 0 ? [] : [wrap(`- **${title}:** ${found.map(({ row }) => row.title).join("; ")}.`, "  ")];
-  };
-  return [
-    wrap(`Three servers of Synod on ${majorOf(main)} against three of ${systems.slice(1).map(fullName)}, on ${MACHINE.cores} cores:`, ""),
-    tableOf(["", "times better than etcd"], figures),
-    [...list("etcd is better", "etcd"), ...list("Neither wins every round", "neither")].join("\n"),
-  ].join("\n\n");
-}
-
-function wrap(text: string, indent: string): string {
-  const width = LINE_CHARS - indent.length;
-  return text.replace(new RegExp(`(?=.{${width + 1}})(.{1,${width}}) `, "g"), `$1\n${indent}`);
+  const linesWonBy = (winner: "Synod" | "etcd"): string[][] =>
+    main.results.flatMap((result) => {
+      const { name, title, judged } = result.row;
+      if (betterOne(result) !== winner || (winner === "Synod" && !HEADLINE_ROWS.has(name))) {
+        return [];
+      }
+      const unit = judged.unit.replace(/^\/s$| CPU$/, "");
+      const [ours, theirs] = cell(result.figures, judged.figure)
+        .split(" / ")
+        .map((figure) => figure + unit);
+      return [[HEADLINE_ROWS.get(name) ?? title, ...(winner === "Synod" ? [`**${ours}**`, `${theirs}`] : [`${ours}`, `**${theirs}**`])]];
+    });
+  return tableOf(
+    [`On one machine with ${cores} cores`, `Synod on ${majorOf(main)}`, ...main.systems.slice(1).map(fullName)],
+    [...linesWonBy("Synod"), ...linesWonBy("etcd")],
+  );
 }

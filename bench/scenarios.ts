@@ -25,7 +25,7 @@ const cpuRatio = ({ synod, etcd }: Played): number => figure(synod, "CPU time") 
 export function scenarioTable(all: readonly Played[]): string {
   const lines = all.map((played) => {
     const both = (title: string): string => `${figure(played.synod, title)} / ${figure(played.etcd, title)}`;
-    const links = `[Synod](../bench/results/${played.files[0]}), [etcd](../bench/results/${played.files[1]})`;
+    const links = `[Synod](../../bench/results/${played.files[0]}), [etcd](../../bench/results/${played.files[1]})`;
     return [
       played.name,
       both("CPU time"),
@@ -35,14 +35,4 @@ export function scenarioTable(all: readonly Played[]): string {
     ];
   });
   return tableOf(HEADS, lines);
-}
-
-/** For the README: which store takes less CPU time in which scenario. */
-export function scenarioSentence(all: readonly Played[]): string {
-  const winnerOf = (played: Played): string => (cpuRatio(played) < 1 ? "Synod" : "etcd");
-  const sentences = [...new Set(all.map(winnerOf))].map((store) => {
-    const names = all.filter((played) => winnerOf(played) === store).map(({ name }) => name);
-    return `${store} takes less CPU time in short runs under ${names.join(" and ")}, which mostly wait and restart servers.`;
-  });
-  return sentences.join("\n");
 }

@@ -1,11 +1,15 @@
 /** The benchmark's arithmetic: medians, spreads, ratios, the choice of rows and the chart. Measures nothing. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { drawChart } from "../../bench/chart.js";
 import { headline, isProduction, publishedTable } from "../../bench/published.js";
 import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../bench/report.js";
 import { pickRows, ROWS, type Row } from "../../bench/rows.js";
 import { bothWays, pairRatios, spread, turns } from "../../bench/statistics.js";
+import { RESULTS } from "../support/page.js";
+import { ROOT } from "../support/processes.js";
 
 const rowNamed = (name: string): Row => ROWS.find((row) => row.name === name) ?? assert.fail(name);
 
@@ -110,7 +114,7 @@ test("the manual has the first runtime in full, and the ratio of the second", ()
   assert.doesNotMatch(text, /small writes/);
 });
 
-test("the headline has five figures in which more is better, and names each loss and tie", () => {
+test("the headline has its units, a few wins and every loss, and no row without a winner", () => {
   const run = runOfThree();
   const tie = {
     row: rowNamed("keep-alive 16x16"),
@@ -121,20 +125,18 @@ test("the headline has five figures in which more is better, and names each loss
     ].map((side) => side.map((perSecond) => ({ perSecond }))),
   };
   const results = run.results.filter(({ row }) => !row.isExtra).map((result) => (result.row === tie.row ? tie : result));
-  const text = headline({ ...run, results });
-  assert.ok(
-    text.split("\n").every((line) => line.length <= 120),
-    text,
-  );
-  const [figures = "", losses = "", ties = ""] = text.replaceAll("\n  ", " ").split("\n- ");
-  assert.deepEqual(text.match(/[\d.]+(?=x)/g)?.map(Number), [0.5, 2, 2, 0.5, 0.5]);
-  assert.ok(figures.includes("| rate of small writes, 256 at once | 2.0x |"), text);
-  assert.equal(ties, "**Neither wins every round:** rate of lease renewals.");
-  assert.match(
-    losses,
-    /^\*\*etcd is better.*600 calls a second: CPU time for a call;.*CPU time of an idle server; memory of an empty server/,
-  );
-  assert.doesNotMatch(text, /\dx\d/);
+  const text = headline({ ...run, results }, 2);
+  assert.ok(text.includes("| small writes a second, 256 at once | **20** | 10 |"), text);
+  assert.ok(text.includes("| memory of a server with a million keys | 20 MiB | **10 MiB** |"), text);
+  assert.ok(text.includes("| 600 calls a second: p99 of updates | 20 ms | **10 ms** |"), text);
+  assert.doesNotMatch(text, /renewals|rate of reads/);
+});
+
+test("the README has the headline of the last benchmark", () => {
+  const latest = JSON.parse(readFileSync(join(RESULTS, "latest.json"), "utf8"));
+  const systems = latest.systems.map((system: { readonly node?: string }) => ({ ...system, node: { version: system.node } }));
+  const table = headline({ ...latest, systems }, latest.machine.cores);
+  assert.ok(readFileSync(join(ROOT, "README.md"), "utf8").includes(table), `the README must have this table:\n${table}`);
 });
 
 test("half as fast is drawn as long as twice as fast, on the other side of the middle", () => {

@@ -1,7 +1,7 @@
 /** The table of the scenarios, from their printed outputs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Played, scenarioSentence, scenarioTable } from "../../bench/scenarios.js";
+import { type Played, scenarioTable } from "../../bench/scenarios.js";
 
 const outputOf = (cpu: number, memory: number): string =>
   `Patroni 3\n\nduration         140 s\nCPU time         ${cpu} s, all\nresident memory  ${memory} MiB\ndisk             64 MiB\n`;
@@ -9,8 +9,6 @@ const played: Played = { name: "Patroni", synod: outputOf(12.5, 97), etcd: outpu
 
 test("Synod's CPU time is set over that of etcd", () => {
   assert.match(scenarioTable([played]), /\| Patroni \| 12\.5 \/ 5 \| \*\*2\.5x\*\* \| 140 \/ 140 \| 97 \/ 60 \| 64 \/ 64 \|/);
-  const won = { ...played, name: "Kubernetes", synod: outputOf(4, 97) };
-  assert.match(scenarioSentence([played, won]), /^etcd takes less CPU time .* under Patroni, .*\nSynod takes less .* under Kubernetes, /);
 });
 
 test("an output without its figures is no result", () => {
