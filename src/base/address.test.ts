@@ -37,7 +37,7 @@ test("a list may have commas, spaces and line ends", () => {
   for (const text of ["a:1,b:2", "a:1 b:2", " a:1 ,\tb:2, ", "a:1\nb:2\n", "a:1,\r\n  b:2"]) {
     assert.deepEqual(splitAddresses(text), ["a:1", "b:2"]);
   }
-  assert.deepEqual(splitAddresses("a:1 unix:///my run/s unixs://t\nb:2"), ["a:1", "unix:///my run/s", "unixs://t", "b:2"]);
+  assert.deepEqual(splitAddresses("a:1 unix:///my run/s@1 unixs://t\nb:2"), ["a:1", "unix:///my run/s@1", "unixs://t", "b:2"]);
   assert.doesNotMatch(splitAddresses("unix:///s\nhttp://ada:my secret@a:1").join(), /my|secret/);
 });
 

@@ -3,7 +3,7 @@
  * or open a socket.
  */
 
-import { withoutLogin } from "./passwords.js";
+import { BETWEEN_ADDRESSES, withoutLogin } from "./passwords.js";
 import { utf8Encode } from "./utf8.js";
 
 /** An address that was understood. */
@@ -43,7 +43,7 @@ const HOST_NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z
 /** The items of a list with commas, spaces or line ends. The path of a socket may have spaces, and a login is hidden. */
 export function splitAddresses(text: string): readonly string[] {
   return withoutLogin(text)
-    .split(/[,\r\n]|\s(?="?unixs?:)/i)
+    .split(BETWEEN_ADDRESSES)
     .flatMap((part) => (/^\s*"?unixs?:/i.test(part) ? part.trim() : part.split(/\s+/)))
     .filter((part) => part !== "");
 }

@@ -151,11 +151,11 @@ async function reportAgreement(cluster: Cluster, { web, access, trace, ...option
   if (signal.aborted) {
     return;
   }
+  const election = trace.election().map(harmless);
+  process.stdout.write(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
   if (coordinator !== undefined) {
     const clusterId = rows.map(({ status }) => status?.clusterId).find(Boolean) ?? "";
     const flags = clientFlags(cluster.plan, access, await hasUsers(options));
-    const election = trace.election().map(harmless);
-    process.stdout.write(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
     process.stdout.write(`${describeReady(coordinator, web(clusterId), cluster.plan, flags)}\n`);
     return;
   }

@@ -40,7 +40,7 @@ type Reading = { readonly decode: (bytes: Buffer, path: string) => string; reado
 /** How version 0.1.0 read files. */
 const FORMER: Reading = {
   decode: (bytes) => bytes.toString(),
-  yaml: { own: () => null, etcd: readFormerFile },
+  yaml: { own: (text, name) => fromText(text, "file", name), etcd: readFormerFile },
 };
 
 /** The sources of this process. Only a file of settings makes it load the YAML library. */

@@ -108,8 +108,10 @@ export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings
   return settings;
 }
 
-/** Reads a file in YAML; null if it is none. */
-export type YamlReader = (text: string, name: string) => RawSettings | null;
+export type YamlReader = (text: string, name: string) => RawSettings;
+
+/** A line that only the text format has: no space after the colon, or a second field. */
+const NOT_YAML = /^\w+:(\S| *('[^'\n]*'|"[^"\n]*"|\d+)[ ,;]+\w+:)/m;
 
 /** Reads a configuration file: JSON where it begins with a brace, else text format, else YAML. */
 export function fromFile(text: string, name: string, warn: (sentence: string) => void, yaml: YamlReader): RawSettings {
@@ -120,11 +122,10 @@ export function fromFile(text: string, name: string, warn: (sentence: string) =>
     try {
       return fromText(text, "file", name);
     } catch (error) {
-      const settings = text.length > TEXT_LENGTH_MAX ? null : yaml(text, name);
-      if (settings === null) {
+      if (text.length > TEXT_LENGTH_MAX || NOT_YAML.test(text)) {
         throw error;
       }
-      return settings;
+      return yaml(text, name);
     }
   } catch (error) {
     throw error instanceof CliError && isOfEtcd(text)
@@ -156,7 +157,7 @@ function parseJson(text: string, name: string, warn: (sentence: string) => void)
   try {
     return JSON.parse(text);
   } catch (error) {
-    const comment = [...text.matchAll(/"(?:[^"\\]|\\.?)*"?|\/[/*]/g)].find(([found]) => found.startsWith("/"));
+    const comment = [...text.matchAll(/"(?:[^"\\]|\\.?)*"?|(?<!:)\/[/*]/g)].find(([found]) => found.startsWith("/"));
     if (comment !== undefined) {
       throw badArgument(`${name} ${lineAt(comment.index)}: JSON has no comments`, "leaving it out, or YAML, where a comment begins with #");
     }

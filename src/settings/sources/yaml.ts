@@ -8,12 +8,11 @@ import { split, unknownField } from "./sources.js";
 /** The readers of both files of settings. */
 export const YAML_READERS = { own: readOwnFile, etcd: readEtcdFile };
 
-/** Null for a text that is not YAML, unless the file's name says that it should be. Throws `CliError`. */
-function readOwnFile(text: string, name: string): RawSettings | null {
+/** Throws `CliError`. */
+function readOwnFile(text: string, name: string): RawSettings {
   const settings = new Map<string, readonly RawValue[]>();
-  const entries = entriesOf(text, name);
   // By custom, keys that begin with x- only hold anchors.
-  for (const entry of entries?.filter(({ keys }) => !keys[0]?.startsWith("x-")) ?? []) {
+  for (const entry of entriesOf(text, name).filter(({ keys }) => !keys[0]?.startsWith("x-"))) {
     const [field, where] = [entry.keys.join("."), `${name} ${entry.line}`];
     const setting = settingNamed(field);
     if (setting === undefined) {
@@ -28,20 +27,18 @@ function readOwnFile(text: string, name: string): RawSettings | null {
     }
     settings.set(field, [...before, ...split(setting, textOf(entry, setting, where), { layer: "file", where, prefix: `${field}: ` })]);
   }
-  return entries && settings;
+  return settings;
 }
 
-function entriesOf(text: string, name: string): readonly YamlEntry[] | null {
+function entriesOf(text: string, name: string): readonly YamlEntry[] {
   try {
-    const [entries = [], second] = readYaml(text);
+    // An empty map would have no entry, and so be skipped in silence.
+    const [entries = [], second] = readYaml(text.replace(/^(\w+:) *\{ *\}/gm, "$1"));
     if (second !== undefined) {
       throw badArgument(`${name} ${second[0]?.line}: a second YAML document begins here`, "one file for each server");
     }
     return entries;
   } catch (error) {
-    if (error instanceof YamlError && !/\.ya?ml$/i.test(name)) {
-      return null;
-    }
     throw error instanceof YamlError ? badArgument(`${name} ${error.line}: ${error.message}`, "name: value\non each line") : error;
   }
 }
@@ -56,15 +53,19 @@ function textOf({ value }: YamlEntry, setting: Setting, where: string): string {
     if (isPlain && (text === "" || NULL.test(text))) {
       throw badArgument(`${setting.name} (${where}) has no value`, `${example}\nor leave the line out`);
     }
-    // The text format has several fields on a line. YAML would take them all as the value of the first.
-    const next = isPlain ? [...text.matchAll(/\s(\w+):/g)].find(([, word = ""]) => settingNamed(word) !== undefined) : undefined;
-    if (next !== undefined) {
+    if (isPlain && runsOn(text, setting)) {
       throw badArgument(
-        `${setting.name} (${where}) runs on into ${next[1]}`,
-        `a line of its own for ${next[1]}, with a space after the colon`,
+        `${setting.name} (${where}) runs on into another setting`,
+        "one 'name: value' on each line, or quotes around the value",
       );
     }
     return text.replace(/\n$/, "");
   });
   return texts.join(",");
+}
+
+/** The text format has several fields on a line, and commas between them. YAML would take all that as one value, such as a path. */
+function runsOn(text: string, { kind }: Setting): boolean {
+  const names = Array.from(text.matchAll(/\s([\w-]+):/g), ([, word = ""]) => word.replaceAll("-", "_"));
+  return kind === "addresses" ? names.some((name) => settingNamed(name) !== undefined) : names.length > 0 || /[,;]$/.test(text);
 }
