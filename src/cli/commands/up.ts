@@ -210,7 +210,8 @@ function intro(plan: UpPlan, isResumed: boolean): string {
   const rows = plan.servers.map((server) => [String(server.number), server.clientAddress, server.paxosAddress, server.logFileShown]);
   const what = `${plan.servers.length} ${plan.servers.length === 1 ? "server" : "servers"}`;
   const how = isResumed ? `Starting ${what} with the data in` : `Starting ${what} with new data in`;
-  const failing = plan.failRate === undefined ? "" : `, which refuse ${Number(plan.failRate) * 100} % of all messages as a test`;
+  const failing =
+    plan.failRate === undefined ? "" : `, which fail ${Math.round(Number(plan.failRate) * 1000) / 10} % of Prepares and Proposes as a test`;
   return `${how} ${plan.dataDirShown}${failing}\n\n${renderTable(["SERVER", "CLIENTS", "PAXOS", "LOG"], rows)}`;
 }
 

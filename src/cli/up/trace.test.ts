@@ -59,12 +59,17 @@ test("the rounds of sessions are left out, but not an Inform that also covers a 
     "1 sends propose 1.1 slot=5 closeSession to @2 @3",
     "1 receives accepted 1.1 slot=4-5 from @2",
     "1 sends inform 1.1 decided=5 to @2 @3",
+    "1 receives accepted 1.1 slot=5,3 from @3",
+    "3 sends catchUp from=3 to @1",
+    "3 receives catchUpReply decided=3 [2: setQuota, 3: registerSession; setQuota] from @1",
+    '3 receives catchUpReply decided=5 [4: put "a", 5: closeSession] from @1',
   ];
   deepEqual(shownOf(lines), [
     'server 2: sends forward registerSession; put "a" to server 1',
     'server 1: sends propose 1.1 slot=4 registerSession; put "a" to servers 2 3',
     "server 1: receives accepted 1.1 slot=4-5 from server 2",
     "server 1: sends inform 1.1 decided=5 to servers 2 3",
+    'server 3: receives catchUpReply decided=5 [4: put "a", 5: closeSession] from server 1',
   ]);
 });
 

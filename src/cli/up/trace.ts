@@ -11,11 +11,14 @@ type Line = { readonly number: number; readonly at: number; readonly text: strin
 const PEERS = /( [^\s"]+:\d+)+(?=\.?$)/;
 /** What a Ping or a Pong tells of its sender, beside its question or answer. */
 const SENDER_STATE = /(?<=^\w+ p[io]ng [^"]*?)( promised=\S+ granting=\S+)? decided=\d+ hears=\{[\d ]*\}/;
-/** A batch in which no user's command takes part. Captures the ballot and the slot, unless the batch is only being forwarded. */
-const UPKEEP =
-  /^\w+ (?:\w+ )?(?:forward|propose (\S+ slot=\d+)) (?:(?:registerSession|closeSession|expireSessions|setQuota|takeOverLeases)(?:; )?)+[ ,]/;
-/** An answer to the Propose of one slot, or an Inform. */
-const ABOUT_SLOT = /^\w+ (accepted|nack|inform) (\S+) (?:slot|decided)=(\d+) /;
+/** A batch without any command of a user. */
+const BATCH = "(?:(?:registerSession|closeSession|expireSessions|setQuota|takeOverLeases)(?:; )?)+";
+/** A message with such a batch. Captures the ballot and the slot, unless the batch is only being forwarded. */
+const UPKEEP = new RegExp(`^\\w+ (?:\\w+ )?(?:forward|propose (\\S+ slot=\\d+)) ${BATCH}[ ,]`);
+/** A request to catch up says less than its reply, and a reply with only such batches says nothing. */
+const IDLE_CATCH_UP = new RegExp(`^sends catchUp |^receives catchUpReply \\S+ \\[(?:\\d+: ${BATCH}(?:, )?)*\\] `);
+/** An answer to Proposes, or an Inform. */
+const ABOUT_SLOTS = /^\w+ (accepted|nack|inform) (\S+) (?:slot|decided)=([\d,-]+) /;
 const PROPOSED = /^sends propose \S+ slot=(\d+) /;
 const ELECTED = "The coordinator is this server.";
 /** More than are ever under way together. */
@@ -82,13 +85,13 @@ export class Trace {
       return true;
     }
     this.proposed = Number(PROPOSED.exec(text)?.[1] ?? this.proposed);
-    const [, kind, ballot, slot] = ABOUT_SLOT.exec(text) ?? [];
+    const [, kind, ballot, slots = ""] = ABOUT_SLOTS.exec(text) ?? [];
     // An Inform covers all earlier slots too.
     if (kind === "inform" && this.informed < this.proposed) {
-      this.informed = Number(slot);
+      this.informed = Number(slots);
       return false;
     }
-    return this.upkeep.includes(`${ballot} slot=${slot}`);
+    return IDLE_CATCH_UP.test(text) || slotsIn(slots).every((slot) => this.upkeep.includes(`${ballot} slot=${slot}`));
   }
 
   /** `server 1: sends inform 1.1 decided=7 to servers 2 3`. */
@@ -100,4 +103,10 @@ export class Trace {
     });
     return `server ${number}: ${named}`;
   }
+}
+
+/** `1-3` and `1,2,3` are the same slots. */
+function slotsIn(text: string): readonly string[] {
+  const [first = 0, last] = text.split("-").map(Number);
+  return last === undefined ? text.split(",") : Array.from({ length: last - first + 1 }, (_, at) => String(first + at));
 }
