@@ -50,7 +50,7 @@ function machine(t: TestContext, port: number) {
     const lines = [given].flat();
     let output = "";
     for (const [at, line] of lines.entries()) {
-      const script = [...lines.slice(0, at).filter((one) => one.startsWith("export ")), ported(line)].join("\n");
+      const script = ported([...lines.slice(0, at).filter((one) => one.startsWith("export ")), line].join("\n"));
       const result = await runProgram("sh", ["-ec", script], { ...options, input: TYPED });
       output = result.stdout + result.stderr;
       equal(result.status, at === lines.length - 1 ? status : 0, `${line}\n${output}`);
@@ -145,6 +145,8 @@ test("security on three machines, each with a home of its own", { skip: LACKS_AD
   });
   await isHealthy(() => desk.run(status), 3);
   await desk.run(get);
+  const addUser = recipe("operate/security", "To give a program its user");
+  equal(await desk.run(addUser.map((line) => line.replace(/db(\d)/g, (_, number) => `127.0.0.${Number(number) + 1}`))), "OK\n");
   for (const [at, server] of servers.entries()) {
     await isHealthy(() => server.run(status.replace(/--endpoints \S+/, `--endpoints 127.0.0.${at + 2}:8000`)), 3);
   }

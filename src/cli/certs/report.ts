@@ -29,8 +29,10 @@ export function report(folder: Folder, isFirst: boolean): string {
   const fresh = folder.issued.filter(({ isRenewed }) => !isRenewed);
   const servers = fresh.flatMap(({ stem, subject }) => (subject.kind === "server" ? [{ stem, host: subject.hosts[0] ?? "" }] : []));
   const users = fresh.flatMap(({ stem, subject }) => (subject.kind === "user" ? [{ stem, name: subject.name }] : []));
+  // Only a cluster on this machine, which has no file of its own for the secret, is found without an address.
+  const unnamed = hasSecret ? ` --endpoints HOST:${CLIENT_PORT}` : "";
   const endpoints =
-    servers.length === 0 ? "" : ` --endpoints ${shellWord(servers.map(({ host }) => joinAddress(host, CLIENT_PORT)).join())}`;
+    servers.length === 0 ? unnamed : ` --endpoints ${shellWord(servers.map(({ host }) => joinAddress(host, CLIENT_PORT)).join())}`;
   const parts = [
     `Wrote to ${folder.pathOf("")}:\n${renderTable(["FILES", "EXPIRES", "FOR"], [...rows, ...password, ...secret]).trimEnd()}`,
     ...(isFirst
@@ -39,7 +41,7 @@ export function report(folder: Folder, isFirst: boolean): string {
     ...(isFirst && hasSecret ? [`Check the cluster:\n  ${asTyped("synod status")}${endpoints}${secretFlag}`] : []),
     ...users.map(({ stem, name }) =>
       [
-        `Connect as ${printable(name)}${name === "root" ? "" : ", once that user has a role"}:`,
+        `Connect as ${printable(name)}${name === "root" ? "" : ", once you have added that user and given it a role"}:`,
         `  ${asTyped("synod get")} city${endpoints} --cacert ${file(`${SERVER_CA}.crt`)} --cert ${file(`${stem}.crt`)} --key ${file(`${stem}.key`)}`,
       ].join("\n"),
     ),
