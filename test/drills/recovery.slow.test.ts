@@ -55,8 +55,13 @@ async function recover(site: Site): Promise<void> {
 
 async function restoreOnOneServer(site: Site, file: string, wanted: Contents): Promise<void> {
   const { operator } = site;
-  const [restore = "", ...starts] = filled(manual.block("oneServer"), { monday: file }).split("\n");
-  await operator.run(`rm -rf r r11\n${restore}`);
+  // The operator's machine stands in for all three, since their own servers still run.
+  const onOneMachine = (line: string): string =>
+    line
+      .replace("restored", `r${/10\.0\.0\.(\d)/.exec(line)?.[1]}`)
+      .replace(/10\.0\.0\.(\d):([89])000/g, (_, machine, port) => `127.0.0.1:${port}01${machine}`);
+  const [restore = "", ...starts] = filled(manual.block("oneServer"), { monday: file }).split("\n").map(onOneMachine);
+  await operator.run(`rm -rf r1 r2 r3\n${restore}`);
   const servers = starts.map((line) => {
     operator.start(line);
     return { from: operator, endpoint: /--my-addr (\S+)/.exec(line)?.[1] ?? "" };

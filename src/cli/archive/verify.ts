@@ -18,7 +18,7 @@ export async function runVerify([url = ""]: readonly string[], flags: Flags): Pr
       `${archive.bucket.url}: ${isWhole ? "whole" : "not whole"}. Read ${counted(objects, "object")}, ${formatBytes(bytes)}.`,
       isLocked
         ? "It is encrypted, so only checksums and continuity were verified. With --identity the contents are too."
-        : `Contents were opened, and ${counted(rebuilt, "base")} found equal to the one before plus the log.`,
+        : `Contents were opened${rebuilt === 0 ? "" : `, and ${counted(rebuilt, "base")} found equal to the one before plus the log`}.`,
     ],
     json: () => ({ isWhole, problems: [...problems], objects, bytes, hasOpenedContents: !isLocked, rebuiltBases: rebuilt }),
   };
