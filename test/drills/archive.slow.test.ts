@@ -167,7 +167,7 @@ for (const hasUsers of [false, true]) {
   };
   await networkTest(
     import.meta.url,
-    `ARCHIVE, ${hasUsers ? "with" : "without"} users`,
+    `continuous backup, ${hasUsers ? "with" : "without"} users`,
     { timeout: DRILL_MS, skip: LACKS_GARAGE || LACKS_AGE },
     drill,
   );
