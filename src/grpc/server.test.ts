@@ -188,7 +188,7 @@ async function raw(bytes: string | Uint8Array): Promise<string> {
 test("other protocols: HTTP/1 is told so, noise is closed, a hook reads the first bytes again", async () => {
   assert.match(await raw("GET / HTTP/1.1\r\nhost: x\r\n\r\n"), /^HTTP\/1\.1 505 .*\r\n\r\nThis port speaks gRPC/s);
   assert.equal(await raw(Uint8Array.of(0x16, 3, 1, 0)), "");
-  assert.match(await raw(Buffer.concat([PREFACE, Buffer.from("no frame at all, but long enough")])), /SETTINGS|frame of/);
+  assert.match(await raw(Buffer.concat([PREFACE, Buffer.from("no frame at all, but long enough")])), /does not speak HTTP\/2/);
   const hooked = new GrpcServer({
     ...testServices().services,
     onOtherProtocol: ({ socket, caller }) => {

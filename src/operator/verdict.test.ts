@@ -36,7 +36,7 @@ test("too few voters: who is missing by name, that one is enough, and no advice 
   equal(data, "Nothing that was acknowledged is lost.");
   equal(remedy, "Start server 1 (10.0.0.1:8000), server 3 (10.0.0.3:8000) or server 4 (10.0.0.4:8000). One is enough.");
   equal(urgency, "now");
-  match(otherwise, /RECOVERY\.md first/);
+  match(otherwise, /recovery\.md first/);
   match(explain([silent(1), silent(3), silent(4), silent(5), seen(2, [2], blocked)]).remedy, / One alone is not enough\.$/);
 });
 

@@ -81,6 +81,6 @@ test("a directory with etcd's data is refused, and not even locked", async () =>
   const state = () => [readdirSync(old, { recursive: true }), statSync(old).mtimeMs];
   const before = state();
   const { status, stderr } = await synod(manifest(0, old), { cwd });
-  assert.match(stderr, /holds the data of etcd.*docs\/MIGRATING\.md/s);
+  assert.match(stderr, /holds the data of etcd.*docs\/etcd\/migration\.md/s);
   assert.deepEqual([status, state()], [1, before]);
 });
