@@ -38,6 +38,7 @@ test("a list may have commas, spaces and line ends", () => {
     assert.deepEqual(splitAddresses(text), ["a:1", "b:2"]);
   }
   assert.deepEqual(splitAddresses("a:1 unix:///my run/s@1 unixs://t\nb:2"), ["a:1", "unix:///my run/s@1", "unixs://t", "b:2"]);
+  assert.deepEqual(splitAddresses("a  7000 10.0.0.1:2"), ["a  7000", "10.0.0.1:2"]);
   assert.doesNotMatch(splitAddresses("unix:///s\nhttp://ada:my secret@a:1").join(), /my|secret/);
 });
 

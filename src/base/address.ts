@@ -40,11 +40,14 @@ const ALLOWED_FORM = "host:port, such as 127.0.0.1:9000, localhost:9000, [::1]:9
 const ALLOWED_PORT = `a port from 1 to ${PORT_MAX}`;
 const HOST_NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/;
 
-/** The items of a list with commas, spaces or line ends. The path of a socket may have spaces, and a login is hidden. */
+/**
+ * The items of a list with commas, spaces or line ends. The path of a socket may have spaces, and a login is hidden.
+ * `localhost 7000` stays one item, to be refused: as two, the first would get the default port, where another cluster may run.
+ */
 export function splitAddresses(text: string): readonly string[] {
   return withoutLogin(text)
     .split(BETWEEN_ADDRESSES)
-    .flatMap((part) => (/^\s*"?unixs?:/i.test(part) ? part.trim() : part.split(/\s+/)))
+    .flatMap((part) => (/^\s*"?unixs?:/i.test(part) ? part.trim() : part.trim().split(/\s+(?!\s|\d+(?:\s|$))/)))
     .filter((part) => part !== "");
 }
 
