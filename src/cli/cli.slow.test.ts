@@ -203,9 +203,9 @@ test("exit statuses, and one thing to try", async () => {
     [["get", "k", "--endpont", "x"], 128, /^Error: unknown option '--endpont'\ntry: --endpoints\n$/],
     [["get", "k", "-w", "yaml"], 128, /--write-out is 'yaml'; expected one of simple, json, fields, protobuf, table\ntry: /],
     [
-      ["get", "k", "--endpoints", "a b:1"],
+      ["get", "k", "--endpoints", "a!b:1"],
       128,
-      /^Error: --endpoints 'a b:1' has the host 'a b', which is not a host name; expected host:port/,
+      /^Error: --endpoints 'a!b:1' has the host 'a!b', which is not a host name; expected host:port/,
     ],
     [["get", "k", "--endpoints", ","], 128, /^Error: --endpoints names no server/],
     [["get", "k", "--command-timeout", "5"], 128, /^Error: --command-timeout is '5'; expected a duration above zero with its unit/],

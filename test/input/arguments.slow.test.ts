@@ -131,7 +131,11 @@ const COMMANDS: readonly Row[] = [
     status: BAD_ARGUMENTS,
     message: /unknown field 'fail_rat' \(.*odd\.json\)/,
   },
-  { args: ["server", "--config", file("odd.conf", "fail_rate 0.3 0.4")], status: BAD_ARGUMENTS, message: /odd\.conf 1:\d+/ },
+  {
+    args: ["server", "--config", file("odd.conf", "fail_rate 0.3 0.4")],
+    status: BAD_ARGUMENTS,
+    message: /odd\.conf 1: expected keys with values/,
+  },
   { args: ["config", "show", `${GOOD} fail_rate:7`], status: BAD_ARGUMENTS, message: /fail_rate/ },
   { args: ["nonsense"], status: BAD_ARGUMENTS, message: /unknown command 'nonsense'/ },
   { args: ["sever"], status: BAD_ARGUMENTS, message: /unknown command 'sever'[\s\S]*server/ },
