@@ -238,6 +238,8 @@ test("11: a promise that is ahead of the candidate does not count, and does no h
   const counted = new Map([[replicaId(2), [{ ...promise([]), decided: slot(1) }]]]);
   violates(11, () => checkActivation(history(), { ...phase1, counted }));
   checkActivation(history(), { ...phase1, counted: counted.set(replicaId(3), [promise([])]) });
+  const mixed = [{ ...promise([], 1, 0, 2), decided: slot(1) }, promise([], 2, 1, 2)];
+  violates(32, () => checkActivation(history(), { ...phase1, counted: counted.set(replicaId(2), mixed) }));
 });
 
 test("14: no pledge leaves before its record is synced", () => {

@@ -323,8 +323,10 @@ export function checkActivation(
   // A replica that the next slot's configuration does not list is ignored, whatever it promised before.
   const isListed = (replica: ReplicaId): boolean => configuration?.roster.some((entry) => entry.replica === replica) !== false;
   const counted = [...usable].flatMap(([replica, parts]) => (isListed(replica) ? [parts] : []));
-  for (const parts of counted) {
-    checkParts(key, parts);
+  for (const [replica, parts] of phase1.counted) {
+    if (isListed(replica)) {
+      checkParts(key, parts);
+    }
   }
   for (const entry of [...phase1.own, ...counted.flat().flatMap((part) => part.entries)]) {
     if (entry.slot > decided) {
