@@ -4,8 +4,9 @@
  *
  * This file handles the ballots of other replicas. A replica promises its own ballot in candidate.ts and accepts it in proposer.ts.
  *
- * Start reading `safety/` here. PROTOCOL is docs/internals/protocol.md, which also lists the numbered invariants. The folder uses these
- * words: - ballot: Lamport's proposal number. It is a counter (the "round") paired with the id of the replica that owns the ballot.
+ * Start reading `safety/` here. PROTOCOL is docs/internals/protocol.md, which also lists the numbered invariants.
+ * The folder uses these words:
+ * - ballot: Lamport's proposal number. It is a counter (the "round") paired with the id of the replica that owns the ballot.
  * - coordinator: the distinguished proposer. During phase 1 it is called a candidate.
  * - slot, batch: one instance of Paxos, and its value.
  * - decided: known to be chosen. "Our decided slot" (D in PROTOCOL) is the last slot of the gapless decided prefix.
