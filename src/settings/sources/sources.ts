@@ -44,16 +44,22 @@ export function fromText(text: string, layer: Layer, name: string): RawSettings 
     if (field.isList && setting.kind !== "addresses") {
       throw badArgument(`${setting.name} (${where}) is a list; it takes one value`, `${setting.name}:${setting.example}`);
     }
-    const values = settings.get(setting.name) ?? [];
-    if (values.length > 0 && setting.kind !== "addresses") {
-      throw badArgument(
-        `${setting.name} is given twice (${values[0]?.origin.where}, then ${where}); it takes one value`,
-        `leaving out one of them`,
-      );
-    }
+    const values = earlierValues(settings, setting, where);
     settings.set(setting.name, [...values, ...field.values.map((value) => rawValue(setting, value, layer, name))]);
   }
   return settings;
+}
+
+/** What a text has given `setting` before the place `where`. Only addresses may be given again. Throws `CliError`. */
+export function earlierValues(settings: RawSettings, setting: Setting, where: string): readonly RawValue[] {
+  const values = settings.get(setting.name) ?? [];
+  if (values.length > 0 && setting.kind !== "addresses") {
+    throw badArgument(
+      `${setting.name} is given twice (${values[0]?.origin.where}, then ${where}); it takes one value`,
+      "leaving out one of them",
+    );
+  }
+  return values;
 }
 
 /** Reads the SYNOD_* variables. `warnings` names the unknown ones. */

@@ -3,7 +3,7 @@ import { badArgument, readYaml, type YamlEntry, YamlError } from "#client";
 import type { RawSettings, RawValue } from "../raw-settings.js";
 import { type Setting, settingNamed } from "../settings.js";
 import { NULL, readEtcdFile } from "./etcd/yaml.js";
-import { split, unknownField } from "./sources.js";
+import { earlierValues, split, unknownField } from "./sources.js";
 
 /** The readers of both files of settings. */
 export const YAML_READERS = { own: readOwnFile, etcd: readEtcdFile };
@@ -18,13 +18,7 @@ function readOwnFile(text: string, name: string): RawSettings {
     if (setting === undefined) {
       throw unknownField(field, where);
     }
-    const before = settings.get(field) ?? [];
-    if (before.length > 0 && setting.kind !== "addresses") {
-      throw badArgument(
-        `${field} is given twice (${before[0]?.origin.where}, then ${where}); it takes one value`,
-        "leaving out one of them",
-      );
-    }
+    const before = earlierValues(settings, setting, where);
     settings.set(field, [...before, ...split(setting, textOf(entry, setting, where), { layer: "file", where, prefix: `${field}: ` })]);
   }
   return settings;
