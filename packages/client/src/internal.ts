@@ -32,6 +32,7 @@ export {
 } from "./ctl/follow/cluster.js";
 export { etcdCluster } from "./ctl/follow/etcd-cluster.js";
 export { metricsPage, serveMetrics } from "./ctl/follow/metrics.js";
+export { UnbrokenWatch } from "./ctl/follow/unbroken-watch.js";
 export { asTyped, shellWord } from "./ctl/frame/as-typed.js";
 export type { Command, Group, Program, Terms } from "./ctl/frame/command.js";
 export { badArgument, badInput, CliError, EXIT, reasonOf, renderError, renderHint } from "./ctl/frame/errors.js";
@@ -69,7 +70,7 @@ export { compareWith } from "./ctl/tools/compare.js";
 export { hexId, type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./ctl/tools/inventory.js";
 export { type Outcome, StoreError, type StoreErrorCode } from "./error.js";
 export { readPages } from "./store/reads.js";
-export { keepAlive, NEVER, within } from "./waiting.js";
+export { insist, keepAlive, NEVER, within } from "./waiting.js";
 export { Watches } from "./watch/watches.js";
 export { writtenAt } from "./wire/compares.js";
 export { Cluster, EVENT_TYPE, header, type KeyValue, KV, Lease, Maintenance } from "./wire/etcd.js";

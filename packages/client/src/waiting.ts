@@ -7,8 +7,23 @@ import { TIMEOUT_MS_MAX } from "../../../src/grpc/deadlines.js";
 import { isPassing } from "./checks.js";
 import { StoreError } from "./error.js";
 
-/** A deadline on the clock of `performance.now`, and a signal that ends the wait earlier. */
-export type Bounds = { readonly endsAt: number; readonly signal?: AbortSignal | undefined };
+/** The time by which a wait goes. A simulation brings its own. */
+export type Clock = {
+  steadyMs(): number;
+  /** Calls `action` when `steadyMs` reaches `at`, which may be past, or `NEVER`. */
+  timerAt(at: number, action: () => void): { cancel(): void };
+};
+
+/** A deadline on `clock`, which is `performance.now` by default, and a signal that ends the wait earlier. */
+export type Bounds = { readonly endsAt: number; readonly signal?: AbortSignal | undefined; readonly clock?: Clock };
+
+export const SYSTEM_CLOCK: Clock = {
+  steadyMs: () => performance.now(),
+  timerAt(at, action) {
+    const timer = timerAt(at, action);
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
 
 /** A deadline that does not come. */
 export const NEVER = Number.POSITIVE_INFINITY;
@@ -53,13 +68,13 @@ export function timerAt(at: number, action: () => void): NodeJS.Timeout | undefi
 }
 
 /** Resolves at the deadline, at an abort, or when `subscribe` calls back, whichever is first. */
-export async function waitFor({ endsAt, signal }: Bounds, subscribe?: (wake: () => void) => void): Promise<void> {
+export async function waitFor({ endsAt, signal, clock = SYSTEM_CLOCK }: Bounds, subscribe?: (wake: () => void) => void): Promise<void> {
   let cleanUp = (): void => {};
   await new Promise<void>((wake) => {
-    const timer = timerAt(endsAt, wake);
+    const timer = clock.timerAt(endsAt, wake);
     const stopListening = onAbort(signal, wake);
     cleanUp = () => {
-      clearTimeout(timer);
+      timer.cancel();
       stopListening();
     };
     subscribe?.(wake);
@@ -90,22 +105,24 @@ export function timedOut(what: string): StoreError {
 }
 
 /** Pauses after the failure number `round`, from 0: longer each time, and a little at random so that clients do not come back together. */
-export function backOff(round: number, { endsAt, signal }: Bounds): Promise<void> {
-  const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** round) * (1 - Math.random() / 2);
-  return waitFor({ endsAt: Math.min(endsAt, performance.now() + pauseMs), signal });
+export function backOff(round: number, { endsAt, signal, clock = SYSTEM_CLOCK }: Bounds): Promise<void> {
+  const chance = clock === SYSTEM_CLOCK ? Math.random() : 0; // a simulation must repeat
+  const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** round) * (1 - chance / 2);
+  return waitFor({ endsAt: Math.min(endsAt, clock.steadyMs() + pauseMs), signal, clock });
 }
 
-/** Repeats `ask` for as long as the servers are away. Rejects with the signal's reason, or with an error that waiting does not cure. */
-export async function insist<T>(ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
+/** Repeats `ask` while its failure `mayPass`. Rejects with the signal's reason, with any other failure, or with the last one at the deadline. */
+export async function insist<T>(ask: () => Promise<T>, bounds: Bounds, mayPass: (error: unknown) => boolean = isPassing): Promise<T> {
+  const { endsAt, signal, clock = SYSTEM_CLOCK } = bounds;
   for (let round = 0; ; round++) {
-    signal.throwIfAborted();
+    signal?.throwIfAborted();
     try {
       return await ask();
     } catch (error) {
-      if (!isPassing(error)) {
+      if (!mayPass(error) || clock.steadyMs() >= endsAt) {
         throw error;
       }
-      await backOff(round, { endsAt: NEVER, signal });
+      await backOff(round, bounds);
     }
   }
 }

@@ -2,7 +2,7 @@
  * One unbroken watch at one server, and the reads beside it that tell times and users. The log gets nothing before the watch has shown
  * that the cluster has the timeline's history.
  */
-import { Compacted, hasCode, type Source, StoreError } from "#client";
+import { Compacted, hasCode, type RevisionEvents, type Source, UnbrokenWatch } from "#client";
 import { hasAuth, type Link } from "../format/object.js";
 import { frameEvents, nextDigest } from "../format/part.js";
 import type { ArchiveClock } from "./clock.js";
@@ -11,8 +11,6 @@ import { hasOlderUsers, otherCluster, type Reading, readCluster } from "./readin
 import type { Start } from "./start.js";
 
 const READ_EVERY_MS = 1000;
-/** A watch that is behind and does not move for this long is given up. */
-const STALL_MS = 30_000;
 /** This many reads in a row may time out while a base is copied, which would otherwise have to begin again. */
 const TIMEOUTS_MAX = 3;
 
@@ -45,6 +43,9 @@ export class Follower {
   private readonly start: Start;
   private readonly log: LogWriter;
   private readonly options: FollowerOptions;
+  private readonly changes: UnbrokenWatch;
+  /** Of the revisions that the timeline has already, as the watch has delivered them. */
+  private digest: Link[1];
   private readonly waiting = new Set<{ readonly revision: number; readonly wake: AbortController }>();
 
   constructor(source: Source, start: Start, log: LogWriter, options: FollowerOptions) {
@@ -52,7 +53,8 @@ export class Follower {
     this.start = start;
     this.log = log;
     this.options = options;
-    this.position = (start.links[0] as Link)[0];
+    [this.position, this.digest] = start.links[0] as Link;
+    this.changes = new UnbrokenWatch(source, this.position, options.clock);
     this.usersVersion = start.reading.users[3];
   }
 
@@ -77,60 +79,50 @@ export class Follower {
   }
 
   watch(): Promise<never> {
-    return this.takeChanges().catch((error) => {
-      this.noteIfLockedOut(error);
-      throw error;
-    });
+    return this.changes
+      .run((change) => this.take(change))
+      .catch((error) => {
+        this.noteIfLockedOut(error);
+        throw error;
+      });
   }
 
-  private async takeChanges(): Promise<never> {
-    const { log } = this;
-    let [, digest] = this.start.links[0] as Link;
-    const [end, expected] = this.start.links.at(-1) as Link;
-    const first = this.position + 1;
-    for await (const change of this.source.changes(first)) {
-      const { revision } = change;
-      if (revision !== this.position + 1) {
-        throw new Compacted(revision); // a jump, or a compaction that an old etcd does not report
+  private async take(change: RevisionEvents): Promise<void> {
+    const [{ log, start }, { revision }] = [this, change];
+    const [end, expected] = start.links.at(-1) as Link;
+    if (revision <= end) {
+      this.digest = nextDigest(this.options.salt, this.digest, frameEvents(change.events));
+    }
+    if (revision === end) {
+      if (this.digest !== expected) {
+        // An old etcd drops a deletion at the revision of a compaction, so that revision proves nothing.
+        const first = (start.links[0] as Link)[0] + 1;
+        throw first === start.oldest ? new Compacted(first + 1) : new Diverged(`has other writes up to revision ${end}`);
       }
-      if (revision <= end) {
-        digest = nextDigest(this.options.salt, digest, frameEvents(change.events));
-        if (revision === end && digest !== expected) {
-          // An old etcd drops a deletion at the revision of a compaction, so that revision proves nothing.
-          throw first === this.start.oldest ? new Compacted(first + 1) : new Diverged(`has other writes up to revision ${end}`);
-        }
-      }
-      if (revision === end) {
-        this.checkUsers();
-      }
-      this.position = revision;
-      const isPartComplete = revision > end && log.add(change);
-      for (const waiter of this.waiting) {
-        if (waiter.revision <= revision) {
-          waiter.wake.abort();
-        }
-      }
-      if (isPartComplete) {
-        const written = log.drain();
-        await (log.isFull ? written : void written.catch(() => "the next flush tries again, and reports it"));
+      this.checkUsers();
+    }
+    this.position = revision;
+    const isPartComplete = revision > end && log.add(change);
+    for (const waiter of this.waiting) {
+      if (waiter.revision <= revision) {
+        waiter.wake.abort();
       }
     }
-    throw new StoreError(`${this.source.endpoint} ended the watch`, { code: "unavailable" });
+    if (isPartComplete) {
+      const written = log.drain();
+      await (log.isFull ? written : void written.catch(() => "the next flush tries again, and reports it"));
+    }
   }
 
   async poll(): Promise<never> {
     const { clock, everyMs, signal } = this.options;
-    let moved = { position: this.position, atMs: clock.steadyMs() };
     for (let { reading } = this.start; ; reading = await this.read()) {
       await this.reach(this.log.revision, READ_EVERY_MS);
       this.note(reading);
-      if (this.position >= reading.revision || this.position > moved.position) {
-        moved = { position: this.position, atMs: clock.steadyMs() };
-      } else if (clock.steadyMs() - moved.atMs > STALL_MS) {
+      const stall = this.changes.stallAt(reading.revision);
+      if (stall !== undefined) {
         // An old etcd drops a deletion at the revision of a compaction without a word.
-        throw this.position + 1 === this.start.oldest
-          ? new Compacted(this.position + 2)
-          : new StoreError(`the watch at ${this.source.endpoint} hangs at revision ${this.position}`, { code: "timeout" });
+        throw this.position + 1 === this.start.oldest ? new Compacted(this.position + 2) : stall;
       }
       await clock.pause(Math.min(READ_EVERY_MS, everyMs), signal);
       signal.throwIfAborted();

@@ -1,12 +1,10 @@
 /** Writes the steps of a revert in batches, each key guarded by the revision that the plan saw. It must never undo a write that came later. */
-import { setTimeout as pause } from "node:timers/promises";
-import { batchesOf, bytesOf, type Caller, hasCode, isPassing, KV, writtenAt } from "#client";
+import { batchesOf, bytesOf, type Caller, hasCode, insist, isPassing, KV, keepAlive, writtenAt } from "#client";
 import type { Deletions } from "./deletions.js";
 import { type Earlier, isSame, type Step } from "./plan.js";
 
 /** A batch is repeated for this long while the servers are away: enough for an election or a restart. */
 const RETRY_MS_MAX = 30_000;
-const RETRY_PAUSE_MS = 200;
 
 export type Outcome =
   | "reverted"
@@ -122,15 +120,9 @@ export class RevertWriter {
       ),
       failure: keyed.map(({ key }) => ({ requestRange: { key } })),
     };
-    for (const endsAt = performance.now() + RETRY_MS_MAX; ; await pause(RETRY_PAUSE_MS)) {
-      try {
-        return await this.caller.write(KV.txn, request);
-      } catch (error) {
-        if (!(isPassing(error) || hasCode(error, "session-expired")) || performance.now() > endsAt || this.options.signal.aborted) {
-          throw error;
-        }
-      }
-    }
+    // The signal ends only the repetition: a deletion that `settle` owes must still be sent.
+    const mayPass = (error: unknown): boolean => (isPassing(error) || hasCode(error, "session-expired")) && !this.options.signal.aborted;
+    return await keepAlive(insist(() => this.caller.write(KV.txn, request), { endsAt: performance.now() + RETRY_MS_MAX }, mayPass));
   }
 }
 

@@ -98,7 +98,7 @@ async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortS
   const request = { compare: [createdAt(key, fence)], success: [{ requestRange: before }] };
   try {
     for (;;) {
-      const { succeeded, responses, header } = await insist(() => core.caller.read(KV.txn, request, { signal }), signal);
+      const { succeeded, responses, header } = await insist(() => core.caller.read(KV.txn, request, { signal }), { endsAt: NEVER, signal });
       if (!succeeded) {
         lease.lose("its key was deleted");
       }

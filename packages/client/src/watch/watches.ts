@@ -110,7 +110,7 @@ export class Watches {
           throw error;
         }
       }
-      const { kvs, header } = await insist(() => this.caller.read(KV.range, { key, keysOnly: true }, options), signal);
+      const { kvs, header } = await insist(() => this.caller.read(KV.range, { key, keysOnly: true }, options), { endsAt: NEVER, signal });
       if (kvs[0] === undefined || kvs[0].createRevision > revision) {
         return;
       }

@@ -88,7 +88,7 @@ async function listen({ caller, client, flags, show }: Job, name: string, signal
   const request = { ...prefixSpan(bytesOf(`${name}/`)), ...OLDEST };
   let shownRevision = 0;
   for await (const _ of client.leaders(name, { signal })) {
-    const { header, kvs } = await insist(() => caller.read(KV.range, request, { signal }), signal);
+    const { header, kvs } = await insist(() => caller.read(KV.range, request, { signal }), { endsAt: NEVER, signal });
     if (kvs[0] !== undefined && kvs[0].modRevision !== shownRevision) {
       shownRevision = kvs[0].modRevision;
       await show(rangeResult({ header, kvs, more: false, count: 0 }, flags));

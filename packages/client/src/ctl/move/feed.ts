@@ -1,10 +1,11 @@
 /** Reads the source's revisions, from any of its servers. It must never skip one, nor join two histories. */
 import { StoreError } from "../../error.js";
-import { linkedTo } from "../../waiting.js";
+import { linkedTo, SYSTEM_CLOCK } from "../../waiting.js";
 import { EVENT_TYPE, Event, type KeyValue, KV } from "../../wire/etcd.js";
 import { FIRST_KEY } from "../../wire/keys.js";
 import { decode } from "../../wire/protobuf.js";
-import { Compacted, type RevisionEvents, type Source } from "../follow/cluster.js";
+import type { RevisionEvents, Source } from "../follow/cluster.js";
+import { UnbrokenWatch } from "../follow/unbroken-watch.js";
 import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
 import { stop } from "./stops.js";
 
@@ -12,8 +13,6 @@ import { stop } from "./stops.js";
 const PENDING_BYTES_MAX = 32 * 1024 * 1024;
 /** About the memory of a decoded event, without its bytes. */
 const EVENT_BYTES = 500;
-/** A watch that is behind and does not move for this many checks is given up. */
-const STALLS_MAX = 30;
 
 /** All that one revision wrote, in its order. */
 export type Change = { readonly revision: number; readonly events: readonly Event[]; readonly bytes: number };
@@ -67,9 +66,12 @@ export class Feed {
       this.server = server;
       try {
         await this.checkHistory(server);
-        return await Promise.race([this.watch(server, ending.signal), this.checkProgress(server, ending.signal)]);
+        const watch = new UnbrokenWatch(server, this.last.revision, SYSTEM_CLOCK);
+        const taken = watch.run((events) => this.take(changeOf(events), ending.signal));
+        return await Promise.race([taken, this.checkProgress(server, watch, ending.signal)]);
       } catch (error) {
-        throw error instanceof Error && error.name === "AbortError" ? broken(server, "was closed") : error;
+        const isClosed = error instanceof Error && error.name === "AbortError";
+        throw isClosed ? new StoreError(`the watch at ${server.endpoint} was closed`, { code: "unavailable" }) : error;
       } finally {
         ending.abort();
       }
@@ -90,33 +92,24 @@ export class Feed {
     }
   }
 
-  private async watch(server: Source, signal: AbortSignal): Promise<never> {
+  private async take(change: Change, signal: AbortSignal): Promise<void> {
     const { status } = this.mirror;
-    for await (const events of server.changes(this.last.revision + 1)) {
-      signal.throwIfAborted();
-      const change = changeOf(events);
-      if (change.revision !== this.last.revision + 1) {
-        throw new Compacted(change.revision);
-      }
-      if (status.fence !== undefined && change.revision > status.fence) {
-        throw stop("fence-lifted", `the source made revision ${change.revision} after its fence at ${status.fence}`);
-      }
-      this.last = change;
-      this.pending.push(change);
-      this.pendingBytes += change.bytes;
-      status.sourceRevision = Math.max(status.sourceRevision, change.revision);
-      this.onChange();
-      while (this.pendingBytes > PENDING_BYTES_MAX) {
-        await pause(GLANCE_MS, signal);
-      }
+    signal.throwIfAborted();
+    if (status.fence !== undefined && change.revision > status.fence) {
+      throw stop("fence-lifted", `the source made revision ${change.revision} after its fence at ${status.fence}`);
     }
-    throw broken(server, "has ended");
+    this.last = change;
+    this.pending.push(change);
+    this.pendingBytes += change.bytes;
+    status.sourceRevision = Math.max(status.sourceRevision, change.revision);
+    this.onChange();
+    while (this.pendingBytes > PENDING_BYTES_MAX) {
+      await pause(GLANCE_MS, signal);
+    }
   }
 
-  /** A watch at a server that is frozen or cut off just stays silent. */
-  private checkProgress(server: Source, signal: AbortSignal): Promise<never> {
+  private checkProgress(server: Source, watch: UnbrokenWatch, signal: AbortSignal): Promise<never> {
     const { status } = this.mirror;
-    let [seen, stalls] = [this.last, 0];
     let goal = { revision: 0, askedMs: status.inStepMs };
     return every(CHECK_MS, signal, async () => {
       const askedMs = Date.now();
@@ -126,15 +119,10 @@ export class Feed {
         status.inStepMs = goal.askedMs;
         goal = { revision, askedMs };
       }
-      stalls = seen === this.last && revision > seen.revision && this.pending.length === 0 ? stalls + 1 : 0;
-      seen = this.last;
-      if (stalls > STALLS_MAX) {
-        throw broken(server, "hangs");
+      const stall = watch.stallAt(revision);
+      if (stall !== undefined) {
+        throw stall;
       }
     });
   }
-}
-
-function broken({ endpoint }: Source, how: string): StoreError {
-  return new StoreError(`the watch at ${endpoint} ${how}`, { code: "unavailable", endpoint });
 }

@@ -4,7 +4,7 @@ import type { Caller } from "../../calls/caller.js";
 import { LOOKING_UP } from "../../calls/line.js";
 import { hasCode, isPassing, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
-import { backOff, NEVER } from "../../waiting.js";
+import { insist, NEVER } from "../../waiting.js";
 import { Maintenance, type ResponseHeader } from "../../wire/etcd.js";
 import type { Method } from "../../wire/protobuf.js";
 import { Compacted, type Source } from "../follow/cluster.js";
@@ -33,16 +33,12 @@ export class Side {
   }
 
   /** Repeats `work` until it succeeds, or the mirror ends. */
-  async insist<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
-    for (let round = 0; ; round++) {
-      this.signal.throwIfAborted();
-      try {
-        return await work(this.caller);
-      } catch (error) {
-        this.bear(error);
-        await backOff(round, { endsAt: NEVER, signal: this.signal });
-      }
-    }
+  insist<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
+    return insist(
+      () => work(this.caller),
+      { endsAt: NEVER, signal: this.signal },
+      (error) => this.bear(error),
+    );
   }
 
   /** As `insist`, for calls that must all go to one server. */
@@ -81,8 +77,8 @@ export class Side {
     }
   }
 
-  /** Returns if `error` may pass, and throws its stop otherwise. */
-  bear(error: unknown): void {
+  /** True if `error` may pass, and throws its stop otherwise. */
+  bear(error: unknown): true {
     this.signal.throwIfAborted();
     if (!mayPass(error)) {
       throw this.stopOf(error);
@@ -91,6 +87,7 @@ export class Side {
       this.warnAt = performance.now() + WARN_EVERY_MS;
       this.say(`Waiting for the ${this.name}: ${messageOf(error)}`);
     }
+    return true;
   }
 
   private stopOf(error: unknown): unknown {
