@@ -41,7 +41,7 @@ test("the page on metrics has those that a server, an archiver and a mirror serv
     synod: served.filter(isOwn),
     etcd: served.filter((row) => !isOwn(row)),
     archiver: rowsOf(metricsText({ ...newStatus(), timeline: 1 })),
-    mirror: rowsOf(mirrorMetrics({ ...newMirrorStatus(), shortestLeaseSeconds: 1 })),
+    mirror: rowsOf(mirrorMetrics({ ...newMirrorStatus(), revision: 1, inStepMs: 0, shortestLeaseSeconds: 1 }, 0)),
   };
   for (const [name, rows] of Object.entries(tables)) {
     checkTable("reference/metrics", name, tableOf(["Metric", "Type", "Meaning"], rows));

@@ -7,6 +7,7 @@ import { describe, test } from "node:test";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { Feed } from "../../packages/client/src/ctl/move/feed.js";
 import { PACE } from "../../packages/client/src/ctl/move/mirror.js";
+import { realPorts } from "../../packages/client/src/ctl/move/ports.js";
 import { Side } from "../../packages/client/src/ctl/move/side.js";
 import { newMirrorStatus } from "../../packages/client/src/ctl/move/status.js";
 import { LACKS_ETCD } from "../support/etcd.js";
@@ -48,9 +49,10 @@ describe("the feed of an exact mirror", { skip: LACKS_ETCD, concurrency: true },
       await eachOf(Array(80).keys(), 1, async () => void (await store.put("large", "v".repeat(MIB))));
       await using caller = new Caller(store.servers.endpoints);
       const [ending, status, say] = [new AbortController(), { ...newMirrorStatus(), revision: 1 }, () => {}];
-      const source = new Side("source", caller, ending.signal, say);
+      const ports = realPorts(caller, caller);
+      const source = new Side("source", ports.source, { ...ports, signal: ending.signal, say });
       const { clusterId } = await source.atOneServer((server) => server.read());
-      const feed = new Feed({ source, target: source, status, pace: PACE, signal: ending.signal, say }, clusterId);
+      const feed = new Feed({ ...ports, source, target: source, status, pace: PACE, signal: ending.signal, say }, clusterId);
       feed.run().catch(() => "it ends with the test");
       try {
         for (const count of [32, 32, 16]) {

@@ -3,6 +3,7 @@ import { match } from "node:assert/strict";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { mirrorExactly } from "../../packages/client/src/ctl/move/exact.js";
 import { PACE } from "../../packages/client/src/ctl/move/mirror.js";
+import { realPorts } from "../../packages/client/src/ctl/move/ports.js";
 import { newMirrorStatus } from "../../packages/client/src/ctl/move/status.js";
 import type { REMEDIES } from "../../packages/client/src/ctl/move/stops.js";
 import { Hopeless, PATIENCE_MS, until, within } from "../support/wait.js";
@@ -23,7 +24,7 @@ export class Run {
       this.output += `${line}\n`;
     };
     const options = { status: this.status, pace: { ...PACE, unseenMsMax: PATIENCE_MS, ...pace }, signal: this.ending.signal, say };
-    this.ended = mirrorExactly({ source, target, ...options })
+    this.ended = mirrorExactly({ ...realPorts(source, target), ...options })
       .then(() => "done", String)
       .then(async (result) => {
         this.result = result;

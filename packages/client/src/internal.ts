@@ -57,7 +57,7 @@ export { homeDirectory, isInUse, readPath } from "./ctl/input/path.js";
 export { type ParsedLine, splitWords } from "./ctl/input/words.js";
 export { readYaml, type YamlEntry, YamlError } from "./ctl/input/yaml.js";
 export { checkNoOtherAlarm, fenceWarning, liftFence, raiseFence, readFence } from "./ctl/move/fence.js";
-export { knock } from "./ctl/move/old-servers.js";
+export { knock } from "./ctl/move/ports.js";
 export { fieldLines, framedTable } from "./ctl/output/go.js";
 export { type Pipe, pipeFor } from "./ctl/output/pipe.js";
 export { bytesFor, keyCount, type Line, note, print, show, warn } from "./ctl/output/print.js";

@@ -26,7 +26,7 @@ export async function destinationOf({ args: [text = ""], flags, caller, connecti
 }
 
 /** Looks for a new lease of the destination at the source. Cluster ids prove nothing: etcd clusters with equal flags have equal ids. */
-export async function isSameCluster(source: Pick<Caller, "read">, destination: Caller): Promise<boolean> {
+export async function isSameCluster(source: Pick<Caller, "read">, destination: Pick<Caller, "write">): Promise<boolean> {
   const { id } = await destination.write(Lease.grant, { ttl: PROBE_TTL_SECONDS });
   const { grantedTtl } = await source.read(Lease.timeToLive, { id });
   await destination.write(Lease.revoke, { id });

@@ -42,11 +42,8 @@ export async function checkApart({ source, target }: Mirror): Promise<void> {
 }
 
 /** Compares all keys at `revision`, and gives their number. Undefined if a store has compacted that revision. */
-export async function compareKeys(
-  { source, target, status, signal }: Mirror,
-  revision: number,
-  isPaced: boolean,
-): Promise<number | undefined> {
+export async function compareKeys(mirror: Mirror, revision: number, isPaced: boolean): Promise<number | undefined> {
+  const { source, target, status, clock } = mirror;
   let keys = 0;
   try {
     for await (const [key, ours, theirs] of paired(itemsOf(source, "", revision), itemsOf(target, "", revision))) {
@@ -55,7 +52,7 @@ export async function compareKeys(
         throw stop("not-a-copy", `at revision ${revision}, key ${printable(textOf(Buffer.from(key, "latin1")))}: ${text}`);
       }
       if (++keys % REST.keys === 0 && isPaced) {
-        await pause(REST.ms, signal);
+        await pause(REST.ms, mirror);
       }
     }
   } catch (error) {
@@ -64,7 +61,7 @@ export async function compareKeys(
     }
     throw error;
   }
-  status.comparedMs = Date.now();
+  status.comparedMs = clock.wallMs();
   return keys;
 }
 

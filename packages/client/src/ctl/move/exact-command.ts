@@ -8,8 +8,8 @@ import type { Job } from "../job.js";
 import { note, print } from "../output/print.js";
 import { mirrorExactly } from "./exact.js";
 import { PACE } from "./mirror.js";
-import { type MirrorStatus, mirrorMetrics, newMirrorStatus } from "./status.js";
-import { stop } from "./stops.js";
+import { realPorts } from "./ports.js";
+import { mirrorMetrics, newMirrorStatus } from "./status.js";
 
 const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "max-txn-ops", "dry-run"];
 
@@ -20,23 +20,15 @@ export async function runExactMirror(job: Job): Promise<void> {
   }
   // The mirror waits by itself.
   await using target = await destinationOf({ ...job, connection: { ...job.connection, waitForStartMs: 0 } });
+  const ports = realPorts(job.caller, target);
   const status = newMirrorStatus();
   const address = textFlag(job.flags, "metrics");
-  const server = address === undefined ? undefined : await serveMetrics(address, () => mirrorMetrics(status));
+  const server = address === undefined ? undefined : await serveMetrics(address, () => mirrorMetrics(status, ports.clock.steadyMs()));
   const signal = interruption();
   const say = (line: string): void => (/^(Warning|Waiting)/.test(line) ? note(line) : void print([line]));
   try {
-    await mirrorExactly({ source: job.caller, target, status, pace: PACE, signal, say });
-  } catch (error) {
-    throw error === signal.reason ? stop("interrupted", standingOf(status)) : error;
+    await mirrorExactly({ ...ports, status, pace: PACE, signal, say });
   } finally {
     server?.close().closeAllConnections();
   }
-}
-
-function standingOf({ revision, isIdentical }: MirrorStatus): string {
-  if (isIdentical) {
-    return `the stores were identical at revision ${revision}, but the old servers were not seen to stop`;
-  }
-  return revision === 0 ? "the stores were not compared yet" : `the target has revision ${revision}, and the source may have later ones`;
 }

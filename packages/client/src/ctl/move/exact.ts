@@ -2,7 +2,6 @@
  * The exact mirror. A store that is restored from a snapshot, and then gets each later revision as one transaction, has the source's
  * revisions. This file has the steps of a move in their order, and what runs beside them.
  */
-import type { Caller } from "../../calls/caller.js";
 import { hasCode } from "../../checks.js";
 import { keepAlive, linkedTo, NEVER, within } from "../../waiting.js";
 import { KV } from "../../wire/etcd.js";
@@ -13,8 +12,9 @@ import { Feed } from "./feed.js";
 import { Handover } from "./handover.js";
 import { Leases, type LeaseTimes, readLeases } from "./leases.js";
 import { CHECK_MS, every, type Mirror, pause } from "./mirror.js";
+import type { Ports } from "./ports.js";
 import { Side } from "./side.js";
-import { statusLine } from "./status.js";
+import { standingOf, statusLine } from "./status.js";
 import { stop } from "./stops.js";
 import { Writer } from "./writer.js";
 
@@ -27,22 +27,24 @@ const RISES_TO_WARN = 3;
 type Beside = (work: Promise<unknown>) => void;
 
 /** Resolves when the target has all of the fenced source, and the old servers have stopped. Otherwise it rejects with a stop. */
-export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> & Record<"source" | "target", Caller>): Promise<void> {
+export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> & Ports): Promise<void> {
   const ending = linkedTo(options.signal);
-  const { signal } = ending;
+  const [{ signal }, { clock }] = [ending, options];
   const say = (line: string): void => (signal.aborted ? undefined : options.say(line));
-  const sideOf = (name: Side["name"]): Side => new Side(name, options[name], signal, say);
+  const sideOf = (name: Side["name"]): Side => new Side(name, options[name], { clock, signal, say });
   const mirror = { ...options, signal, say, source: sideOf("source"), target: sideOf("target") };
   const beside: Beside = (work) => void work.catch((error: unknown) => ending.abort(error));
   try {
     await keepAlive(within(move(mirror, beside), { endsAt: NEVER, signal }, "the move"));
+  } catch (error) {
+    throw error === options.signal.reason ? stop("interrupted", standingOf(options.status)) : error;
   } finally {
     ending.abort();
   }
 }
 
 async function move(mirror: Mirror, beside: Beside): Promise<void> {
-  const { source, target, status, signal, say } = mirror;
+  const { source, target, status, say } = mirror;
   const shared = target.caller.endpoints.find((address) => source.caller.endpoints.includes(address));
   if (shared !== undefined) {
     throw stop("same-store", `${shared} is given for both stores`);
@@ -59,8 +61,8 @@ async function move(mirror: Mirror, beside: Beside): Promise<void> {
   await handover.findServers();
   beside(feed.run());
   beside(handover.watchFence());
-  beside(every(CHECK_MS, signal, () => checkUsers(source)));
-  beside(every(CHECK_MS, signal, () => Promise.all([checkTargetRevision(mirror), status.isIdentical || checkUsers(target)])));
+  beside(every(CHECK_MS, mirror, () => checkUsers(source)));
+  beside(every(CHECK_MS, mirror, () => Promise.all([checkTargetRevision(mirror), status.isIdentical || checkUsers(target)])));
   for (const chore of [report, compareAgain, compact]) {
     beside(chore(mirror));
   }
@@ -99,10 +101,11 @@ async function compareAtStart(mirror: Mirror): Promise<string> {
 }
 
 /** Writes until the target has reached the fence, and gives its revision. Leases are matched between two writes. */
-async function follow({ source, status, pace, signal, say }: Mirror, writer: Writer, leases: Leases, beside: Beside): Promise<number> {
+async function follow(mirror: Mirror, writer: Writer, leases: Leases, beside: Beside): Promise<number> {
+  const { source, status, pace, say } = mirror;
   let listed: { readonly times: LeaseTimes; readonly revision: number } | undefined;
   const list = async (afterMs: number): Promise<void> => {
-    await pause(afterMs, signal);
+    await pause(afterMs, mirror);
     listed = { times: await readLeases(source), revision: await source.revision() };
   };
   beside(list(0));
@@ -120,9 +123,10 @@ async function follow({ source, status, pace, signal, say }: Mirror, writer: Wri
   return status.revision;
 }
 
-async function report({ status, signal, say }: Mirror): Promise<void> {
+async function report(mirror: Mirror): Promise<void> {
+  const { status, say } = mirror;
   let [last, backlog, rises] = ["", 0, 0];
-  for (; status.fence === undefined || status.revision < status.fence; await pause(REPORT_MS, signal)) {
+  for (; status.fence === undefined || status.revision < status.fence; await pause(REPORT_MS, mirror)) {
     if (statusLine(status) !== last) {
       last = statusLine(status);
       say(last);
@@ -136,8 +140,8 @@ async function report({ status, signal, say }: Mirror): Promise<void> {
 }
 
 function compareAgain(mirror: Mirror): Promise<never> {
-  const { status, pace, signal, say } = mirror;
-  return every(pace.compareMs, signal, async () => {
+  const { status, pace, say } = mirror;
+  return every(pace.compareMs, mirror, async () => {
     if (status.fence === undefined) {
       const { revision } = status;
       const keys = await compareKeys(mirror, revision, true);
@@ -151,9 +155,10 @@ function compareAgain(mirror: Mirror): Promise<never> {
 }
 
 /** Compactions make no events, and the program that compacts the source does not know the target. */
-function compact({ target, status, pace, signal }: Mirror): Promise<never> {
+function compact(mirror: Mirror): Promise<never> {
+  const { target, status, pace } = mirror;
   let { revision } = status;
-  return every(pace.historyMs, signal, async () => {
+  return every(pace.historyMs, mirror, async () => {
     if (status.fence === undefined) {
       await target.insist((caller) =>
         caller.writeIdempotent(KV.compact, { revision }).catch((error: unknown) => hasCode(error, "compacted") || Promise.reject(error)),

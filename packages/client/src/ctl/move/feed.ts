@@ -1,6 +1,6 @@
 /** Reads the source's revisions, from any of its servers. It must never skip one, nor join two histories. */
 import { StoreError } from "../../error.js";
-import { linkedTo, SYSTEM_CLOCK } from "../../waiting.js";
+import { linkedTo } from "../../waiting.js";
 import { EVENT_TYPE, Event, type KeyValue, KV } from "../../wire/etcd.js";
 import { FIRST_KEY } from "../../wire/keys.js";
 import { decode } from "../../wire/protobuf.js";
@@ -66,7 +66,7 @@ export class Feed {
       this.server = server;
       try {
         await this.checkHistory(server);
-        const watch = new UnbrokenWatch(server, this.last.revision, SYSTEM_CLOCK);
+        const watch = new UnbrokenWatch(server, this.last.revision, this.mirror.clock);
         const taken = watch.run((events) => this.take(changeOf(events), ending.signal));
         return await Promise.race([taken, this.checkProgress(server, watch, ending.signal)]);
       } catch (error) {
@@ -93,7 +93,7 @@ export class Feed {
   }
 
   private async take(change: Change, signal: AbortSignal): Promise<void> {
-    const { status } = this.mirror;
+    const { status, clock } = this.mirror;
     signal.throwIfAborted();
     if (status.fence !== undefined && change.revision > status.fence) {
       throw stop("fence-lifted", `the source made revision ${change.revision} after its fence at ${status.fence}`);
@@ -104,15 +104,15 @@ export class Feed {
     status.sourceRevision = Math.max(status.sourceRevision, change.revision);
     this.onChange();
     while (this.pendingBytes > PENDING_BYTES_MAX) {
-      await pause(GLANCE_MS, signal);
+      await pause(GLANCE_MS, { clock, signal });
     }
   }
 
   private checkProgress(server: Source, watch: UnbrokenWatch, signal: AbortSignal): Promise<never> {
-    const { status } = this.mirror;
+    const { status, clock } = this.mirror;
     let goal = { revision: 0, askedMs: status.inStepMs };
-    return every(CHECK_MS, signal, async () => {
-      const askedMs = Date.now();
+    return every(CHECK_MS, { clock, signal }, async () => {
+      const askedMs = clock.steadyMs();
       const { revision } = await server.read();
       status.sourceRevision = Math.max(status.sourceRevision, revision);
       if (status.revision >= goal.revision) {

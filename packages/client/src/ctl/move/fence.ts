@@ -6,6 +6,7 @@ import { KV, Lease, Maintenance } from "../../wire/etcd.js";
 import { FIRST_KEY } from "../../wire/keys.js";
 import { ALARM_TYPES, Authentication, DEACTIVATE, Upkeep } from "../etcdctl/wire.js";
 import { CliError, EXIT } from "../frame/errors.js";
+import type { Calls } from "./ports.js";
 
 const FENCE = { memberID: FENCE_ID, alarm: ALARM_TYPES.indexOf("CORRUPT") };
 const ACTIVATE = 1;
@@ -26,7 +27,7 @@ export async function raiseFence(caller: Caller): Promise<number> {
 }
 
 /** The last revision, or undefined if no fence stands. A listed alarm is not enough: in etcd 3.5 any change of NOSPACE opens the fence. */
-export async function readFence(caller: Caller): Promise<number | undefined> {
+export async function readFence(caller: Calls): Promise<number | undefined> {
   const { alarms } = await caller.read(Upkeep.alarm, {});
   if (!(alarms.some(isFence) && (await refusesWrites(caller)))) {
     return undefined;
@@ -70,7 +71,7 @@ function isFence({ memberID, alarm }: typeof FENCE): boolean {
  * Asks each endpoint to revoke lease 0, which cannot exist. The request goes through the log, so a member that answers has applied the
  * last revision. Learners and members that are down take no writes, and are left out.
  */
-async function refusesWrites(caller: Caller): Promise<boolean> {
+async function refusesWrites(caller: Calls): Promise<boolean> {
   const { endpoints } = caller.settings;
   const answers = await Promise.all(endpoints.map((at) => caller.at(at, Lease.revoke, { id: 0n }).catch((error: unknown) => error)));
   if (answers.some((answer) => hasCode(answer, "lost"))) {

@@ -37,25 +37,25 @@ export class Handover {
 
   /** A list of alarms is a write to etcd's log. So between checks it asks for the status, and only while no revision comes. */
   watchFence(): Promise<never> {
-    const { source, status, signal } = this.mirror;
+    const { source, status, clock } = this.mirror;
     let [revision, checkAt] = [0, 0];
-    return every(GLANCE_MS, signal, async () => {
+    return every(GLANCE_MS, this.mirror, async () => {
       const isQuiet = status.fence === undefined && revision === status.sourceRevision;
       revision = status.sourceRevision;
       if (
-        performance.now() >= checkAt ||
+        clock.steadyMs() >= checkAt ||
         (isQuiet && (await source.read(Maintenance.status, {})).errors.some((text) => /CORRUPT/.test(text)))
       ) {
         await this.checkFence();
-        checkAt = performance.now() + (status.fence === undefined ? CHECK_MS : FENCED_CHECK_MS);
+        checkAt = clock.steadyMs() + (status.fence === undefined ? CHECK_MS : FENCED_CHECK_MS);
       }
     });
   }
 
   /** Throws if a fence that was seen no longer stands. */
   async checkFence(): Promise<void> {
-    const { source, status, say } = this.mirror;
-    const [askedAt, fence] = await source.insist(async (caller) => [performance.now(), await readFence(caller)] as const);
+    const { source, status, clock, say } = this.mirror;
+    const [askedAt, fence] = await source.insist(async (caller) => [clock.steadyMs(), await readFence(caller)] as const);
     if (status.fence === undefined && fence !== undefined) {
       status.fence = fence;
       status.sourceRevision = Math.max(status.sourceRevision, fence);
@@ -65,20 +65,20 @@ export class Handover {
       throw stop("fence-lifted", `the fence at revision ${status.fence} was lifted`);
     }
     this.seenAt = Math.max(this.seenAt, askedAt);
-    this.servedAt = performance.now();
+    this.servedAt = clock.steadyMs();
   }
 
   /** Resolves when all members have stopped, and none can have taken a write above `fence`. */
   async awaitEnd(fence: number, feed: Feed, leases: Leases): Promise<void> {
-    const { source, target, signal, say } = this.mirror;
-    let [reportAt, reported, targetRevision] = [performance.now() + REPORT_MS, "", fence];
+    const { target, clock, say } = this.mirror;
+    let [reportAt, reported, targetRevision] = [clock.steadyMs() + REPORT_MS, "", fence];
     // Apart from the loop, so that a slow target does not take the source out of sight.
-    every(GLANCE_MS, signal, async () => {
+    every(GLANCE_MS, this.mirror, async () => {
       targetRevision = await target.revision();
     }).catch(() => "the regular check of the target meets the same failure");
-    for (; ; await pause(GLANCE_MS, signal)) {
-      const [askedAt, isWritten] = [performance.now(), targetRevision > fence];
-      const sightings = await Promise.all(this.servers.map((server) => lookAt(source, server)));
+    for (; ; await pause(GLANCE_MS, this.mirror)) {
+      const [askedAt, isWritten] = [clock.steadyMs(), targetRevision > fence];
+      const sightings = await Promise.all(this.servers.map((server) => lookAt(this.mirror, server)));
       const left = sightings.filter(({ state }) => state !== "stopped");
       const names = left.map(describe).join(", ");
       if (left.some(({ revision = 0 }) => revision > fence)) {
@@ -107,7 +107,7 @@ export class Handover {
 
   /** A minority of the voters can take no write. Once the source was out of sight, only a new reading of its fence brings it back. */
   private keepsInSight(sightings: readonly Sighting[], askedAt: number): boolean {
-    const [now, voters] = [performance.now(), sightings.filter(({ isLearner }) => !isLearner)];
+    const [now, voters] = [this.mirror.clock.steadyMs(), sightings.filter(({ isLearner }) => !isLearner)];
     this.servedAt = voters.some(({ state }) => state === "serves") ? now : this.servedAt;
     const seen = voters.filter(
       ({ state }) => state === "serves" || state === "stopped" || (state === "closing" && now - this.servedAt < CLOSING_MS_MAX),

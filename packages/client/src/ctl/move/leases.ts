@@ -52,11 +52,11 @@ export class Leases {
   async keepAlive(): Promise<never> {
     const endOf = ({ ttl, renewedAt }: Held, share = 1): number => renewedAt + ttl * 1000 * share;
     for (;;) {
-      const [now, all] = [performance.now(), [...this.held.values()]];
+      const [now, all] = [this.mirror.clock.steadyMs(), [...this.held.values()]];
       this.mirror.status.shortestLeaseSeconds = all.reduce<number | undefined>((min, { ttl }) => Math.min(min ?? ttl, ttl), undefined);
       const due = all.filter((lease) => endOf(lease, 1 / 3) <= now).sort((a, b) => endOf(a) - endOf(b));
       await Promise.all(due.slice(0, CALLS_AT_ONCE).map((lease) => this.renew(lease)));
-      await pause(due.length > CALLS_AT_ONCE ? 0 : RENEW_CHECK_MS, this.mirror.signal);
+      await pause(due.length > CALLS_AT_ONCE ? 0 : RENEW_CHECK_MS, this.mirror);
     }
   }
 
@@ -121,7 +121,7 @@ export class Leases {
   }
 
   private async grant(id: bigint, ttl: number): Promise<void> {
-    const sentAt = performance.now();
+    const sentAt = this.mirror.clock.steadyMs();
     const granted = await this.mirror.target.insist((caller) =>
       caller
         .write(Lease.grant, { id, ttl })
@@ -139,7 +139,7 @@ export class Leases {
 
   /** A renewal does not tell the granted time: Synod may answer with less. */
   private async takeOver(id: bigint): Promise<void> {
-    const lease = { id, ttl: await ttlOf(this.mirror.target, id), renewedAt: performance.now() };
+    const lease = { id, ttl: await ttlOf(this.mirror.target, id), renewedAt: this.mirror.clock.steadyMs() };
     if (lease.ttl > 0) {
       this.held.set(id, lease);
       await this.renew(lease);
@@ -152,13 +152,13 @@ export class Leases {
   }
 
   private async renew(lease: Held): Promise<void> {
-    const [{ id }, sentAt] = [lease, performance.now()];
+    const [{ id }, sentAt] = [lease, this.mirror.clock.steadyMs()];
     const { ttl } = await this.mirror.target.insist((caller) => caller.read(Lease.keepAlive, { id }, { timeoutMs: RENEW_TIMEOUT_MS }));
     if (ttl > 0) {
       lease.renewedAt = sentAt;
     } else if (this.held.get(id) === lease) {
       this.held.delete(id);
-      this.lapsed = performance.now() >= lease.renewedAt + lease.ttl * 1000 ? id : this.lapsed;
+      this.lapsed = this.mirror.clock.steadyMs() >= lease.renewedAt + lease.ttl * 1000 ? id : this.lapsed;
     }
   }
 

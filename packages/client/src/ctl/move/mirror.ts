@@ -1,5 +1,6 @@
 /** What the parts of an exact mirror share. None of it outlives the process: the target's revision is the only checkpoint. */
 import { waitFor } from "../../waiting.js";
+import type { Ports } from "./ports.js";
 import type { Side } from "./side.js";
 import type { MirrorStatus } from "./status.js";
 
@@ -15,7 +16,7 @@ export const PACE = {
   unseenMsMax: 3000,
 };
 
-export type Mirror = {
+export type Mirror = Pick<Ports, "clock" | "knock"> & {
   readonly source: Side;
   readonly target: Side;
   readonly status: MirrorStatus;
@@ -25,21 +26,24 @@ export type Mirror = {
   readonly say: (line: string) => void;
 };
 
+/** What a wait needs. */
+export type Waiter = Pick<Mirror, "clock" | "signal">;
+
 /** How soon the fence and the end of the source are noticed. Writes are paused meanwhile. */
 export const GLANCE_MS = 50;
 /** The time between checks that cost the servers a round among their members. */
 export const CHECK_MS = 1000;
 
 /** Waits for `ms`, or until `subscribe` calls back. Throws when `signal` aborts. */
-export async function pause(ms: number, signal: AbortSignal, subscribe?: (wake: () => void) => void): Promise<void> {
-  await waitFor({ endsAt: performance.now() + ms, signal }, subscribe);
+export async function pause(ms: number, { clock, signal }: Waiter, subscribe?: (wake: () => void) => void): Promise<void> {
+  await waitFor({ endsAt: clock.steadyMs() + ms, signal, clock }, subscribe);
   signal.throwIfAborted();
 }
 
 /** Runs `work` after each pause, until it throws or `signal` aborts. */
-export async function every(ms: number, signal: AbortSignal, work: () => unknown): Promise<never> {
+export async function every(ms: number, waiter: Waiter, work: () => unknown): Promise<never> {
   for (;;) {
-    await pause(ms, signal);
+    await pause(ms, waiter);
     await work();
   }
 }

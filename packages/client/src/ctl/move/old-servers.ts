@@ -2,10 +2,10 @@
  * Tells which members of the source have stopped. Silence proves nothing, and neither does an address at which the member never answered:
  * it has stopped only if its own address now refuses connections.
  */
-import { connect } from "node:net";
-import { parseAddress, socketPathOf, splitAddress } from "../../../../../src/base/address.js";
+import { parseAddress } from "../../../../../src/base/address.js";
 import { Cluster } from "../../wire/etcd.js";
 import { printable } from "../output/text.js";
+import type { Mirror } from "./mirror.js";
 import { ANSWER_MS, type Side } from "./side.js";
 
 /** A firewall may drop what is sent to the port for peers. */
@@ -45,7 +45,7 @@ export async function findServers(source: Side, known: readonly OldServer[]): Pr
   }));
 }
 
-export async function lookAt(source: Side, server: OldServer): Promise<Sighting> {
+export async function lookAt({ source, knock }: Mirror, server: OldServer): Promise<Sighting> {
   const { address, id, peers } = server;
   if (address === undefined) {
     return { ...server, state: "never reached" };
@@ -60,18 +60,6 @@ export async function lookAt(source: Side, server: OldServer): Promise<Sighting>
   // An etcd that is told to stop closes the port for clients first, and that for peers last.
   const ports = await Promise.all(peers.map((peer) => knock(peer, PEER_ANSWER_MS)));
   return { ...server, state: ports.includes("open") ? "closing" : "stopped" };
-}
-
-/** Whether something listens at an address. `timeout` is in milliseconds. */
-export function knock(address: string, timeout: number): Promise<"open" | "refused" | "unknown"> {
-  const { host, port } = splitAddress(address);
-  const path = socketPathOf(host);
-  const socket = connect(path === undefined ? { host, port, timeout } : { path, timeout });
-  return new Promise<"open" | "refused" | "unknown">((resolve) => {
-    socket.on("connect", () => resolve("open"));
-    socket.on("timeout", () => resolve("unknown"));
-    socket.on("error", ({ code }: NodeJS.ErrnoException) => resolve(code === "ECONNREFUSED" || code === "ENOENT" ? "refused" : "unknown"));
-  }).finally(() => socket.destroy());
 }
 
 function addressesOf(urls: readonly string[]): string[] {

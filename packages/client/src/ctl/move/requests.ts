@@ -1,11 +1,11 @@
 /** Turns revisions of the source into requests that make the same revisions in the target. It writes nothing. */
-import type { Caller } from "../../calls/caller.js";
 import { readPages } from "../../store/reads.js";
 import { exists, notWrittenAfter, writtenAt } from "../../wire/compares.js";
 import { type Compare, type Event, KV, Lease, type RequestOp, type TxnRequest } from "../../wire/etcd.js";
 import { FIRST_KEY, idOf } from "../../wire/keys.js";
 import { printable, textOf } from "../output/text.js";
 import { type Change, isPut } from "./feed.js";
+import type { Calls } from "./ports.js";
 import { stop } from "./stops.js";
 
 /** The default of --max-txn-ops. */
@@ -43,14 +43,14 @@ export function chainOf(changes: readonly Change[]): readonly TxnRequest[] {
 }
 
 /** The lease whose keys are exactly those that `change` deletes. The target must be at the revision before it. */
-export async function leaseEndedBy(target: Caller, change: Change): Promise<bigint | undefined> {
+export async function leaseEndedBy(target: Calls, change: Change): Promise<bigint | undefined> {
   const id = change.events.some(isPut) ? 0n : (await target.read(KV.range, { key: firstOf(change).kv.key })).kvs[0]?.lease;
   const keys = new Set(id ? (await target.read(Lease.timeToLive, { id, keys: true })).keys.map(idOf) : []);
   return keys.size === change.events.length && change.events.every(({ kv }) => keys.has(idOf(kv.key))) ? id : undefined;
 }
 
 /** The transaction for `change` in which deleted neighbours are one range. The target must be at the revision before it. */
-export async function mergedOf(target: Caller, change: Change): Promise<TxnRequest> {
+export async function mergedOf(target: Calls, change: Change): Promise<TxnRequest> {
   const compare = [notYet(change)];
   const success: RequestOp[] = [];
   const { events } = change;
@@ -68,7 +68,7 @@ export async function mergedOf(target: Caller, change: Change): Promise<TxnReque
 }
 
 /** How many events from `from` on delete keys that follow each other in the target, below `rangeEnd`. At least 1. */
-async function neighbours(target: Caller, events: readonly Event[], from: number, rangeEnd: Uint8Array): Promise<number> {
+async function neighbours(target: Calls, events: readonly Event[], from: number, rangeEnd: Uint8Array): Promise<number> {
   let count = 0;
   for await (const { pairs } of readPages(target, { key: (events[from] as Event).kv.key, rangeEnd, keysOnly: true }, {})) {
     for (const { key } of pairs) {

@@ -1,6 +1,5 @@
 /** The source or the target of an exact mirror. It waits out the failures that pass, and gives every other one the name of a stop. */
 import { failedBy } from "../../calls/call-error.js";
-import type { Caller } from "../../calls/caller.js";
 import { LOOKING_UP } from "../../calls/line.js";
 import { hasCode, isPassing, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
@@ -8,43 +7,47 @@ import { insist, NEVER } from "../../waiting.js";
 import { Maintenance, type ResponseHeader } from "../../wire/etcd.js";
 import type { Method } from "../../wire/protobuf.js";
 import { Compacted, type Source } from "../follow/cluster.js";
-import { etcdCluster } from "../follow/etcd-cluster.js";
 import { revisionOf } from "../tools/inventory.js";
+import type { Mirror } from "./mirror.js";
+import type { Calls, StorePort } from "./ports.js";
 import { stop } from "./stops.js";
 
 const WARN_EVERY_MS = 10_000;
 /** A server that takes longer over its status counts as silent. */
 export const ANSWER_MS = 1000;
 
+type Context = Pick<Mirror, "clock" | "signal" | "say">;
+
 export class Side {
   readonly name: "source" | "target";
-  readonly caller: Caller;
+  readonly caller: Calls;
   /** Its failures are expected, and get no warning. */
   isLeaving = false;
-  private readonly signal: AbortSignal;
-  private readonly say: (line: string) => void;
+  private readonly cluster: StorePort["cluster"];
+  private readonly context: Context;
   private warnAt = 0;
 
-  constructor(name: Side["name"], caller: Caller, signal: AbortSignal, say: (line: string) => void) {
+  constructor(name: Side["name"], { caller, cluster }: StorePort, context: Context) {
     this.name = name;
     this.caller = caller;
-    this.signal = signal;
-    this.say = say;
+    this.cluster = cluster;
+    this.context = context;
   }
 
   /** Repeats `work` until it succeeds, or the mirror ends. */
-  insist<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
+  insist<T>(work: (caller: Calls) => Promise<T>): Promise<T> {
+    const { signal, clock } = this.context;
     return insist(
       () => work(this.caller),
-      { endsAt: NEVER, signal: this.signal },
+      { endsAt: NEVER, signal, clock },
       (error) => this.bear(error),
     );
   }
 
   /** As `insist`, for calls that must all go to one server. */
   atOneServer<T>(work: (server: Source) => Promise<T>): Promise<T> {
-    return this.insist(async (caller) => {
-      const server = await etcdCluster(caller).find(this.signal);
+    return this.insist(async () => {
+      const server = await this.cluster.find(this.context.signal);
       try {
         return await work(server);
       } catch (error) {
@@ -70,7 +73,7 @@ export class Side {
       try {
         return (await this.caller.at(address, Maintenance.status, {}, { timeoutMs: ANSWER_MS })).header;
       } catch (error) {
-        if (!(waitsForDns && error instanceof StoreError && failedBy(error, LOOKING_UP)) || this.signal.aborted) {
+        if (!(waitsForDns && error instanceof StoreError && failedBy(error, LOOKING_UP)) || this.context.signal.aborted) {
           return undefined;
         }
       }
@@ -79,13 +82,14 @@ export class Side {
 
   /** True if `error` may pass, and throws its stop otherwise. */
   bear(error: unknown): true {
-    this.signal.throwIfAborted();
+    const { signal, clock, say } = this.context;
+    signal.throwIfAborted();
     if (!mayPass(error)) {
       throw this.stopOf(error);
     }
-    if (!this.isLeaving && performance.now() >= this.warnAt) {
-      this.warnAt = performance.now() + WARN_EVERY_MS;
-      this.say(`Waiting for the ${this.name}: ${messageOf(error)}`);
+    if (!this.isLeaving && clock.steadyMs() >= this.warnAt) {
+      this.warnAt = clock.steadyMs() + WARN_EVERY_MS;
+      say(`Waiting for the ${this.name}: ${messageOf(error)}`);
     }
     return true;
   }

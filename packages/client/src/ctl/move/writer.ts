@@ -2,7 +2,6 @@
  * Makes the source's revisions in the target. A revision counts only if the answer to its request names it, or the target's history shows
  * the same events. It must never repair a difference.
  */
-import type { Caller } from "../../calls/caller.js";
 import { hasCode, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
 import { within } from "../../waiting.js";
@@ -12,6 +11,7 @@ import type { Source } from "../follow/cluster.js";
 import { type Change, changeOf, type Feed, isPut, isSamePair } from "./feed.js";
 import type { Leases } from "./leases.js";
 import { GLANCE_MS, type Mirror, pause } from "./mirror.js";
+import type { Calls } from "./ports.js";
 import { chainOf, leaseEndedBy, mergedOf } from "./requests.js";
 import { stop } from "./stops.js";
 
@@ -51,7 +51,7 @@ export class Writer {
     if (this.doubt !== undefined) {
       await this.settle(this.doubt);
     } else if (first === undefined) {
-      await pause(GLANCE_MS, this.mirror.signal, (wake) => {
+      await pause(GLANCE_MS, this.mirror, (wake) => {
         this.feed.onChange = wake;
       });
     } else {
@@ -74,7 +74,7 @@ export class Writer {
   }
 
   private async send(chain: readonly TxnRequest[]): Promise<void> {
-    const { target, status, pace, signal } = this.mirror;
+    const { target, status, pace, clock, signal } = this.mirror;
     const { pending } = this.feed;
     signal.throwIfAborted();
     const results = await sendInOrder(target.caller, chain);
@@ -92,10 +92,10 @@ export class Writer {
     if (lost >= 0) {
       // A request that arrives after its key was deleted again would pass its guards. So none is sent twice while it may be on its way.
       target.caller.servers.disconnect();
-      this.doubt = { revisionLast: status.revision + lost + 1, endsAt: performance.now() + pace.lostAnswerMs };
+      this.doubt = { revisionLast: status.revision + lost + 1, endsAt: clock.steadyMs() + pace.lostAnswerMs };
     } else if (made === 0 || next?.status === "rejected") {
       this.doubt = { revisionLast: 0, endsAt: 0 };
-      await pause(GLANCE_MS, signal);
+      await pause(GLANCE_MS, this.mirror);
     }
     if (next?.status === "fulfilled" && (next.value.succeeded || (made === 0 && next.value.header.revision <= status.revision))) {
       throw stop(
@@ -119,18 +119,20 @@ export class Writer {
   }
 
   private async settle({ revisionLast, endsAt }: NonNullable<Writer["doubt"]>): Promise<void> {
-    const { target, status, signal } = this.mirror;
-    const isOutwaited = performance.now() >= endsAt;
+    const { target, status, clock } = this.mirror;
+    const isOutwaited = clock.steadyMs() >= endsAt;
     const revision = await target.revision();
     const changes = this.feed.pending.filter((change) => change.revision <= revision);
     if (changes.length > 0) {
-      await target.atOneServer((server) => within(readBack(server, changes), { endsAt: performance.now() + READ_BACK_MS }, "its history"));
+      await target.atOneServer((server) =>
+        within(readBack(server, changes), { endsAt: clock.steadyMs() + READ_BACK_MS, clock }, "its history"),
+      );
       this.feed.confirm(changes.length);
     }
     if (revision === status.revision && (isOutwaited || revision >= revisionLast)) {
       this.doubt = undefined;
     } else {
-      await pause(GLANCE_MS, signal);
+      await pause(GLANCE_MS, this.mirror);
     }
   }
 }
@@ -139,7 +141,7 @@ export class Writer {
  * etcd reorders requests that arrive together, and all after a late one fail their guards. So there each request follows a round trip,
  * which is much shorter than a write. None follows a failure.
  */
-async function sendInOrder(target: Caller, chain: readonly TxnRequest[]): Promise<ReadonlyArray<PromiseSettledResult<TxnResponse>>> {
+async function sendInOrder(target: Calls, chain: readonly TxnRequest[]): Promise<ReadonlyArray<PromiseSettledResult<TxnResponse>>> {
   const answers: Array<Promise<TxnResponse>> = [];
   let hasFailed = false;
   const fail = (): void => {

@@ -35,7 +35,7 @@ const WRITE_CHARACTERS = 65_536;
 const PAGE_BYTES = 8 * 1024 * 1024;
 
 /** The newest revision of the store. */
-export async function revisionOf(caller: Caller, prefix: string): Promise<number> {
+export async function revisionOf(caller: Pick<Caller, "read">, prefix: string): Promise<number> {
   return (await caller.read(KV.range, { key: prefixSpan(bytesOf(prefix)).key, countOnly: true })).header.revision;
 }
 
