@@ -1,9 +1,13 @@
 /** An exact mirror succeeds only if it has seen the fence hold until every old server stopped. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { describe, test } from "node:test";
+import { splitAddress } from "../../src/base/address.js";
 import { Running } from "../ctl/user.js";
 import { ApiClient } from "../support/api-client.js";
 import { LACKS_ETCD } from "../support/etcd.js";
@@ -102,6 +106,51 @@ describe("the end of an exact mirror", { skip: LACKS_ETCD, concurrency: 4 }, () 
       await until("the expiry", async () => (await target.leases())[1] === undefined || null);
       relay.reset();
       await run.ends("target-written", /lease 1 ran out/);
+    }));
+
+  for (const kinds of DIRECTIONS) {
+    test(`killed members of ${kinds[0]} that a service manager restarts are no success`, () =>
+      withStores(kinds, { source: { size: 3 } }, async (source, target) => {
+        await source.ask("lease/grant", { ID: 1, TTL: 600 });
+        await source.put("lock", "held", 1);
+        await source.fence();
+        using mirror = command(source, target, "--restart-wait=10m");
+        await mirror.prints(/^Identical/m);
+        await source.kill();
+        await mirror.prints(/: switch the clients within 600 s$/m);
+        // The mirror was given only the first member.
+        source.servers.restart(1);
+        source.servers.restart(2);
+        equal(await mirror.status(), 1);
+        match(mirror.output, /\(old-server-back\): the old member member[12] runs again at \S+\ntry: stop it now.*keep locks/s);
+      }));
+  }
+
+  test("an old address that is open and silent again is no success", () =>
+    withStores(TO_SYNOD, { source: { size: 2 } }, async (source, target) => {
+      await using run = await identical(source, target, { restartMs: 3000 });
+      await source.kill();
+      await run.says(/switch the clients/);
+      await using silent = createServer((socket) => socket.on("error", () => {}).resume());
+      await once(silent.listen(splitAddress(source.servers.endpoint(1))), "listening");
+      await run.ends("end-unclear", /member1 at \S+ \(silent\)/);
+    }));
+
+  test("the new cluster may leave its address for an old one while the mirror still looks", () =>
+    withStores(TO_SYNOD, {}, async (source, target) => {
+      await source.ask("lease/grant", { ID: 1, TTL: 600 });
+      const relay = await target.servers.relay();
+      await using run = await identical(source, relay.endpoint, { restartMs: 3000 });
+      await source.kill();
+      await run.says(/switch the clients/);
+      relay.close();
+      const forward = createServer((socket) => {
+        const upstream = connect(splitAddress(target.servers.endpoint(0)));
+        pipeline(socket, upstream, socket, () => {});
+      });
+      await once(forward.listen(splitAddress(source.servers.endpoint(0))), "listening");
+      await target.put("switched");
+      await run.ends("done").finally(() => forward.close());
     }));
 
   test("it outlives its tokens, waits for a source that dies unfenced, and does not call Ctrl-C a success", async () => {

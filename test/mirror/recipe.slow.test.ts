@@ -16,7 +16,7 @@ import { PATIENCE_MS, until } from "../support/wait.js";
 import { DIRECTIONS, ETCD, Store, withStores } from "./stores.js";
 
 const PAGE = readFileSync(join(ROOT, "docs/etcd/mirror.md"), "utf8");
-const [MIRROR = "", SAVE = "", RESTORE = "", FENCE = "", COPY = ""] = Array.from(PAGE.matchAll(/```sh\n(.*?)```/gs), ([, text]) =>
+const [MIRROR = "", SAVE = "", RESTORE = "", FENCE = "", , COPY = ""] = Array.from(PAGE.matchAll(/```sh\n(.*?)```/gs), ([, text]) =>
   text?.trim(),
 );
 const skip = LACKS_ETCD || LACKS_ETCDCTL;
@@ -107,7 +107,15 @@ test("the plain mirror copies keys without their leases, and large revisions", {
     match(await run("synod compare $NEW --endpoints=$OLD --values-only"), /^Identical/);
     await mirror.status("SIGTERM");
 
-    for (const flags of ["--exact --prefix=a", "--exact --dry-run", "--exact --no-dest-prefix", "--exact --metrics=x", "--metrics=x"]) {
+    for (const flags of [
+      "--exact --prefix=a",
+      "--exact --dry-run",
+      "--exact --no-dest-prefix",
+      "--exact --metrics=x",
+      "--metrics=x",
+      "--restart-wait=5s",
+      "--exact --restart-wait=5",
+    ]) {
       equal((await runProgram(SYNODCTL, ["make-mirror", NEW, `--endpoints=${OLD}`, ...flags.split(" ")])).status, 128, flags);
     }
   }),

@@ -23,7 +23,12 @@ export class Run {
     const say = (line: string): void => {
       this.output += `${line}\n`;
     };
-    const options = { status: this.status, pace: { ...PACE, unseenMsMax: PATIENCE_MS, ...pace }, signal: this.ending.signal, say };
+    const options = {
+      status: this.status,
+      pace: { ...PACE, unseenMsMax: PATIENCE_MS, restartMs: 100, ...pace },
+      signal: this.ending.signal,
+      say,
+    };
     this.ended = mirrorExactly({ ...realPorts(source, target), ...options })
       .then(() => "done", String)
       .then(async (result) => {

@@ -24,7 +24,7 @@ export async function moveInPlace({ plane, etcd }: Trip, to: Programs): Promise<
   await migrate("verify");
 }
 
-/** `synod make-mirror --exact` to the spare site. The switch turns when the mirror has exited. */
+/** `synod make-mirror --exact` to the spare site. The switch turns when the mirror says so. */
 export async function moveByMirror(trip: Trip, to: Programs): Promise<void> {
   const { plane, spare, folder, relays } = trip;
   const login = [...plane.tlsFlags, `--user=${OPERATOR}`];
@@ -36,10 +36,11 @@ export async function moveByMirror(trip: Trip, to: Programs): Promise<void> {
     until(
       what,
       () => {
-        if (mirror.exitCode !== null) {
+        const found = text.exec(readFileSync(`${file}.log`, "utf8"));
+        if (found === null && mirror.exitCode !== null) {
           throw new Hopeless("the mirror has stopped");
         }
-        return text.exec(readFileSync(`${file}.log`, "utf8"));
+        return found;
       },
       CATCH_UP_MS_MAX,
     );
@@ -50,9 +51,10 @@ export async function moveByMirror(trip: Trip, to: Programs): Promise<void> {
   const revision = /\d+/.exec(await run([SYNOD, "fence", ...old]));
   await says("identical stores", new RegExp(`Identical at ${revision}:`));
   await plane.stop("SIGKILL");
-  assert.equal((await within("the mirror's end", ending(mirror))).status, 0);
+  await says("the word to switch", /: switch the clients/);
   for (const [node, relay] of relays.entries()) {
     relay.address = spare.addressOf(node);
   }
+  assert.equal((await within("the mirror's end", ending(mirror))).status, 0);
   [trip.plane, trip.spare] = [spare, plane];
 }

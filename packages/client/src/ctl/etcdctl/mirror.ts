@@ -5,7 +5,7 @@ import { prefixSpan } from "../../wire/keys.js";
 import { readPairs, writeInBatches } from "../changes.js";
 import { DESTINATION_FLAGS, destinationOf, isSameCluster } from "../connect/destination.js";
 import { badArgument } from "../frame/errors.js";
-import { type Flags, isSet, numberFlag, textFlag } from "../frame/flags.js";
+import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../frame/flags.js";
 import { storeCommand } from "../job.js";
 import { type Change, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
 import { print } from "../output/print.js";
@@ -18,7 +18,8 @@ const NOTES = `
 Without --exact, leases are not copied, and the number of written keys is printed every 30 seconds.
 
 With --exact it moves a running cluster. When the backlog is short, run synod fence, and stop the old servers when
-the mirror says so. Exit status 0 means that the destination has everything: switch the clients to it.`;
+the mirror says so. Exit status 0 means that the destination has everything, and that the old servers have stayed
+down: switch the clients to it.`;
 
 /** Without --exact it ends only by a signal or an error. */
 export const makeMirror = storeCommand({
@@ -29,6 +30,7 @@ export const makeMirror = storeCommand({
   flags: {
     "--exact": "keep revisions and leases too, in a destination that was restored from a snapshot",
     "--metrics <address>": "with --exact: serve /metrics at HOST:PORT",
+    "--restart-wait <duration>": "with --exact: how long the old servers must stay down (default 3s)",
     "--prefix <prefix>": "mirror only the keys that begin with this",
     "--dest-prefix <prefix>": "replace --prefix by this at the destination",
     "--no-dest-prefix": "remove --prefix at the destination",
@@ -43,8 +45,9 @@ export const makeMirror = storeCommand({
     if (isSet(flags, "exact")) {
       return await (await import("../move/exact-command.js")).runExactMirror(job);
     }
-    if (textFlag(flags, "metrics") !== undefined) {
-      throw badArgument("--metrics needs --exact", "the command with both, or with neither");
+    const exactOnly = ["metrics", "restart-wait"].find((name) => textFlag(flags, camelCase(name)) !== undefined);
+    if (exactOnly !== undefined) {
+      throw badArgument(`--${exactOnly} needs --exact`, "the command with both, or with neither");
     }
     const prefix = textFlag(flags, "prefix") ?? "";
     const newPrefix = destinationPrefix(flags) ?? prefix;

@@ -2,7 +2,7 @@
 import { destinationOf } from "../connect/destination.js";
 import { serveMetrics } from "../follow/metrics.js";
 import { badArgument } from "../frame/errors.js";
-import { camelCase, textFlag } from "../frame/flags.js";
+import { camelCase, parseTimeout, textFlag } from "../frame/flags.js";
 import { interruption } from "../frame/processes.js";
 import type { Job } from "../job.js";
 import { note, print } from "../output/print.js";
@@ -18,6 +18,8 @@ export async function runExactMirror(job: Job): Promise<void> {
   if (other !== undefined) {
     throw badArgument(`--exact copies every revision of the whole store, and excludes --${other}`, "the command with one of them");
   }
+  const wait = textFlag(job.flags, "restartWait");
+  const pace = wait === undefined ? PACE : { ...PACE, restartMs: parseTimeout(wait, "--restart-wait", 15_000) };
   // The mirror waits by itself.
   await using target = await destinationOf({ ...job, connection: { ...job.connection, waitForStartMs: 0 } });
   const ports = realPorts(job.caller, target);
@@ -27,7 +29,7 @@ export async function runExactMirror(job: Job): Promise<void> {
   const signal = interruption();
   const say = (line: string): void => (/^(Warning|Waiting)/.test(line) ? note(line) : void print([line]));
   try {
-    await mirrorExactly({ ...ports, status, pace: PACE, signal, say });
+    await mirrorExactly({ ...ports, status, pace, signal, say });
   } finally {
     server?.close().closeAllConnections();
   }

@@ -4,14 +4,15 @@
  */
 import { hasCode } from "../../checks.js";
 import { keepAlive, linkedTo, NEVER, within } from "../../waiting.js";
-import { KV } from "../../wire/etcd.js";
+import { KV, Maintenance } from "../../wire/etcd.js";
 import { keyCount } from "../output/print.js";
 import { revisionOf } from "../tools/inventory.js";
 import { checkAlarms, checkApart, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.js";
 import { Feed } from "./feed.js";
 import { Handover } from "./handover.js";
 import { Leases, type LeaseTimes, readLeases } from "./leases.js";
-import { CHECK_MS, every, type Mirror, pause } from "./mirror.js";
+import { Lookout } from "./lookout.js";
+import { CHECK_MS, every, type Mirror, pause, until } from "./mirror.js";
 import type { Ports } from "./ports.js";
 import { Side } from "./side.js";
 import { standingOf, statusLine } from "./status.js";
@@ -26,16 +27,24 @@ const RISES_TO_WARN = 3;
 /** Runs work beside the move. Its failure ends the mirror. */
 type Beside = (work: Promise<unknown>) => void;
 
-/** Resolves when the target has all of the fenced source, and the old servers have stopped. Otherwise it rejects with a stop. */
+type End = { readonly leases: Leases; readonly lookout: Lookout };
+
+/** Resolves when the target has all of the fenced source, and the old servers have stopped and stayed down. Otherwise it rejects with a stop. */
 export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> & Ports): Promise<void> {
   const ending = linkedTo(options.signal);
   const [{ signal }, { clock }] = [ending, options];
   const say = (line: string): void => (signal.aborted ? undefined : options.say(line));
-  const sideOf = (name: Side["name"]): Side => new Side(name, options[name], { clock, signal, say });
-  const mirror = { ...options, signal, say, source: sideOf("source"), target: sideOf("target") };
-  const beside: Beside = (work) => void work.catch((error: unknown) => ending.abort(error));
+  // New servers may take the old addresses over, so all that asks the source ends with it.
+  const leaving = linkedTo(signal);
+  const source = new Side("source", options.source, { clock, signal: leaving.signal, say });
+  const mirror = { ...options, signal, say, source, target: new Side("target", options.target, { clock, signal, say }) };
+  const beside: Beside = (work) => void work.catch((error: unknown) => error === leaving.signal.reason || ending.abort(error));
   try {
-    await keepAlive(within(move(mirror, beside), { endsAt: NEVER, signal }, "the move"));
+    const moved = move(mirror, beside).then((end) => {
+      leaving.abort();
+      return release(mirror, end, beside);
+    });
+    await keepAlive(within(moved, { endsAt: NEVER, signal }, "the move"));
   } catch (error) {
     throw error === options.signal.reason ? stop("interrupted", standingOf(options.status)) : error;
   } finally {
@@ -43,7 +52,8 @@ export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> &
   }
 }
 
-async function move(mirror: Mirror, beside: Beside): Promise<void> {
+/** Resolves when the old servers have stopped. */
+async function move(mirror: Mirror, beside: Beside): Promise<End> {
   const { source, target, status, say } = mirror;
   const shared = target.caller.endpoints.find((address) => source.caller.endpoints.includes(address));
   if (shared !== undefined) {
@@ -56,6 +66,7 @@ async function move(mirror: Mirror, beside: Beside): Promise<void> {
   beside(leases.keepAlive());
   await leases.adopt();
   await checkApart(mirror);
+  const targetId = (await target.read(Maintenance.status, {})).header.clusterId;
   const feed = new Feed(mirror, await compareAtStart(mirror));
   const checkUsers = await pinUsers(mirror);
   await handover.findServers();
@@ -74,13 +85,31 @@ async function move(mirror: Mirror, beside: Beside): Promise<void> {
   [status.isIdentical, source.isLeaving] = [true, true];
   say(`Identical at ${fence}: stop the old servers`);
 
-  await handover.awaitEnd(fence, feed, leases);
+  const servers = await handover.awaitEnd(fence, feed, leases);
+  status.hasSourceStopped = true;
+  return { leases, lookout: new Lookout(mirror, servers, targetId) };
+}
+
+/** Tells when to switch, and then keeps the leases alive until a service manager would have restarted the old servers. */
+async function release(mirror: Mirror, { leases, lookout }: End, beside: Beside): Promise<void> {
+  const { status, pace, say } = mirror;
+  const fence = status.revision;
+  beside(lookout.run());
+  // The renewals come last: leases may run out while any call waits for the target.
+  const isWritten = (await checkTargetRevision(mirror)) > fence;
   await leases.renewAll();
-  if ((await checkTargetRevision(mirror)) > fence) {
+  await until(mirror, () => leases.areLive() && lookout.isQuietFor(0));
+  if (isWritten) {
     say(`Warning: clients have written to the target already, after revision ${fence}`);
   }
-  const seconds = status.shortestLeaseSeconds;
-  say(`The old servers have stopped at revision ${fence}: switch the clients${seconds === undefined ? "" : ` within ${seconds} s`}`);
+  const inTime = (): string => (status.shortestLeaseSeconds === undefined ? "" : ` within ${status.shortestLeaseSeconds} s`);
+  say(`The old servers have stopped at revision ${fence}: switch the clients${inTime()}`);
+
+  lookout.prolong();
+  await until(mirror, () => lookout.isQuietFor(pace.restartMs));
+  await Promise.race([leases.renewAll(), until(mirror, () => lookout.isTakenOver)]);
+  await until(mirror, () => (leases.areLive() || lookout.isTakenOver) && lookout.isQuietFor(pace.restartMs));
+  say(`The old servers have stayed down for ${pace.restartMs / 1000} s: if you have not yet, switch the clients${inTime()}`);
 }
 
 /** Sets the revision from which the mirror goes on, and gives the source's cluster id. */

@@ -4,7 +4,7 @@ import type { Feed } from "./feed.js";
 import { readFence } from "./fence.js";
 import type { Leases } from "./leases.js";
 import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
-import { findServers, lookAt, type OldServer, type Sighting } from "./old-servers.js";
+import { describe, findServers, lookAt, type OldServer, type Sighting } from "./old-servers.js";
 import { stop } from "./stops.js";
 
 const FENCED_CHECK_MS = 250;
@@ -68,12 +68,12 @@ export class Handover {
     this.servedAt = clock.steadyMs();
   }
 
-  /** Resolves when all members have stopped, and none can have taken a write above `fence`. */
-  async awaitEnd(fence: number, feed: Feed, leases: Leases): Promise<void> {
-    const { target, clock, say } = this.mirror;
+  /** Gives the members when all have stopped, and none can have taken a write above `fence`. */
+  async awaitEnd(fence: number, feed: Feed, leases: Leases): Promise<readonly OldServer[]> {
+    const { source, target, clock, say } = this.mirror;
     let [reportAt, reported, targetRevision] = [clock.steadyMs() + REPORT_MS, "", fence];
     // Apart from the loop, so that a slow target does not take the source out of sight.
-    every(GLANCE_MS, this.mirror, async () => {
+    every(GLANCE_MS, source.context, async () => {
       targetRevision = await target.revision();
     }).catch(() => "the regular check of the target meets the same failure");
     for (; ; await pause(GLANCE_MS, this.mirror)) {
@@ -81,7 +81,7 @@ export class Handover {
       const sightings = await Promise.all(this.servers.map((server) => lookAt(this.mirror, server)));
       const left = sightings.filter(({ state }) => state !== "stopped");
       const names = left.map(describe).join(", ");
-      if (left.some(({ revision = 0 }) => revision > fence)) {
+      if (left.some(({ state, answer }) => state === "serves" && (answer?.revision ?? 0) > fence)) {
         throw stop("fence-lifted", `the source made a revision after its fence at ${fence}`);
       }
       const isInSight = this.keepsInSight(sightings, askedAt);
@@ -89,8 +89,9 @@ export class Handover {
         if (!isInSight) {
           throw stop("end-unseen", `the source was out of sight before it stopped, so it may have taken writes after revision ${fence}`);
         }
-        return;
+        return this.servers;
       }
+      leases.throwIfLapsed();
       if (isWritten) {
         await leases.renewAll(); // it throws if the write was an expiry
         throw stop("early-write", `the target was written after revision ${fence}, before the end of ${names}`);
@@ -116,8 +117,4 @@ export class Handover {
     this.seenAt = isInSight ? now : this.seenAt;
     return isInSight;
   }
-}
-
-function describe({ name, address, state }: Sighting): string {
-  return `${name}${address === undefined ? "" : ` at ${address}`} (${state})`;
 }

@@ -5,7 +5,7 @@ import { hexId } from "../tools/inventory.js";
 import type { Change } from "./feed.js";
 import { type Mirror, pause } from "./mirror.js";
 import type { Side } from "./side.js";
-import { stop } from "./stops.js";
+import { REMEDIES, stop } from "./stops.js";
 
 /** For a lease that had ended when the source was asked. The deletion of its keys is on its way. */
 const GONE_TTL_SECONDS = 60;
@@ -50,7 +50,6 @@ export class Leases {
 
   /** Renews each lease after a third of its time, the most urgent first. */
   async keepAlive(): Promise<never> {
-    const endOf = ({ ttl, renewedAt }: Held, share = 1): number => renewedAt + ttl * 1000 * share;
     for (;;) {
       const [now, all] = [this.mirror.clock.steadyMs(), [...this.held.values()]];
       this.mirror.status.shortestLeaseSeconds = all.reduce<number | undefined>((min, { ttl }) => Math.min(min ?? ttl, ttl), undefined);
@@ -66,8 +65,21 @@ export class Leases {
       [...this.held.values()].sort((a, b) => b.ttl - a.ttl),
       (lease) => this.renew(lease),
     );
+    this.throwIfLapsed();
+  }
+
+  /** Whether each lease is known to have half of its time left. Throws if one has run out. */
+  areLive(): boolean {
+    this.throwIfLapsed();
+    const nowMs = this.mirror.clock.steadyMs();
+    return [...this.held.values()].every((lease) => endOf(lease, 1 / 2) > nowMs);
+  }
+
+  throwIfLapsed(): void {
     if (this.lapsed !== undefined) {
-      throw stop("target-written", `the lease ${hexId(this.lapsed)} ran out in the target before the mirror could renew it`);
+      const error = stop("target-written", `the lease ${hexId(this.lapsed)} ran out in the target before the mirror could renew it`);
+      const hint = `if you have switched the clients, leave them there: only this lease and its keys are lost\nIf not, take ${REMEDIES["not-a-copy"]}`;
+      throw this.mirror.status.hasSourceStopped ? error.with({ hint }) : error;
     }
   }
 
@@ -158,7 +170,7 @@ export class Leases {
       lease.renewedAt = sentAt;
     } else if (this.held.get(id) === lease) {
       this.held.delete(id);
-      this.lapsed = this.mirror.clock.steadyMs() >= lease.renewedAt + lease.ttl * 1000 ? id : this.lapsed;
+      this.lapsed = this.mirror.clock.steadyMs() >= endOf(lease) ? id : this.lapsed;
     }
   }
 
@@ -166,6 +178,11 @@ export class Leases {
     const [there, here] = [wanted.get(id), this.held.get(id)?.ttl].map((ttl) => (ttl === undefined ? "is absent" : `has ${ttl} s`));
     return stop("lease-differs", `the lease ${hexId(id)} ${there} in the source, and ${here} in the target`);
   }
+}
+
+/** When this share of the lease's time has passed since its renewal. */
+function endOf({ ttl, renewedAt }: Held, share = 1): number {
+  return renewedAt + ttl * 1000 * share;
 }
 
 /** An etcd lists the leases that it has applied, without asking its leader. */

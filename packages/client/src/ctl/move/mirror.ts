@@ -14,6 +14,8 @@ export const PACE = {
   lostAnswerMs: 8000,
   /** The fenced source may be out of sight for this long before it ends. */
   unseenMsMax: 3000,
+  /** How long the old servers must stay down. systemd and Docker restart after 100 ms, and our own unit after 1 s. */
+  restartMs: 3000,
 };
 
 export type Mirror = Pick<Ports, "clock" | "knock"> & {
@@ -38,6 +40,13 @@ export const CHECK_MS = 1000;
 export async function pause(ms: number, { clock, signal }: Waiter, subscribe?: (wake: () => void) => void): Promise<void> {
   await waitFor({ endsAt: clock.steadyMs() + ms, signal, clock }, subscribe);
   signal.throwIfAborted();
+}
+
+/** Resolves at once if the condition is met, and otherwise soon after it is. */
+export async function until(waiter: Waiter, isMet: () => boolean): Promise<void> {
+  while (!isMet()) {
+    await pause(GLANCE_MS / 2, waiter);
+  }
 }
 
 /** Runs `work` after each pause, until it throws or `signal` aborts. */

@@ -3,7 +3,7 @@
  * it has stopped only if its own address now refuses connections.
  */
 import { parseAddress } from "../../../../../src/base/address.js";
-import { Cluster } from "../../wire/etcd.js";
+import { Cluster, type ResponseHeader } from "../../wire/etcd.js";
 import { printable } from "../output/text.js";
 import type { Mirror } from "./mirror.js";
 import { ANSWER_MS, type Side } from "./side.js";
@@ -19,10 +19,10 @@ export type OldServer = {
   readonly address: string | undefined;
   readonly peers: readonly string[];
 };
-/** `closing`: it takes no new clients, but may still serve the watches and renewals of others. */
+/** `closing`: it takes no new clients, but may still serve the watches and renewals of others. `answer`: of whoever is there. */
 export type Sighting = OldServer & {
-  readonly state: "serves" | "closing" | "stopped" | "silent" | "never reached";
-  readonly revision?: number;
+  readonly state: "serves" | "closing" | "stopped" | "silent" | "another server answers" | "never reached";
+  readonly answer?: ResponseHeader;
 };
 
 /** All members, each with its advertised address or else a given one. A member that is down keeps its address from `known`. */
@@ -51,8 +51,8 @@ export async function lookAt({ source, knock }: Mirror, server: OldServer): Prom
     return { ...server, state: "never reached" };
   }
   const answer = await source.headerAt(address);
-  if (answer?.memberId === id) {
-    return { ...server, state: "serves", revision: answer.revision };
+  if (answer !== undefined) {
+    return { ...server, state: answer.memberId === id ? "serves" : "another server answers", answer };
   }
   if ((await knock(address, ANSWER_MS)) !== "refused") {
     return { ...server, state: "silent" };
@@ -60,6 +60,10 @@ export async function lookAt({ source, knock }: Mirror, server: OldServer): Prom
   // An etcd that is told to stop closes the port for clients first, and that for peers last.
   const ports = await Promise.all(peers.map((peer) => knock(peer, PEER_ANSWER_MS)));
   return { ...server, state: ports.includes("open") ? "closing" : "stopped" };
+}
+
+export function describe({ name, address, state }: Sighting): string {
+  return `${name}${address === undefined ? "" : ` at ${address}`} (${state})`;
 }
 
 function addressesOf(urls: readonly string[]): string[] {

@@ -21,10 +21,11 @@ type Context = Pick<Mirror, "clock" | "signal" | "say">;
 export class Side {
   readonly name: "source" | "target";
   readonly caller: Calls;
+  /** Its signal aborts when the mirror no longer needs this store. */
+  readonly context: Context;
   /** Its failures are expected, and get no warning. */
   isLeaving = false;
   private readonly cluster: StorePort["cluster"];
-  private readonly context: Context;
   private warnAt = 0;
 
   constructor(name: Side["name"], { caller, cluster }: StorePort, context: Context) {
@@ -35,13 +36,15 @@ export class Side {
   }
 
   /** Repeats `work` until it succeeds, or the mirror ends. */
-  insist<T>(work: (caller: Calls) => Promise<T>): Promise<T> {
+  async insist<T>(work: (caller: Calls) => Promise<T>): Promise<T> {
     const { signal, clock } = this.context;
-    return insist(
+    const result = await insist(
       () => work(this.caller),
       { endsAt: NEVER, signal, clock },
       (error) => this.bear(error),
     );
+    signal.throwIfAborted();
+    return result;
   }
 
   /** As `insist`, for calls that must all go to one server. */

@@ -10,6 +10,8 @@ export type MirrorStatus = {
   fence?: number;
   /** The stores were found identical at the fence. From then on the mirror only renews leases. */
   isIdentical: boolean;
+  /** All old servers were seen to stop. */
+  hasSourceStopped: boolean;
   shortestLeaseSeconds?: number | undefined;
   /** When the source last showed a revision that the target has by now, on the steady clock. Undefined until there is one. */
   inStepMs?: number | undefined;
@@ -18,7 +20,7 @@ export type MirrorStatus = {
 };
 
 export function newMirrorStatus(): MirrorStatus {
-  return { sourceRevision: 0, revision: 0, isIdentical: false, comparedMs: 0 };
+  return { sourceRevision: 0, revision: 0, isIdentical: false, hasSourceStopped: false, comparedMs: 0 };
 }
 
 export function statusLine({ sourceRevision, revision, shortestLeaseSeconds: seconds }: MirrorStatus): string {
@@ -26,7 +28,10 @@ export function statusLine({ sourceRevision, revision, shortestLeaseSeconds: sec
 }
 
 /** What holds if the mirror ends now. */
-export function standingOf({ revision, isIdentical }: MirrorStatus): string {
+export function standingOf({ revision, isIdentical, hasSourceStopped }: MirrorStatus): string {
+  if (hasSourceStopped) {
+    return `the old servers stopped at revision ${revision}, but were not seen to stay down`;
+  }
   if (isIdentical) {
     return `the stores were identical at revision ${revision}, but the old servers were not seen to stop`;
   }

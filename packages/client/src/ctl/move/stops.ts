@@ -3,6 +3,8 @@ import { CliError, EXIT } from "../frame/errors.js";
 
 const ANEW = "a new snapshot of the source: restore the target from it, and start the mirror again";
 const AGAIN = "start the mirror again\nIf a lease has run out in the target by then, it needs a new snapshot.";
+const STAKES = "While it runs, its clients read stale values, and keep locks that the new cluster gives to others.";
+const SWITCH = "Then switch the clients, if you have not, before the shortest lease runs out.";
 
 /** By the name that the error shows. */
 export const REMEDIES = {
@@ -26,6 +28,8 @@ export const REMEDIES = {
   "fence-lifted": `keep the clients on the source, and ${AGAIN}`,
   "early-write": `if you have switched the clients, stop every old server now: they serve stale reads, and renew locks\nIf not, lift the fence, and take ${ANEW}`,
   "end-unseen": `keep clients off the target, start the old servers, and ${AGAIN}`,
+  "old-server-back": `stop it now through its service manager, and keep it from starting, as with systemctl disable --now\n${STAKES}\n${SWITCH}`,
+  "end-unclear": `make sure yourself that it is down, and stays down\n${STAKES}\n${SWITCH}`,
   interrupted: "start the mirror again before the shortest lease runs out, unless you have switched the clients",
 } as const;
 
