@@ -40,6 +40,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }} found its newest base damaged."
           description: It saves another. Run `synod archive verify`, and find out what damaged the bucket.
+      - alert: SynodArchiveKeepsMore
+        expr: max without (instance, pod) (synod_archive_kept_timelines > 0 or synod_archive_keep_seconds == 0)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive of {{ $labels.job }} takes space that only you can free."
+          description: It keeps an ended timeline, or stores no --keep. `synod archive list` says which, and names the flag.
   # Under systemd these read what synod-archive-verify.service leaves for the node exporter; in Kubernetes, kube-state-metrics.
   - name: synod-archive-verify
     rules:

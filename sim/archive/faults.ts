@@ -60,9 +60,9 @@ async function replaceCluster(stage: Stage, history: History): Promise<void> {
   }
   assert.ok(![...stage.owners.values()].includes(history), "another history is recorded only at the operator's word");
   const hint = errors[0] instanceof CliError ? (errors[0].hint ?? "") : "";
-  const [, flag, value] = /^--(new-cluster|end-timeline) (\S+)/.exec(hint) ?? assert.fail(`no remedy in: ${errors[0]}`);
+  const [, newCluster] = /^--new-cluster (\S+)/.exec(hint) ?? assert.fail(`no remedy in: ${errors[0]}`);
   // The flag stays, as in a chart's values. It must not let the next history in.
-  stage.flags = { ...stage.flags, [flag === "new-cluster" ? "newCluster" : "endTimeline"]: value };
+  stage.flags = { ...stage.flags, newCluster };
   stage.start();
 }
 

@@ -6,7 +6,7 @@ import type { SimCluster } from "./cluster.js";
 import type { History } from "./history.js";
 import type { World } from "./world.js";
 
-export type Flags = Pick<RunOptions, "everyMs" | "baseEveryMs" | "keepMs" | "sizes" | "recipients" | "newCluster" | "endTimeline"> & {
+export type Flags = Pick<RunOptions, "everyMs" | "baseEveryMs" | "keepMs" | "sizes" | "recipients" | "newCluster" | "endTimelines"> & {
   readonly hasLogin: boolean;
 };
 

@@ -49,6 +49,7 @@ export class Stage {
     this.archivers = world.chance(0.25) ? 2 : 1;
     this.flags = {
       ...{ everyMs: world.pick([5000, 10_000, 30_000]), baseEveryMs: world.pick([8, 25]) * MINUTE_MS, recipients: [], hasLogin: true },
+      endTimelines: [],
       keepMs: world.pick([15, 30, Number.POSITIVE_INFINITY]) * MINUTE_MS,
       sizes: { objectBytes: world.pick([6000, 30_000, 2 ** 20]), logBytesMin: world.pick([1, 2 ** 20]) },
     };

@@ -59,7 +59,15 @@ async function stageFor(servers: Servers, t: TestContext) {
       const [caller, ending, quiet] = [new Caller([servers.endpoint(0)], { timeoutMs: 60_000 }), new AbortController(), () => {}];
       const inside = new Archiver({
         ...{ cluster: etcdCluster(caller), clock: new NodeClock(), random: new NodeRandom() },
-        ...{ bucket: await openBucket(url), recipients: [], stop: ending.signal, note: quiet, warn: quiet, onProgress: quiet },
+        ...{
+          bucket: await openBucket(url),
+          recipients: [],
+          endTimelines: [],
+          stop: ending.signal,
+          note: quiet,
+          warn: quiet,
+          onProgress: quiet,
+        },
         ...{ everyMs: 20, baseEveryMs: HOUR_MS, keepMs: HOUR_MS, ...changes },
       });
       const running = inside.run().catch(() => "a stop may leave work undone");
@@ -167,6 +175,27 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     await archiver.end("SIGKILL");
     assert.deepEqual((await stage.extract()).lines, await stage.live());
     assert.equal(readFileSync(notes, "utf8"), "mine");
+    assert.match(archiver.log, /keeps 1 ms, in place of 7 d\..*Deleting timeline 000001-\S+ before its base at revision/s);
+  },
+
+  async "retention keeps to the stored --keep when the flag is left out"(stage) {
+    const { archiver, url } = stage;
+    const list = async () => JSON.parse((await synod(["archive", "list", url, "-w", "json"])).stdout);
+    await stage.record("--keep=forever");
+    archiver.start("--base-every=300ms");
+    await until("several bases", async () => ((await stage.timelines())[0]?.bases.length ?? 0) > 2 || null);
+    assert.equal(await archiver.metric("keep_seconds"), Number.POSITIVE_INFINITY);
+    await archiver.end("SIGKILL");
+    assert.deepEqual((await list()).retention, { keepMs: "forever", keptTimelines: [] });
+    await stage.record("--keep=30d");
+    const { retention, timelines } = await list();
+    const second = timelines[0].spans[0].bases[1];
+    assert.equal(retention.next.beforeRevision, second.revision);
+    assert.ok(Date.parse(retention.next.notBefore) >= Date.parse(second.time) + 30 * 24 * HOUR_MS);
+    assert.match(
+      (await synod(["archive", "list", url])).stdout,
+      /keeps 30 d\. Next to expire, not before \S+: timeline 000001-\S+ before revision/,
+    );
   },
 
   async "retention clears away bases that fail, and makes room on a full disk"(stage) {
@@ -239,8 +268,8 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
       }
       const word = [`--new-cluster=${header.cluster_id}`];
       if (life !== "first" && ids.has(header.cluster_id)) {
-        await stage.refused(128, /but another history: the cluster has other writes.*\ntry: --end-timeline 00000/, ...word);
-        word.push(`--end-timeline=${(await stage.timelines()).at(-1)?.name}`);
+        await stage.refused(128, /but another history: the cluster has other writes.*\ntry: --new-cluster 00000/, ...word);
+        word.push(`--${life === "second" ? "new-cluster" : "end-timeline"}=${(await stage.timelines()).at(-1)?.name}`);
       }
       ids.add(header.cluster_id);
       await stage.record(...word);
@@ -278,10 +307,10 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     await stage.record();
     await restore(servers, backup.file);
     await until("a read", stage.live);
-    await stage.refused(128, servers.kind === "etcd" ? /has older users and roles.*\ntry: --end-timeline/ : /is the archive of/);
+    await stage.refused(128, servers.kind === "etcd" ? /has older users and roles.*\ntry: --new-cluster 000001-/ : /is the archive of/);
   },
 
-  async "what could not be compared outlasts --keep until the operator's word"(stage) {
+  async "an ended timeline outlasts --keep until the operator names it"(stage) {
     const { archiver, put } = stage;
     await put("real data");
     await stage.record();
@@ -292,7 +321,9 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     const [, name] = await until("the warning", () => /is kept beyond --keep.* add --end-timeline (\S+)\./.exec(archiver.log));
     assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
     assert.deepEqual((await stage.extract("--timeline=1")).lines, real);
-    archiver.start(...flags, `--end-timeline=${name}`);
+    assert.match((await synod(["archive", "list", stage.url])).stdout, new RegExp(`timeline ${name} is kept until --end-timeline`));
+    await stage.refused(128, /--end-timeline is 'nonsense'/, ...flags, "--end-timeline=nonsense");
+    archiver.start(...flags, "--end-timeline=1");
     await until("the old timeline to go", async () => (await stage.timelines()).every((timeline) => timeline.name !== name) || null);
   },
 

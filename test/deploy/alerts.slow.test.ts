@@ -128,6 +128,11 @@ test("a damaged base is reported for an hour, also if it was found before the fi
   await check("0x9 _x10 1x9", { quiet: [0, 9, 27], firing: [20] });
 });
 
+test("an archive that keeps an ended timeline, or stores no --keep, is reported", { skip }, async () => {
+  const series = { synod_archive_kept_timelines: "0 1 1 0 0 0 0", synod_archive_keep_seconds: "9 9 9 Inf 0 0 9" };
+  await judgeAlert("SynodArchiveKeepsMore", series, { quiet: [0, 1, 3, 4, 6], firing: [2, 5] }, 60);
+});
+
 test("under systemd, a verify that fails or no longer runs is reported", { skip }, async () => {
   const [failed, success] = ["synod_archive_verify_failed", "synod_archive_verify_success_timestamp_seconds"];
   await judgeAlert("SynodArchiveVerifyFailed", { [failed]: "0 0 1 1 0" }, { quiet: [1, 4], firing: [3] }, 5);

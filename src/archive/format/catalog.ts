@@ -3,7 +3,7 @@ import { CliError, EXIT } from "#client";
 import type { Bucket } from "../bucket/bucket.js";
 import { type Base, BaseList, type Manifests, recordedMsOf } from "./bases.js";
 import { type Era, LogIndex, logPages, partsIn, type Run } from "./log-index.js";
-import { HEAD, isTimeline, parseName, parseTimeline, rivalName } from "./names.js";
+import { expireName, HEAD, isTimeline, parseKeep, parseName, parseTimeline, rivalName } from "./names.js";
 import { type HeadHeader, NewerFormat, readIfWhole } from "./object.js";
 
 export const NEWER_RELEASE = "the release of Synod that wrote the archive, or a later one";
@@ -40,6 +40,10 @@ export type Catalog = {
   readonly head: HeadHeader | undefined;
   /** Oldest first. One that only the head names is among them. */
   readonly timelines: readonly Timeline[];
+  /** Undefined if the archive stores no --keep. */
+  readonly keepMs: number | undefined;
+  /** The timelines whose last state the operator has let expire. */
+  readonly expiring: readonly string[];
   /** The names that no archiver writes. */
   readonly foreign: readonly string[];
 };
@@ -50,14 +54,14 @@ export async function readCatalog(bucket: Bucket): Promise<Catalog> {
   const head = await readHead(bucket);
   const found = new Map<string, { readonly bases: BaseList; readonly log: LogIndex }>();
   const open = (name: string) => found.get(name) ?? { bases: new BaseList(), log: new LogIndex(bucket, name) };
-  const foreign: string[] = [];
+  const others: string[] = [];
   for await (const page of bucket.pages("")) {
     for (const { name, size } of page) {
       const parsed = parseName(name);
       if (parsed !== undefined) {
         found.set(parsed.timeline, open(parsed.timeline));
-      } else if (name !== HEAD && name !== rivalName(name.split("/")[0] ?? "")) {
-        foreign.push(name);
+      } else {
+        others.push(name);
       }
       if (parsed !== undefined && parsed.kind !== "part") {
         open(parsed.timeline).bases.add(parsed, size);
@@ -73,7 +77,18 @@ export async function readCatalog(bucket: Bucket): Promise<Catalog> {
     const { bases, log } = open(name);
     timelines.push(timelineOf(name, await bases.read(bucket), log, head));
   }
-  return { head, timelines, foreign };
+  return {
+    head,
+    timelines,
+    keepMs: others.flatMap((name) => parseKeep(name) ?? []).at(-1)?.keepMs,
+    expiring: timelines.flatMap(({ name }) => (others.includes(expireName(name)) ? name : [])),
+    foreign: others.filter(isForeign),
+  };
+}
+
+function isForeign(name: string): boolean {
+  const [folder = ""] = name.split("/");
+  return ![HEAD, rivalName(folder), expireName(folder)].includes(name) && parseKeep(name) === undefined;
 }
 
 /** The names of all timelines, oldest first. */

@@ -9,4 +9,5 @@ export const CAUSES: Readonly<Record<Cause, string>> = {
   users: "the cluster had older users and roles than the archive, as after a restore",
   "other-cluster": "a cluster with another id took over the archive",
   "other-history": "a cluster with the same id and another history took over the archive",
+  moved: "the cluster got a new id and kept its history, as in a move between etcd and Synod",
 };

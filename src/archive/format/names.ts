@@ -6,6 +6,8 @@
  *     TIMELINE/base/FIRST-LAST-TIME-WRITER/manifest    written last: without it the base does not count
  *     TIMELINE/log/FIRST-LAST-TIME-WRITER              a part of the log: whole revisions
  *     TIMELINE/rival                                   empty; a cluster with the same id and another history was refused
+ *     TIMELINE/expire                                  empty; the operator has let the last state of this timeline expire
+ *     keep/NUMBER-MILLISECONDS                         empty; a value of --keep, or `forever`. The last name counts
  *
  * A timeline is one history of one cluster, named NUMBER-CLUSTER-WRITER. Its number is one more than the highest that its archiver saw,
  * so no clock orders timelines. WRITER is drawn by each run of an archiver, so two of them never write the same name. It is drawn anew when
@@ -13,6 +15,10 @@
  */
 
 export const HEAD = "head";
+export const KEEP_FOLDER = "keep/";
+
+/** A value of --keep, which may be Infinity. The default has number 0, so it never replaces what a flag has stored. */
+export type StoredKeep = { readonly number: number; readonly keepMs: number };
 
 /** What the names of bases and parts have in common. */
 export type Extent = {
@@ -50,6 +56,25 @@ export function rivalName(timeline: string): string {
   return `${timeline}/rival`;
 }
 
+export function expireName(timeline: string): string {
+  return `${timeline}/expire`;
+}
+
+/** Of two values that were stored at once, the longer sorts last. */
+export function keepName({ number, keepMs }: StoredKeep): string {
+  return `${KEEP_FOLDER}${padded(number, 6)}-${keepMs > Number.MAX_SAFE_INTEGER ? "forever" : padded(Math.ceil(keepMs), 16)}`;
+}
+
+export function parseKeep(name: string): StoredKeep | undefined {
+  const [, number, ms] = /^keep\/(\d{6})-(?:(\d{16})|forever)$/.exec(name) ?? [];
+  return number === undefined ? undefined : { number: Number(number), keepMs: Number(ms ?? Number.POSITIVE_INFINITY) };
+}
+
+/** Whether a user's text is the name of `timeline`, or its number. */
+export function namesTimeline(text: string, timeline: string): boolean {
+  return text === timeline || Number(text) === parseTimeline(timeline).number;
+}
+
 export function parseTimeline(timeline: string): { readonly number: number; readonly clusterId: string } {
   const [number, clusterId = ""] = timeline.split("-");
   return { number: Number(number), clusterId };
@@ -68,7 +93,7 @@ export function manifestName(base: Extent): string {
   return `${base.timeline}/base/${stemOf(base)}/manifest`;
 }
 
-/** Undefined for `HEAD` and a rival, and for a name that no archiver writes. */
+/** Undefined for `HEAD` and the empty objects, and for a name that no archiver writes. */
 export function parseName(name: string): ParsedName | undefined {
   const [, timeline, folder, first, last, time = "", writer = "", leaf] = NAME.exec(name) ?? [];
   const timeMs = Date.parse(time.replace(/(....)(..)(..)T(..)(..)/, "$1-$2-$3T$4:$5:"));

@@ -25,7 +25,7 @@ const CHUNK_BYTES_MAX = 16 * 2 ** 20;
 export type Link = readonly [revision: number, digest: string];
 
 /** Why a timeline began: see `CAUSES`. */
-export type Cause = "empty" | "gap" | "damage" | "recipients" | "users" | "other-cluster" | "other-history";
+export type Cause = "empty" | "gap" | "damage" | "recipients" | "users" | "other-cluster" | "other-history" | "moved";
 
 /** At some moment between the two times the cluster had this revision, and this version of its users: see `usersVersion`. */
 export type UsersMark = readonly [revision: number, askedMs: number, answeredMs: number, version: number];

@@ -4,6 +4,7 @@ import { formatDuration } from "../../base/quantities.js";
 import { newestTimeline, type Span, type Timeline } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";
 import type { Part } from "../format/log-index.js";
+import { namesTimeline } from "../format/names.js";
 import type { Cause, UsersMark } from "../format/object.js";
 import type { Mark } from "../format/part.js";
 import { type AtTime, covers, revisionAt } from "./clock.js";
@@ -82,7 +83,7 @@ export function describeCause({ name }: Timeline, cause: Cause | undefined): str
 
 /** All timelines, or those that `name` stands for. */
 export function timelinesNamed({ catalog }: ArchiveReader, name: string | undefined): readonly Timeline[] {
-  const named = catalog.timelines.filter((one) => name === undefined || one.name === name || one.number === Number(name));
+  const named = catalog.timelines.filter((one) => name === undefined || namesTimeline(name, one.name));
   if (named.length === 0) {
     throw badArgument(`the archive has no timeline ${name}`, `--timeline ${catalog.timelines.at(-1)?.name}\n${SEE_LIST}`);
   }

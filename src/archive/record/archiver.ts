@@ -28,7 +28,8 @@ import { isRefusal, ObjectWriter } from "./object-writer.js";
 import { readCluster } from "./reading.js";
 import { Recording, type RecordingOptions } from "./recording.js";
 import { Retention } from "./retention.js";
-import { type Findings, findStart, OtherHistory, type Start, type StartOptions } from "./start.js";
+import { checkEndTimelines, putOnce, RetentionRules, type RulesOptions } from "./retention-rules.js";
+import { admitsAfter, type Findings, findStart, OtherHistory, type Start, type StartOptions } from "./start.js";
 import { newStatus } from "./status.js";
 
 const PAUSE_MS = 500;
@@ -47,13 +48,12 @@ const NO_FINDINGS: Findings = { oldest: 0 };
 const SIZES = { objectBytes: 8 * 2 ** 20, logBytesMin: 256 * 2 ** 20 };
 
 export type RunOptions = StartOptions &
+  RulesOptions &
   Packing &
   Pick<RecordingOptions, "everyMs" | "baseEveryMs" | "stop" | "note" | "warn" | "onProgress"> & {
     readonly cluster: SourceCluster;
     readonly clock: Clock;
     readonly random: Random;
-    /** Infinity deletes nothing. */
-    readonly keepMs: number;
     readonly sizes?: typeof SIZES;
   };
 
@@ -70,11 +70,13 @@ export class Archiver {
   constructor(options: RunOptions) {
     const clock = new ArchiveClock(options.clock, options.random);
     const common = { ...options, ...(options.sizes ?? SIZES), clock, status: this.status, manifests: new Map(), verdicts: new Map() };
+    const rules = new RetentionRules(options);
     this.options = options;
     this.shared = {
       ...common,
+      rules,
       objects: new ObjectWriter(common),
-      retention: new Retention(common),
+      retention: new Retention({ ...common, rules }),
       ttlOf: (lease) => this.ttlOf(lease),
       reportOrThrow: (error) => this.reportOrThrow(error),
     };
@@ -153,7 +155,7 @@ export class Archiver {
     await clock.pause(mayBeInUse ? waitMs : 0, stop);
     const second = await this.look(source, first.cause === "damage");
     const timeline = second.uncompared?.name;
-    if (!mayBeInUse || timeline !== first.uncompared.name || endMsOf(second) === endMsOf(first) || this.options.endTimeline === timeline) {
+    if (!mayBeInUse || timeline !== first.uncompared.name || endMsOf(second) === endMsOf(first) || admitsAfter(timeline, this.options)) {
       return second;
     }
     if (second.cause === "gap") {
@@ -167,6 +169,7 @@ export class Archiver {
     const { bucket, clock, manifests } = this.shared;
     const head = await readHead(bucket);
     const names = await listTimelines(bucket, head);
+    checkEndTimelines(this.options.endTimelines, names);
     const newest = names.length === 0 ? undefined : await readTail(bucket, names.at(-1) as string, { head, manifests, isWhole });
     this.status.completeMs ||= newest?.spans.at(-1)?.lastMs ?? head?.completeMs ?? 0;
     return await findStart({ names, newest }, await readCluster(source, clock), { ...this.options, ...this.findings });
@@ -206,11 +209,10 @@ export class Archiver {
   /** Leaves a note in the archive, because the difference may be compacted away before the next start. */
   private async refuse({ timeline, message }: OtherHistory): Promise<CliError> {
     const { bucket, warn } = this.options;
-    const note = async () => (await bucket.get(rivalName(timeline))) ?? (await bucket.put(rivalName(timeline), new Uint8Array()));
-    await note().catch((error) => warn(`${messageOf(error)}.`));
+    await putOnce(bucket, rivalName(timeline)).catch((error) => warn(`${messageOf(error)}.`));
     return badArgument(
       `these servers have the id of the cluster in ${bucket.url}, but another history: the cluster ${message}`,
-      `--end-timeline ${timeline}\nif it was restored or set up anew on purpose; the old history then expires after --keep\notherwise use another URL`,
+      `--new-cluster ${timeline}\nif it was restored or set up anew on purpose; the last state of that timeline is kept\notherwise use another URL`,
     );
   }
 

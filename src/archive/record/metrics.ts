@@ -4,7 +4,7 @@ import type { RunStatus } from "./status.js";
 
 /** The page for one scrape. */
 export function metricsText(status: Readonly<RunStatus>): string {
-  const { completeMs, revision, baseMs, writtenBytes, failures, damagedBases, timelines, timeline } = status;
+  const { completeMs, revision, baseMs, writtenBytes, failures, damagedBases, timelines, timeline, keepMs, keptTimelines } = status;
   // A time in the future comes from a wrong clock, and must not look like health.
   const lagMs = Math.abs(Date.now() - (completeMs || performance.timeOrigin));
   return metricsPage([
@@ -16,5 +16,7 @@ export function metricsText(status: Readonly<RunStatus>): string {
     ["synod_archive_timelines_total", timelines, "Timelines begun. Each but an archive's first follows a gap or a restore."],
     ["synod_archive_timeline", timeline, "The number of the timeline that is being written. Absent until it is known."],
     ["synod_archive_damaged_bases_total", damagedBases, "Bases that did not read back whole, with their log. Each is replaced."],
+    ["synod_archive_keep_seconds", keepMs && keepMs / 1000, "The archive's --keep. 0 if it stores none, so that nothing expires."],
+    ["synod_archive_kept_timelines", keptTimelines, "Ended timelines that are kept beyond --keep until --end-timeline names them."],
   ]);
 }

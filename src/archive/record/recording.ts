@@ -10,6 +10,7 @@ import { Follower } from "./follower.js";
 import { type LogOptions, LogWriter } from "./log-writer.js";
 import { readUsers } from "./reading.js";
 import type { Retention } from "./retention.js";
+import type { RetentionRules } from "./retention-rules.js";
 import { type BaseRules, type Job, nextStep, type RecordingState } from "./schedule.js";
 import type { Start } from "./start.js";
 
@@ -25,6 +26,7 @@ export type RecordingOptions = Omit<LogOptions, "askUsers"> &
   KeeperOptions &
   BaseRules & {
     readonly retention: Retention;
+    readonly rules: RetentionRules;
     readonly manifests: Manifests;
     readonly everyMs: number;
     readonly stop: AbortSignal;
@@ -98,8 +100,12 @@ export class Recording {
 
   /** Writes what the watch has delivered, and then the head. After a failure it may be called again. */
   async store(isLast = false): Promise<void> {
-    const { timeline, objects, status } = this.options;
+    const { timeline, objects, rules, status } = this.options;
+    if (!this.log.hasBegun) {
+      return;
+    }
     this.announce();
+    await rules.save(timeline, this.start.continued === undefined && this.start.cause === "empty");
     await this.log.flush(isLast);
     const [base, { revision }, { complete, totals }] = [this.bases.current, this.log.stored, this.log];
     if (base !== undefined && complete !== undefined) {
@@ -191,7 +197,7 @@ export class Recording {
       this.isSuperseded = newest > timeline && (await readBases(bucket, newest, manifests)).some(({ isFinished }) => isFinished);
       await this.bases.readBack(await this.chooseBase());
       // The true history is here, and goes on. A rival that still tries notes itself again.
-      if (this.log.hasBegun && (await bucket.get(rivalName(timeline))) !== undefined) {
+      if ((await bucket.get(rivalName(timeline))) !== undefined) {
         await bucket.delete(rivalName(timeline)).catch(() => "then a gap needs the operator's word");
       }
     });
@@ -233,7 +239,7 @@ export class Recording {
   private announce(): void {
     const { note, status, timeline } = this.options;
     const { continued, cause = "empty", links } = this.start;
-    if (this.isAnnounced || !this.log.hasBegun) {
+    if (this.isAnnounced) {
       return;
     }
     this.isAnnounced = true;

@@ -7,13 +7,19 @@ import { test } from "node:test";
 import { type Bucket, listAll } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
 import { openBucket } from "../bucket/open.js";
-import { manifestName, partName, pieceName, timelineName } from "../format/names.js";
-import { type Cause, encodeObject, type Header } from "../format/object.js";
+import { readCatalog } from "../format/catalog.js";
+import { expireName, keepName, manifestName, partName, pieceName, timelineName } from "../format/names.js";
+import { encodeObject, type Header } from "../format/object.js";
+import { keptTimelines, nextExpiry } from "../read/expiry.js";
 import { MemoryBucket } from "../testing/memory-bucket.js";
 import { Retention } from "./retention.js";
+import { checkEndTimelines, RetentionRules, type RulesOptions } from "./retention-rules.js";
+import { newStatus } from "./status.js";
 
 const HOUR_MS = 3_600_000;
 const NOW = 110;
+const KEEP_MS = (NOW - 100) * HOUR_MS;
+const FOREVER = Number.POSITIVE_INFINITY;
 const LOCKED = new BucketFailure("refused", "it is locked");
 
 /** A leading `-` marks what must be deleted. */
@@ -25,37 +31,39 @@ const CASES: Record<string, readonly string[]> = {
   "the last span stays, however old": ["base 1 5 5 10", "part 1 6 9 20", "part 2 30 35 105", "unfinished 2 31 31 105"],
   "a damaged base replaces none": ["base 1 5 5 10", "part 1 6 9 20", "damaged 1 9 9 30", "damaged 2 40 40 40"],
   "nor does one that the log does not complete": ["base 1 5 5 10", "part 1 6 9 20", "base 1 12 14 30"],
-  "a timeline goes once a later one reaches back to the cutoff": ["-base 1 5 5 10", "-part 1 6 9 20", "base 2 3 3 90"],
-  "and not before": ["base 1 5 5 10", "part 1 6 9 20", "base 2 3 3 101"],
-  "nor while it has later times": ["base 1 5 5 10", "part 1 6 9 102", "base 2 3 3 90"],
-  "the end of a timeline stays if the next one began without a comparison": [
+  "a named timeline goes once a later one reaches back to the cutoff": ["-base 1 5 5 10", "-part 1 6 9 20", "-named 1", "base 2 3 3 90"],
+  "and not before": ["base 1 5 5 10", "part 1 6 9 20", "named 1", "base 2 3 3 101"],
+  "nor while it has later times": ["base 1 5 5 10", "part 1 6 9 102", "named 1", "base 2 3 3 90"],
+  "an ended timeline keeps its last base and the log after it": [
     ...["-base 1 5 5 10", "-part 1 6 8 15", "base 1 9 9 20", "part 1 9 12 30"],
-    ...["base 2 30 30 90", "part 2 31 31 91 recipients"],
+    ...["base 2 30 30 90", "part 2 31 31 91"],
   ],
-  "of several such ends the first and the last stay, of those that have a base": [
-    ...["base 1 5 5 10", "-unfinished 2 6 6 15", "-base 3 7 7 20", "-part 3 8 8 21 damage", "base 4 20 20 30", "part 4 21 21 31 gap"],
-    ...["-part 5 25 25 40 gap", "base 6 30 30 90", "part 6 31 31 91 gap"],
+  "each of several ended timelines keeps its last state, if it has one": [
+    ...["base 1 5 5 10", "-unfinished 2 6 6 15", "base 3 7 7 20", "part 3 8 8 21", "base 4 20 20 30", "part 4 21 21 31"],
+    ...["-part 5 25 25 40", "base 6 30 30 90", "part 6 31 31 91"],
   ],
-  "none stays from before the operator let another history in": [
-    ...["-base 1 5 5 10", "-base 2 7 7 20", "-part 2 8 8 21 gap"],
-    ...["base 3 3 3 90", "part 3 4 4 91 other-history"],
-  ],
+  "to name a timeline lets no earlier one expire": ["base 1 5 5 10", "-base 2 7 7 20", "-named 2", "base 3 3 3 90"],
   "an unfinished base goes when nobody can still be writing it": ["base 1 5 5 10", "-unfinished 1 5 5 103", "unfinished 1 5 5 109"],
 };
 
-/** `line` is KIND TIMELINE FIRST LAST TIME, and for a part perhaps CAUSE. Resolves to the names. */
+const nameOf = (number: number) => timelineName(number, "c".repeat(16), "0".repeat(8));
+
+/** `line` is KIND TIMELINE FIRST LAST TIME. Resolves to the names. */
 async function write(bucket: Bucket, line: string): Promise<readonly string[]> {
   const [kind, ...numbers] = line.replace(/^-/, "").split(" ");
   const [number = 0, first = 0, last = 0, hours = 0] = numbers.map(Number);
-  const writer = "0".repeat(8);
-  const extent = { timeline: timelineName(number, "c".repeat(16), writer), first, last, timeMs: hours * HOUR_MS, writer };
+  const extent = { timeline: nameOf(number), first, last, timeMs: hours * HOUR_MS, writer: "0".repeat(8) };
   const put = async (name: string, header: Header): Promise<string> => {
     const { bytes, checksum } = await encodeObject(name, header);
     await bucket.put(name, bytes);
     return checksum;
   };
+  if (kind === "named") {
+    await bucket.put(expireName(extent.timeline), new Uint8Array());
+    return [expireName(extent.timeline)];
+  }
   if (kind === "part") {
-    await put(partName(extent), { kind, before: "", after: "", anchors: [], saltDigest: "", cause: numbers[4] as Cause | undefined });
+    await put(partName(extent), { kind, before: "", after: "", anchors: [], saltDigest: "" });
     return [partName(extent)];
   }
   const checksum = await put(pieceName(extent, 1), { kind: "piece" });
@@ -66,11 +74,27 @@ async function write(bucket: Bucket, line: string): Promise<readonly string[]> {
   return [pieceName(extent, 1), manifestName(extent)];
 }
 
-function apply(bucket: Bucket, { hours = NOW, recordedHours = NOW } = {}): Promise<void> {
+/** The retention of one run of an archiver. */
+function runWith(bucket: Bucket, flags: Partial<RulesOptions>, { hours = NOW, recordedHours = NOW } = {}) {
+  const [log, status]: [string[], ReturnType<typeof newStatus>] = [[], newStatus()];
   const clock = { now: () => ({ timeMs: hours * HOUR_MS, steadyMs: 0, writer: "" }), recordedMs: () => recordedHours * HOUR_MS };
-  const options = { bucket, clock, keepMs: (NOW - 100) * HOUR_MS, manifests: new Map(), verdicts: new Map(), warn: () => {} };
-  return new Retention(options).apply(new AbortController().signal);
+  const common = { bucket, note: (text: string) => log.push(text), warn: (text: string) => log.push(`Warning: ${text}`) };
+  const rules = new RetentionRules({ ...common, endTimelines: [], ...flags });
+  const retention = new Retention({ ...common, rules, clock, status, manifests: new Map(), verdicts: new Map() });
+  return { log, status, rules, apply: () => retention.apply(new AbortController().signal) };
 }
+
+function apply(bucket: Bucket, times = {}): Promise<void> {
+  return runWith(bucket, { keepMs: KEEP_MS }, times).apply();
+}
+
+async function archiveOf(...lines: readonly string[]): Promise<MemoryBucket> {
+  const bucket = new MemoryBucket();
+  await Promise.all(lines.map((line) => write(bucket, line)));
+  return bucket;
+}
+
+const basesOf = async (bucket: Bucket) => (await readCatalog(bucket)).timelines.flatMap(({ bases }) => bases.map(({ last }) => last));
 
 for (const [title, lines] of Object.entries(CASES)) {
   test(title, async (t) => {
@@ -110,4 +134,73 @@ test("a base expires only by both clocks", async () => {
   assert.equal(bucket.objects.size, 4);
   await apply(bucket, { hours: 1000, recordedHours: 1000 });
   assert.equal(bucket.objects.size, 2);
+});
+
+test("a run without --keep follows the stored value, which only a flag changes", async () => {
+  const bucket = await archiveOf("base 1 5 5 10", "base 1 6 6 50", "base 1 7 7 90");
+  const run = async (keepMs?: number) => {
+    const one = runWith(bucket, { keepMs }, { hours: 1000, recordedHours: 1000 });
+    await one.rules.save(nameOf(1), false);
+    await one.apply();
+    return one;
+  };
+  assert.match((await run()).log.join(), /^Warning: The archive stores no --keep/);
+  assert.deepEqual((await run(FOREVER)).log, ["The archive keeps everything."]);
+  assert.deepEqual((await run()).log, []);
+  assert.deepEqual(await basesOf(bucket), [5, 6, 7]);
+  const shorter = await run(930 * HOUR_MS);
+  assert.deepEqual(shorter.log, [
+    "The archive keeps 38 d 18 h, in place of everything.",
+    `Deleting timeline ${nameOf(1)} before its base at revision 6 of 1970-01-03T02:00:00.000Z, which is older than --keep (38 d 18 h).`,
+  ]);
+  assert.equal((await run()).status.keepMs, 930 * HOUR_MS);
+  await run(FOREVER);
+  await shorter.apply();
+  assert.equal(shorter.status.keepMs, FOREVER, "an archiver that still runs follows the later value");
+  assert.deepEqual([await basesOf(bucket), (await readCatalog(bucket)).foreign], [[6, 7], []]);
+});
+
+test("a new archive stores 7 days, unless another archiver stores a flag at that moment", async () => {
+  const [alone, shared] = [new MemoryBucket(), new MemoryBucket()];
+  await runWith(alone, {}).rules.save(nameOf(1), true);
+  assert.equal((await readCatalog(alone)).keepMs, 168 * HOUR_MS);
+  await Promise.all([undefined, HOUR_MS, 2 * HOUR_MS].map((keepMs) => runWith(shared, { keepMs }).rules.save(nameOf(1), true)));
+  assert.deepEqual([shared.objects.size, (await readCatalog(shared)).keepMs], [3, 2 * HOUR_MS]);
+});
+
+test("--end-timeline takes a name or a number, and the archive remembers it", async () => {
+  const bucket = await archiveOf("base 1 5 5 10", "base 2 6 6 20", "base 3 7 7 30", "base 4 8 8 90");
+  const naming = runWith(bucket, { keepMs: KEEP_MS, endTimelines: ["1", nameOf(3), "4"] });
+  await naming.rules.save(nameOf(4), false);
+  assert.match(naming.log.join(), /--end-timeline 4 names no timeline that has ended/);
+  const later = runWith(bucket, {});
+  await later.apply();
+  assert.deepEqual([await basesOf(bucket), later.status.keptTimelines], [[6, 8], 1]);
+  assert.deepEqual(later.log, [
+    `Warning: The last state of timeline ${nameOf(2)} is kept beyond --keep. To delete it, add --end-timeline ${nameOf(2)}.`,
+    ...[1, 3].map((number) => `Deleting all of timeline ${nameOf(number)}, which is older than --keep (10 h).`),
+  ]);
+});
+
+test("--end-timeline refuses what never was a timeline", () => {
+  checkEndTimelines(["1", "000002", nameOf(1)], [nameOf(2)]);
+  for (const text of ["nonsense", "0", "3", "1e0", nameOf(2).slice(0, -1)]) {
+    assert.throws(() => checkEndTimelines([text], [nameOf(2)]), { exitCode: 128, message: /has no such timeline/ }, text);
+  }
+});
+
+test("list announces each deletion for the hour at which retention makes it", async () => {
+  const bucket = await archiveOf("base 1 5 5 10", "base 1 6 6 20", "base 2 7 7 30", "named 2", "base 3 8 8 40", "base 3 9 9 50");
+  assert.equal(nextExpiry(await readCatalog(bucket)), undefined);
+  await bucket.put(keepName({ number: 1, keepMs: KEEP_MS }), new Uint8Array());
+  const left: number[][] = [];
+  for (let next = nextExpiry(await readCatalog(bucket)); next !== undefined; next = nextExpiry(await readCatalog(bucket))) {
+    for (const hours of [next.atMs / HOUR_MS - 1, next.atMs / HOUR_MS]) {
+      await runWith(bucket, {}, { hours, recordedHours: hours }).apply();
+      left.push(await basesOf(bucket));
+    }
+    assert.notDeepEqual(left.at(-1), left.at(-2));
+  }
+  assert.deepEqual(left.map(String), ["5,6,7,8,9", "6,7,8,9", "6,7,8,9", "6,8,9", "6,8,9", "6,9"]);
+  assert.deepEqual(keptTimelines(await readCatalog(bucket)), [nameOf(1)]);
 });

@@ -1,37 +1,51 @@
 /**
- * Deletes what is not needed to restore any time after a cutoff. It takes only names that an archiver writes, and lets go of a base only
- * for a later one that it has read back whole. It goes through the log page by page.
+ * Deletes what is not needed to restore any time within --keep, and the last state of an ended timeline only if the operator has named
+ * it. It takes only names that an archiver writes, and lets go of a base only for a later one that it has read back whole.
  */
+import { formatDuration } from "../../base/quantities.js";
+import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
-import { type Base, objectsOf, recordedMsOf } from "../format/bases.js";
+import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/bases.js";
 import { listTimelines, readBases, readTail, type Timeline } from "../format/catalog.js";
 import { logParts } from "../format/log-index.js";
-import { rivalName } from "../format/names.js";
+import { expireName, rivalName } from "../format/names.js";
 import type { BaseVerdicts } from "./base-keeper.js";
 import type { ArchiveClock } from "./clock.js";
 import { isRefusal } from "./object-writer.js";
 import { logReaches, readsBack } from "./read-back.js";
-import { type UnconfirmedOptions, unconfirmedEnds } from "./unconfirmed.js";
+import type { RetentionRules } from "./retention-rules.js";
+import type { RunStatus } from "./status.js";
 
 /** A base that has had no manifest for this long has lost its archiver. */
 const ABANDONED_MS = 6 * 3_600_000;
 
-export type RetentionOptions = UnconfirmedOptions & {
-  /** Infinity deletes nothing. */
-  readonly keepMs: number;
+export type RetentionOptions = {
+  readonly bucket: Bucket;
+  readonly rules: RetentionRules;
   readonly clock: Pick<ArchiveClock, "now" | "recordedMs">;
+  readonly manifests: Manifests;
   readonly verdicts: BaseVerdicts;
+  readonly status: RunStatus;
+  readonly note: (text: string) => void;
   readonly warn: (text: string) => void;
 };
 
 type Names = AsyncIterable<string> | readonly string[];
 
+/** `what` follows the word "Deleting" in the log. */
+type Deletion = { readonly what: string; readonly lists: readonly Names[] };
+
+/** `expired` has the oldest first. `kept` has the timelines that would expire if the operator named them. */
+type Plan = { readonly expired: readonly Deletion[]; readonly abandoned: readonly Deletion[]; readonly kept: readonly string[] };
+
+const NO_PLAN: Plan = { expired: [], abandoned: [], kept: [] };
+
 export class Retention {
   private readonly options: RetentionOptions;
   /** Whether an expired base can be restored, by its manifest. The verdict from the day when it was written is too old for that. */
   private readonly isWhole = new Map<string, boolean>();
-  /** The timelines of which it has said that they outlast `keepMs`. */
-  private readonly reported = new Set<string>();
+  /** The warnings, and the deletions that are not finished. Each is logged once. */
+  private readonly logged = new Set<string>();
 
   constructor(options: RetentionOptions) {
     this.options = options;
@@ -39,40 +53,16 @@ export class Retention {
 
   /** An interruption leaves no hole in what can be restored. */
   async apply(signal: AbortSignal): Promise<void> {
-    const { bucket, clock, keepMs, manifests, verdicts } = this.options;
-    if (keepMs === Number.POSITIVE_INFINITY) {
-      return;
+    const { rules, status, warn } = this.options;
+    const keepMs = await rules.keepMs();
+    if (keepMs === undefined) {
+      this.logOnce(warn, "The archive stores no --keep, so nothing is deleted. Give it once, such as --keep 7d or --keep forever.");
     }
-    const now = { timeMs: clock.now().timeMs, recordedMs: clock.recordedMs() };
-    const isAbandoned = ({ isFinished, manifest, timeMs }: Base): boolean =>
-      !isFinished && (verdicts.has(manifest) ? verdicts.get(manifest) === "given-up" : now.timeMs - timeMs > ABANDONED_MS);
-    const [expired, abandoned]: [Names[], Names[]] = [[], []];
-    let isReplaced = false;
-    const names = await listTimelines(bucket);
-    const unconfirmed = names.length > 1 ? await unconfirmedEnds(names, this.options) : [];
-    for (const name of names.toReversed()) {
-      const all = await readBases(bucket, name, manifests);
-      if (isReplaced && now.timeMs - lastMsOf(await readTail(bucket, name, { manifests })) >= keepMs) {
-        if (!unconfirmed.includes(name)) {
-          expired.unshift(all.flatMap(objectsOf), this.allParts(name), [rivalName(name)]);
-          continue;
-        }
-        this.reportKept(name);
-      }
-      const oldest = await this.newestWhole(
-        all.filter((base) => base.isFinished && hasExpired(base, now, keepMs)),
-        signal,
-      );
-      expired.unshift(
-        ...(oldest === undefined
-          ? []
-          : this.namesBefore(
-              oldest,
-              all.filter((base) => !isAbandoned(base)),
-            )),
-      );
-      abandoned.push(all.filter(isAbandoned).flatMap(objectsOf));
-      isReplaced ||= oldest !== undefined;
+    const { expired, abandoned, kept } =
+      keepMs === undefined || keepMs === Number.POSITIVE_INFINITY ? NO_PLAN : await this.plan(keepMs, signal);
+    Object.assign(status, { keepMs: keepMs ?? 0, keptTimelines: kept.length });
+    for (const name of kept) {
+      this.logOnce(warn, `The last state of timeline ${name} is kept beyond --keep. To delete it, add --end-timeline ${name}.`);
     }
     try {
       await this.deleteAll(expired, signal);
@@ -81,22 +71,60 @@ export class Retention {
     }
   }
 
-  private reportKept(timeline: string): void {
-    if (!this.reported.has(timeline)) {
-      this.reported.add(timeline);
-      this.options.warn(
-        `The end of timeline ${timeline} is kept beyond --keep, because nothing shows that the cluster still has its data. ` +
-          `If it has, add --end-timeline ${timeline}.`,
-      );
+  private async plan(keepMs: number, signal: AbortSignal): Promise<Plan> {
+    const { bucket, clock, manifests, rules, verdicts } = this.options;
+    const now = { timeMs: clock.now().timeMs, recordedMs: clock.recordedMs() };
+    const isAbandoned = ({ isFinished, manifest, timeMs }: Base): boolean =>
+      !isFinished && (verdicts.has(manifest) ? verdicts.get(manifest) === "given-up" : now.timeMs - timeMs > ABANDONED_MS);
+    const [expired, abandoned, kept]: [Deletion[], Deletion[], string[]] = [[], [], []];
+    const why = `which is older than --keep (${formatDuration(keepMs)})`;
+    let isReplaced = false;
+    for (const name of (await listTimelines(bucket)).toReversed()) {
+      const all = await readBases(bucket, name, manifests);
+      const finished = all.filter(({ isFinished }) => isFinished);
+      if (isReplaced && now.timeMs - lastMsOf(await readTail(bucket, name, { manifests })) >= keepMs) {
+        // Without a base it has no state to keep.
+        if (finished.length === 0 || (await rules.letsExpire(name))) {
+          const lists = [all.flatMap(objectsOf), this.allParts(name), [rivalName(name), expireName(name)]];
+          expired.unshift({ what: `all of timeline ${name}, ${why}`, lists });
+          continue;
+        }
+        kept.unshift(name);
+      }
+      const old = finished.filter((base) => hasExpired(base, now, keepMs));
+      const oldest = await this.newestWhole(old, signal);
+      if (oldest !== undefined) {
+        const others = all.filter((base) => !isAbandoned(base));
+        const what = `timeline ${name} before its base at revision ${oldest.last} of ${new Date(oldest.timeMs).toISOString()}, ${why}`;
+        expired.unshift({ what, lists: this.namesBefore(oldest, others) });
+        isReplaced = true;
+      }
+      for (const base of all.filter(isAbandoned)) {
+        abandoned.push({ what: `an unfinished base of timeline ${name}, at revision ${base.last}`, lists: [objectsOf(base)] });
+      }
+    }
+    return { expired, abandoned, kept };
+  }
+
+  private logOnce(log: (text: string) => void, text: string): void {
+    if (!this.logged.has(text)) {
+      this.logged.add(text);
+      log(text);
     }
   }
 
-  private async deleteAll(lists: readonly Names[], signal: AbortSignal): Promise<void> {
-    for (const names of lists) {
-      for await (const name of names) {
-        signal.throwIfAborted();
-        await this.delete(name);
+  /** The line comes first, so that a kill leaves no deletion without one. */
+  private async deleteAll(deletions: readonly Deletion[], signal: AbortSignal): Promise<void> {
+    for (const { what, lists } of deletions) {
+      const line = `Deleting ${what}.`;
+      for (const names of lists) {
+        for await (const name of names) {
+          signal.throwIfAborted();
+          this.logOnce(this.options.note, line);
+          await this.delete(name);
+        }
       }
+      this.logged.delete(line);
     }
   }
 

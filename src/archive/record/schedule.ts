@@ -42,10 +42,14 @@ export function nextStep(state: RecordingState, rules: BaseRules): Job | "stop" 
   if (state.isStopping) {
     return "stop";
   }
-  if (mayBegin("flush") && state.hasBegun) {
+  // Until then the cluster may be a stranger, whose flags must delete nothing.
+  if (!state.hasBegun) {
+    return undefined;
+  }
+  if (mayBegin("flush")) {
     return "flush";
   }
-  if (mayBegin("base") && state.hasBegun && state.isCaughtUp && state.isBucketUp && isBaseDue(state, rules)) {
+  if (mayBegin("base") && state.isCaughtUp && state.isBucketUp && isBaseDue(state, rules)) {
     return "base";
   }
   return mayBegin("survey") ? "survey" : undefined;

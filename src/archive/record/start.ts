@@ -11,6 +11,7 @@ import { type Cause, hasAuth, type PartHeader, readIfWhole, usersVersion } from 
 import { FIRST_DIGEST } from "../format/part.js";
 import { digestOf, type LogEnd, saltOf } from "./log-writer.js";
 import { hasOlderUsers, type Reading } from "./reading.js";
+import { isNamed } from "./retention-rules.js";
 
 /** A new timeline begins this many revisions early, so that there is something to compare even if the cluster then stays idle. */
 const LEAD_REVISIONS = 16;
@@ -46,11 +47,18 @@ export type Findings = {
 export type StartOptions = {
   readonly bucket: Bucket;
   readonly recipients: readonly string[];
-  /** The id of a cluster that may take over the archive of another, in hexadecimal or decimal. */
+  /**
+   * Admits another cluster or history: the cluster's id in hexadecimal or decimal, or the name of the timeline that it follows.
+   * A cluster that has the archive's id needs the name, which is of no use a second time if the flag stays.
+   */
   readonly newCluster?: string | undefined;
-  /** A timeline that a cluster with the same id and another history may end. Unlike an id, the name is of no use a second time. */
-  readonly endTimeline?: string | undefined;
+  /** To name a timeline that may expire also admits another history with the same id after it. */
+  readonly endTimelines: readonly string[];
 };
+
+export function admitsAfter(timeline: string, options: StartOptions): boolean {
+  return options.newCluster === timeline || isNamed(timeline, options);
+}
 
 /** What the archive has, read before the cluster. `newest` is the tail of the last of `names`. */
 export type Tail = { readonly names: readonly string[]; readonly newest: Timeline | undefined };
@@ -101,7 +109,7 @@ export async function findStart({ names, newest }: Tail, reading: Reading, optio
 async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster: Reading, options: StartOptions & Findings) {
   const { bucket } = options;
   if (timeline.clusterId !== cluster.clusterId) {
-    if (!namesCluster(options.newCluster, cluster.clusterId)) {
+    if (!namesCluster(options.newCluster, cluster.clusterId) && options.newCluster !== timeline.name) {
       throw badArgument(
         `${bucket.url} is the archive of cluster ${timeline.clusterId}, and these servers are cluster ${cluster.clusterId}`,
         `--new-cluster ${cluster.clusterId}\nif it replaces that cluster, as after a restore; otherwise use another URL`,
@@ -116,7 +124,7 @@ async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster
   const suspicion = isSuspect ? "cannot be compared with the archive, which has refused another history with this id before" : undefined;
   const seen = options.diverged?.timeline === timeline.name ? options.diverged.difference : undefined;
   const difference = wentBack ?? seen ?? suspicion;
-  if (difference !== undefined && options.endTimeline !== timeline.name) {
+  if (difference !== undefined && !admitsAfter(timeline.name, options)) {
     throw new OtherHistory(timeline.name, difference);
   }
   // An empty timeline has no revision at which the watch could find that out.

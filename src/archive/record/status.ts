@@ -11,8 +11,13 @@ export type RunStatus = {
   timelines: number;
   /** The number of the one that it writes. */
   timeline: number | undefined;
+  /** 0 if the archive stores no --keep. */
+  keepMs: number | undefined;
+  /** How many ended timelines are kept beyond --keep. */
+  keptTimelines: number;
 };
 
 export function newStatus(): RunStatus {
-  return { completeMs: 0, revision: 0, baseMs: 0, writtenBytes: 0, failures: 0, damagedBases: 0, timelines: 0, timeline: undefined };
+  const counts = { writtenBytes: 0, failures: 0, damagedBases: 0, timelines: 0, keptTimelines: 0 };
+  return { completeMs: 0, revision: 0, baseMs: 0, timeline: undefined, keepMs: undefined, ...counts };
 }

@@ -1,8 +1,9 @@
 /** `synod archive list`. Monitoring reads its exit status. */
 import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#client";
-import { newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
+import { type Catalog, newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
 import type { Cause } from "../../archive/format/object.js";
 import { repeatedTimes } from "../../archive/read/clock.js";
+import { formatKeep, keptTimelines, nextExpiry } from "../../archive/read/expiry.js";
 import { describeCause, isoTime } from "../../archive/read/point.js";
 import { type ArchiveReader, Damage, orDamage } from "../../archive/read/reader.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
@@ -29,13 +30,14 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
   const beginnings = timelines.flatMap((timeline, at) => (timeline.number > 1 ? describeCause(timeline, causes[at]) : []));
   const table = (): string => renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd();
   const result = {
-    simple: () => (spans.length === 0 ? [] : [table(), ...beginnings, ...(age ? [age] : [])]),
+    simple: () => (spans.length === 0 ? [] : [table(), ...beginnings, ...describeRetention(archive.catalog), ...(age ? [age] : [])]),
     json: () => ({
       url: archive.bucket.url,
       revision: newest?.last,
       ageMs,
       isStale,
       timelines: timelines.map((one, at) => ({ ...jsonOf(one), cause: causes[at] })),
+      retention: retentionJsonOf(archive.catalog),
       foreign,
     }),
   };
@@ -67,6 +69,29 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
 async function causeOf(archive: ArchiveReader, { log: { lastPart } }: Timeline): Promise<Cause | undefined> {
   const checked = lastPart && (await orDamage(archive.check(lastPart.name, "part")));
   return checked instanceof Damage ? undefined : checked?.header.cause;
+}
+
+function describeRetention(catalog: Catalog): readonly string[] {
+  const { keepMs } = catalog;
+  if (keepMs === undefined) {
+    return ["The archive stores no --keep, so nothing expires until synod archive run gets that flag."];
+  }
+  const next = nextExpiry(catalog);
+  const what = next?.before ? `timeline ${next.timeline} before revision ${next.before.last}` : `all of timeline ${next?.timeline}`;
+  const kept = Number.isFinite(keepMs) ? keptTimelines(catalog) : [];
+  return [
+    `The archive keeps ${formatKeep(keepMs)}.${next ? ` Next to expire, not before ${isoTime(next.atMs)}: ${what}.` : ""}`,
+    ...kept.map((name) => `The last state of timeline ${name} is kept until --end-timeline names it.`),
+  ];
+}
+
+function retentionJsonOf(catalog: Catalog): object {
+  const [{ keepMs }, next] = [catalog, nextExpiry(catalog)];
+  return {
+    keepMs: keepMs === Number.POSITIVE_INFINITY ? "forever" : keepMs,
+    next: next && { timeline: next.timeline, beforeRevision: next.before?.last, notBefore: isoTime(next.atMs) },
+    keptTimelines: keptTimelines(catalog),
+  };
 }
 
 /** With a row for the gap before it. */

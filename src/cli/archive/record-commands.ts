@@ -8,12 +8,12 @@ const run: Command = {
   args: URL_ARG,
   flags: {
     "--every <duration>": "how often to write the changes: about what a disaster can lose (default 10s)",
-    "--keep <duration>": "how far back a restore can go; forever deletes nothing (default 7d)",
+    "--keep <duration>": "how far back a restore can go, or forever; the archive stores it (a new one has 7d)",
     "--base-every <duration>": "how often to save a whole snapshot; sooner if the log outgrows it (default 24h)",
     "--recipient <keys...>": "encrypt to this public key of age (age1...); may be repeated",
     "--metrics <address>": "serve Prometheus metrics at HOST:PORT/metrics",
-    "--new-cluster <id>": "let this cluster take over the archive of another, as after a restore",
-    "--end-timeline <name>": "let another history with the same id follow this timeline, which then expires",
+    "--new-cluster <id>": "admit another cluster or history, as after a restore; the refusal prints the value",
+    "--end-timeline <names...>": "let the last state of this ended timeline expire after --keep; may be repeated",
   },
   notes: `It only reads from the cluster, as root if there are users. It waits for servers or a bucket that are down, and resumes
 after a crash. It exits on what waiting cannot mend, such as missing rights or another cluster's archive.

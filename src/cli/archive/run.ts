@@ -34,14 +34,10 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
   const settings = {
     everyMs,
     baseEveryMs: durationFlag(flags, "base-every") ?? DAY_MS,
-    keepMs: durationFlag(flags, "keep", { allowsForever: true }) ?? 7 * DAY_MS,
-    recipients: [flags["recipient"] ?? []].flat().flatMap((list) =>
-      String(list)
-        .split(",")
-        .map((one) => one.trim()),
-    ),
+    keepMs: durationFlag(flags, "keep", { allowsForever: true }),
+    recipients: listFlag(flags, "recipient"),
     newCluster: textFlag(flags, "newCluster"),
-    endTimeline: textFlag(flags, "endTimeline"),
+    endTimelines: listFlag(flags, "endTimeline").filter((text) => text !== ""),
   };
   const encrypt = settings.recipients.length === 0 ? undefined : await encryptTo(settings.recipients);
   const giveUp = new AbortController();
@@ -66,6 +62,15 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
     server?.close().closeAllConnections();
     await caller.close();
   }
+}
+
+/** The flag may be repeated, and take several values with commas. */
+function listFlag(flags: Flags, name: string): readonly string[] {
+  return [flags[name] ?? []].flat().flatMap((list) =>
+    String(list)
+      .split(",")
+      .map((one) => one.trim()),
+  );
 }
 
 function log(text: string): void {
