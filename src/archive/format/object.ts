@@ -27,7 +27,10 @@ export type Link = readonly [revision: number, digest: string];
 /** Why a timeline began: see `CAUSES`. */
 export type Cause = "empty" | "gap" | "damage" | "recipients" | "users" | "other-cluster" | "other-history" | "moved";
 
-/** At some moment between the two times the cluster had this revision, and this version of its users: see `usersVersion`. */
+/**
+ * At some moment between the two times the cluster had this revision, and this version of its users: see `usersVersion`.
+ * An archiver that is locked out gives the last revision that it has, which may be too low.
+ */
 export type UsersMark = readonly [revision: number, askedMs: number, answeredMs: number, version: number];
 
 /** Counts that an archiver takes over from the last part. Objects of 0.3.0 have none. */
@@ -49,6 +52,8 @@ export type PartHeader = {
   readonly saltDigest: string;
   readonly cause?: Cause | undefined;
   readonly totals?: Totals;
+  /** Every revision after `last` was written after this time, or 0 if none is known. Parts of 0.4.0 and earlier lack it. */
+  readonly completeMs?: number;
   /** The first and the last sight of each version, oldest first. They may lie before and after the part's revisions. */
   readonly users?: readonly UsersMark[];
   /** The archiver saw its clock jump by this much just before this part. */

@@ -171,7 +171,7 @@ export class Archiver {
     const names = await listTimelines(bucket, head);
     checkEndTimelines(this.options.endTimelines, names);
     const newest = names.length === 0 ? undefined : await readTail(bucket, names.at(-1) as string, { head, manifests, isWhole });
-    this.status.completeMs ||= newest?.spans.at(-1)?.lastMs ?? head?.completeMs ?? 0;
+    this.status.completeMs ||= head?.completeMs ?? 0;
     return await findStart({ names, newest }, await readCluster(source, clock), { ...this.options, ...this.findings });
   }
 

@@ -133,7 +133,7 @@ export class Follower {
     this.usersVersion = Math.max(this.usersVersion, users[3]);
     if (this.isVerified) {
       this.log.noteRead(revision, asked);
-      this.log.noteUsers(users);
+      this.log.noteUsers(users, asked);
       this.options.onRead();
     }
   }
@@ -168,10 +168,10 @@ export class Follower {
 
   /** A refusal means that authentication was turned on. No base may get those users, so the archive must at least tell that it lacks them. */
   private noteIfLockedOut(error: unknown): void {
-    const { timeMs } = this.options.clock.now();
+    const now = this.options.clock.now();
     if (hasCode(error, "permission-denied", "unauthenticated") && this.isVerified && !hasAuth(this.usersVersion)) {
       this.usersVersion++;
-      this.log.noteUsers([this.position, timeMs, timeMs, this.usersVersion]);
+      this.log.noteUsers([this.position, now.timeMs, now.timeMs, this.usersVersion], now);
     }
   }
 }

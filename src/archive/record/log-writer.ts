@@ -160,10 +160,12 @@ export class LogWriter {
     }
   }
 
-  noteUsers(mark: UsersMark): void {
-    this.now();
-    const isBetween = this.users.length > 1 && this.users.slice(-2).every(([, , , version]) => version === mark[3]);
-    this.users = [...(isBetween ? this.users.slice(0, -1) : this.users), mark];
+  /** As with a read, the times of a question from before a jump of the clock tell nothing. */
+  noteUsers(mark: UsersMark, asked: Moment): void {
+    if (asked.writer === this.now().writer) {
+      const isBetween = this.users.length > 1 && this.users.slice(-2).every(([, , , version]) => version === mark[3]);
+      this.users = [...(isBetween ? this.users.slice(0, -1) : this.users), mark];
+    }
   }
 
   /** Writes the parts that are complete. After a failure it may be called again. */
@@ -242,7 +244,8 @@ export class LogWriter {
       ...(clockStepMs !== undefined && { clockStepMs }),
     };
     const name = partName({ ...this.lastCut, timeline: options.timeline, first: draft.before[0] + 1, last });
-    const usersAfter = (users.at(-1)?.[0] ?? 0) < last ? options.askUsers() : undefined;
+    const byThisClock = (mark: UsersMark | undefined) => (options.clock.now().writer === now.writer ? mark : undefined);
+    const usersAfter = (users.at(-1)?.[0] ?? 0) < last ? options.askUsers().then(byThisClock) : undefined;
     this.queue.push({ ...draft, name, header, last, reads, usersAfter });
     this.draft = this.newDraft();
   }
@@ -259,7 +262,8 @@ export class LogWriter {
     const users = [...(part.header.users ?? []), ...(after !== undefined && after[0] >= part.last ? [after] : [])];
     const reads = part.reads.map(({ revision, timeMs }): Mark => [revision, timeMs]);
     const content = encodePart({ salt: this.options.salt, leases, arrivals: part.arrivals, reads }, part.framed);
-    await this.options.objects.put(part.name, { ...part.header, users }, content);
-    Object.assign(this.stored, { revision: part.last, part: part.name, complete: part.reads.at(-1) ?? this.stored.complete });
+    const complete = part.reads.at(-1) ?? this.stored.complete;
+    await this.options.objects.put(part.name, { ...part.header, users, completeMs: complete?.timeMs ?? 0 }, content);
+    Object.assign(this.stored, { revision: part.last, part: part.name, complete });
   }
 }

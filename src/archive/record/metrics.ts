@@ -3,12 +3,16 @@ import { metricsPage } from "#client";
 import type { RunStatus } from "./status.js";
 
 /** The page for one scrape. */
-export function metricsText(status: Readonly<RunStatus>): string {
+export function metricsText(status: Readonly<RunStatus>, nowMs = Date.now()): string {
   const { completeMs, revision, baseMs, writtenBytes, failures, damagedBases, timelines, timeline, keepMs, keptTimelines } = status;
   // A time in the future comes from a wrong clock, and must not look like health.
-  const lagMs = Math.abs(Date.now() - (completeMs || performance.timeOrigin));
+  const lagMs = completeMs === 0 ? Number.POSITIVE_INFINITY : Math.abs(nowMs - completeMs);
   return metricsPage([
-    ["synod_archive_lag_seconds", lagMs / 1000, "The archive can restore all writes that are older than this."],
+    [
+      "synod_archive_lag_seconds",
+      lagMs / 1000,
+      "The archive can restore all writes that are older than this. Infinite while none is known.",
+    ],
     ["synod_archive_revision", revision, "The last revision that the archive can restore."],
     ["synod_archive_base_timestamp_seconds", baseMs / 1000, "When the newest base was taken."],
     ["synod_archive_written_bytes_total", writtenBytes, "Bytes written to the archive."],

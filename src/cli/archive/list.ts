@@ -1,11 +1,10 @@
 /** `synod archive list`. Monitoring reads its exit status. */
 import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#client";
 import { type Catalog, newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
-import type { Cause } from "../../archive/format/object.js";
+import { completeMsOf, lastHeaderOf } from "../../archive/read/age.js";
 import { repeatedTimes } from "../../archive/read/clock.js";
 import { formatKeep, keptTimelines, nextExpiry } from "../../archive/read/expiry.js";
 import { describeCause, isoTime } from "../../archive/read/point.js";
-import { type ArchiveReader, Damage, orDamage } from "../../archive/read/reader.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { openFor, warnOfStrays } from "./open.js";
 import { durationFlag } from "./options.js";
@@ -16,17 +15,17 @@ const HEADINGS = ["TIMELINE", "REVISIONS", "FROM", "TO", "BASES", "SIZE"];
 export async function runList([url = ""]: readonly string[], flags: Flags): Promise<number> {
   const staleAfterMs = durationFlag(flags, "stale-after", { allowsForever: true }) ?? STALE_AFTER_MS;
   const archive = await openFor(url, flags);
-  const { head, timelines, foreign } = archive.catalog;
+  const { timelines, foreign } = archive.catalog;
   const newest = newestTimeline(archive.catalog)?.spans.at(-1);
   const nowMs = Date.now();
-  // A wrong clock leaves names in the future for good, but the head is replaced once the clock is right again.
-  const lastMs = newest && (newest.lastMs > nowMs && head?.timeline === newest.timeline ? head.completeMs : newest.lastMs);
+  const lastMs = await completeMsOf(archive);
   const ageMs = lastMs && Math.abs(nowMs - lastMs);
   const isAhead = (lastMs ?? 0) > nowMs;
   const isStale = ageMs === undefined || ageMs > staleAfterMs;
   const spans = timelines.flatMap((timeline) => timeline.spans);
-  const age = newest && `The newest revision is ${newest.last}, as of ${formatDuration(ageMs ?? 0)} ${isAhead ? "from now" : "ago"}.`;
-  const causes = await Promise.all(timelines.map((timeline) => causeOf(archive, timeline)));
+  const asOf = ageMs === undefined ? "" : `, as of ${formatDuration(ageMs)} ${isAhead ? "from now" : "ago"}`;
+  const age = newest && `The newest revision is ${newest.last}${asOf}.`;
+  const causes = await Promise.all(timelines.map(async (timeline) => (await lastHeaderOf(archive, timeline))?.cause));
   const beginnings = timelines.flatMap((timeline, at) => (timeline.number > 1 ? describeCause(timeline, causes[at]) : []));
   const table = (): string => renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd();
   const result = {
@@ -60,15 +59,11 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
     });
   }
   if (isStale) {
-    const problem = ageMs === undefined ? "the archive has no finished base" : `the archive is stale: it is ${formatDuration(ageMs)} old`;
+    const lack = newest === undefined ? "the archive has no finished base" : "nothing shows that the archive has caught up";
+    const problem = ageMs === undefined ? lack : `the archive is stale: it is ${formatDuration(ageMs)} old`;
     throw new CliError(problem, { exitCode: EXIT.unhealthy, hint: "the log of synod archive run; start it if it does not run" });
   }
   return EXIT.ok;
-}
-
-async function causeOf(archive: ArchiveReader, { log: { lastPart } }: Timeline): Promise<Cause | undefined> {
-  const checked = lastPart && (await orDamage(archive.check(lastPart.name, "part")));
-  return checked instanceof Damage ? undefined : checked?.header.cause;
 }
 
 function describeRetention(catalog: Catalog): readonly string[] {
