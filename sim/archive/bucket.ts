@@ -4,6 +4,15 @@ import { BucketFailure } from "../../src/archive/bucket/failure.js";
 import { MemoryBucket } from "../../src/archive/testing/memory-bucket.js";
 import type { World } from "./world.js";
 
+/** Who calls the bucket. `onPut` and `onDelete` come just before the change, and `onStored` once the caller knows of it. */
+export type BucketCaller = {
+  /** It never resolves for a process that was killed. */
+  pause(ms: number): Promise<void>;
+  onPut(name: string, bytes: Uint8Array): void;
+  onStored(bytes: Uint8Array): void;
+  onDelete(name: string): void;
+};
+
 export class SimBucket {
   readonly store = new MemoryBucket();
   readonly kind: "plain" | "write-once" | "versioned";
@@ -18,8 +27,7 @@ export class SimBucket {
     this.store.pageObjects = world.pick([3, 20, 1000]);
   }
 
-  /** `pause` never resolves for a process that was killed. */
-  portFor(pause: (ms: number) => Promise<void>, onPut: (name: string) => void): Bucket {
+  portFor({ pause, onPut, onStored, onDelete }: BucketCaller): Bucket {
     const { store, world, counts, kind } = this;
     const travel = async (): Promise<void> => {
       await pause(world.int(1, 40));
@@ -38,17 +46,24 @@ export class SimBucket {
         throw new BucketFailure("refused", `${name} exists`);
       }
       counts.heads += Number(name === "head");
-      onPut(name);
+      onPut(name, bytes);
       await store.put(name, bytes);
       return { isVersioned: kind === "versioned" };
     };
     const remove = (name: string): Promise<void> => {
-      counts.deletes += Number(store.objects.has(name));
+      if (store.objects.has(name)) {
+        counts.deletes++;
+        onDelete(name);
+      }
       return store.delete(name);
     };
     return {
       url: store.url,
-      put: (name, bytes) => call(() => put(name, bytes)),
+      async put(name, bytes) {
+        const receipt = await call(() => put(name, bytes));
+        onStored(bytes);
+        return receipt;
+      },
       get: (name) => call(() => store.get(name)),
       delete: (name) => call(() => remove(name)),
       folders: () => call(() => store.folders()),

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { CliError } from "#client";
 import { UNKNOWN_TTL_SECONDS } from "../../src/archive/format/part.js";
+import { completeMsOf } from "../../src/archive/read/age.js";
+import { nextExpiry } from "../../src/archive/read/expiry.js";
 import { snapshotOf } from "../../src/archive/read/extract.js";
 import { resolvePoint, type Wanted } from "../../src/archive/read/point.js";
 import { type ArchiveReader, openArchive } from "../../src/archive/read/reader.js";
@@ -60,10 +62,26 @@ export async function checkNewest(stage: Stage): Promise<File> {
 
 /** The oldest calm time that --keep covers can be restored. */
 export async function checkKept(stage: Stage): Promise<void> {
-  const { world, flags, lastDamageMs } = stage;
-  const sight = stage.sights.find(({ isCalm, trueMs }) => isCalm && trueMs > Math.max(lastDamageMs, world.nowMs - flags.keepMs));
+  const { world, lastDamageMs } = stage;
+  const sight = stage.sights.find(({ isCalm, trueMs }) => isCalm && trueMs > Math.max(lastDamageMs, stage.keptSinceMs));
   if (sight !== undefined && sight.trueMs < world.nowMs - CALM_MS / 2) {
     checkTime(stage, sight, await orRefusal(extract(await readArchive(stage), { timeMs: sight.clockMs })));
+  }
+}
+
+/** What `list` says of the archive's age is true now. What it says of the next deletion is noted, and judged when that comes. */
+export async function checkList(stage: Stage): Promise<void> {
+  const { world, keepMs, isKeepStored } = stage;
+  const archive = await readArchive(stage);
+  const completeMs = await completeMsOf(archive);
+  if (completeMs !== undefined) {
+    stage.checkRestorable(completeMs, "the age in list");
+  }
+  if (stage.isCalm) {
+    assert.equal(archive.catalog.keepMs, isKeepStored ? keepMs : undefined);
+    const nextMs = nextExpiry(archive.catalog)?.atMs ?? Number.POSITIVE_INFINITY;
+    // A base that is being copied is not listed yet. After a jump of the clock, a time of day says nothing about age.
+    stage.announcedMs = world.steps.length > 0 ? 0 : Math.min(nextMs, world.clockMs + keepMs - CALM_MS);
   }
 }
 
@@ -141,11 +159,11 @@ function checkRevision({ owners, wasCutOff }: Stage, file: File): void {
 
 /** Gives the kind of the answer. */
 function checkTime(stage: Stage, sight: Sight, file: File | CliError): string {
-  const { world, flags } = stage;
+  const { world } = stage;
   const where = `${new Date(sight.clockMs).toISOString()}, at revision ${sight.revision}`;
-  const isJumpNear = [-JUMP_DOUBT_MS, 0, JUMP_DOUBT_MS].some((ms) => world.timesShown(sight.clockMs + ms) !== 1);
+  const isJumpNear = [-JUMP_DOUBT_MS, 0, JUMP_DOUBT_MS].some((ms) => world.timesShown(sight.clockMs + ms).length !== 1);
   if (file instanceof CliError) {
-    const isKept = world.nowMs - sight.trueMs < flags.keepMs;
+    const isKept = sight.trueMs > stage.keptSinceMs;
     const isLost = sight.trueMs < stage.lastDamageMs;
     assert.ok(!sight.isCalm || !isKept || isLost || isJumpNear, `${where} is refused: ${file.message}`);
     return /clock was wrong/.test(file.message) ? "time refused for the clock" : "time not archived";
@@ -154,7 +172,7 @@ function checkTime(stage: Stage, sight: Sight, file: File | CliError): string {
   const isExact = completeMs >= sight.clockMs;
   checkRevision(stage, file);
   // Nobody can tell which moment is meant if the clock also showed that time while no archiver looked.
-  if (!sight.isCalm && world.timesShown(sight.clockMs) > 1) {
+  if (!sight.isCalm && world.timesShown(sight.clockMs).length > 1) {
     return "time shown twice in a fault";
   }
   assert.equal(stage.owners.get(timeline.name), sight.history, `${where} is of another history`);

@@ -1,10 +1,11 @@
 /** What goes wrong, and what an operator then does. Each begins and ends with archivers that run. */
 import assert from "node:assert/strict";
 import { CliError } from "#client";
-import { checkNewest, extract, isOlder, readArchive } from "./checks.js";
+import { checkList, checkNewest, extract, isOlder, readArchive } from "./checks.js";
 import { SimCluster } from "./cluster.js";
 import { History } from "./history.js";
-import { CALM_MS, MINUTE_MS, type Stage } from "./stage.js";
+import type { Flags } from "./process.js";
+import { CALM_MS, KEEPS_MS, MINUTE_MS, type Stage } from "./stage.js";
 
 const MONTH_MS = 30 * 24 * 60 * MINUTE_MS;
 
@@ -14,18 +15,19 @@ export type Fault = (stage: Stage) => Promise<void>;
 export async function stopAll(stage: Stage): Promise<boolean> {
   const { history } = stage.cluster;
   const [revision, users] = [history.revision, history.listing];
+  const isArchived = ([timeline, owner]: [string, History]): boolean => owner === history && stage.contents.reachOf(timeline) >= revision;
   for (const process of stage.processes) {
-    process.stop();
+    process.stop(() => assert.ok([...stage.owners].some(isArchived), "status 0 comes before the archive has every write"));
   }
-  const isClean = (await stage.awaitExits(MINUTE_MS)).every((error) => error === undefined);
-  if (isClean) {
+  const errors = await stage.awaitExits(2 * MINUTE_MS);
+  if (errors.includes(undefined)) {
     const file = await stage.world.outside(async () =>
-      extract(await readArchive(stage), { timeline: [...stage.owners.keys()].sort().at(-1) }),
+      extract(await readArchive(stage), { timeline: [...stage.owners].filter(isArchived).sort().at(-1)?.[0] }),
     );
     assert.ok(file.point.revision >= revision, "status 0 means that the archive has every write");
     assert.ok(!isOlder(file.users, users), "and the users");
   }
-  return isClean;
+  return errors.every((error) => error === undefined);
 }
 
 /** The cluster gets another history. Nothing of it may enter the archive until the operator gives the flag that the error prints. */
@@ -43,6 +45,7 @@ async function replaceCluster(stage: Stage, history: History): Promise<void> {
   cluster.wakeWatchers();
   await world.pause(world.int(1, 20_000));
   Object.assign(cluster, { history, isDown: false });
+  stage.lives.push({ sinceMs: world.nowMs, history });
   stage.write(world.chance(0.5) ? 1 : endRevision);
   if (!isWatched) {
     stage.start();
@@ -72,12 +75,96 @@ async function archiveMore(stage: Stage): Promise<void> {
   await stage.rest(MINUTE_MS);
 }
 
+/** Each begins a trouble, and gives what ends it. */
+const TROUBLES: readonly ((stage: Stage) => () => void)[] = [
+  ({ bucket, world }) => {
+    bucket.failureRate = world.pick([0.05, 0.3, 1]);
+    return () => (bucket.failureRate = 0);
+  },
+  (stage) => {
+    [stage.cluster.isDown, stage.wasCutOff] = [true, true];
+    stage.cluster.wakeWatchers();
+    return () => (stage.cluster.isDown = false);
+  },
+  (stage) => {
+    stage.write(stage.world.int(1, 300));
+    stage.cluster.history.changeUsers("add");
+    return () => {};
+  },
+];
+
+function restartWith(stage: Stage, flags: Partial<Flags>): void {
+  stage.disturb();
+  stage.kill();
+  stage.flags = { ...stage.flags, ...flags };
+  stage.start();
+}
+
 export const FAULTS: Readonly<Record<string, Fault>> = {
   async kill(stage) {
     stage.disturb();
     stage.kill();
     await stage.world.pause(stage.world.int(1, 3 * MINUTE_MS));
     stage.start();
+  },
+
+  async "stops and kills meet other troubles"(stage) {
+    const { world } = stage;
+    const aWhile = (): Promise<void> => world.pause(world.int(1, world.pick([300, 3000, 30_000])));
+    const trouble = async (): Promise<void> => {
+      await aWhile();
+      const end = world.pick(TROUBLES)(stage);
+      await aWhile();
+      end();
+    };
+    const interrupt = async (): Promise<void> => {
+      await aWhile();
+      if (world.chance(0.3)) {
+        stage.kill();
+      } else {
+        stage.count((await stopAll(stage)) ? "stop in trouble, status 0" : "stop in trouble, failed");
+      }
+      await world.outside(() => checkList(stage));
+      stage.write(world.pick([0, 200]));
+      stage.start();
+    };
+    stage.disturb();
+    for (let left = 4; left > 0; left--) {
+      await Promise.all([trouble(), interrupt()]);
+    }
+  },
+
+  async "a run without --keep"(stage) {
+    restartWith(stage, { keepMs: undefined });
+  },
+
+  async "another --keep"(stage) {
+    stage.changeKeep(stage.world.pick(KEEPS_MS));
+    stage.isKeepStored = true;
+    restartWith(stage, { keepMs: stage.keepMs });
+  },
+
+  async "the archive is one that stores no --keep"(stage) {
+    const { objects } = stage.bucket.store;
+    for (const name of [...objects.keys()].filter((one) => one.startsWith("keep/"))) {
+      objects.delete(name);
+    }
+    stage.changeKeep(Number.POSITIVE_INFINITY);
+    stage.isKeepStored = false;
+    restartWith(stage, { keepMs: undefined });
+  },
+
+  async "the operator names an ended timeline"(stage) {
+    const ended = [...stage.owners.keys()].sort().slice(0, -1);
+    if (ended.length > 0) {
+      const name = stage.world.pick(ended);
+      stage.named.add(name);
+      restartWith(stage, { endTimelines: [name] });
+      await stage.rest();
+      restartWith(stage, { endTimelines: [] });
+      await stage.rest(15 * MINUTE_MS);
+      stage.count("timeline expired", Number(stage.contents.basesOf(name).length === 0));
+    }
   },
 
   async "stop after a change of users"(stage) {
@@ -112,10 +199,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   async "authentication locks the archiver out"(stage) {
     const { history } = stage.cluster;
     if (!history.listing.isEnabled) {
-      stage.disturb();
-      stage.kill();
-      stage.flags = { ...stage.flags, hasLogin: false };
-      stage.start();
+      restartWith(stage, { hasLogin: false });
       await stage.world.pause(MINUTE_MS);
       stage.wasCutOff = true;
       history.changeUsers("toggle");
@@ -156,7 +240,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     await archiveMore(stage);
     stage.write();
     await world.pause(stage.flags.everyMs);
-    const archiver = stage.spawn("twin", new SimCluster(world, twin));
+    const archiver = stage.spawn("twin", new SimCluster(world, twin), { ...stage.flags, keepMs: 1 });
     // Without a head, only writes show that another archiver is at work.
     for (let left = 60; left > 0; left--) {
       stage.write();
@@ -190,10 +274,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
 
   async "new recipients"(stage) {
-    stage.disturb();
-    stage.kill();
-    stage.flags = { ...stage.flags, recipients: [`key ${stage.world.nowMs}`] };
-    stage.start();
+    restartWith(stage, { recipients: [`key ${stage.world.nowMs}`] });
   },
 
   async wipe(stage) {

@@ -8,18 +8,20 @@ const ROOT = { name: "root", passwordHash: EMPTY_BYTES, noPassword: true, roles:
 const NO_USERS: UserListing = { isEnabled: false, revision: 1, users: [ROOT], roles: [] };
 
 /** `revision` is that of the keys when they changed. */
-type UsersChange = { readonly revision: number; readonly listing: UserListing };
+type UsersChange = { readonly revision: number; readonly listing: UserListing; readonly atMs: number };
 
 export class History {
   readonly clusterId: string;
   /** What each revision wrote, from revision 2 on. */
   readonly writes: (readonly Pair[])[] = [];
-  readonly users: UsersChange[] = [{ revision: 1, listing: NO_USERS }];
+  readonly users: UsersChange[] = [{ revision: 1, listing: NO_USERS, atMs: 0 }];
   /** The granted time of every lease there was. */
   readonly ttls = new Map<LeaseId, number>();
   readonly liveLeases = new Set<LeaseId>();
   compacted = 0;
   private readonly world: World;
+  /** The true time of each of `writes`. */
+  private readonly writesMs: number[] = [];
   private latest = { revision: 1, pairs: [] as readonly Pair[] };
 
   constructor(world: World, clusterId: string) {
@@ -33,6 +35,11 @@ export class History {
 
   get listing(): UserListing {
     return (this.users.at(-1) as UsersChange).listing;
+  }
+
+  /** Infinity for a revision that is yet to come. */
+  writtenMsOf(at: number): number {
+    return at < 2 ? 0 : (this.writesMs[at - 2] ?? Number.POSITIVE_INFINITY);
   }
 
   pairsAt(at: number): readonly Pair[] {
@@ -56,6 +63,7 @@ export class History {
   restoredAt(at: number, clusterId: string): History {
     const copy = new History(this.world, clusterId);
     copy.writes.push(...this.writes.slice(0, at - 1));
+    copy.writesMs.push(...this.writesMs.slice(0, at - 1));
     copy.users.push(...this.users.slice(1).filter((change) => change.revision < at));
     for (const [id, ttl] of this.ttls) {
       copy.ttls.set(id, ttl);
@@ -91,6 +99,7 @@ export class History {
     const written = doomed.length > 0 ? doomed.map(({ key }) => ({ key, ...tombstone })) : [...names].map(put);
     const kept = live.filter((pair) => !written.some(({ key }) => Buffer.compare(key, pair.key) === 0));
     this.writes.push(written);
+    this.writesMs.push(world.nowMs);
     this.latest = { revision: this.revision, pairs: [...kept, ...written.filter(({ version }) => version > 0)] };
   }
 
@@ -100,7 +109,7 @@ export class History {
     const user = { ...ROOT, name: `user ${this.world.int(0, 2 ** 30)}`, roles: [] };
     const change = kind === "add" ? { users: [ROOT, ...users.slice(1).slice(-2), user] } : { isEnabled: !isEnabled };
     const listing = { ...this.listing, ...change, revision: kind === "toggle" && !isEnabled ? before : before + 1 };
-    this.users.push({ revision: this.revision, listing });
+    this.users.push({ revision: this.revision, listing, atMs: this.world.nowMs });
   }
 
   private lease(): LeaseId {

@@ -1,6 +1,6 @@
 /** One seed: the real archiver records a model cluster through a row of faults, and then all that it wrote is checked. */
 import assert from "node:assert/strict";
-import { checkArchive, checkKept, checkNewest, type Tally } from "./checks.js";
+import { checkArchive, checkKept, checkList, checkNewest, type Tally } from "./checks.js";
 import { FAULTS, stopAll } from "./faults.js";
 import { CALM_MS, Stage } from "./stage.js";
 
@@ -10,9 +10,9 @@ export type Options = { readonly pointsPerSpan: number; readonly tally: Tally };
 
 /** Resolves to what happened. Rejects with the check that failed, and with the same lines. */
 export async function runSeed(seed: number, { pointsPerSpan, tally }: Options): Promise<readonly string[]> {
-  const stage = new Stage(seed);
-  const { world, bucket } = stage;
   const count = (what: string, times = 1): void => void tally.set(what, (tally.get(what) ?? 0) + times);
+  const stage = new Stage(seed, count);
+  const { world, bucket } = stage;
   // Each seed has only some kinds, so that rare ones meet.
   const kinds = Object.entries(FAULTS).filter(([name]) => name === "kill" || world.chance(0.4));
   const story = async (): Promise<void> => {
@@ -25,8 +25,9 @@ export async function runSeed(seed: number, { pointsPerSpan, tally }: Options): 
       stage.log(`FAULT: ${name}`);
       count(name);
       await fault(stage);
+      await world.outside(() => checkList(stage));
       await stage.rest(world.int(CALM_MS, 2 * CALM_MS));
-      await world.outside(() => checkKept(stage));
+      await world.outside(() => checkKept(stage).then(() => checkList(stage)));
     }
     stage.isWriting = false;
     stage.disturb();
@@ -37,7 +38,7 @@ export async function runSeed(seed: number, { pointsPerSpan, tally }: Options): 
     const { point, chosen } = await checkNewest(stage);
     assert.deepEqual([stage.owners.get(point.timeline.name), point.revision], [stage.cluster.history, stage.cluster.history.revision]);
     assert.equal(chosen.match, "same");
-    assert.ok(bucket.kind === "plain" || bucket.counts.heads < 4 * FAULTS_PER_SEED + 4, "the head rests where it cannot be replaced");
+    assert.ok(bucket.kind === "plain" || bucket.counts.heads < 2 * stage.starts + 4, "the head rests where it cannot be replaced");
     await checkArchive(stage, pointsPerSpan, tally);
   } catch (cause) {
     throw new Error(`seed ${seed}: ${(cause as Error).message}\n${stage.lines.join("\n")}`, { cause });

@@ -11,6 +11,7 @@ const range = (first: number, last: number): readonly number[] => Array.from({ l
 const FIXED = range(1, sized({ short: 4, full: 40 }));
 const SEEDS = CHOSEN ? range(CHOSEN[0] ?? 1, CHOSEN.at(-1) ?? 1) : [...FIXED, ...(SEED > 1 ? range(SEED, SEED + 9) : [])];
 const ANSWERS = ["users same", "users newer", "users older", "time exact", "time may lack writes", "time refused for the clock"];
+const MEETINGS = ["write-once bucket", "versioned bucket", "stop in trouble, status 0", "stop in trouble, failed", "timeline expired"];
 
 test("each point that list offers extracts to the model's keys, leases and users", async (t) => {
   const tally: Tally = new Map();
@@ -19,7 +20,7 @@ test("each point that list offers extracts to the model's keys, leases and users
   }
   t.diagnostic(JSON.stringify(Object.fromEntries([...tally].sort())));
   if (CHOSEN === undefined) {
-    const wanted = IS_SHORT ? ["users same", "time exact"] : [...ANSWERS, ...Object.keys(FAULTS), "write-once bucket", "versioned bucket"];
+    const wanted = IS_SHORT ? ["users same", "time exact"] : [...ANSWERS, ...MEETINGS, ...Object.keys(FAULTS)];
     assert.deepEqual(
       [...wanted, "objects deleted"].filter((what) => !tally.get(what)),
       [],

@@ -29,14 +29,15 @@ export class World {
     this.steps.push({ atMs: this.nowMs, byMs });
   }
 
-  /** How often the clock has shown a time. */
-  timesShown(clockMs: number): number {
-    let [count, fromMs, offsetMs] = [0, 0, START_MS];
+  /** The true times at which the clock has shown a time. */
+  timesShown(clockMs: number): readonly number[] {
+    const times: number[] = [];
+    let [fromMs, offsetMs] = [0, START_MS];
     for (const { atMs, byMs } of [...this.steps, { atMs: this.nowMs, byMs: 0 }]) {
-      count += Number(fromMs + offsetMs <= clockMs && clockMs <= atMs + offsetMs);
+      times.push(...(fromMs + offsetMs <= clockMs && clockMs <= atMs + offsetMs ? [clockMs - offsetMs] : []));
       [fromMs, offsetMs] = [atMs, offsetMs + byMs];
     }
-    return count;
+    return times;
   }
 
   /** From `from` up to, but not including, `end`. */
