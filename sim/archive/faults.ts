@@ -287,7 +287,33 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     const { world, cluster } = stage;
     const at = world.int(1, cluster.history.revision + 1);
     await archiveMore(stage);
-    await replaceCluster(stage, cluster.history.restoredAt(at, cluster.history.clusterId));
+    await replaceCluster(stage, cluster.history.restoredAt(at, world.chance(0.7) ? cluster.history.clusterId : stage.newClusterId()));
+  },
+
+  async "the cluster moves, and gets a new id"(stage) {
+    const { world, cluster } = stage;
+    await archiveMore(stage);
+    stage.disturb();
+    [cluster.isDown, stage.wasCutOff] = [true, true];
+    cluster.wakeWatchers();
+    await world.pause(world.int(3000, MINUTE_MS));
+    const history = cluster.history.restoredAt(cluster.history.revision + 1, stage.newClusterId());
+    Object.assign(cluster, { history, isDown: false });
+    stage.lives.push({ sinceMs: world.nowMs, history });
+    await stage.rest();
+    assert.ok([...stage.owners.values()].includes(history), "an archiver that keeps running follows a move");
+  },
+
+  async "a copy with a new id is recorded to the same URL"(stage) {
+    const { world, cluster } = stage;
+    const copy = cluster.history.restoredAt(cluster.history.revision + 1, stage.newClusterId());
+    stage.isWriting = false;
+    await stage.rest(MINUTE_MS);
+    const archiver = stage.spawn("copy", new SimCluster(world, copy));
+    await stage.rest(MINUTE_MS);
+    archiver.kill();
+    stage.isWriting = true;
+    assert.ok(archiver.exit?.error instanceof CliError && ![...stage.owners.values()].includes(copy), "a copy is refused");
   },
 
   async "the clock jumps"(stage) {

@@ -101,7 +101,8 @@ export class Stage {
     const [trueMs = assert.fail(`${what} tells of a time that never was`)] = this.world.timesShown(clockMs);
     const { history } = this.lives.findLast(({ sinceMs }) => sinceMs <= trueMs) ?? assert.fail();
     const reach = Math.max(0, ...[...this.owners].map(([timeline, owner]) => (owner === history ? this.contents.reachOf(timeline) : 0)));
-    assert.ok(reach > 0 && history.writtenMsOf(reach + 1) >= trueMs, `${what} hides revision ${reach + 1}`);
+    // A head that cannot be replaced tells of a time that has long expired.
+    assert.ok(trueMs < this.keptSinceMs || (reach > 0 && history.writtenMsOf(reach + 1) >= trueMs), `${what} hides revision ${reach + 1}`);
   }
 
   log(text: string): void {
@@ -156,7 +157,7 @@ export class Stage {
     const errors = this.processes.map(({ exit }) => exit?.error);
     this.kill();
     return errors.map((error) =>
-      error === undefined || error instanceof CliError || hasCode(error, "unauthenticated") ? error : fail(error),
+      error === undefined || error instanceof CliError || hasCode(error, "unauthenticated", "unsupported") ? error : fail(error),
     );
   }
 

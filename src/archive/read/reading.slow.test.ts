@@ -159,7 +159,7 @@ test("an archiver without a recipient is refused while any part or base shows th
     asked: { timeMs: 0, steadyMs: 0, writer: "0000000b" },
     users: [35, 0, 0, 2],
   } as const;
-  const options = { bucket, recipients: [], oldest: 0 };
+  const options = { bucket, recipients: [], endTimelines: [], oldest: 0 };
   for (const name of parts.toReversed()) {
     await bucket.put(name, new Uint8Array());
     await assert.rejects(

@@ -22,7 +22,7 @@ import { listTimelines, NEWER_RELEASE, readHead, readTail } from "../format/cata
 import { rivalName } from "../format/names.js";
 import { NewerFormat, type Packing } from "../format/object.js";
 import { ArchiveClock } from "./clock.js";
-import { Diverged, UsersWentBack } from "./follower.js";
+import { Diverged, Moved, UsersWentBack } from "./follower.js";
 import { saltOf } from "./log-writer.js";
 import { isRefusal, ObjectWriter } from "./object-writer.js";
 import { readCluster } from "./reading.js";
@@ -129,6 +129,8 @@ export class Archiver {
         this.findings = { ...this.findings, diverged: { timeline, difference: error.message } };
       } else if (error instanceof UsersWentBack) {
         this.findings = { ...this.findings, usersWentBack: timeline };
+      } else if (error instanceof Moved) {
+        this.findings = { ...this.findings, moved: { timeline, clusterId: start.reading.clusterId } };
       } else {
         source.avoid();
         throw error;
@@ -172,7 +174,11 @@ export class Archiver {
     checkEndTimelines(this.options.endTimelines, names);
     const newest = names.length === 0 ? undefined : await readTail(bucket, names.at(-1) as string, { head, manifests, isWhole });
     this.status.completeMs ||= head?.completeMs ?? 0;
-    return await findStart({ names, newest }, await readCluster(source, clock), { ...this.options, ...this.findings });
+    return await findStart({ names, newest }, await readCluster(source, clock), {
+      ...this.options,
+      ...this.findings,
+      recorded: this.status.timeline,
+    });
   }
 
   /** The cluster may be gone for good, so what has arrived is never dropped. */
@@ -236,7 +242,8 @@ export class Archiver {
       throw error;
     }
     if (count === 1) {
-      const { message } = error instanceof StoreError ? explainRequest(error) : error;
+      // It writes no key, so an unknown outcome needs no warning.
+      const { message } = error instanceof StoreError && error.outcome !== "unknown" ? explainRequest(error) : error;
       this.options.warn(`${message.replace(/\.$/, "")}. Trying again.`);
     }
   }

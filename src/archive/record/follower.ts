@@ -3,6 +3,7 @@
  * that the cluster has the timeline's history.
  */
 import { Compacted, hasCode, type RevisionEvents, type Source, UnbrokenWatch } from "#client";
+import { parseTimeline } from "../format/names.js";
 import { hasAuth, type Link } from "../format/object.js";
 import { frameEvents, nextDigest } from "../format/part.js";
 import type { ArchiveClock } from "./clock.js";
@@ -22,6 +23,11 @@ export class Diverged extends Error {
 /** The cluster has the timeline's keys, but older users. Within a timeline their version must only rise. */
 export class UsersWentBack extends Error {
   override readonly name = "UsersWentBack";
+}
+
+/** The cluster has the timeline's history, and another id. */
+export class Moved extends Error {
+  override readonly name = "Moved";
 }
 
 export type FollowerOptions = {
@@ -99,7 +105,7 @@ export class Follower {
         const first = (start.links[0] as Link)[0] + 1;
         throw first === start.oldest ? new Compacted(first + 1) : new Diverged(`has other writes up to revision ${end}`);
       }
-      this.checkUsers();
+      this.checkCluster();
     }
     this.position = revision;
     const isPartComplete = revision > end && log.add(change);
@@ -160,9 +166,13 @@ export class Follower {
     }
   }
 
-  private checkUsers(): void {
-    if (hasOlderUsers(this.start.reading, this.start.usersVersion)) {
+  private checkCluster(): void {
+    const { reading, usersVersion, timeline } = this.start;
+    if (hasOlderUsers(reading, usersVersion)) {
       throw new UsersWentBack();
+    }
+    if (reading.clusterId !== parseTimeline(timeline).clusterId) {
+      throw new Moved();
     }
   }
 

@@ -42,6 +42,10 @@ export type Findings = {
   readonly diverged?: { readonly timeline: string; readonly difference: string };
   /** A timeline whose keys the cluster has, but with older users. */
   readonly usersWentBack?: string;
+  /** A timeline whose history a cluster with another id has. */
+  readonly moved?: { readonly timeline: string; readonly clusterId: string };
+  /** The number of the timeline that this archiver has written. */
+  readonly recorded?: number | undefined;
 };
 
 export type StartOptions = {
@@ -109,13 +113,7 @@ export async function findStart({ names, newest }: Tail, reading: Reading, optio
 async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster: Reading, options: StartOptions & Findings) {
   const { bucket } = options;
   if (timeline.clusterId !== cluster.clusterId) {
-    if (!namesCluster(options.newCluster, cluster.clusterId) && options.newCluster !== timeline.name) {
-      throw badArgument(
-        `${bucket.url} is the archive of cluster ${timeline.clusterId}, and these servers are cluster ${cluster.clusterId}`,
-        `--new-cluster ${cluster.clusterId}\nif it replaces that cluster, as after a restore; otherwise use another URL`,
-      );
-    }
-    return "other-cluster";
+    return endForOtherId(timeline, header, cluster, options);
   }
   const end = comparableEnd(timeline, header, options);
   const wentBack = regressionOf(cluster, timeline, header);
@@ -131,6 +129,34 @@ async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster
   const usersWentBack =
     options.usersWentBack === timeline.name || (timeline.last === EMPTY && hasOlderUsers(cluster, usersVersionOf(header)));
   return difference !== undefined ? "other-history" : usersWentBack ? "users" : end;
+}
+
+/**
+ * A move between etcd and Synod changes the id and keeps the history, which the watch then shows. So does a copy of the cluster, and only
+ * an archiver that has recorded the original at these addresses can tell that it is none.
+ */
+function endForOtherId(
+  timeline: Timeline,
+  header: PartHeader | undefined,
+  cluster: Reading,
+  options: StartOptions & Findings,
+): LogEnd | Cause {
+  const { bucket, newCluster, moved, recorded, diverged, usersWentBack } = options;
+  if (moved?.timeline === timeline.name && moved.clusterId === cluster.clusterId) {
+    return "moved";
+  }
+  if (namesCluster(newCluster, cluster.clusterId) || newCluster === timeline.name) {
+    return "other-cluster";
+  }
+  const end = comparableEnd(timeline, header, options);
+  const differs = [diverged?.timeline, usersWentBack].includes(timeline.name) || regressionOf(cluster, timeline, header) !== undefined;
+  if (recorded === timeline.number && timeline.last > EMPTY && typeof end !== "string" && !differs) {
+    return end;
+  }
+  throw badArgument(
+    `${bucket.url} is the archive of cluster ${timeline.clusterId}, and these servers are cluster ${cluster.clusterId}`,
+    `--new-cluster ${cluster.clusterId}\nif it replaces that cluster, as after a restore or a move; otherwise use another URL`,
+  );
 }
 
 /** How the cluster is behind the archive, which no compaction hides. */
