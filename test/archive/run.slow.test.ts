@@ -1,6 +1,6 @@
 /** `synod archive run` as an operator meets it, on one server of Synod and of etcd. The cases share the server, and each has its archive. */
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
@@ -26,7 +26,7 @@ import { ALL_KEYS, contentOf, linesOf } from "./extracted.js";
 
 const etcd = etcdWithAllChecks();
 /** The cases in which the kind of server plays no part. */
-const SAME_ON_ETCD = /^(two archivers|retention|a wrong clock)/;
+const SAME_ON_ETCD = /^(wrong flags|two archivers|retention|a wrong clock)/;
 const HOUR_MS = 3_600_000;
 const FULL = new BucketFailure("unavailable", "the disk is full");
 let files = 0;
@@ -140,6 +140,24 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     const { lines, revision } = await stage.extract();
     assert.deepEqual(lines, await stage.live());
     await client.call(KV.method.compact, { revision: BigInt(revision), physical: true });
+  },
+
+  async "wrong flags end it with 128 before it writes"(stage, servers) {
+    const mistakes = {
+      "--every=2d": /--every is longer than a day/,
+      "--keep=7": /--keep is '7'; expected a duration/,
+      "--base-every=forever": /--base-every is 'forever'/,
+      "--recipient=age1": /is not a public key of age/,
+      [`--recipient=${await generateIdentity()}`]: /is a private key/,
+      "--metrics=9479": /expected HOST:PORT/,
+      [`--metrics=${servers.endpoint(0)}`]: /cannot listen at/,
+      "--end-timeline=1": /has no such timeline/,
+    };
+    for (const [flag, message] of Object.entries(mistakes)) {
+      await stage.refused(128, message, flag);
+    }
+    const { status, stderr } = await synod(["archive", "run", "ftp://host/archive", `--endpoints=${servers.endpoint(0)}`]);
+    assert.deepEqual([status, /an archive is a directory/.test(stderr), existsSync(stage.url)], [128, true, false]);
   },
 
   async "two archivers that begin at once end up in one timeline"(stage) {

@@ -70,3 +70,13 @@ function takeTurns(old: string, basesDue: number): Promise<void> {
     );
   });
 }
+
+const FIRST = await buildOf(RELEASES[1]);
+test("the archiver exits with 4 at a cluster whose snapshots are not in etcd's format", { skip: FIRST.lack ?? false }, () => {
+  const commandOf = ([node = "", _ours, ...args]: readonly string[]) => [node, FIRST.program ?? "", ...args];
+  return withCluster({ size: 1, commandOf }, async (cluster) => {
+    const { status, stderr } = await synod(["archive", "run", join(cluster.folder, "archive"), "--endpoints", cluster.endpoints.join()]);
+    assert.match(stderr, /snapshots are not in etcd's format/);
+    assert.equal(status, 4);
+  });
+});
