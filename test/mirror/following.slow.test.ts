@@ -4,8 +4,7 @@ import { test } from "node:test";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { etcdCluster } from "../../packages/client/src/ctl/follow/etcd-cluster.js";
 import { type Change, changeOf } from "../../packages/client/src/ctl/move/feed.js";
-import { chainOf } from "../../packages/client/src/ctl/move/requests.js";
-import { KV } from "../../packages/client/src/wire/etcd.js";
+import { chainOf, TXN } from "../../packages/client/src/ctl/move/requests.js";
 import { LACKS_ETCD } from "../support/etcd.js";
 import { eachOf } from "../support/wait.js";
 import { Run } from "./run.js";
@@ -36,7 +35,7 @@ const CASES: Record<string, (source: Store, target: Store) => Promise<void>> = {
     for (const chain of [chainOf(changes), chainOf(changes.slice(9))]) {
       for (const next of chain.keys()) {
         for (const request of chain.slice(next).reverse()) {
-          equal((await to.write(KV.txn, request)).succeeded, request === chain[next]);
+          equal((await to.write(TXN, request)).succeeded, request === chain[next]);
         }
       }
     }
@@ -56,6 +55,13 @@ const CASES: Record<string, (source: Store, target: Store) => Promise<void>> = {
     await source.ask("lease/revoke", { ID: 1 });
     const ranges = ["a/", "c/"].map((prefix) => ({ request_delete_range: prefixOf(prefix) }));
     await source.ask("kv/txn", { success: [...ranges, { request_put: putOf("b") }] });
+    await using run = new Run(source, target);
+    await run.reaches(source);
+  },
+
+  async "one revision of two nested transactions with 100 puts each"(source, target) {
+    const half = (name: string) => ({ request_txn: { success: numbers(100).map((at) => ({ request_put: putOf(`${name}/${at}`) })) } });
+    await source.ask("kv/txn", { success: [half("x"), half("y")] });
     await using run = new Run(source, target);
     await run.reaches(source);
   },

@@ -1,8 +1,9 @@
 /** Turns revisions of the source into requests that make the same revisions in the target. It writes nothing. */
 import { readPages } from "../../store/reads.js";
 import { exists, notWrittenAfter, writtenAt } from "../../wire/compares.js";
-import { type Compare, type Event, KV, Lease, type RequestOp, type TxnRequest } from "../../wire/etcd.js";
+import { type Compare, type Event, KV, Lease, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../../wire/etcd.js";
 import { FIRST_KEY, idOf } from "../../wire/keys.js";
+import { type Decoded, type Init, message, method } from "../../wire/protobuf.js";
 import { printable, textOf } from "../output/text.js";
 import { type Change, isPut } from "./feed.js";
 import type { Calls } from "./ports.js";
@@ -12,13 +13,27 @@ import { stop } from "./stops.js";
 const OPERATIONS_MAX = 128;
 /** No further request joins those that are sent together and have this size. */
 const CHAIN_BYTES_MAX = 4 * 1024 * 1024;
+/** A nested transaction may have the operations that its parent leaves of the limit. So groups of half the limit hold the most. */
+const GROUP_OPERATIONS = OPERATIONS_MAX / 2;
+
+/** A transaction with one level of others in it. */
+export const TXN = method(
+  KV.txn.path,
+  message({ ...TxnRequest.fields, success: [2, message({ ...RequestOp.fields, requestTxn: [4, TxnRequest, "optional"] }), "repeated"] }),
+  message({
+    ...TxnResponse.fields,
+    responses: [3, message({ ...ResponseOp.fields, responseTxn: [4, TxnResponse, "optional"] }), "repeated"],
+  }),
+);
+export type Request = Init<typeof TXN.request>;
+export type Answer = Decoded<typeof TXN.response>;
 
 /**
  * Transactions for the first of `changes` that can be sent together; none if the very first is huge. Each succeeds only right after the
  * one before it, in whatever order they arrive. Its guards prove that: the last put has its revision, and a key deleted since is absent.
  */
-export function chainOf(changes: readonly Change[]): readonly TxnRequest[] {
-  const chain: TxnRequest[] = [];
+export function chainOf(changes: readonly Change[]): readonly Request[] {
+  const chain: Request[] = [];
   let lastPut: Event["kv"] | undefined;
   let after: readonly Compare[] = [];
   let bytes = 0;
@@ -49,8 +64,11 @@ export async function leaseEndedBy(target: Calls, change: Change): Promise<bigin
   return keys.size === change.events.length && change.events.every(({ kv }) => keys.has(idOf(kv.key))) ? id : undefined;
 }
 
-/** The transaction for `change` in which deleted neighbours are one range. The target must be at the revision before it. */
-export async function mergedOf(target: Calls, change: Change): Promise<TxnRequest> {
+/**
+ * The transaction for `change` in which deleted neighbours are one range, nested if it is still long. The target must be at the revision
+ * before it.
+ */
+export async function mergedOf(target: Calls, change: Change): Promise<Request> {
   const compare = [notYet(change)];
   const success: RequestOp[] = [];
   const { events } = change;
@@ -64,7 +82,10 @@ export async function mergedOf(target: Calls, change: Change): Promise<TxnReques
     const rangeEnd = Buffer.concat([(events[at - 1] as Event).kv.key, FIRST_KEY]);
     success.push(count === 1 ? operationOf(event) : { requestDeleteRange: { key, rangeEnd } });
   }
-  return { compare, success };
+  const groups = Array.from({ length: Math.ceil(success.length / GROUP_OPERATIONS) }, (_, at) => ({
+    requestTxn: { success: success.slice(at * GROUP_OPERATIONS, (at + 1) * GROUP_OPERATIONS) },
+  }));
+  return { compare, success: success.length > OPERATIONS_MAX ? groups : success };
 }
 
 /** How many events from `from` on delete keys that follow each other in the target, below `rangeEnd`. At least 1. */

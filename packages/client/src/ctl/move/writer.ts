@@ -5,14 +5,14 @@
 import { hasCode, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
 import { within } from "../../waiting.js";
-import { Empty, KV, type TxnRequest, type TxnResponse } from "../../wire/etcd.js";
+import { Empty } from "../../wire/etcd.js";
 import { method } from "../../wire/protobuf.js";
 import type { Source } from "../follow/cluster.js";
 import { type Change, changeOf, type Feed, isPut, isSamePair } from "./feed.js";
 import type { Leases } from "./leases.js";
 import { GLANCE_MS, type Mirror, pause } from "./mirror.js";
 import type { Calls } from "./ports.js";
-import { chainOf, leaseEndedBy, mergedOf } from "./requests.js";
+import { type Answer, chainOf, leaseEndedBy, mergedOf, type Request, TXN } from "./requests.js";
 import { stop } from "./stops.js";
 
 /** The most requests that wait for their answers. */
@@ -73,7 +73,7 @@ export class Writer {
     }
   }
 
-  private async send(chain: readonly TxnRequest[]): Promise<void> {
+  private async send(chain: readonly Request[]): Promise<void> {
     const { target, status, pace, clock, signal } = this.mirror;
     const { pending } = this.feed;
     signal.throwIfAborted();
@@ -141,8 +141,8 @@ export class Writer {
  * etcd reorders requests that arrive together, and all after a late one fail their guards. So there each request follows a round trip,
  * which is much shorter than a write. None follows a failure.
  */
-async function sendInOrder(target: Calls, chain: readonly TxnRequest[]): Promise<ReadonlyArray<PromiseSettledResult<TxnResponse>>> {
-  const answers: Array<Promise<TxnResponse>> = [];
+async function sendInOrder(target: Calls, chain: readonly Request[]): Promise<ReadonlyArray<PromiseSettledResult<Answer>>> {
+  const answers: Array<Promise<Answer>> = [];
   let hasFailed = false;
   const fail = (): void => {
     hasFailed = true;
@@ -154,15 +154,17 @@ async function sendInOrder(target: Calls, chain: readonly TxnRequest[]): Promise
     if (hasFailed) {
       break;
     }
-    const answer = target.write(KV.txn, request);
+    const answer = target.write(TXN, request);
     answer.then(({ succeeded }) => succeeded || fail(), fail);
     answers.push(answer);
   }
   return await Promise.allSettled(answers);
 }
 
-function hasMade({ succeeded, header, responses }: TxnResponse, { revision, events }: Change): boolean {
-  const written = responses.reduce((sum, { responseDeleteRange }) => sum + (responseDeleteRange?.deleted ?? 1), 0);
+function hasMade({ succeeded, header, responses }: Answer, { revision, events }: Change): boolean {
+  const written = responses
+    .flatMap((one) => one.responseTxn?.responses ?? [one])
+    .reduce((sum, { responseDeleteRange }) => sum + (responseDeleteRange?.deleted ?? 1), 0);
   return succeeded && header.revision === revision && written === events.length;
 }
 
