@@ -1,5 +1,5 @@
 /** Runs the commands of docs/etcd/mirror.md, as they stand there, on a real etcd and a real Synod. */
-import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -12,6 +12,7 @@ import { LACKS_ETCD } from "../support/etcd.js";
 import { askHttp } from "../support/http-ask.js";
 import { freePorts, ROOT, runProgram, SYNODCTL, spawnProgram } from "../support/processes.js";
 import { toolOf } from "../support/snapshots.js";
+import { ROOT_PASSWORD } from "../support/stores.js";
 import { PATIENCE_MS, until } from "../support/wait.js";
 import { DIRECTIONS, ETCD, Store, withStores } from "./stores.js";
 
@@ -56,7 +57,8 @@ async function moveByThePage(source: Store, target: Store): Promise<void> {
   target.servers.restart(0);
   await mirror.prints(/^Following/m);
   await source.put("lock", "again", 7);
-  await run(FENCE);
+  const lift = /^To let writes in again: (.*)$/m.exec(await run(`${FENCE} 2>&1`))?.[1];
+  equal(lift, `synod fence --lift --endpoints=${source.servers.endpoint(0)} --cacert=synod-certs/ca.crt --user=root`);
   const [state, oldCluster] = [await source.state(), await clusterOf(source)];
   await mirror.prints(new RegExp(`^Identical at ${state.revision}: stop the old servers$`, "m"));
   const { text } = await askHttp(metrics, "/metrics", "", { method: "GET" });
@@ -86,6 +88,23 @@ test("the recipe moves a store with TLS and users to Synod, and back", { skip },
   await moveByThePage(first, synod);
   await moveByThePage(synod, second);
 });
+
+test("the commands that the fence and the mirror print lift a fence, with the password typed", { skip }, () =>
+  withStores(DIRECTIONS[1], {}, async (source, target) => {
+    const [OLD, NEW] = [source.servers.endpoint(0), target.servers.endpoint(0)];
+    const { run } = shellWith({ OLD, NEW, PASSWORD: ROOT_PASSWORD });
+    await Promise.all([source.servers.enableUsers(), target.servers.enableUsers()]);
+    await target.fence();
+    for (const command of [
+      'synod fence --endpoints $OLD --user root --password "$PASSWORD"',
+      'synod make-mirror $NEW --exact --endpoints $OLD --user "root:$PASSWORD" --dest-user "root:$PASSWORD"',
+    ]) {
+      const output = await run(`${command} 2>&1 || true`);
+      doesNotMatch(output, /secret/);
+      equal(await run(`echo "$PASSWORD" | ${/synod fence --lift.*/.exec(output)?.[0]}`), "The fence is lifted.\n", output);
+    }
+  }),
+);
 
 test("the plain mirror copies keys without their leases, and large revisions", { skip }, () =>
   withStores(DIRECTIONS[0], {}, async (source, target) => {

@@ -15,6 +15,7 @@ export { StoreClient } from "./client.js";
 export { batchesOf } from "./ctl/changes.js";
 export { COMMANDS } from "./ctl/commands.js";
 export { explainRequest, HINTS, type Hints, outageText } from "./ctl/connect/failures.js";
+export { flagsAgain } from "./ctl/connect/flags-again.js";
 export { CONNECTION_FLAGS, type ConnectionOptions, connectionOptions, type Given, settingLookup, tlsOf } from "./ctl/connect/options.js";
 export { srvUrls } from "./ctl/connect/srv-records.js";
 export { sizeText } from "./ctl/etcdctl/cluster.js";

@@ -17,11 +17,15 @@ export const DESTINATION_FLAGS = {
   "--dest-insecure-transport": "",
 };
 
+/** Finds the destination's settings by the names of the source's. */
+export function destinationLookup({ args: [text = ""], flags }: Job): Lookup {
+  return (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
+}
+
 /** The destination shares the timeouts of the source, but never its certificates or its login. */
-export async function destinationOf({ args: [text = ""], flags, caller, connection }: Job): Promise<Caller> {
-  const { timeoutMs, dialTimeoutMs, waitForStartMs } = connection;
-  const lookup: Lookup = (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
-  const options = await connectionOptions(lookup, splitAddress(caller.endpoint).port);
+export async function destinationOf(job: Job): Promise<Caller> {
+  const { timeoutMs, dialTimeoutMs, waitForStartMs } = job.connection;
+  const options = await connectionOptions(destinationLookup(job), splitAddress(job.caller.endpoint).port);
   return new Caller(options.endpoints, { ...options, timeoutMs, dialTimeoutMs, waitForStartMs });
 }
 

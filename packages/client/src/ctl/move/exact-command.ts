@@ -1,7 +1,11 @@
 /** `make-mirror --exact`: its flags, signals and metrics. */
-import { destinationOf } from "../connect/destination.js";
+import { asksForTls, splitAddresses } from "../../../../../src/base/address.js";
+import type { Caller } from "../../calls/caller.js";
+import { destinationLookup, destinationOf } from "../connect/destination.js";
+import { flagsAgain } from "../connect/flags-again.js";
+import { flagLookup, type Lookup, settingLookup } from "../connect/options.js";
 import { serveMetrics } from "../follow/metrics.js";
-import { badArgument } from "../frame/errors.js";
+import { badArgument, CliError } from "../frame/errors.js";
 import { camelCase, parseTimeout, textFlag } from "../frame/flags.js";
 import { interruption } from "../frame/processes.js";
 import type { Job } from "../job.js";
@@ -10,6 +14,7 @@ import { mirrorExactly } from "./exact.js";
 import { PACE } from "./mirror.js";
 import { realPorts } from "./ports.js";
 import { mirrorMetrics, newMirrorStatus } from "./status.js";
+import { LIFT_SOURCE, LIFT_TARGET } from "./stops.js";
 
 const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "max-txn-ops", "dry-run"];
 
@@ -30,7 +35,18 @@ export async function runExactMirror(job: Job): Promise<void> {
   const say = (line: string): void => (/^(Warning|Waiting)/.test(line) ? note(line) : void print([line]));
   try {
     await mirrorExactly({ ...ports, status, pace, signal, say });
+  } catch (error) {
+    throw error instanceof CliError ? error.with({ hint: error.hint && withFlags(error.hint, job, target) }) : error;
   } finally {
     server?.close().closeAllConnections();
   }
+}
+
+/** Completes the commands in a hint. The target's addresses are those that are dialled: they may have got their port from the source. */
+function withFlags(hint: string, job: Job, { endpoints }: Caller): string {
+  const hasTls = splitAddresses(job.args[0] ?? "").some(asksForTls);
+  const dialled = flagLookup({ endpoints: endpoints.join(), insecureTransport: hasTls ? false : undefined });
+  const target: Lookup = (name) => dialled(name) ?? destinationLookup(job)(name);
+  const liftAt = (lookup: Lookup) => () => `synod fence --lift${flagsAgain(lookup)}`;
+  return hint.replace(LIFT_TARGET, liftAt(target)).replace(LIFT_SOURCE, liftAt(settingLookup(job.flags, process.env)));
 }

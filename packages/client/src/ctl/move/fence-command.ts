@@ -1,4 +1,7 @@
 /** `fence`: stops all writes to an etcd or a Synod, or lets them in again. */
+import { flagsAgain } from "../connect/flags-again.js";
+import { settingLookup } from "../connect/options.js";
+import { asTyped } from "../frame/as-typed.js";
 import { isSet } from "../frame/flags.js";
 import { type Job, storeCommand } from "../job.js";
 import { note, warn } from "../output/print.js";
@@ -13,14 +16,16 @@ export const fence = storeCommand({
   run: (job) => (isSet(job.flags, "lift") ? lift(job) : raise(job)),
 });
 
-async function raise({ caller, show }: Job): Promise<void> {
+async function raise({ caller, flags, show }: Job): Promise<void> {
+  const again = flagsAgain(settingLookup(flags, process.env));
   const warning = await fenceWarning(caller);
   if (warning !== undefined) {
     warn(warning);
   }
-  const revision = await raiseFence(caller);
+  const revision = await raiseFence(caller, again);
   await show({ simple: () => [`Fenced at revision ${revision}.`], json: () => ({ fenced: true, revision }) });
-  note("Reads and lease renewals go on, so stop every member before clients write to another store. --lift ends the fence.");
+  note("Reads and lease renewals go on, so stop every member before clients write to another store.");
+  note(`To let writes in again: ${asTyped("synod fence")} --lift${again}`);
 }
 
 async function lift({ caller, show }: Job): Promise<void> {

@@ -13,14 +13,14 @@ const ACTIVATE = 1;
 /** What etcd and Synod answer to a write behind the fence. */
 const FENCED = /etcdserver: corrupt cluster|The store is fenced/;
 
-/** Stops all writes, and gives the last revision. It may be repeated. */
-export async function raiseFence(caller: Caller): Promise<number> {
-  await checkNoOtherAlarm(caller);
+/** Stops all writes, and gives the last revision. It may be repeated. `flags` follow each command in a hint: see `flagsAgain`. */
+export async function raiseFence(caller: Caller, flags = ""): Promise<number> {
+  await checkNoOtherAlarm(caller, flags);
   // Sent once: a second copy could arrive after the fence was lifted.
   await caller.writeOnce(Upkeep.alarm, { ...FENCE, action: ACTIVATE });
   const revision = await readFence(caller);
   if (revision === undefined) {
-    const hint = "synod fence --lift\nthen fence again, and pause the jobs that raise or disarm alarms";
+    const hint = `synod fence --lift${flags}\nthen fence again, and pause the jobs that raise or disarm alarms`;
     throw new CliError("the fence does not hold: a change of alarms has opened it", { exitCode: EXIT.serverError, hint });
   }
   return revision;
@@ -42,12 +42,12 @@ export async function liftFence(caller: Caller): Promise<boolean> {
 }
 
 /** Throws if an alarm stands that is not the fence. Its end would open the fence of an etcd. */
-export async function checkNoOtherAlarm(caller: Caller): Promise<void> {
+export async function checkNoOtherAlarm(caller: Caller, flags = ""): Promise<void> {
   const other = (await caller.read(Upkeep.alarm, {})).alarms.find((alarm) => !isFence(alarm));
   if (other !== undefined) {
     throw new CliError(`member ${other.memberID.toString(16)} has the alarm ${ALARM_TYPES[other.alarm]}`, {
       exitCode: EXIT.serverError,
-      hint: "synod alarm disarm\nafter you have removed the alarm's cause",
+      hint: `synod alarm disarm${flags}\nafter you have removed the alarm's cause`,
     });
   }
 }

@@ -1,6 +1,10 @@
 /** Every reason for which the exact mirror stops, with its remedy. docs/etcd/mirror.md lists them. */
 import { CliError, EXIT } from "../frame/errors.js";
 
+/** The command fills in the flags that reach each store. */
+export const LIFT_TARGET = "synod fence --lift TARGET";
+export const LIFT_SOURCE = "synod fence --lift SOURCE";
+
 const ANEW = "a new snapshot of the source: restore the target from it, and start the mirror again";
 const AGAIN = "start the mirror again\nIf a lease has run out in the target by then, it needs a new snapshot.";
 const STAKES = "While it runs, its clients read stale values, and keep locks that the new cluster gives to others.";
@@ -11,7 +15,7 @@ export const REMEDIES = {
   "same-store": "only the old members in --endpoints, and only the new ones as the destination",
   "not-a-copy": ANEW,
   "target-written": `${ANEW}\nKeep clients off the target, and never pause the mirror for longer than the shortest lease.`,
-  "target-fenced": `synod fence --lift --endpoints TARGET\nif it was restored from the snapshot of a fenced store; then ${AGAIN}`,
+  "target-fenced": `${LIFT_TARGET}\nif it was restored from the snapshot of a fenced store; then ${AGAIN}`,
   "target-full": `raise the target's quota, or compact and defragment it; disarm its alarm, and ${AGAIN}`,
   "too-large": `raise --max-request-bytes or --max-txn-ops on the target, and ${AGAIN}`,
   denied: "a login with the role root: --user for the source, --dest-user for the target",
@@ -26,7 +30,7 @@ export const REMEDIES = {
     "Before etcd 3.6, the flags are --experimental-enable-lease-checkpoint and --experimental-enable-lease-checkpoint-persist.",
   "users-changed": `${ANEW}\nFirst make sure that the change was meant: anybody can change the users of a fenced etcd.`,
   "fence-lifted": `keep the clients on the source, and ${AGAIN}`,
-  "early-write": `if you have switched the clients, stop every old server now: they serve stale reads, and renew locks\nIf not, lift the fence, and take ${ANEW}`,
+  "early-write": `if you have switched the clients, stop every old server now: they serve stale reads, and renew locks\nIf not, lift the fence:\n${LIFT_SOURCE}\nThen take ${ANEW}`,
   "end-unseen": `keep clients off the target, start the old servers, and ${AGAIN}`,
   "old-server-back": `stop it now through its service manager, and keep it from starting, as with systemctl disable --now\n${STAKES}\n${SWITCH}`,
   "end-unclear": `make sure yourself that it is down, and stays down\n${STAKES}\n${SWITCH}`,
