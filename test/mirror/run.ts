@@ -6,6 +6,7 @@ import { PACE } from "../../packages/client/src/ctl/move/mirror.js";
 import { realPorts } from "../../packages/client/src/ctl/move/ports.js";
 import { newMirrorStatus } from "../../packages/client/src/ctl/move/status.js";
 import type { REMEDIES } from "../../packages/client/src/ctl/move/stops.js";
+import { keepAlive } from "../../packages/client/src/waiting.js";
 import { Hopeless, PATIENCE_MS, until, within } from "../support/wait.js";
 import type { Store } from "./stores.js";
 
@@ -29,7 +30,7 @@ export class Run {
       signal: this.ending.signal,
       say,
     };
-    this.ended = mirrorExactly({ ...realPorts(source, target), ...options })
+    this.ended = keepAlive(mirrorExactly({ ...realPorts(source, target), ...options }))
       .then(() => "done", String)
       .then(async (result) => {
         this.result = result;

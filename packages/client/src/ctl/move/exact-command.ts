@@ -1,6 +1,7 @@
 /** `make-mirror --exact`: its flags, signals and metrics. */
 import { asksForTls, splitAddresses } from "../../../../../src/base/address.js";
 import type { Caller } from "../../calls/caller.js";
+import { keepAlive } from "../../waiting.js";
 import { destinationLookup, destinationOf } from "../connect/destination.js";
 import { flagsAgain } from "../connect/flags-again.js";
 import { flagLookup, type Lookup, settingLookup } from "../connect/options.js";
@@ -34,7 +35,7 @@ export async function runExactMirror(job: Job): Promise<void> {
   const signal = interruption();
   const say = (line: string): void => (/^(Warning|Waiting)/.test(line) ? note(line) : void print([line]));
   try {
-    await mirrorExactly({ ...ports, status, pace, signal, say });
+    await keepAlive(mirrorExactly({ ...ports, status, pace, signal, say }));
   } catch (error) {
     throw error instanceof CliError ? error.with({ hint: error.hint && withFlags(error.hint, job, target) }) : error;
   } finally {

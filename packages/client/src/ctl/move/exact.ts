@@ -3,7 +3,7 @@
  * revisions. This file has the steps of a move in their order, and what runs beside them.
  */
 import { hasCode } from "../../checks.js";
-import { keepAlive, linkedTo, NEVER, within } from "../../waiting.js";
+import { linkedTo, NEVER, within } from "../../waiting.js";
 import { KV, Maintenance } from "../../wire/etcd.js";
 import { keyCount } from "../output/print.js";
 import { revisionOf } from "../tools/inventory.js";
@@ -44,7 +44,7 @@ export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> &
       leaving.abort();
       return release(mirror, end, beside);
     });
-    await keepAlive(within(moved, { endsAt: NEVER, signal }, "the move"));
+    await within(moved, { endsAt: NEVER, signal }, "the move");
   } catch (error) {
     throw error === options.signal.reason ? stop("interrupted", standingOf(options.status)) : error;
   } finally {
@@ -68,9 +68,12 @@ async function move(mirror: Mirror, beside: Beside): Promise<End> {
   await checkApart(mirror);
   const targetId = (await target.read(Maintenance.status, {})).header.clusterId;
   const feed = new Feed(mirror, await compareAtStart(mirror));
+  beside(feed.run());
   const checkUsers = await pinUsers(mirror);
   await handover.findServers();
-  beside(feed.run());
+  // A long comparison leaves a long backlog, and the operator fences when the report shows a short one.
+  const latest = await source.revision();
+  status.sourceRevision = Math.max(status.sourceRevision, latest);
   beside(handover.watchFence());
   beside(every(CHECK_MS, mirror, () => checkUsers(source)));
   beside(every(CHECK_MS, mirror, () => Promise.all([checkTargetRevision(mirror), status.isIdentical || checkUsers(target)])));
@@ -82,6 +85,7 @@ async function move(mirror: Mirror, beside: Beside): Promise<End> {
   const matched = readLeases(source).then((wanted) => leases.match(wanted, true));
   await Promise.all([matched, handover.findServers(), checkAlarms(mirror), checkUsers(source), checkUsers(target)]);
   await Promise.all([checkAtFence(mirror, fence), handover.checkFence()]);
+  leases.throwIfLapsed();
   [status.isIdentical, source.isLeaving] = [true, true];
   say(`Identical at ${fence}: stop the old servers`);
 

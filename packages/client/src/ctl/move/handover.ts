@@ -27,7 +27,7 @@ export class Handover {
   /** Learns where the members answer, and warns once of each that does not. */
   async findServers(): Promise<void> {
     const known = this.servers;
-    this.servers = await findServers(this.mirror.source, known);
+    this.servers = await findServers(this.mirror, known);
     for (const { name } of this.servers.filter(({ id, address }) => address === undefined && !known.some((one) => one.id === id))) {
       this.mirror.say(
         `Warning: the member ${name} does not answer, so its end cannot be seen. Start it, remove it, or add its address to --endpoints.`,

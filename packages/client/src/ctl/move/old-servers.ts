@@ -6,7 +6,7 @@ import { parseAddress } from "../../../../../src/base/address.js";
 import { Cluster, type ResponseHeader } from "../../wire/etcd.js";
 import { printable } from "../output/text.js";
 import type { Mirror } from "./mirror.js";
-import { ANSWER_MS, type Side } from "./side.js";
+import { ANSWER_MS } from "./side.js";
 
 /** A firewall may drop what is sent to the port for peers. */
 const PEER_ANSWER_MS = 200;
@@ -26,23 +26,29 @@ export type Sighting = OldServer & {
 };
 
 /** All members, each with its advertised address or else a given one. A member that is down keeps its address from `known`. */
-export async function findServers(source: Side, known: readonly OldServer[]): Promise<readonly OldServer[]> {
+export async function findServers({ source, knock }: Mirror, known: readonly OldServer[]): Promise<readonly OldServer[]> {
   const { members, header } = await source.read(Cluster.memberList, {});
   const addressOf = (id: bigint): string | undefined => known.find((server) => server.id === id)?.address;
   const sought = members.filter(({ id }) => addressOf(id) === undefined);
+  // A balancer may have stood for a member that was silent for a moment. Writes are paused, so its own address gets little time.
+  const unused = members.flatMap(({ id, clientUrls }) => {
+    const [own, address] = [addressesOf(clientUrls), addressOf(id)];
+    return address === undefined || own.includes(address) ? [] : own;
+  });
+  const open = await Promise.all(unused.map(async (address) => ((await knock(address, PEER_ANSWER_MS)) === "open" ? address : [])));
   const candidates = new Set(
-    sought.flatMap(({ clientUrls }) => addressesOf(clientUrls)).concat(sought.length > 0 ? source.caller.endpoints : []),
+    [...open.flat(), ...sought.flatMap(({ clientUrls }) => addressesOf(clientUrls))].concat(
+      sought.length > 0 ? source.caller.endpoints : [],
+    ),
   );
   // A balancer must not stand for one member after another.
   const free = [...candidates].filter((address) => !members.some(({ id }) => addressOf(id) === address));
   const answers = await Promise.all(free.map((address) => source.headerAt(address)));
-  return members.map(({ id, name, isLearner, peerUrls }) => ({
-    id,
-    isLearner,
-    name: printable(name) || id.toString(16),
-    address: addressOf(id) ?? free[answers.findIndex((answer) => answer?.memberId === id && answer.clusterId === header.clusterId)],
-    peers: addressesOf(peerUrls),
-  }));
+  return members.map(({ id, name, isLearner, clientUrls, peerUrls }) => {
+    const found = free.filter((_, at) => answers[at]?.memberId === id && answers[at].clusterId === header.clusterId);
+    const address = found.find((one) => addressesOf(clientUrls).includes(one)) ?? addressOf(id) ?? found[0];
+    return { id, isLearner, name: printable(name) || id.toString(16), address, peers: addressesOf(peerUrls) };
+  });
 }
 
 export async function lookAt({ source, knock }: Mirror, server: OldServer): Promise<Sighting> {
