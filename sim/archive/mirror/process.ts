@@ -1,0 +1,76 @@
+/** One run of the real mirror on simulated ports. After its end, nothing that it waits for happens. */
+import { mirrorExactly } from "../../../packages/client/src/ctl/move/exact.js";
+import type { PACE } from "../../../packages/client/src/ctl/move/mirror.js";
+import type { Ports } from "../../../packages/client/src/ctl/move/ports.js";
+import { mirrorMetrics, newMirrorStatus } from "../../../packages/client/src/ctl/move/status.js";
+import { NEVER } from "../../../packages/client/src/waiting.js";
+import { type Host, SimCaller } from "./caller.js";
+
+export type Flags = {
+  readonly source: readonly string[];
+  readonly target: readonly string[];
+  readonly pace: typeof PACE;
+  readonly hasSession: boolean;
+};
+
+export type Observer = Pick<Host, "world" | "network" | "count"> & {
+  onLine(line: string): void;
+  /** Without an error for status 0. */
+  onExit(error?: unknown): void;
+};
+
+export class SimMirror {
+  readonly startedAtMs: number;
+  readonly lines: string[] = [];
+  /** Undefined while it runs, and after a kill. */
+  exit: { readonly error?: unknown } | undefined;
+  isAlive = true;
+  readonly interruption = new AbortController();
+  private readonly status = newMirrorStatus();
+  private readonly clock: Ports["clock"];
+
+  constructor(observer: Observer, flags: Flags) {
+    const { world, network } = observer;
+    const after = (ms: number, run: () => void) => world.after(Math.max(0, ms), () => this.isAlive && run());
+    const pause = (ms: number): Promise<void> => new Promise((resolve) => after(ms, resolve));
+    const portOf = (endpoints: readonly string[]) => {
+      const caller = new SimCaller({ ...observer, pause, isAlive: () => this.isAlive }, endpoints, flags.hasSession);
+      return { caller, cluster: caller };
+    };
+    const knock: Ports["knock"] = async (address, timeoutMs) => {
+      const result = network.knock(address);
+      await pause(result === "unknown" ? timeoutMs : 1);
+      return result;
+    };
+    const say = (line: string): void => {
+      if (this.isAlive) {
+        this.lines.push(line);
+        observer.onLine(line);
+      }
+    };
+    const end = (error?: unknown): void => {
+      if (this.isAlive) {
+        [this.exit, this.isAlive] = [{ error }, false];
+        observer.onExit(error);
+      }
+    };
+    this.startedAtMs = world.nowMs;
+    this.clock = {
+      steadyMs: () => world.nowMs - this.startedAtMs,
+      wallMs: () => world.clockMs,
+      timerAt: (at, action) => (at === NEVER ? { cancel: () => {} } : after(at - this.clock.steadyMs(), action)),
+    };
+    const ports = { source: portOf(flags.source), target: portOf(flags.target), knock, clock: this.clock };
+    mirrorExactly({ ...ports, status: this.status, pace: flags.pace, signal: this.interruption.signal, say }).then(() => end(), end);
+  }
+
+  /** By name, without its prefix. */
+  metrics(): ReadonlyMap<string, number> {
+    const samples = mirrorMetrics(this.status, this.clock.steadyMs()).matchAll(/^synod_mirror_(\w+) (.*)$/gm);
+    return new Map([...samples].map(([, name = "", value]) => [name, Number(value)]));
+  }
+
+  hasSaid(pattern: RegExp): boolean {
+    return this.lines.some((line) => pattern.test(line));
+  }
+}
