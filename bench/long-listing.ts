@@ -45,7 +45,7 @@ export async function longListing(real: Bucket, { count, nameAt }: MadeUp) {
   };
   const server = createServer(async (request, response) => {
     const body = await answer(request).catch(() => undefined);
-    response.writeHead(body === undefined ? 404 : 200, { etag: '"0"' }).end(body ?? "<Code>NoSuchKey</Code>");
+    response.writeHead(body === undefined ? 404 : 200, { etag: '"0"' }).end(body ?? "<Error><Code>NoSuchKey</Code></Error>");
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -1,4 +1,4 @@
-/** `synod archive run` and `extract` on buckets with the policies of companies: a real MinIO, and a write-once gateway before it. */
+/** `synod archive run` and `extract` on buckets with the policies of companies: a real MinIO, and gateways before it. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -45,20 +45,20 @@ async function recordAndRestore({ t, endpoint }: Stage, url: string, env: Variab
   assert.deepEqual((await contentOf(readFileSync(file))).lines, linesOf((await client.call(KV.method.range, ALL_KEYS)).kvs));
 }
 
-/** Passes requests on to MinIO, but refuses to replace or delete an object, as a bucket lock of Cloudflare R2 does. */
-async function writeOnce({ t, minio }: Stage) {
-  const written = new Set<string>();
-  const refused: string[] = [];
+/** Passes requests on to MinIO, but answers those for which `refusalOf` gives an error's status and code. */
+async function gateway({ t, minio }: Stage, refusalOf: (request: string) => readonly [number, string] | undefined) {
+  /** The requests that MinIO has answered with 200, as "METHOD PATH". */
+  const served = new Set<string>();
   const server = createServer((asked, answer) => {
     const { method, url: path = "", headers } = asked;
-    if (method === "DELETE" || (method === "PUT" && written.has(path))) {
-      refused.push(`${method} ${path}`);
-      answer.writeHead(409).end("<Error><Code>ObjectLockedByBucketPolicy</Code></Error>");
+    const [status, code] = refusalOf(`${method} ${path}`) ?? [];
+    if (status !== undefined) {
+      answer.writeHead(status).end(`<Error><Code>${code}</Code></Error>`);
       return;
     }
     const passed = request(minio.env.AWS_ENDPOINT_URL, { method, path, headers }, (response) => {
-      if (method === "PUT" && response.statusCode === 200) {
-        written.add(path);
+      if (response.statusCode === 200) {
+        served.add(`${method} ${path}`);
       }
       response.pipe(answer.writeHead(response.statusCode ?? 0, response.headers));
     });
@@ -66,7 +66,17 @@ async function writeOnce({ t, minio }: Stage) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
-  return { refused, env: { ...minio.env, AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` } };
+  return { served, env: { ...minio.env, AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` } };
+}
+
+/** Refuses to replace or delete an object, as a bucket lock of Cloudflare R2 does. */
+async function writeOnce(stage: Stage) {
+  const refused: string[] = [];
+  const { served, env } = await gateway(stage, (request): [number, string] | undefined => {
+    const isLocked = request.startsWith("DELETE") || (request.startsWith("PUT") && served.has(request));
+    return isLocked && refused.push(request) ? [409, "ObjectLockedByBucketPolicy"] : undefined;
+  });
+  return { refused, env };
 }
 
 const CASES: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
@@ -93,6 +103,29 @@ const CASES: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
       await client.call(KV.method.put, { key: Buffer.from("busy") });
       return /Warning: .*cannot delete.*ObjectLockedByBucketPolicy/.test(archiver.log) || assert.fail(archiver.log);
     });
+    assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+  },
+
+  async "the archiver outlasts throttling, at its start and while it records"(stage) {
+    let throttled: string | undefined = "GET";
+    const url = await stage.minio.createBucket("throttled");
+    const { env } = await gateway(stage, (request) =>
+      throttled !== undefined && request.startsWith(throttled) ? [400, "ThrottlingException"] : undefined,
+    );
+    const archiver = await ArchiverProcess.create([url, `--endpoints=${stage.endpoint}`, "--every=100ms"], env);
+    const client = new ApiClient(stage.endpoint);
+    stage.t.after(() => archiver.end("SIGKILL").finally(() => client.close()));
+    archiver.start();
+    for (const [method, warning] of [
+      ["GET", /Warning: .*ThrottlingException/],
+      ["PUT", /Warning: .*cannot write.*ThrottlingException/],
+    ] as const) {
+      throttled = method;
+      const { header } = await client.call(KV.method.put, { key: Buffer.from("throttled") });
+      await until("the warning", () => warning.test(archiver.log) || assert.fail(archiver.log));
+      throttled = undefined;
+      await until("the write's part", async () => (await archiver.metric("revision")) >= Number(header?.revision) || null);
+    }
     assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
   },
 

@@ -102,6 +102,32 @@ test("a proxy that asks for a login and resets the connection is named too", asy
   assert.match((await synod(["archive", "list", "s3://b"], { env })).stderr, /HTTP 407\ntry: the proxy's login/);
 });
 
+test("the region, FIPS and dual-stack choose the hosts of S3 and STS", async (t) => {
+  const [aws, asked] = [await FakeAws.start(t), new Set<string>()];
+  // It forwards nothing, so no request and no name reaches the network.
+  const proxy = createServer((socket) =>
+    socket.once("data", (bytes) => {
+      asked.add(bytes.toString().split(" ")[1] ?? "");
+      socket.end("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n");
+    }),
+  );
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.after(() => proxy.close());
+  const address = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  for (const [settings, s3, sts] of [
+    [{ AWS_REGION: "eusc-de-east-1" }, "archive.s3.eusc-de-east-1.amazonaws.eu", "sts.eusc-de-east-1.amazonaws.eu"],
+    [{ AWS_USE_FIPS_ENDPOINT: "True" }, "archive.s3-fips.us-east-1.amazonaws.com", "sts-fips.us-east-1.amazonaws.com"],
+    [{ AWS_USE_DUALSTACK_ENDPOINT: "true" }, "archive.s3.dualstack.us-east-1.amazonaws.com", "sts.us-east-1.api.aws"],
+  ] as const) {
+    asked.clear();
+    for (const credentials of [KEYS, aws.webIdentity]) {
+      const env = { ...aws.env, AWS_ENDPOINT_URL: "", HTTP_PROXY: address, HTTPS_PROXY: address, ...settings, ...credentials };
+      await synod(["archive", "list", "s3://archive"], { env });
+    }
+    assert.deepEqual([...asked], [`${s3}:443`, `${sts}:443`]);
+  }
+});
+
 test("a signal ends the wait for a proxy that does not answer, and closes the connection", async (t) => {
   const [aws, stop, silent] = [await FakeAws.start(t, ["127.0.0.1"]), new AbortController(), createServer()];
   await once(silent.listen(0, "127.0.0.1"), "listening");

@@ -26,6 +26,7 @@ const container = (aws: FakeAws): Variables => ({
 });
 const program = (aws: FakeAws, id: string): Variables =>
   profile(aws, `credential_process = cat ${aws.file("keys", JSON.stringify({ Version: 1, AccessKeyId: id, SecretAccessKey: "hidden" }))}`);
+const s3Error = (code: string): string => `<Error><Code>${code}</Code></Error>`;
 const stsError = (code: string, text: string): string =>
   `<ErrorResponse><Error><Code>${code}</Code><Message>${text}</Message></Error></ErrorResponse>`;
 
@@ -83,6 +84,13 @@ test("without keys or a role the command says what to set, and asks nobody", asy
   assert.deepEqual([status, aws.asked], [128, []]);
 });
 
+test("the defaults mode `auto` does not make the command ask the metadata service", async (t) => {
+  const aws = await FakeAws.start(t);
+  const env = { ...aws.env, ...aws.webIdentity, ...INSTANCE, AWS_DEFAULTS_MODE: "auto", AWS_REGION: "eu-west-1" };
+  const { stderr } = await synod(["archive", "list", "s3://b"], { env });
+  assert.deepEqual([aws.keyAt("s3"), aws.askedOf("instance")], ["sts-1", []], stderr);
+});
+
 for (const [service, variables] of [
   ["sts", (aws: FakeAws) => aws.webIdentity],
   ["container", container],
@@ -108,10 +116,10 @@ test("keys that S3 no longer knows are replaced within the call, and another ref
   const bucket = await openHere(t, aws, program(aws, "old"));
   await bucket.folders();
   program(aws, "new");
-  aws.replies.set("s3", () => [403, "<Code>RetentionPolicyNotMet</Code>"]);
+  aws.replies.set("s3", () => [403, s3Error("RetentionPolicyNotMet")]);
   await assert.rejects(bucket.delete("a"), { kind: "refused" });
   assert.deepEqual([aws.keyAt("s3"), aws.asked.length], ["old", 2]);
-  aws.replies.set("s3", () => (aws.keyAt("s3") === "old" ? [403, "<Code>InvalidAccessKeyId</Code>"] : undefined));
+  aws.replies.set("s3", () => (aws.keyAt("s3") === "old" ? [403, s3Error("InvalidAccessKeyId")] : undefined));
   await bucket.folders();
   assert.equal(aws.keyAt("s3"), "new");
 });
@@ -120,7 +128,7 @@ test("a role that has worked is waited for", async (t) => {
   const aws = await FakeAws.start(t);
   const bucket = await openHere(t, aws, aws.webIdentity);
   await bucket.folders();
-  aws.replies.set("s3", () => (aws.keyAt("s3") === "sts-1" ? [400, "<Code>ExpiredToken</Code>"] : undefined));
+  aws.replies.set("s3", () => (aws.keyAt("s3") === "sts-1" ? [400, s3Error("ExpiredToken")] : undefined));
   aws.replies.set("sts", () => [400, stsError("ExpiredTokenException", "too old")]);
   await assert.rejects(bucket.folders(), { kind: "unavailable", message: /web identity role: ExpiredTokenException: too old/ });
   aws.replies.delete("sts");
@@ -148,6 +156,11 @@ const FAILURES: ReadonlyArray<readonly [kind: string, message: RegExp, arrange: 
     (aws) => aws.replies.set("sts", () => [400, stsError("InvalidIdentityToken", `not ${WEB_TOKEN}`)]) && aws.webIdentity,
   ],
   ["unavailable", /web identity role: Busy/, (aws) => aws.replies.set("sts", () => [503, stsError("Busy", "later")]) && aws.webIdentity],
+  [
+    "unavailable",
+    /web identity role: RequestLimitExceeded/,
+    (aws) => aws.replies.set("sts", () => [400, stsError("RequestLimitExceeded", "later")]) && aws.webIdentity,
+  ],
   ["refused", /container role: the answer is not JSON$/, (aws) => aws.replies.set("container", () => [200, "hidden"]) && container(aws)],
   ["refused", /no keys and no role$/, (aws) => aws.replies.set("instance", () => [404, ""]) && {}],
 ];

@@ -139,6 +139,17 @@ test("synod get loads neither the commands for servers nor their settings", asyn
   }
 });
 
+test("only an archive on S3 loads AWS's library", async (t) => {
+  const { folder } = install(t);
+  const loadsLibrary = async (name: string, ...args: readonly string[]): Promise<boolean> => {
+    await synod(args, { env: { NODE_COMPILE_CACHE: join(folder, name), NODE_DISABLE_COMPILE_CACHE: "" } });
+    return readdirSync(join(folder, name, "synod")).some((file) => file.startsWith("s3-libraries"));
+  };
+  assert.equal(await loadsLibrary("server", "server", "--help"), false);
+  assert.equal(await loadsLibrary("directory", "archive", "list", join(folder, "none")), false);
+  assert.equal(await loadsLibrary("s3", "archive", "list", "s3://"), true);
+});
+
 test("a server keeps its heap's sizes, and can still use the compiled code of Node's own modules", async () => {
   const report = `import v8 from "node:v8";
     process.on("exit", () => console.error(v8.cachedDataVersionTag(), v8.getHeapStatistics().heap_size_limit));`;

@@ -8,7 +8,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AwsClient } from "aws4fetch";
+import { AwsClient } from "../../src/archive/bucket/libraries.js";
 import { ending, freePorts, NO_AWS, startLogged } from "./processes.js";
 import { until } from "./wait.js";
 
@@ -18,6 +18,8 @@ export const KMS_KEY = "archive-key";
 
 /** The reason to skip a test that needs MinIO, or false. */
 export const LACKS_MINIO = spawnSync(PROGRAM, ["--version"]).status !== 0 && "minio is not installed (conda-forge: minio-server)";
+
+type Request = { readonly method: string; readonly body: string | undefined; readonly headers: Readonly<Record<string, string>> };
 
 export class Minio {
   /** All that a command needs, with root's keys. */
@@ -50,7 +52,7 @@ export class Minio {
   /** A request to S3 as root, which must succeed. */
   async ask(method: string, path: string, body?: string, headers: Record<string, string> = {}) {
     const md5 = createHash("md5").update(body ?? "");
-    return await this.signed("s3", path, { method, body: body ?? null, headers: { ...headers, "content-md5": md5.digest("base64") } });
+    return await this.signed("s3", path, { method, body, headers: { ...headers, "content-md5": md5.digest("base64") } });
   }
 
   /** Makes a bucket and gives its URL. With `locked`, Object Lock keeps each version for a day. */
@@ -89,10 +91,16 @@ export class Minio {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  private async signed(service: string, path: string, init: RequestInit): Promise<{ readonly text: string; readonly headers: Headers }> {
+  private async signed(signingService: string, path: string, init: Request): Promise<{ readonly text: string; readonly headers: Headers }> {
     const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_ENDPOINT_URL } = this.env;
-    const client = new AwsClient({ accessKeyId, secretAccessKey, service, region: "us-east-1", retries: 0 });
-    const response = await client.fetch(`${AWS_ENDPOINT_URL}/${path}`, init);
+    const { config } = new AwsClient({ credentials: { accessKeyId, secretAccessKey }, region: "us-east-1", defaultsMode: "standard" });
+    const url = new URL(`${AWS_ENDPOINT_URL}/${path}`);
+    const target = { protocol: url.protocol, hostname: url.hostname, path: url.pathname, query: Object.fromEntries(url.searchParams) };
+    const { headers } = await (await config.signer()).sign(
+      { ...init, ...target, headers: { ...init.headers, host: url.host } },
+      { signingService },
+    );
+    const response = await fetch(url, { method: init.method, body: init.body ?? null, headers });
     const text = await response.text();
     assert.ok(response.ok, `${path}: ${response.status} ${text}`);
     return { text, headers: response.headers };

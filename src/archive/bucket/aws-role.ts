@@ -1,21 +1,11 @@
 /** Gets the temporary keys of a role from AWS's credential library, which renews them before they expire. No message may hold a secret. */
 import { type AwsSettings, type Keys, NO_CREDENTIALS_HINT, type RoleSource } from "./aws-settings.js";
-import { exchange } from "./exchange.js";
+import { transportOf } from "./exchange.js";
 import { BucketFailure } from "./failure.js";
+import { type AwsError, defaultProvider, fromHttp, fromIni, isThrottlingError } from "./libraries.js";
 import { PROXY_LOGIN_HINT } from "./proxy.js";
 
 type Provider = () => Promise<Omit<Keys, "kind" | "sessionToken"> & { readonly sessionToken?: string; readonly expiration?: Date }>;
-/** A request as the library gives it to a transport. */
-type LibraryRequest = {
-  readonly method: string;
-  readonly protocol: string;
-  readonly hostname: string;
-  readonly port?: number;
-  readonly path: string;
-  readonly query?: Record<string, string>;
-  readonly headers: Record<string, string>;
-  readonly body?: string | Uint8Array;
-};
 
 /** The library would wait for ever for a credential_process. */
 const PATIENCE_MS = 120_000;
@@ -32,7 +22,7 @@ const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
 export class AwsRole {
   private readonly signal: AbortSignal | undefined;
-  private provider: Promise<Provider> | undefined;
+  private provider: Provider | undefined;
   /** Of the keys that were given last. Undefined until the role has worked. */
   private expiresAtMs: number | undefined;
 
@@ -48,13 +38,13 @@ export class AwsRole {
   async keys(source: RoleSource, settings: AwsSettings): Promise<Keys> {
     try {
       this.provider ??= providerOf(source, settings, this.signal);
-      const { accessKeyId, secretAccessKey, sessionToken = "", expiration } = await inTime((await this.provider)(), this.signal);
+      const { accessKeyId, secretAccessKey, sessionToken = "", expiration } = await inTime(this.provider(), this.signal);
       this.expiresAtMs = expiration?.getTime() ?? Number.POSITIVE_INFINITY;
       return { kind: "keys", accessKeyId, secretAccessKey, sessionToken };
     } catch (error) {
       this.forget();
       this.signal?.throwIfAborted();
-      throw failureOf(error, source, this.expiresAtMs !== undefined);
+      throw failureOf(error as AwsError, source, this.expiresAtMs !== undefined);
     }
   }
 
@@ -65,18 +55,11 @@ export class AwsRole {
 }
 
 /** The library's default chain would hide the failure of a profile or a container, and for a profile go on to the machine's role. */
-async function providerOf({ kind, ...files }: RoleSource, settings: AwsSettings, signal: AbortSignal | undefined): Promise<Provider> {
-  const { defaultProvider, fromHttp, fromIni } = await import("./libraries.js");
+function providerOf({ kind, ...files }: RoleSource, settings: AwsSettings, signal: AbortSignal | undefined): Provider {
   // Only STS and single sign-on use it. The library reaches the endpoints of a container or an instance itself, without a proxy.
-  const requestHandler = {
-    async handle({ method, protocol, hostname, port, path, query, headers, body }: LibraryRequest) {
-      const url = new URL(`${protocol}//${hostname}${port === undefined ? "" : `:${port}`}${path}`);
-      url.search = new URLSearchParams(query).toString();
-      const answer = await exchange({ url, method, headers, body, signal }, settings);
-      return { response: { statusCode: answer.status, headers: answer.headers, body: answer.body } };
-    },
-  };
-  const clients = { clientConfig: { requestHandler }, parentClientConfig: { requestHandler, region: settings.region } };
+  const requestHandler = transportOf(settings, signal);
+  const clientConfig = { requestHandler, defaultsMode: "standard", ...settings.variant } as const;
+  const clients = { clientConfig, parentClientConfig: { requestHandler, region: settings.region } };
   const init = { ...files, ...clients, ignoreCache: true, logger: SILENT };
   return kind === "profile" ? fromIni(init) : kind === "container" ? fromHttp({ logger: SILENT }) : defaultProvider(init);
 }
@@ -98,15 +81,15 @@ async function inTime<T>(work: Promise<T>, signal: AbortSignal | undefined): Pro
 }
 
 /** It has no `cause`, which could hold a request or an answer. */
-function failureOf(error: unknown, { kind, profile }: RoleSource, hasWorked: boolean): BucketFailure {
-  const status = (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
+function failureOf(error: AwsError, { kind, profile }: RoleSource, hasWorked: boolean): BucketFailure {
+  const status = error.$metadata?.httpStatusCode ?? 0;
   const reason = reasonWithoutSecrets(String(error));
   const source = kind === "profile" ? `the AWS profile '${profile}'` : `the ${kind} role`;
   const message =
     kind === "instance" && !hasWorked
       ? "S3 needs credentials, and there are no keys and no role"
       : `cannot get credentials for S3 from ${source}: ${status === 401 || status === 407 ? `HTTP ${status}` : reason}`;
-  const isPassing = hasWorked || status >= 500 || status === 429 || (kind !== "instance" && RETRYABLE.test(reason));
+  const isPassing = hasWorked || status >= 500 || isThrottlingError(error) || (kind !== "instance" && RETRYABLE.test(reason));
   return new BucketFailure(isPassing ? "unavailable" : "refused", message, { hint: status === 407 ? PROXY_LOGIN_HINT : REMEDIES[kind] });
 }
 

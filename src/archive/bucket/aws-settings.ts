@@ -23,13 +23,15 @@ export type AwsSettings = {
   readonly region: string;
   /** Undefined for AWS itself. */
   readonly endpoint: string | undefined;
+  /** Which of AWS's hosts to use, as its library takes it. */
+  readonly variant: { readonly useFipsEndpoint: boolean; readonly useDualstackEndpoint: boolean };
   /** "path" or "virtual"; anything else leaves the choice to us. */
   readonly addressingStyle: string | undefined;
   /** The certificates that may sign the endpoint's, in place of Node's. */
   readonly authorities: string | undefined;
   readonly proxies: ProxySettings;
-  /** The headers of a write that ask for server-side encryption. */
-  readonly encryption: Readonly<Record<string, string>>;
+  /** The fields of a write that ask for server-side encryption. */
+  readonly encryption: { readonly ServerSideEncryption?: (typeof ALGORITHMS)[number]; readonly SSEKMSKeyId?: string | undefined };
 };
 
 type Variable = (name: string) => string | undefined;
@@ -39,6 +41,7 @@ type Files = Omit<RoleSource, "kind">;
 type Section = Map<string, string>;
 
 export const REGION = /^[\w-]+$/;
+const ALGORITHMS = ["AES256", "aws:kms", "aws:kms:dsse"] as const;
 /** What may stand in a header. */
 const TOKEN = /^[!-~]*$/;
 /** Any of these makes a profile without keys one for AWS's library. */
@@ -72,6 +75,7 @@ export function readAwsSettings(env: Environment): AwsSettings {
     credentials,
     region,
     endpoint,
+    variant: variantOf(variable, profile, endpoint),
     addressingStyle,
     authorities,
     proxies: { http, https, none },
@@ -118,19 +122,36 @@ function roleKindOf(variable: Variable, profile: Section): RoleSource["kind"] {
   return "instance";
 }
 
+function variantOf(variable: Variable, profile: Section, endpoint: string | undefined): AwsSettings["variant"] {
+  const isOn = (setting: string): boolean => {
+    const name = `AWS_${setting.toUpperCase()}`;
+    const source = variable(name) === undefined ? `${setting} in the AWS profile` : name;
+    const value = (variable(name) ?? profile.get(setting) ?? "false").toLowerCase();
+    if (value !== "true" && value !== "false") {
+      throw badArgument(`${source} must be true or false`, `${name}=true`);
+    }
+    if (value === "true" && endpoint !== undefined) {
+      throw badArgument(`${source} chooses a host of AWS, but an endpoint for S3 is set too`, `${name}=false, or no endpoint`);
+    }
+    return value === "true";
+  };
+  return { useFipsEndpoint: isOn("use_fips_endpoint"), useDualstackEndpoint: isOn("use_dualstack_endpoint") };
+}
+
 function encryptionOf(variable: Variable): AwsSettings["encryption"] {
   const key = variable("SYNOD_S3_SSE_KMS_KEY_ID");
-  const algorithm = variable("SYNOD_S3_SSE") ?? (key && "aws:kms");
-  if (algorithm === undefined) {
+  const name = variable("SYNOD_S3_SSE") ?? (key && "aws:kms");
+  if (name === undefined) {
     return {};
   }
-  if (!["AES256", "aws:kms", "aws:kms:dsse"].includes(algorithm)) {
+  const algorithm = ALGORITHMS.find((known) => known === name);
+  if (algorithm === undefined) {
     throw badArgument("SYNOD_S3_SSE must be AES256, aws:kms or aws:kms:dsse", "SYNOD_S3_SSE=AES256");
   }
   if (key !== undefined && (algorithm === "AES256" || !TOKEN.test(key))) {
     throw badArgument("SYNOD_S3_SSE_KMS_KEY_ID must be the id, alias or ARN of a key, and does not go with AES256", "SYNOD_S3_SSE=aws:kms");
   }
-  return { "x-amz-server-side-encryption": algorithm, ...(key !== undefined && { "x-amz-server-side-encryption-aws-kms-key-id": key }) };
+  return { ServerSideEncryption: algorithm, SSEKMSKeyId: key };
 }
 
 function filesOf(variable: Variable): Files {

@@ -1,30 +1,36 @@
 /**
- * One HTTP request and its whole answer, through a proxy if the settings name one. It uses `node:http`, not `fetch`, which copies each
- * body and cannot tell a slow upload from a dead one.
+ * Carries the requests of AWS's library, through a proxy if the settings name one. The library's own transport knows no proxy, and hands
+ * on an answer before it is whole.
  */
 import { type ClientRequest, request as http, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { request as https, type RequestOptions } from "node:https";
 import { isIP, type Socket } from "node:net";
+import { Readable } from "node:stream";
 import { checkServerIdentity } from "node:tls";
 import type { AwsSettings } from "./aws-settings.js";
+import { buildQueryString, type HttpRequest, HttpsProxyAgent } from "./libraries.js";
 import { hostOf, proxyFor } from "./proxy.js";
 
 export type Answer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer };
-export type Request = {
-  readonly url: URL;
-  readonly method: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array | string | undefined;
-  readonly signal?: AbortSignal | undefined;
-};
 type Route = Pick<AwsSettings, "authorities" | "proxies">;
 
 /** A request fails when no byte has moved for this long. */
 const IDLE_MS = 30_000;
 
-export async function exchange(wanted: Request, route: Route): Promise<Answer> {
+/** The `requestHandler` for a client of the library. `onAnswer` gets each answer before the library reads it. */
+export function transportOf(route: Route, signal: AbortSignal | undefined, onAnswer?: (answer: Answer) => void) {
+  return {
+    async handle(request: HttpRequest) {
+      const answer = await exchange(request, route, signal);
+      onAnswer?.(answer);
+      return { response: { statusCode: answer.status, headers: answer.headers, body: Readable.from(answer.body) } };
+    },
+  };
+}
+
+async function exchange(wanted: HttpRequest, route: Route, signal: AbortSignal | undefined): Promise<Answer> {
   const ended = new AbortController();
-  const request = await open(wanted, route, ended.signal);
+  const request = open(wanted, route, signal, ended.signal);
   let unanswered: NodeJS.Timeout | undefined;
   try {
     return await new Promise((resolve, reject) => {
@@ -36,7 +42,7 @@ export async function exchange(wanted: Request, route: Route): Promise<Answer> {
       });
       // While it waits for a tunnel, a request has no socket, and notices neither its timeout nor its signal.
       unanswered = setTimeout(() => reject("ETIMEDOUT"), IDLE_MS);
-      wanted.signal?.addEventListener("abort", () => reject(wanted.signal?.reason), { signal: ended.signal });
+      signal?.addEventListener("abort", () => reject(signal.reason), { signal: ended.signal });
       request.on("socket", () => clearTimeout(unanswered));
       request.on("response", (response) => read(response).then(resolve, reject));
       request.on("timeout", () => reject("ETIMEDOUT"));
@@ -50,7 +56,10 @@ export async function exchange(wanted: Request, route: Route): Promise<Answer> {
   }
 }
 
-async function open({ url, method, headers, signal }: Request, route: Route, ended: AbortSignal): Promise<ClientRequest> {
+function open(wanted: HttpRequest, route: Route, signal: AbortSignal | undefined, ended: AbortSignal): ClientRequest {
+  const { method, protocol, hostname, port, path, query, headers } = wanted;
+  const url = new URL(`${protocol}//${hostname}:${port ?? ""}${path}`);
+  url.search = buildQueryString(query);
   const options: RequestOptions = { method, headers, timeout: IDLE_MS, signal, ca: route.authorities };
   const proxy = proxyFor(url, route.proxies);
   if (proxy === undefined) {
@@ -65,7 +74,6 @@ async function open({ url, method, headers, signal }: Request, route: Route, end
       servername: isIP(hostOf(to)) === 0 ? to.hostname : "", // else it is taken from the header
     });
   }
-  const { HttpsProxyAgent } = await import("./libraries.js");
   const agent = new HttpsProxyAgent(proxy.origin, { headers: proxy.headers, ca: route.authorities, signal: ended });
   const connect = agent.connect.bind(agent);
   agent.connect = async (request, target) => asUnused(await connect(request, target));

@@ -1,11 +1,26 @@
 /**
- * The libraries that only some buckets need. Load this file with `import()`. scripts/build.js makes it a bundle of its own, so it must
- * import none of our code: that would be a second copy.
+ * The libraries that only S3 needs. Only s3.ts, which is loaded on use, may lead here. scripts/build.js makes this file a bundle of its
+ * own, so it must import none of our code: that would be a second copy.
  */
+import type { isThrottlingError } from "@smithy/core/retry";
+
+export {
+  DeleteObjectCommand,
+  GetBucketVersioningCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client as AwsClient,
+} from "@aws-sdk/client-s3";
 export { fromHttp } from "@aws-sdk/credential-provider-http";
 export { fromIni } from "@aws-sdk/credential-provider-ini";
 export { defaultProvider } from "@aws-sdk/credential-provider-node";
+export { buildQueryString, HttpRequest } from "@smithy/core/protocols";
+export { isThrottlingError } from "@smithy/core/retry";
 export { HttpsProxyAgent } from "https-proxy-agent";
+
+/** The library copies the elements of S3's error into its own. */
+export type AwsError = Parameters<typeof isThrottlingError>[0] & { readonly Code?: string; readonly Region?: string };
 
 // On Node 20, AWS's library warns that its later versions need Node 22. Users cannot change the version that is bundled.
 process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";

@@ -1,33 +1,37 @@
-/** Signs a request to S3, sends it, repeats it while that may help, and words its failure. No message may hold a credential. */
-import { createHash } from "node:crypto";
+/**
+ * Makes a call with AWS's library, repeats it while that may help, and words its failure. No message may hold a credential. The library's
+ * own retries are off: they would keep the old keys and region, and accept any answer with status 200.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { AwsV4Signer } from "aws4fetch";
 import { CliError, reasonOf } from "#client";
+import { present } from "../../base/assert.js";
 import { AwsRole } from "./aws-role.js";
 import { type AwsSettings, type Keys, REGION, readAwsSettings } from "./aws-settings.js";
 import type { BucketOptions } from "./bucket.js";
-import { type Answer, exchange, type Request } from "./exchange.js";
+import { type Answer, transportOf } from "./exchange.js";
 import { BucketFailure } from "./failure.js";
+import { AwsClient, type AwsError, HttpRequest, isThrottlingError } from "./libraries.js";
 import { PROXY_LOGIN_HINT, proxyFor } from "./proxy.js";
+import { addressOf } from "./s3-address.js";
 
-export type Call = {
+export type Call<Output> = {
   /** Completes "cannot". */
   readonly what: string;
-  readonly method: "GET" | "PUT" | "DELETE";
-  readonly key: string;
-  readonly query?: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array;
+  readonly isWrite?: boolean;
+  readonly send: (client: AwsClient, settings: AwsSettings) => Promise<Output>;
   /** Whether a success looks as S3's does. Any web server can answer 200. */
-  readonly isSound?: (answer: Answer) => boolean;
+  readonly isSound?: (success: Success<Output>) => boolean;
 };
+/** What the library has read from an answer, and the answer's bytes. */
+type Success<Output> = { readonly output: Output; readonly body: Buffer };
 type Failure = { readonly code: string; readonly text: string; readonly isPassing: boolean; readonly region?: string | undefined };
 
 /** The pauses between them double from `PAUSE_MS`, and add up to 3 s at most. */
 const ATTEMPTS = 5;
 const PAUSE_MS = 200;
-/** Besides all with status 408, 429 or 5xx. */
-const PASSING = ["RequestTimeout", "OperationAborted", "ConditionalRequestConflict", "IncompleteBody", "BadDigest"];
+/** Besides all with status 408 or 5xx, and those that the library knows as throttling. */
+const PASSING = /^(RequestTimeout|OperationAborted|ConditionalRequestConflict|IncompleteBody|BadDigest|KMS\.Throttling)(Exception)?$/;
 /** With these S3 says that it does not know the keys, or no longer. */
 const OF_KEYS = /Token|^(InvalidAccessKeyId|SignatureDoesNotMatch)$/;
 const REMEDIES: ReadonlyArray<readonly [code: RegExp, remedy: string]> = [
@@ -44,7 +48,6 @@ const REMEDIES: ReadonlyArray<readonly [code: RegExp, remedy: string]> = [
   [/CERT|SIGNATURE/, "AWS_CA_BUNDLE with the file of the endpoint's authority"],
   [/^(E[A-Z_]+|HTTP \d+)$/, "checking that S3 runs at this address, which AWS_ENDPOINT_URL and AWS_REGION choose"],
 ];
-const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 
 export class S3Client {
   private readonly bucket: string;
@@ -58,29 +61,21 @@ export class S3Client {
     this.bucket = bucket;
     this.options = options;
     this.role = new AwsRole(options.signal);
-    this.settings = readAwsSettings(options.env ?? process.env);
-    proxyFor(urlOf(bucket, { key: "" }, this.settings), this.settings.proxies); // refuses a wrong one now
+    this.settings = this.readSettings();
   }
 
-  /** Gives a success, or the 404 of a key that does not exist. */
-  async call(call: Call): Promise<Answer> {
+  async call<Output>(call: Call<Output>): Promise<Success<Output>> {
     const { signal } = this.options;
     for (let attempt = 1; ; attempt++) {
       const { settings } = this;
-      const keys = await this.keys();
-      const outcome = await sign(urlOf(this.bucket, call, settings), call, settings, keys)
-        .then((request) => exchange({ ...request, signal }, settings))
-        .then(
-          (answer) => failureOf(answer, call) ?? answer,
-          (error): Failure => ({ code: reasonOf(error), text: reasonOf(error), isPassing: true }),
-        );
-      if ("status" in outcome) {
+      const [url, keys] = [addressOf(this.bucket, settings), await this.keys()];
+      const outcome = await tryOnce(call, { url, keys, settings, signal });
+      if ("output" in outcome) {
         return outcome;
       }
       signal?.throwIfAborted();
       this.renewSettings(outcome, attempt);
       if (attempt === ATTEMPTS || (!outcome.isPassing && isDeepStrictEqual([settings, keys], [this.settings, await this.keys()]))) {
-        const url = urlOf(this.bucket, call, settings);
         const proxy = proxyFor(url, settings.proxies)?.origin;
         throw new BucketFailure(
           outcome.isPassing ? "unavailable" : "refused",
@@ -92,6 +87,13 @@ export class S3Client {
         await sleep(PAUSE_MS * 2 ** (attempt - 1) * (1 - Math.random() / 2), undefined, { signal }).catch(() => signal?.throwIfAborted());
       }
     }
+  }
+
+  /** Throws a `CliError`, also if they lead to no address or to a wrong proxy. */
+  private readSettings(): AwsSettings {
+    const settings = readAwsSettings(this.options.env ?? process.env);
+    proxyFor(addressOf(this.bucket, settings), settings.proxies);
+    return settings;
   }
 
   private async keys(): Promise<Keys> {
@@ -106,7 +108,7 @@ export class S3Client {
       this.role.forget();
     }
     try {
-      const read = readAwsSettings(this.options.env ?? process.env);
+      const read = this.readSettings();
       // A file that is empty for a moment must not make us take the role of the pod or machine.
       if (["keys", "profile", this.settings.credentials.kind].includes(read.credentials.kind)) {
         this.settings = read;
@@ -120,14 +122,14 @@ export class S3Client {
   }
 }
 
-function hintOf({ code }: Failure, { method }: Call, { encryption }: AwsSettings, hasProxy: boolean): string | undefined {
+function hintOf<Output>({ code }: Failure, { isWrite }: Call<Output>, { encryption }: AwsSettings, hasProxy: boolean): string | undefined {
   if (hasProxy && /^HTTP 40[17]$/.test(code)) {
     return PROXY_LOGIN_HINT;
   }
   const remedies = REMEDIES.flatMap(([pattern, remedy]) => (pattern.test(code) ? remedy : [])).slice(0, 1);
   const isEncrypting = Object.keys(encryption).length > 0;
   // A policy that demands encryption refuses a write just as missing rights do.
-  if (method === "PUT" && (code === "AccessDenied" || (isEncrypting && /^(NotImplemented|InvalidArgument|InvalidRequest)$/.test(code)))) {
+  if (isWrite && (code === "AccessDenied" || (isEncrypting && /^(NotImplemented|InvalidArgument|InvalidRequest)$/.test(code)))) {
     remedies.push(
       isEncrypting
         ? "checking that the bucket takes SYNOD_S3_SSE and SYNOD_S3_SSE_KMS_KEY_ID as they are set"
@@ -140,52 +142,72 @@ function hintOf({ code }: Failure, { method }: Call, { encryption }: AwsSettings
   return remedies.join("\n") || undefined;
 }
 
-/** By default the bucket is part of the host's name only at AWS, and only if the certificate covers that name. */
-export function urlOf(bucket: string, { key, query = {} }: Pick<Call, "key" | "query">, settings: AwsSettings): URL {
-  const { endpoint, region, addressingStyle } = settings;
-  const url = new URL(endpoint ?? `https://s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`);
-  const isVirtual = addressingStyle === "virtual" || (addressingStyle !== "path" && endpoint === undefined && /^[a-z\d-]+$/.test(bucket));
-  const { host, pathname } = url;
-  url.host = isVirtual ? `${bucket}.${host}` : host;
-  const parts = [...(url.host === host ? [bucket] : []), ...(key === "" ? [] : key.split("/"))];
-  url.pathname = [pathname.replace(/\/$/, ""), ...parts.map(encode)].join("/");
-  url.search = Object.entries(query)
-    .map(([name, value]) => `${name}=${encode(value)}`)
-    .join("&");
-  return url;
-}
+type Attempt = { readonly url: URL; readonly keys: Keys; readonly settings: AwsSettings; readonly signal: AbortSignal | undefined };
 
-/** As the signature encodes it, so that no service reads another text than was signed. */
-function encode(text: string): string {
-  return encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
-}
-
-async function sign(url: URL, { method, body }: Call, { region, encryption }: AwsSettings, keys: Keys): Promise<Request> {
-  const hash = (name: string) => createHash(name).update(body ?? "");
-  const headers = {
-    "x-amz-content-sha256": hash("sha256").digest("hex"),
-    // A bucket with Object Lock demands the MD5. S3 refuses a read that names an encryption.
-    ...(body === undefined ? {} : { "content-md5": hash("md5").digest("base64"), ...encryption }),
-  };
-  const signed = await new AwsV4Signer({ ...keys, region, service: "s3", method, url: url.href, headers }).sign();
-  return { url, method, headers: Object.fromEntries(signed.headers), body };
-}
-
-function failureOf(answer: Answer, { method, key, isSound = () => true }: Call): Failure | undefined {
-  const { status, headers, body } = answer;
-  if (status === 200 || status === 204) {
-    return isSound(answer) ? undefined : { code: `HTTP ${status}`, text: "the answer is not S3's, or is cut short", isPassing: true };
+async function tryOnce<Output>(call: Call<Output>, attempt: Attempt): Promise<Success<Output> | Failure> {
+  let answer: Answer | undefined;
+  const client = clientOf(attempt, (given) => {
+    answer = given;
+  });
+  try {
+    const output = await call.send(client, attempt.settings);
+    const { status, body } = present(answer, "a success has an answer");
+    // The library also takes a part of an object, or a write that is only queued, for a success. A 404 is one if `send` says so.
+    return [200, 204, 404].includes(status) && (call.isSound?.({ output, body }) ?? true) ? { output, body } : unsound(status);
+  } catch (error) {
+    return answer === undefined ? { code: reasonOf(error), text: reasonOf(error), isPassing: true } : failureOf(error as AwsError, answer);
   }
-  const xml = body.toString();
-  const code = textOf(xml, "Code") ?? `HTTP ${status}`;
-  if (status === 404 && code === "NoSuchKey" && method !== "PUT" && key !== "") {
-    return undefined;
+}
+
+/** What is set here, the library does not look up in the variables or files. */
+function clientOf({ url, keys, settings, signal }: Attempt, onAnswer: (answer: Answer) => void): AwsClient {
+  const client = new AwsClient({
+    credentials: { ...keys },
+    requestHandler: transportOf(settings, signal, onAnswer),
+    endpointProvider: () => ({ url }),
+    ignoreConfiguredEndpointUrls: true,
+    region: "us-east-1",
+    forcePathStyle: true,
+    useFipsEndpoint: false,
+    useDualstackEndpoint: false,
+    defaultsMode: "standard",
+    retryMode: "standard",
+    maxAttempts: 1,
+    // Some services refuse the CRC32 checksums, and some proxies `Expect: 100-continue`.
+    requestChecksumCalculation: "WHEN_REQUIRED",
+    responseChecksumValidation: "WHEN_REQUIRED",
+    expectContinueHeader: false,
+  });
+  client.config.region = async () => settings.region; // the constructor takes only what could be part of a host's name
+  // S3 ignores this parameter, and a service like it need not know it.
+  client.middlewareStack.add(
+    (next) => (call) => {
+      if (HttpRequest.isInstance(call.request)) {
+        delete call.request.query["x-id"];
+      }
+      return next(call);
+    },
+    { step: "build" },
+  );
+  return client;
+}
+
+function unsound(status: number): Failure {
+  return { code: `HTTP ${status}`, text: "the answer is not S3's, or is cut short", isPassing: true };
+}
+
+function failureOf(error: AwsError, { status, headers }: Answer): Failure {
+  if (status < 300) {
+    return unsound(status);
   }
+  const code = error.Code ?? `HTTP ${status}`;
+  // Without a code, the message is the parser's. "UnknownError" stands for none.
+  const hasMessage = error.Code !== undefined && error.message !== "UnknownError";
   return {
     code,
-    text: [code, textOf(xml, "Message") ?? []].flat().join(": "),
-    isPassing: (status >= 500 && code !== "NotImplemented") || status === 408 || status === 429 || PASSING.includes(code),
-    region: headers["x-amz-bucket-region"]?.toString() ?? (code === "AuthorizationHeaderMalformed" ? textOf(xml, "Region") : undefined),
+    text: hasMessage ? `${code}: ${error.message}` : code,
+    isPassing: (status >= 500 && code !== "NotImplemented") || status === 408 || isThrottlingError(error) || PASSING.test(code),
+    region: headers["x-amz-bucket-region"]?.toString() ?? (code === "AuthorizationHeaderMalformed" ? error.Region : undefined),
   };
 }
 
@@ -194,17 +216,5 @@ function withoutCredentials(text: string, { sessionToken, secretAccessKey, acces
   return [sessionToken, secretAccessKey, accessKeyId].reduce(
     (rest, secret) => (secret === "" ? rest : rest.replaceAll(secret, "***")),
     text,
-  );
-}
-
-/** What is inside each element `name`. S3's XML is plain enough for this: no attributes below the root, and no element within its like. */
-export function elementsOf(xml: string, name: string): readonly string[] {
-  return [...xml.matchAll(new RegExp(`<${name}>(.*?)</${name}>`, "gs"))].map(([, inner = ""]) => inner);
-}
-
-/** The text of the first element `name`. */
-export function textOf(xml: string, name: string): string | undefined {
-  return elementsOf(xml, name)[0]?.replace(/&(?:#(x[\da-f]{1,5}|\d{1,6})|(\w+));/gi, (entity, number, word) =>
-    number === undefined ? (ENTITIES[word] ?? entity) : String.fromCodePoint(Number(`0${number}`)),
   );
 }
