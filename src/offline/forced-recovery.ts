@@ -78,29 +78,36 @@ export async function prepareRecovery(options: RecoveryOptions): Promise<Recover
   }
 }
 
-async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): Promise<Omit<Recovery, "release">> {
+/** Merges directories, and replays the result. Rejects with a StorageFailure or RecoveryRefused. */
+export async function mergeDirectories(read: readonly ReadDirectory[]): Promise<MergedState> {
   const found = mergeSurvivors(read.map(({ directory, durable }) => ({ name: directory, durable })));
   const differing = read.flatMap(quarantineText);
   if (found.kind === "refused") {
     throw new RecoveryRefused([found.text, ...differing].join(" "));
   }
   const { merged, dropped } = withoutUnreadable(found);
-  refuseOneTooMany(merged, options.address);
   const source = read.find(({ directory }) => directory === merged.base?.survivor.name);
   if (merged.base !== null) {
     await source?.verify(merged.base.snapshot);
   }
-  const own = merged.survivor.durable;
-  const { revision, isTorn } = await rehearse(merged, source);
-  const skip = await revisionSkip(options.clock.wallMillis(), async () => revision);
+  const { store, isTorn } = await rehearse(merged, source);
   const mended = isTorn ? [`${source?.directory}: ${TORN}`] : [];
+  return { merged, source, store, isTorn, warnings: [...read.flatMap(({ warnings }) => warnings), ...differing, ...dropped, ...mended] };
+}
+
+async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): Promise<Omit<Recovery, "release">> {
+  const { merged, source, store, isTorn, warnings } = await mergeDirectories(read);
+  refuseOneTooMany(merged, options.address);
+  const own = merged.survivor.durable;
+  const { revision } = store;
+  const skip = await revisionSkip(options.clock.wallMillis(), async () => revision);
   return {
     merged,
     skip,
     clusterId: own.clusterId,
     lineage: own.lineage,
     replica: merged.configuration.nextReplicaId,
-    warnings: [...read.flatMap(({ warnings }) => warnings), ...differing, ...dropped, ...mended],
+    warnings,
     carryOut: () => carryOut(options, { merged, skip, isTorn }, source),
   };
 }
@@ -116,7 +123,10 @@ function withoutUnreadable(merged: Merged): { readonly merged: Merged; readonly 
   return { merged: { ...merged, entries }, dropped };
 }
 
-type Rehearsal = { readonly revision: number; readonly isTorn: boolean };
+type Rehearsal = { readonly store: KvStore; readonly isTorn: boolean };
+
+/** `source` is the directory whose snapshot the state starts from. */
+export type MergedState = Rehearsal & Pick<Recovery, "merged" | "warnings"> & { readonly source: ReadDirectory | undefined };
 
 /** Loads and replays everything that is kept, as the new server will. */
 async function rehearse({ base, baseConfiguration, entries }: Merged, source: ReadDirectory | undefined): Promise<Rehearsal> {
@@ -125,7 +135,7 @@ async function rehearse({ base, baseConfiguration, entries }: Merged, source: Re
       base === null || source === undefined ? { store: Store.empty(), torn: undefined } : await loadMended(source, base.snapshot);
     takeOrigin(store, { trimmedConfiguration: baseConfiguration });
     applyEntries(store, entries, levelsOf(baseConfiguration, entries), torn);
-    return { revision: store.revision, isTorn: torn !== undefined && torn.count > 0 };
+    return { store, isTorn: torn !== undefined && torn.count > 0 };
   } catch (error) {
     throw error instanceof SnapshotFailure
       ? new RecoveryRefused(`${source?.directory}: its snapshot cannot be loaded (${error.message}). Leave it out.`, { cause: error })
