@@ -68,7 +68,16 @@ export { bytesOf, harmless, printable, strayAt, textOf } from "./ctl/output/text
 export { withinRights } from "./ctl/readable.js";
 export { levelLines, narrowedText, readLevel } from "./ctl/tools/browse.js";
 export { compareWith } from "./ctl/tools/compare.js";
-export { hexId, type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./ctl/tools/inventory.js";
+export {
+  hexId,
+  type Inventory,
+  type Item,
+  itemOf,
+  loadInventory,
+  revisionOf,
+  saveInventory,
+  takeInventory,
+} from "./ctl/tools/inventory.js";
 export { type Outcome, StoreError, type StoreErrorCode } from "./error.js";
 export { readPages } from "./store/reads.js";
 export { insist, keepAlive, NEVER, within } from "./waiting.js";

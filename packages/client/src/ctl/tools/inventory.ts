@@ -1,7 +1,7 @@
 /** What `compare` knows of a store: read from the store itself, or from a file that was saved earlier. It must never hold a value. */
 import type { Caller } from "../../calls/caller.js";
 import { readPages } from "../../store/reads.js";
-import { KV, Lease } from "../../wire/etcd.js";
+import { type KeyValue, KV, Lease } from "../../wire/etcd.js";
 import { idOf, prefixSpan } from "../../wire/keys.js";
 import { badInput, CliError, EXIT, reasonOf } from "../frame/errors.js";
 import { decodeLines } from "../input/decode.js";
@@ -49,12 +49,16 @@ export async function takeInventory(caller: Caller, prefix: string, revision: nu
 
 /** The keys of a prefix at the revision `at`. */
 export async function* itemsOf(caller: Pick<Caller, "read">, prefix: string, at: number): AsyncGenerator<Item, void> {
-  const { createHash } = process.getBuiltinModule("node:crypto");
   for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at, pageBytes: PAGE_BYTES })) {
-    for (const { key, value, lease, ...revisions } of pairs) {
-      yield { key: idOf(key), value: createHash("sha256").update(value).digest("base64"), ...revisions, lease: hexId(lease) };
+    for (const pair of pairs) {
+      yield itemOf(pair);
     }
   }
+}
+
+export function itemOf({ key, value, createRevision, modRevision, version, lease }: KeyValue): Item {
+  const hash = process.getBuiltinModule("node:crypto").createHash("sha256").update(value).digest("base64");
+  return { key: idOf(key), value: hash, createRevision, modRevision, version, lease: hexId(lease) };
 }
 
 /** The id of a lease as commands show it. */
