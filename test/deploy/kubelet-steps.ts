@@ -69,8 +69,12 @@ async function move(to: "synod" | "etcd", image: string, flags: readonly string[
   const [container] = manifest.spec.containers;
   container.image = image;
   container.command = [...container.command.filter((word: string) => !word.startsWith("--peer-cert-allowed-cn")), ...flags];
+  // The names of the peers leave with Synod, and etcd 3.4 has only etcdctl.
+  const back = to === "etcd" ? ["--accept=peer-names", ...(image.includes(":3.4.") ? ["--etcdutl=etcdctl"] : [])] : [];
   const migrate = (name: string): Promise<string> =>
-    output([SYNOD, "migrate", name, `--to=${to}`, ...TLS.split(" "), "--", ...container.command.slice(1)], { env: { SYNOD_SECRET: "" } });
+    output([SYNOD, "migrate", name, `--to=${to}`, ...back, ...TLS.split(" "), "--", ...container.command.slice(1)], {
+      env: { SYNOD_SECRET: "" },
+    });
   const before = await kubectl("get configmaps -o json");
   const id = (await field(STORE, "status.containerStatuses[0].containerID")).replace("containerd://", "");
   await migrate("check");

@@ -13,7 +13,11 @@ const CATCH_UP_MS_MAX = 180_000;
 
 /** `synod migrate`: the other store takes over the addresses and directories. */
 export async function moveInPlace({ plane, etcd }: Trip, to: Programs): Promise<void> {
-  const flags = [...plane.tlsFlags, `--user=${OPERATOR}`, ...(to === etcd ? ["--to=etcd", `--etcdutl=${etcd.tool}`] : [])];
+  const flags = [
+    ...plane.tlsFlags,
+    `--user=${OPERATOR}`,
+    ...(to === etcd ? ["--to=etcd", `--etcdutl=${etcd.tool}`, "--accept=peer-names"] : []),
+  ];
   const migrate = (step: string) =>
     Promise.all(NODES.map((node) => run(plane.commandOn(node, [SYNOD, "migrate", step, ...flags, "--", ...plane.flagsFor(node, to)]))));
   await migrate("check");

@@ -1,12 +1,15 @@
 /** The running cluster, as seen through the member that is moved. */
-import { Caller, Cluster, type ConnectionOptions, knock, Maintenance, messageOf, settingLookup } from "#client";
-import { isWildcard, joinAddress, lowestAddress, urlOf } from "../../base/address.js";
+import { asTyped, Caller, Cluster, type ConnectionOptions, knock, Maintenance, messageOf, settingLookup, shellWord } from "#client";
+import { lowestAddress } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
 import { clientOptions } from "../client-options.js";
-import type { Member, Roster } from "./member.js";
+import { dialled } from "./comparing.js";
+import type { Member } from "./member.js";
 import type { Copy } from "./move.js";
 import { refusal } from "./refusal.js";
+import { inFolder, type Service } from "./service.js";
+import type { Peer, Roster, Task } from "./task.js";
 
 /** The time of one call, unless the operator sets it. It also covers a new cluster's start. */
 const COMMAND_TIMEOUT = "30s";
@@ -17,20 +20,23 @@ const PROBE_MS = 2000;
  * Only the flag --endpoints replaces the member's own address: a variable or a context may name another cluster.
  * Without TLS, Synod takes an operator's calls from other addresses than loopback only with its secret.
  */
-export async function connectionTo({ config, flags, serverFlags, folders }: Member): Promise<ConnectionOptions> {
-  const endpoints = urlOf(config.clientAddress, config.clientCertificate !== null || config.selfSigned === "true");
-  const own = { endpoints, discoverySrv: "", ...flags };
+export async function connectionTo({ flags, start, running = start, folders }: Member, { endpoint }: Service): Promise<ConnectionOptions> {
+  const own = { endpoints: endpoint, discoverySrv: "", ...flags };
   const hasTimeout = settingLookup(own, process.env)("command-timeout") !== undefined;
   const options = await clientOptions(hasTimeout ? own : { ...own, commandTimeout: COMMAND_TIMEOUT });
   if (options.endpoints.length > 1) {
     throw refusal("--endpoints names several servers", "only this member's address, or leaving the flag out");
   }
   const needsSecret = folders.kind === "Synod" && options.tls === undefined && options.login === undefined;
-  return { ...options, secret: needsSecret ? operatorSecret({ ...serverFlags, ...flags }, process.env) : undefined };
+  const readSecret = (): string | undefined =>
+    flags["secretFile"] === undefined
+      ? inFolder(start.workingDir, () => operatorSecret({ ...running.flags, ...start.flags }, start.variables))
+      : operatorSecret(flags, {});
+  return { ...options, secret: needsSecret ? readSecret() : undefined };
 }
 
 /** Throws unless the server that answers is the one that the flags describe. */
-export async function readRoster(caller: Caller, { config }: Member): Promise<Roster> {
+export async function readRoster(caller: Caller, member: Member): Promise<Roster> {
   const { header, members } = await caller.read(Cluster.memberList, {});
   const peers = members.map(({ id, name, peerUrls, clientUrls, isLearner }) => {
     const address = lowestAddress(peerUrls);
@@ -40,27 +46,34 @@ export async function readRoster(caller: Caller, { config }: Member): Promise<Ro
     }
     return { id, name: name || address, address, clientUrls };
   });
-  const own = peers.find(({ id }) => id === header.memberId);
-  if (own === undefined || (own.address !== config.paxosAddress && own.address !== (await findAlias(config, own.address)))) {
-    throw refusal(
-      `the server at ${caller.endpoints} has the peer address ${own?.address}, and the flags have ${config.paxosAddress}`,
-      "--endpoints with this member's own address, and an --initial-advertise-peer-urls as in the list of members",
-    );
-  }
+  const own = await checkOwnAddress(
+    peers.find(({ id }) => id === header.memberId),
+    member,
+    `the server at ${caller.endpoints}`,
+  );
   return { clusterId: header.clusterId, own, peers: peers.sort((a, b) => (a.address < b.address ? -1 : 1)) };
 }
 
-/** The addresses of the member at which something listens. This also finds a server in a container, whose locks cannot be seen. */
-export async function takenAddresses({ config }: Member): Promise<readonly string[]> {
-  const probes = config.paxosListen.map(async ({ host, port }) => {
-    const answer = await knock(joinAddress(isWildcard(host) ? "127.0.0.1" : host, port), PROBE_MS);
-    return answer === "open" ? [joinAddress(host, port)] : [];
-  });
-  return (await Promise.all(probes)).flat();
+/** Throws unless the new service has the peer address of `own`, which `source` has named. */
+export async function checkOwnAddress(own: Peer | undefined, { config }: Member, source: string): Promise<Peer> {
+  if (own === undefined || (own.address !== config.paxosAddress && own.address !== (await findAlias(config, own.address)))) {
+    throw refusal(
+      `${source} has the peer address ${own?.address}, and the flags have ${config.paxosAddress}`,
+      "--endpoints with this member's own address, and an --initial-advertise-peer-urls as in the list of members",
+    );
+  }
+  return own;
 }
 
-/** The names of the old cluster's members that still answer. They would serve stale reads beside the new cluster. */
-export async function stillServing(connection: ConnectionOptions, { clusterId, peers }: Copy): Promise<readonly string[]> {
+/** A peer address of the member at which something listens. This also finds a server whose lock does not reach this process. */
+export async function takenAddress({ old, service }: Member): Promise<string | undefined> {
+  const addresses = [...new Set([...old.peerListen, ...service.peerListen])];
+  const answers = await Promise.all(addresses.map((address) => knock(dialled(address), PROBE_MS)));
+  return addresses[answers.indexOf("open")];
+}
+
+/** Throws if members of the old cluster still answer. They would serve stale reads beside the new cluster. */
+export async function checkNoneServes({ connection }: Task, { clusterId, peers }: Pick<Copy, "clusterId" | "peers">): Promise<void> {
   const isOld = async (urls: readonly string[], login: ConnectionOptions["login"]): Promise<boolean> => {
     await using caller = new Caller(urls, { ...connection, login, timeoutMs: PROBE_MS, waitForStartMs: 0 });
     return String((await caller.read(Maintenance.status, {})).header.clusterId) === clusterId;
@@ -72,5 +85,13 @@ export async function stillServing(connection: ConnectionOptions, { clusterId, p
     );
     return isServing ? [name] : [];
   });
-  return (await Promise.all(probes)).flat();
+  const serving = (await Promise.all(probes)).flat();
+  if (serving.length > 0) {
+    throw refusal(`a server still runs on ${serving.join(", ")}`, "stopping the servers of all members");
+  }
+}
+
+export function liftCommand({ member, connection }: Task): string {
+  const endpoint = member.flags["endpoints"] === undefined ? member.old.endpoint : connection.endpoints.join();
+  return `${asTyped("synod fence --lift")} --endpoints ${shellWord(endpoint)}`;
 }

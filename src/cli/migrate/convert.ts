@@ -7,6 +7,7 @@ import {
   hexId,
   type Inventory,
   KV,
+  keyCount,
   progressLine,
   revisionOf,
   StoreError,
@@ -16,39 +17,65 @@ import {
 } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
-import { checkSpace, remove } from "./files.js";
+import type { Difference } from "./differences.js";
+import { checkSpace, remove, sync, syncAll } from "./files.js";
 import { marksOf } from "./marks.js";
-import type { Roster, Task } from "./member.js";
-import type { Converted } from "./move.js";
+import type { Converted, Copy, Findings, Move } from "./move.js";
 import { refusal } from "./refusal.js";
+import type { Roster, Snapshot, Task } from "./task.js";
 
 /** The old store, through this member. */
 export type Source = { readonly connection: ConnectionOptions; readonly caller: Caller; readonly roster: Roster };
 
 /** Makes `new` and `keys` in the folder. */
-export async function convert({ member, from, to }: Task, source: Source, folder: string): Promise<Converted> {
+export async function convert(task: Task, source: Source, folder: string): Promise<Converted & { differences: readonly Difference[] }> {
   const { caller, roster } = source;
-  const [path, directory, keys] = [join(folder, "snapshot.db"), join(folder, "new"), join(folder, "keys")];
+  const [path, keys] = [join(folder, "snapshot.db"), join(folder, "keys")];
   const download = async (server: Caller): Promise<Summary> => {
     remove(path);
     await writeFile(path, snapshotBlobs(server, { onSize: (bytes) => checkSpace(folder, 2 * bytes) }), { mode: 0o600, flag: "wx" });
     return await summaryOfFile(new NodeFileSystem(), path, progressLine("Reading"));
   };
-  remove(directory);
+  remove(join(folder, "new"));
   remove(keys);
   try {
     const own = await download(caller);
     await saveKeys(source, keys, own.keyCount);
-    await using donor = from.name === "etcd" ? await donorOf(source) : undefined;
+    await using donor = task.from.name === "etcd" ? await donorOf(source) : undefined;
     const made = donor === undefined ? own : await download(donor);
-    const difference = differenceOf(made, await to.build(member, roster, { path, summary: made }, directory));
-    if (difference !== undefined) {
-      throw refusal(`the copy for ${to.name} is not the same as the snapshot: ${difference}`, "reporting this as a bug");
-    }
-    return { own, made };
+    return { own, made, differences: await buildFrom(task, roster, { path, summary: made }, folder) };
   } finally {
     remove(path);
   }
+}
+
+/** Makes `new` in the folder. Gives what the new store would drop of it. */
+export async function buildFrom({ member, to }: Task, roster: Roster, snapshot: Snapshot, folder: string): Promise<readonly Difference[]> {
+  remove(join(folder, "new"));
+  const { summary, differences } = await to.build(member, roster, snapshot, join(folder, "new"));
+  const fault = differenceOf(snapshot.summary, summary);
+  if (fault !== undefined) {
+    throw refusal(`the copy for ${to.name} is not the same as the snapshot: ${fault}`, "reporting this as a bug");
+  }
+  return differences;
+}
+
+/** Makes the copy durable, and only then records that it is whole. */
+export function keepCopy(
+  { member }: Task,
+  move: Move,
+  record: Findings,
+  made: Omit<Copy, "clusterId" | "peers" | "walDir"> & { roster: Roster },
+): void {
+  const { roster, ...copy } = made;
+  syncAll(move.path("new"));
+  sync(move.path("keys"));
+  const peers = roster.peers.map(({ name, address, clientUrls }) => ({ name, address, clientUrls }));
+  move.save({ ...record, copy: { ...copy, clusterId: String(roster.clusterId), peers, walDir: member.folders.walDir } });
+}
+
+export function describe({ keyCount: count, revision }: Summary): string {
+  return `${keyCount(count)} at revision ${revision}`;
 }
 
 /**
@@ -72,7 +99,7 @@ async function donorOf({ connection, roster: { clusterId, own, peers } }: Source
 }
 
 /** Reads the keys as a client does, so that `verify` relies on no code that has made the copy. */
-async function saveKeys({ caller, roster }: Source, path: string, keyCount: number): Promise<void> {
+async function saveKeys({ caller, roster }: Source, path: string, total: number): Promise<void> {
   const inventory = await takeInventory(caller, "", await revisionOf(caller, ""));
   const marks = (await marksOf(caller, roster)).map(hexId);
   const leases = Object.fromEntries(Object.entries(inventory.leases).filter(([id]) => !marks.includes(id)));
@@ -80,7 +107,7 @@ async function saveKeys({ caller, roster }: Source, path: string, keyCount: numb
   async function* items(): Inventory["items"] {
     let count = 0;
     for await (const item of inventory.items) {
-      onProgress(++count, keyCount);
+      onProgress(++count, total);
       // etcd can have keys whose lease is gone. Synod's copy of them has none.
       yield item.lease in inventory.leases ? item : { ...item, lease: "0" };
     }

@@ -2,14 +2,13 @@
 import { join } from "node:path";
 import {
   Authentication,
-  asTyped,
   Caller,
   checkNoOtherAlarm,
   compareWith,
   EXIT,
   fenceWarning,
   hasCode,
-  keyCount,
+  hexId,
   loadInventory,
   Maintenance,
   note,
@@ -17,51 +16,98 @@ import {
   readFence,
   warn,
 } from "#client";
-import type { Summary } from "../../offline/state-summary.js";
-import { readRoster } from "./cluster.js";
-import { convert, type Source } from "./convert.js";
-import { makeFolder, remove, sync, syncAll } from "./files.js";
+import { toCliError } from "../failures.js";
+import { liftCommand, readRoster, takenAddress } from "./cluster.js";
+import { checkDifferences, probeServer } from "./comparing.js";
+import { convert, describe, keepCopy, type Source } from "./convert.js";
+import { refuseUnaccepted } from "./differences.js";
+import { makeFolder, remove } from "./files.js";
 import { clearMarks, setMark, unchecked } from "./marks.js";
-import type { Task } from "./member.js";
+import { changesOf, planOf } from "./member.js";
 import type { Converted } from "./move.js";
 import { refusal } from "./refusal.js";
+import { convertStopped, othersOf } from "./stopped.js";
 import { checkCanLeave } from "./synod.js";
+import type { StartCheck, Task } from "./task.js";
 
-/** Rehearses all but the fence and the switch. */
+/** Compares the two services, and rehearses all but the fence and the switch. */
 export async function check(task: Task): Promise<readonly string[]> {
+  const { member, to } = task;
+  const lines = (await isStoppedSynod(task))
+    ? await convertStopped(task, "check")
+    : await checkRunning(task).catch((error: unknown) => Promise.reject(withWayOut(error, task)));
+  const changes = changesOf(member);
+  return [
+    ...lines.slice(0, -1),
+    ...(changes.length > 0 ? [`Before you start ${to.name}, give its service what this command was given: ${changes.join(", ")}.`] : []),
+    "An archiver that runs through the move goes on. One that starts later needs --new-cluster, with the id that verify prints.",
+    ...(to.name === "Synod" ? ["From another host, it may need --secret-file or root's login for Synod's snapshots."] : []),
+    ...lines.slice(-1),
+  ];
+}
+
+/** Makes the new store's files from the old one's last state. */
+export async function copy(task: Task): Promise<readonly string[]> {
+  return (await isStoppedSynod(task)) ? await convertStopped(task, "copy") : await copyRunning(task);
+}
+
+/** Throws unless the directory holds the old store, in files that `switch` can use. */
+async function isStoppedSynod({ member, from }: Task): Promise<boolean> {
+  const { kind, dataDir } = member.folders;
+  if (kind !== from.name) {
+    const hint =
+      kind === undefined ? "the --data-dir that the server runs with" : `--to ${from.name.toLowerCase()}\nto move away from ${kind}`;
+    throw refusal(`${dataDir} holds ${kind === undefined ? "no store" : `the data of ${kind} already`}`, hint);
+  }
+  member.folders.checkRights();
+  await using lock = kind === "Synod" ? await from.lock(member) : undefined;
+  const isStopped = lock !== undefined && (await takenAddress(member)) === undefined;
+  if (!isStopped && othersOf(member).length > 0) {
+    throw refusal("Synod still runs on this member", "stopping it on all members, or leaving out --from");
+  }
+  return isStopped;
+}
+
+function withWayOut(error: unknown, { from }: Task): unknown {
+  const hint = "synod status\nif the quorum is lost for good, stop all servers, and give the other members' directories to --from";
+  return from.name === "Synod" && (hasCode(error, "unavailable") || hasCode(error, "timeout")) ? toCliError(error).with({ hint }) : error;
+}
+
+async function checkRunning(task: Task): Promise<readonly string[]> {
   const { member, to, isDry, commandFor } = task;
   const source = await openSource(task);
   await using caller = source.caller;
   const { roster } = source;
   if (!isDry) {
     if ((await readFence(caller)) !== undefined) {
-      throw refusal("the store is fenced already", `${commandFor("copy")}\nto go on; to begin again, first run synod fence --lift`);
+      throw refusal("the store is fenced already", `${commandFor("copy")}\nto go on; to begin again, first run ${liftCommand(task)}`);
     }
     await clearMarks(caller, { ...roster, peers: [roster.own] });
   }
-  const security = await checkMember(task, source);
+  const start = await checkMember(task, source);
   const trial = makeFolder(join(member.folders.moves, "trial"));
   const startMs = performance.now();
-  const checked = await convert(task, source, trial).finally(() => remove(trial));
+  const { differences, ...checked } = await convert(task, source, trial).finally(() => remove(trial));
   const seconds = Math.ceil((performance.now() - startMs) / 1000);
-  const found = `${roster.own.name} can move to ${to.name}: a trial copy of ${describe(checked.made)} took ${seconds} s.`;
+  checkDifferences(task, checked.made, [...start.differences, ...differences]);
+  const found = [`${roster.own.name} can move to ${to.name}: a trial copy of ${describe(checked.made)} took ${seconds} s.`, ...start.lines];
   if (isDry) {
-    return [found, `Nothing was changed. Next, on every member: ${commandFor("check")}`];
+    return [...found, `Nothing was changed. Next, on every member: ${commandFor("check")}`];
   }
   const { record } = task.move;
   if (record?.to === to.name && record.checked.own.users !== checked.own.users) {
     warn("users or roles have changed since the last check. If the store was fenced in between, review them.");
   }
-  task.move.orNext().save({ to: to.name, checked });
-  await setMark(caller, roster, sharedText(security, checked));
-  const missing = await unchecked(caller, roster, sharedText(security, checked));
+  task.move.orNext().save({ to: to.name, checked, plan: planOf(member, task.accepted) });
+  await setMark(caller, roster, sharedText(start, checked));
+  const missing = await unchecked(caller, roster, sharedText(start, checked));
   return missing.length > 0
-    ? [found, `Next, on ${missing.join(", ")}: ${commandFor("check")}`]
-    : [found, `All members are checked. Next, on all at once, which stops all writes: ${commandFor("copy")}`];
+    ? [...found, `Next, on ${missing.join(", ")}: ${commandFor("check")}`]
+    : [...found, `All members are checked. Next, on all at once, which stops all writes: ${commandFor("copy")}`];
 }
 
 /** Fences the old store, and makes the new store's files from its last state. */
-export async function copy(task: Task): Promise<readonly string[]> {
+async function copyRunning(task: Task): Promise<readonly string[]> {
   const { member, from, to, commandFor } = task;
   const source = await openSource(task);
   await using caller = source.caller;
@@ -70,28 +116,31 @@ export async function copy(task: Task): Promise<readonly string[]> {
   if (task.isDry) {
     return [`All members are checked. Without --dry-run this stops all writes to ${from.name}, and copies it into ${move.folder}.`];
   }
-  move.save({ to: to.name, checked });
+  const record = { to: to.name, checked, plan: planOf(member, task.accepted) };
+  move.save(record);
   const revision = await raiseFence(caller);
-  note(asTyped(`Fenced at revision ${revision}: ${from.name} refuses writes. To give up: synod fence --lift`));
+  note(`Fenced at revision ${revision}: ${from.name} refuses writes. To give up: ${liftCommand(task)}`);
   const { raftAppliedIndex: fencedAt } = await caller.read(Maintenance.status, {});
-  const { own, made } = await convert(task, source, move.folder);
+  const { own, made, differences } = await convert(task, source, move.folder);
   if (own.revision !== revision || (await readFence(caller)) !== revision) {
     throw refusal("the fence was opened during the copy", `${commandFor("copy")}\non every member, after pausing jobs that disarm alarms`);
   }
   if (made.revision !== revision || made.keys !== own.keys) {
     throw refusal(
       `the members of ${from.name} hold different keys`,
-      "synod fence --lift\nthen find the wrong one with endpoint hashkv --cluster",
+      `${liftCommand(task)}\nthen find the wrong one with endpoint hashkv --cluster`,
     );
   }
   if (own.users !== checked.own.users || made.users !== checked.made.users) {
-    throw usersChanged();
+    throw usersChanged(task);
   }
-  syncAll(move.path("new"));
-  sync(move.path("keys"));
-  const peers = source.roster.peers.map(({ name, address, clientUrls }) => ({ name, address, clientUrls }));
-  const clusterId = String(source.roster.clusterId);
-  move.save({ to: to.name, checked, copy: { own, made, fencedAt, clusterId, peers, walDir: member.folders.walDir } });
+  refuseUnaccepted(
+    differences,
+    task.accepted,
+    "the store has grown since the check",
+    `${liftCommand(task)}\nthen compact it, and check again`,
+  );
+  keepCopy(task, move, record, { own, made, fencedAt, roster: source.roster });
   return [
     `Copied ${describe(made)}.`,
     `Next, when every member has its copy: stop ${from.name} on all, then on each: ${commandFor("switch")}`,
@@ -103,26 +152,30 @@ async function checkReady(task: Task, source: Source): Promise<Converted> {
   const { caller, roster } = source;
   const { record } = task.move;
   const checked = record?.to === task.to.name ? record.checked : undefined;
-  const missing = checked ? await unchecked(caller, roster, sharedText(await checkMember(task, source), checked)) : [roster.own.name];
+  const start = await checkMember(task, source);
+  const missing = checked ? await unchecked(caller, roster, sharedText(start, checked)) : [roster.own.name];
   if (checked === undefined || missing.length > 0) {
     throw refusal(`no check has passed in the last hour on ${missing.join(", ")}`, `${task.commandFor("check")}\nthere`);
   }
+  checkDifferences(task, checked.made, start.differences);
   // etcd 3.4 cannot tell. There a change shows only in the copy.
   const auth = await caller
     .read(Authentication.status, {})
     .catch((error: unknown) => (hasCode(error, "unsupported") ? undefined : Promise.reject(error)));
   if (auth?.enabled === true && auth.authRevision !== checked.own.authRevision) {
-    throw usersChanged();
+    throw usersChanged(task);
   }
   return checked;
 }
 
 /** Compares what this member serves with what the old store served behind its fence. */
-export async function verify({ member, connection, from, to, move, isDry, commandFor }: Task): Promise<readonly string[]> {
+export async function verify(task: Task): Promise<readonly string[]> {
+  const { member, connection, from, to, move, isDry, commandFor } = task;
   const { record } = move;
   if (!move.isSwitched || record?.to !== to.name || record.copy === undefined) {
     throw refusal(`this member has not switched to ${to.name}`, "the earlier steps, with the same --to: see synod migrate --help");
   }
+  checkDifferences(task, record.copy.made, await probeServer(member.service, connection, true));
   await using caller = new Caller(connection.endpoints, connection);
   const status = await compareWith(
     { caller, flags: { ignoreLater: true } },
@@ -144,45 +197,38 @@ export async function verify({ member, connection, from, to, move, isDry, comman
   if (!isDry) {
     await clearMarks(caller, record.copy);
   }
-  return [`This member has moved to ${to.name}. Delete ${move.oldFiles.join(" and ")} when you no longer need the old files.`];
+  return [
+    `An archiver that starts from now on needs --new-cluster ${hexId(clusterId).padStart(16, "0")} once.`,
+    `This member has moved to ${to.name}. Delete ${move.oldFiles.join(" and ")} when you no longer need the old files.`,
+  ];
 }
 
 async function openSource({ member, connection, from }: Task): Promise<Source> {
-  const { kind, dataDir } = member.folders;
-  if (kind !== from.name) {
-    const hint =
-      kind === undefined ? "the --data-dir that the server runs with" : `--to ${from.name.toLowerCase()}\nto move away from ${kind}`;
-    throw refusal(`${dataDir} holds ${kind === undefined ? "no store" : `the data of ${kind} already`}`, hint);
-  }
-  if (kind === "Synod") {
+  if (from.name === "Synod") {
     await checkCanLeave(connection);
   }
   const caller = new Caller(connection.endpoints, connection);
   return { connection, caller, roster: await readRoster(caller, member) };
 }
 
-/** The quick checks. Gives the text of `checkStart`. */
-async function checkMember({ member, from, to }: Task, { caller, roster }: Source): Promise<string> {
+/** The quick checks. */
+async function checkMember({ member, connection, from, to }: Task, { caller, roster }: Source): Promise<StartCheck> {
   await checkNoOtherAlarm(caller);
   await from.checkFiles(member, roster);
-  const shared = await to.checkStart(member, roster);
+  const start = await to.checkStart(member, roster);
   const warning = await fenceWarning(caller);
   if (warning !== undefined) {
     warn(warning);
   }
-  return shared;
+  return { ...start, differences: [...start.differences, ...(await probeServer(member.old, connection))] };
 }
 
 /** What all members must agree on: how they authenticate each other, and the users of their copies. */
-function sharedText(security: string, { made }: Converted): string {
-  return [security, made.users, made.authRevision].join();
+function sharedText({ shared }: StartCheck, { made }: Converted): string {
+  return [shared, made.users, made.authRevision].join();
 }
 
-/** A fenced etcd lets anybody change its users. */
-function usersChanged(): Error {
-  return refusal("users or roles have changed since the check", "synod fence --lift\nthen review them, and check every member again");
-}
-
-function describe({ keyCount: count, revision }: Summary): string {
-  return `${keyCount(count)} at revision ${revision}`;
+/** A fenced etcd 3.4 or 3.5 lets anybody change its users. */
+function usersChanged(task: Task): Error {
+  return refusal("users or roles have changed since the check", `${liftCommand(task)}\nthen review them, and check every member again`);
 }

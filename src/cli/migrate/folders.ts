@@ -1,7 +1,8 @@
 /** Where a member's files are. All work happens beside its folder `member`, so a data directory may be a mount point or a link. */
-import { existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { holdsStore, MEMBER } from "../../main/directory/data-directory.js";
+import { reasonOf } from "#client";
+import { holdsStore, isOfFlatStore, MEMBER } from "../../main/directory/data-directory.js";
 import { mountsIn, namesIn } from "./files.js";
 import { refusal } from "./refusal.js";
 
@@ -30,6 +31,10 @@ export class Folders {
     return this.walDir ?? join(this.member, "wal");
   }
 
+  get database(): string {
+    return databaseIn(this.member);
+  }
+
   /** The folder of Synod's files. Without etcd's flags a server keeps them flat, and `member` is a plain file. */
   get store(): string {
     return holdsStore(namesIn(this.dataDir)) ? this.dataDir : this.member;
@@ -37,20 +42,17 @@ export class Folders {
 
   /** Whose data the directory holds. */
   get kind(): "etcd" | "Synod" | undefined {
-    return holdsStore(namesIn(this.store)) ? "Synod" : existsSync(join(this.member, "snap", "db")) ? "etcd" : undefined;
+    return holdsStore(namesIn(this.store)) ? "Synod" : existsSync(this.database) ? "etcd" : undefined;
   }
 
-  /** The user of the service. */
+  /** The user of the service, unless its process tells otherwise. */
   get owner(): { readonly uid: number; readonly gid: number } {
     return statSync([this.member, this.moves].find(existsSync) ?? this.dataDir); // `member` is missing in the middle of a switch
   }
 
-  /** Throws if a switch would fail, or leave files that the service cannot use. */
+  /** Throws if a switch would fail. */
   checkMovable(): void {
-    const { member, walDir, owner } = this;
-    if (existsSync(member) && ![0, owner.uid, undefined].includes(process.getuid?.())) {
-      throw refusal(`${member} belongs to the user ${owner.uid}`, "running this as that user, or as root");
-    }
+    const { member, walDir } = this;
     const [mount] = mountsIn(member);
     if (mount !== undefined) {
       const hint = `mounting that disk at the data directory, or elsewhere as --wal-dir\nchange one member at a time, before the move`;
@@ -61,6 +63,38 @@ export class Folders {
     }
     if (walDir !== undefined && `${realpathSync(dirname(walDir))}/`.startsWith(`${member}/`)) {
       throw refusal(`--wal-dir ${walDir} is inside ${member}`, "moving the log out of that folder, one member at a time");
+    }
+  }
+
+  /** Throws unless this process may do all that a switch does with the old store's files. */
+  checkRights(): void {
+    const { dataDir, member, store, log, database } = this;
+    const isEtcd = this.kind === "etcd";
+    const written = isEtcd ? [member, log, database] : [store];
+    const files = isEtcd ? namesIn(log).filter((name) => name.endsWith(".wal")) : namesIn(store).filter(isOfFlatStore);
+    for (const path of [dataDir, dirname(member), ...written]) {
+      checkAccess(path, "write to");
+    }
+    for (const path of [...written, ...files.map((name) => join(isEtcd ? log : store, name))]) {
+      checkAccess(path, "read");
+    }
+  }
+}
+
+export function databaseIn(member: string): string {
+  return join(member, "snap", "db");
+}
+
+/** A missing file passes, because a running server deletes some. */
+export function checkAccess(path: string, right: "read" | "write to"): void {
+  try {
+    accessSync(path, right === "read" ? constants.R_OK : constants.W_OK);
+  } catch (error) {
+    if (reasonOf(error) !== "ENOENT") {
+      throw refusal(
+        `this runs as the service does, as the user ${process.getuid?.()}, who cannot ${right} ${path}: ${reasonOf(error)}`,
+        "giving that user the right, or running this in a container with the service's user and volumes",
+      );
     }
   }
 }

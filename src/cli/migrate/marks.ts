@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { type Caller, hasCode, Lease, warn } from "#client";
-import type { Peer, Roster } from "./member.js";
+import type { Peer, Roster } from "./task.js";
 
 /** How long a check counts. */
 const MARK_SECONDS = 3600;

@@ -1,84 +1,143 @@
-/** The member that is moved, as its flags describe it, and what the two stores each contribute to a move. */
-import { resolve } from "node:path";
-import { badArgument, type ConnectionOptions, type Flags } from "#client";
-import { readVersion } from "../../main/package.js";
-import type { Summary } from "../../offline/state-summary.js";
-import type { ServerConfig } from "../../server/config.js";
-import { resolveServerConfig } from "../../settings/server-config.js";
-import { loadSources, type Sources } from "../../settings/sources/read-sources.js";
+/** The member that is moved: its old service, its new one, and its files. */
+import { existsSync, realpathSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { badArgument, type Environment, type Flags, messageOf, readPath, shellWord, textFlag, warn } from "#client";
+import { SECRET_VARIABLE } from "../../settings/secret-file.js";
+import { SETTINGS, variableOf } from "../../settings/settings.js";
+import { etcdFlags, etcdVariables } from "../../settings/sources/etcd/given.js";
+import { namesIn } from "./files.js";
 import { Folders } from "./folders.js";
-import type { Move } from "./move.js";
+import { Move, type Plan } from "./move.js";
+import { dataDirsOf, type RunningServer, serverWith, sharesPath, type User } from "./running-server.js";
+import { etcdFileOf, type Reading, readAs, type Service, type Start, type StoreName } from "./service.js";
 
-export type Member = {
-  readonly config: ServerConfig;
-  /** The flags of its server, and those of this command. */
-  readonly serverFlags: Flags;
+/** The reading is that of the new service. */
+export type Member = Reading & {
+  readonly start: Start;
+  readonly old: Service;
+  /** How the running server was started, if this process can see that. */
+  readonly running: Start | undefined;
+  /** The user of the service, as its process has told `check`, or tells now. */
+  readonly user: User | undefined;
+  /** The differences that an earlier step has accepted. */
+  readonly accepted: readonly string[];
+  /** The flags of this command. */
   readonly flags: Flags;
-  /** The flags of etcd that are set, in any of its ways. */
-  readonly etcdFlags: Sources["etcdFlags"];
-  /** Sentences about the flags that Synod ignores. */
-  readonly notes: readonly string[];
   readonly folders: Folders;
 };
 
-/** A member of the running cluster. `address` is the one for peers. */
-export type Peer = { readonly id: bigint; readonly name: string; readonly address: string; readonly clientUrls: readonly string[] };
-
-/** The running cluster. It names the members, because --initial-cluster is often stale. */
-export type Roster = { readonly clusterId: bigint; readonly own: Peer; readonly peers: readonly Peer[] };
-
-/** A snapshot in etcd's format, which both stores write and read. */
-export type Snapshot = { readonly path: string; readonly summary: Summary };
-
-/** etcd or Synod. Each function rejects with what the operator must do. */
-export type Store = {
-  readonly name: "etcd" | "Synod";
-  /** The command that starts a server. */
-  readonly program: string;
-  /** As the old store: checks that the files are those of the running member. */
-  checkFiles(member: Member, roster: Roster): Promise<void>;
-  /** As the new store: checks that a server would start. Gives a text that must be the same on all members. */
-  checkStart(member: Member, roster: Roster): Promise<string>;
-  /** Makes the folder `member` in `directory`, and tells what that holds. */
-  build(member: Member, roster: Roster, snapshot: Snapshot, directory: string): Promise<Summary>;
-  /** Whether a server holds the files, as far as this machine can tell. */
-  holdsFiles(member: Member): Promise<boolean>;
-  /**
-   * How the files of the stopped server differ from `summary`, as a clause. It must count all that the server has logged, applied or not.
-   * With `fencedAt`, an index of the log, the fence must have stood since.
-   */
-  changeSince(member: Member, summary: Summary, fencedAt?: number): Promise<string | undefined>;
+export type Request = {
+  readonly flags: Flags;
+  /** The flags after the two dashes. */
+  readonly serverFlags: Flags;
+  /** Reads the words of a server. */
+  readonly parse: (words: readonly string[]) => Pick<Start, "flags" | "text">;
+  readonly from: StoreName;
+  readonly to: StoreName;
+  /** Whether to go on from the last check. */
+  readonly remembers: boolean;
 };
 
-export async function readMember(flags: Flags, serverFlags: Flags): Promise<Member> {
-  const hint = "synod migrate check -- FLAGS\nwith the flags that this member's etcd is started with, or its --config-file";
-  const sources = await loadSources(undefined, serverFlags);
-  if (sources.etcdFlags.size === 0) {
-    throw badArgument("the member's flags are missing", hint);
-  }
-  const { config } = resolveServerConfig({ ...sources, version: readVersion(), workingDir: process.cwd() });
-  if (config.forceNewCluster === "true") {
+/** They can hold a login or a token, and mean nothing to a member that has data. */
+const SECRET_FLAG = /^(ETCD_)?(discovery(?!.?srv)|initial.?cluster.?token)/i;
+
+/**
+ * The old service is the one that runs. The new one is started in the same way, but for what the operator gives: flags replace all flags,
+ * and each variable replaces its own. If the process cannot be seen, what is given describes both.
+ */
+export function readMember(request: Request): Member {
+  const { flags, serverFlags, from, to } = request;
+  const typed: Start = { flags: serverFlags, variables: variablesOf(process.env), workingDir: process.cwd() };
+  const named = textFlag(flags, "dataDir");
+  const dataDir =
+    named === undefined ? readAs(from, withSettings(typed, from)).config.dataDir : resolve(readPath(named, "--data-dir", warn));
+  const place = new Folders(dataDir, undefined);
+  const server = serverWith([place.database, ...namesIn(place.store).map((name) => join(place.store, name))]);
+  const running = server && readRunning(server, place, request);
+  const kept = request.remembers ? Move.latest(place).planFor(to) : undefined;
+  const known = kept?.plan.start ?? running?.start ?? typed;
+  const hasFlags = Object.keys(serverFlags).length > 0;
+  const start: Start = {
+    ...(hasFlags ? typed : known),
+    variables: { ...running?.start.variables, ...known.variables, ...typed.variables },
+    workingDir: (hasFlags && named === undefined ? typed : known).workingDir,
+  };
+  const next = (server?.store === to ? running : undefined) ?? readAs(to, withSettings(start));
+  const old = (server?.store === from ? running?.service : undefined) ?? kept?.plan.old ?? readAs(from, start).service;
+  if (next.config.forceNewCluster === "true") {
     throw badArgument("--force-new-cluster would make this member a cluster of its own", "taking it out of the service's flags");
   }
-  const walDir = sources.etcdFlags.get("wal-dir")?.text;
+  const folders = new Folders(dataDir, (from === "etcd" ? old : next.service).walDir);
   return {
-    config,
-    serverFlags,
+    ...next,
+    start,
+    old,
+    running: running?.start,
+    user: kept?.user === undefined || kept.user.uid === server?.user.uid ? server?.user : kept.user,
+    accepted: kept?.plan.accepted ?? [],
     flags,
-    etcdFlags: sources.etcdFlags,
-    notes: sources.notes,
-    folders: new Folders(config.dataDir, walDir && resolve(walDir)),
+    folders,
   };
 }
 
-/** What a step works with. A step gives the lines to print, the last of which names the next step. */
-export type Task = {
-  readonly member: Member;
-  readonly connection: ConnectionOptions;
-  readonly from: Store;
-  readonly to: Store;
-  /** The latest move of this member, which may be one in the other direction. */
-  readonly move: Move;
-  readonly isDry: boolean;
-  readonly commandFor: (step: string) => string;
-};
+/** What later steps need of a member, without its secrets. */
+export function planOf({ start, old, folders }: Member, accepted: readonly string[]): Plan {
+  const harmless = <T>(entries: ReadonlyArray<readonly [string, T]>) =>
+    Object.fromEntries(entries.filter(([name]) => !SECRET_FLAG.test(name)));
+  const variables = harmless(Object.entries(start.variables).filter(([name, text]) => text === "" || isSetting(name)));
+  return { dataDir: folders.dataDir, old, start: { ...start, flags: harmless(Object.entries(start.flags)), variables }, accepted };
+}
+
+/** What the operator has given this command, and the running service lacks. */
+export function changesOf({ start, running = start }: Member): readonly string[] {
+  const textOf = ({ flags, text }: Start): string => JSON.stringify([text, Object.entries(flags).sort()]);
+  const variables = Object.keys(start.variables).filter(
+    (name) => (isSetting(name) || name === SECRET_VARIABLE) && start.variables[name] !== (running.variables[name] ?? ""),
+  );
+  return [...(textOf(start) === textOf(running) ? [] : ["the flags"]), ...variables];
+}
+
+function isSetting(name: string): boolean {
+  return name === "SYNOD_CONFIG" || SETTINGS.some((setting) => variableOf(setting) === name) || etcdVariables({ [name]: "set" }).size > 0;
+}
+
+function variablesOf(environment: Environment): Start["variables"] {
+  return Object.fromEntries(
+    Object.entries(environment).flatMap(([name, text = ""]) => (/^(ETCD|SYNOD)_/.test(name) ? [[name, text]] : [])),
+  );
+}
+
+/** Throws unless `start` has a flag or a variable of etcd. The error offers the running servers of `store`. */
+function withSettings(start: Start, store?: StoreName): Start {
+  if (etcdFlags(start.flags).size + etcdVariables(start.variables).size > 0) {
+    return start;
+  }
+  const offers = (store === undefined ? [] : dataDirsOf(store)).map((path) => `--data-dir ${shellWord(path)}`);
+  const typed = "-- FLAGS, with the flags of this member's etcd or its --config-file";
+  throw badArgument(
+    "the member's flags are missing",
+    [...offers, offers.length > 0 ? `for a server that runs here, or ${typed}` : typed].join("\n"),
+  );
+}
+
+/** Undefined, with a warning, if the server's settings cannot be read here. */
+function readRunning(server: RunningServer, place: Folders, { parse }: Request): (Reading & { readonly start: Start }) | undefined {
+  try {
+    const start: Start = { ...parse(server.words), variables: variablesOf(server.environment), workingDir: server.workingDir };
+    const reading = readAs(server.store, start);
+    const { dataDir, walDir, cert, clientCa, clientCrl, peerCa, peerCrl, jwtKey } = reading.service;
+    const paths = [dataDir, walDir, cert, clientCa, clientCrl, peerCa, peerCrl, jwtKey, etcdFileOf(start)];
+    const foreign = paths.find((path) => path !== undefined && !sharesPath(server, real(resolve(start.workingDir, path))));
+    if (foreign !== undefined || dataDir !== place.dataDir) {
+      throw new Error(`${foreign ?? dataDir} is another path there than here`);
+    }
+    return { ...reading, start };
+  } catch (error) {
+    warn(`the settings of the running ${server.store} (process ${server.pid}) are not used: ${messageOf(error)}`);
+    return undefined;
+  }
+}
+
+function real(path: string): string {
+  return existsSync(path) ? realpathSync(path) : path;
+}

@@ -8,27 +8,37 @@
  *
  * One rename makes the switch: that of new/member. A switch that was killed before it is taken back, and one killed after it is finished.
  */
-import { constants, copyFileSync, existsSync, readFileSync } from "node:fs";
+import { closeSync, constants, copyFileSync, existsSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
 import type { Summary } from "../../offline/state-summary.js";
 import { makeFolder, moveAll, namesIn, remove, sync, writeWhole } from "./files.js";
 import type { Folders } from "./folders.js";
 import { refusal } from "./refusal.js";
+import type { User } from "./running-server.js";
+import type { Service, Start, StoreName } from "./service.js";
 
 /** What this member of the old store holds, and what the new files do. */
 export type Converted = { readonly own: Summary; readonly made: Summary };
 
-/** The old cluster at its fence. `fencedAt` is an index of this member's log. */
+/** The old cluster at its fence, or after its stop. */
 export type Copy = Converted & {
   readonly walDir: string | undefined;
-  readonly fencedAt: number;
+  /** The index of the fence in this member's log. */
+  readonly fencedAt?: number;
+  /** In its place, the `stampOf` a stopped Synod. */
+  readonly stamp?: string;
   readonly clusterId: string;
   readonly peers: ReadonlyArray<{ readonly name: string; readonly address: string; readonly clientUrls: readonly string[] }>;
 };
 
+/** What the steps need to know once the old server is stopped. `start` is that of the new one. */
+export type Plan = { readonly dataDir: string; readonly old: Service; readonly start: Start; readonly accepted: readonly string[] };
+
 export type Findings = {
-  readonly to: "etcd" | "Synod";
+  readonly to: StoreName;
+  /** Missing if version 0.4.0 has checked. */
+  readonly plan?: Plan;
   /** The state before the fence. */
   readonly checked: Converted;
   /** Present only while new/member is whole, or in use. */
@@ -62,11 +72,32 @@ export class Move {
   }
 
   get record(): Findings | undefined {
+    return this.read()?.record;
+  }
+
+  /**
+   * The plan of a move to that store, and the user whom `check` has become. That is the owner of the record, since the service could write
+   * any number into it. It counts only for the directory that the record names, since the service could link to another's.
+   */
+  planFor(to: StoreName): { readonly plan: Plan; readonly user: User | undefined } | undefined {
+    const { record, owner } = this.read() ?? {};
+    const plan = record?.to === to ? record.plan : undefined;
+    return plan && { plan, user: plan.dataDir === this.folders.dataDir ? owner : undefined };
+  }
+
+  private read(): { readonly record: Findings; readonly owner: User } | undefined {
     const path = this.path("move.json");
+    if (!existsSync(path)) {
+      return undefined;
+    }
+    const descriptor = openSync(path, "r");
     try {
-      return existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : undefined;
+      const { uid, gid } = fstatSync(descriptor);
+      return { record: JSON.parse(readFileSync(descriptor, "utf8")), owner: { uid, gid } };
     } catch (error) {
       throw error instanceof SyntaxError ? refusal(`${path} is damaged`, `moving ${this.folder} away; it may hold old files`) : error;
+    } finally {
+      closeSync(descriptor);
     }
   }
 
@@ -145,6 +176,12 @@ export class Move {
     // Only now, because an etcd that finds its database without a log founds a new cluster.
     if (this.folders.kind === "Synod") {
       this.setLogAside(this.isSwitched ? this.oldLog : undefined);
+    }
+    // The lock of Synod's files has moved with them.
+    for (const folder of [this.path("old", MEMBER), this.path("new", MEMBER)]) {
+      for (const name of namesIn(folder).filter((one) => one.startsWith("lock."))) {
+        remove(join(folder, name));
+      }
     }
     remove(this.sign);
   }

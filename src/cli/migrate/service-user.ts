@@ -1,10 +1,13 @@
-/** Root must never work in a folder of another user, who could swap it for a link at any moment. So it becomes the owner of the data. */
+/**
+ * Root must never work in a folder of another user, who could swap it for a link at any moment. So it becomes the user of the service. Only
+ * a service that runs as root itself is followed into such a folder: it has trusted that user all along.
+ */
 import { spawnSync } from "node:child_process";
-import { accessSync, constants, lstatSync } from "node:fs";
+import { constants, existsSync, lstatSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { reasonOf } from "#client";
-import type { Folders } from "./folders.js";
+import { checkAccess } from "./folders.js";
+import type { Member } from "./member.js";
 import { refusal } from "./refusal.js";
 
 const ROOT = 0;
@@ -13,8 +16,16 @@ const ROOT = 0;
 export const OPERATOR_UID: number | undefined = process.getuid?.();
 
 /** Gives up root's rights for good, unless the service runs as root. Throws if the move cannot be done as the service's user. */
-export function becomeServiceUser({ dataDir, member, walDir, owner: { uid, gid } }: Folders): void {
+export function becomeServiceUser({ folders, user }: Member): void {
+  const { dataDir, member, walDir } = folders;
+  const { uid, gid } = user ?? folders.owner;
   if (OPERATOR_UID !== ROOT) {
+    if (existsSync(member) && OPERATOR_UID !== undefined && OPERATOR_UID !== uid) {
+      throw refusal(`${member} belongs to the user ${uid}`, "running this as that user, or as root");
+    }
+    return;
+  }
+  if (user?.uid === ROOT) {
     return;
   }
   const trusted = [ROOT, uid, Number(process.env["SUDO_UID"])];
@@ -26,12 +37,15 @@ export function becomeServiceUser({ dataDir, member, walDir, owner: { uid, gid }
   }
   if (uid !== ROOT) {
     // A container's user has no account on this machine.
-    const groups =
+    const ofAccount =
       spawnSync("id", ["-G", String(uid)], { encoding: "utf8" })
         .stdout?.match(/\d+/g)
         ?.map(Number) ?? [];
-    process.setgroups?.(groups);
-    process.setgid?.(groups[0] ?? gid);
+    // A volume may be shared by its group, which the later steps cannot learn from a stopped server.
+    const volume = statSync(dataDir);
+    const ofVolume = volume.uid !== uid && (volume.mode & constants.S_IWGRP) !== 0 ? [volume.gid] : [];
+    process.setgroups?.([...(user?.groups ?? ofAccount), ...ofVolume]);
+    process.setgid?.(user?.gid ?? ofAccount[0] ?? gid);
     process.setuid?.(uid);
     checkAccess(fileURLToPath(import.meta.url), "read");
     checkAccess(dataDir, "write to");
@@ -42,15 +56,4 @@ export function becomeServiceUser({ dataDir, member, walDir, owner: { uid, gid }
 /** From the top, so that no folder can be swapped after it has passed. */
 function pathsDownTo(path: string): readonly string[] {
   return path.split("/").map((_, at, names) => names.slice(0, at + 1).join("/") || "/");
-}
-
-function checkAccess(path: string, right: "read" | "write to"): void {
-  try {
-    accessSync(path, right === "read" ? constants.R_OK : constants.W_OK);
-  } catch (error) {
-    throw refusal(
-      `this runs as the owner of the data, the user ${process.getuid?.()}, who cannot ${right} ${path}: ${reasonOf(error)}`,
-      "giving that user the right, or running this in a container with the service's user and volumes",
-    );
-  }
 }

@@ -9,6 +9,7 @@ import { splitAddress } from "../../base/address.js";
 import { openSocket } from "../../grpc/tls/client.js";
 import { SECRET_BYTES } from "../../grpc/tls/secret.js";
 import { Credentials } from "../../main/tls/credentials.js";
+import { openUserParts } from "../../main/user-parts.js";
 import type { ServerConfig } from "../../server/config.js";
 import { SILENT_LOGGER } from "../../server/logger.js";
 import { usualSecretFile } from "../../settings/secret-file.js";
@@ -22,8 +23,9 @@ function credentialsOf(config: ServerConfig, readsSecret: boolean): Credentials 
   return new Credentials({ config: { ...config, secret, clientCertificate }, random: new NodeRandom(), log: SILENT_LOGGER });
 }
 
-/** Throws if a file cannot be used, and warns of one that expires. */
-export function checkCertificateFiles(config: ServerConfig): void {
+/** Rejects if a certificate or a key for tokens cannot be used, and warns of one that expires. */
+export async function checkNamedFiles(config: ServerConfig): Promise<void> {
+  await openUserParts({ ...config, auditLog: null }, SILENT_LOGGER, false);
   for (const warning of credentialsOf(config, false).warnings) {
     warn(warning);
   }

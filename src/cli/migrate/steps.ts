@@ -3,16 +3,18 @@
  *
  * Why no acknowledged write is lost: such a write is in the logs of a majority. A member switches only if its stopped server has logged
  * nothing that the copy lacks. Synod forms a cluster only of all members, and etcd only of a majority, each with the same copy.
+ * stopped.ts has the argument for a Synod that does not run.
  */
 import { rmdirSync } from "node:fs";
-import { asTyped, EXIT, type Flags, isSet, oneOf, print, textFlag } from "#client";
+import { asTyped, badArgument, EXIT, type Flags, isSet, oneOf, print, shellWord, textFlag } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { told } from "../commands/file-work.js";
 import { connectionTo } from "./cluster.js";
 import { check, copy, verify } from "./copying.js";
+import { acceptedIn } from "./differences.js";
 import { ETCD } from "./etcd.js";
 import { makeFolder, namesIn } from "./files.js";
-import { readMember } from "./member.js";
+import { type Request, readMember } from "./member.js";
 import { Move } from "./move.js";
 import { refusal } from "./refusal.js";
 import { becomeServiceUser } from "./service-user.js";
@@ -22,16 +24,23 @@ import { SYNOD } from "./synod.js";
 const STEPS = { check, copy, switch: switchOver, verify, undo };
 
 /** Resolves to the exit status. */
-export async function runStep(step: keyof typeof STEPS, flags: Flags, serverFlags: Flags): Promise<number> {
+export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "flags" | "serverFlags" | "parse">): Promise<number> {
+  const { flags } = request;
   const isBack = oneOf(textFlag(flags, "to") ?? "synod", "--to", ["synod", "etcd"]) === "etcd";
+  if (!isBack && flags["from"] !== undefined) {
+    throw badArgument("--from names directories of a stopped Synod", "adding --to etcd, or leaving the flag out");
+  }
   const [from, to] = isBack ? [SYNOD, ETCD] : [ETCD, SYNOD];
-  const commandFor = (next: string): string => asTyped(`synod migrate ${next}${isBack ? " --to etcd" : ""} -- FLAGS`);
+  const commandFor = (next: string): string => commandOf(next, isBack, flags);
   const isDry = isSet(flags, "dryRun");
-  const member = await readMember(flags, serverFlags);
+  const names = acceptedIn(flags);
+  const member = readMember({ ...request, from: from.name, to: to.name, remembers: step !== "check" });
+  // An undo loses writes only if its own command says so.
+  const accepted = step === "undo" ? names : [...new Set([...member.accepted, ...names])];
   const { folders } = member;
   folders.checkMovable();
-  const connection = await connectionTo(member); // reads the operator's own certificates
-  becomeServiceUser(folders);
+  const connection = await connectionTo(member, step === "verify" ? member.service : member.old); // reads the operator's own certificates
+  becomeServiceUser(member);
   const lock = await new NodeFileSystem().lock(makeFolder(folders.moves));
   try {
     const move = Move.latest(folders);
@@ -48,7 +57,7 @@ export async function runStep(step: keyof typeof STEPS, flags: Flags, serverFlag
       }
       move.settle();
     }
-    await print(await told(STEPS[step]({ member, connection, from, to, move, isDry, commandFor })));
+    await print(await told(STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor })));
     return EXIT.ok;
   } finally {
     await lock.release();
@@ -56,4 +65,12 @@ export async function runStep(step: keyof typeof STEPS, flags: Flags, serverFlag
       rmdirSync(folders.moves);
     }
   }
+}
+
+/** The command for another step, with those of `flags` that it needs again. */
+function commandOf(step: string, isBack: boolean, flags: Flags): string {
+  const again = (name: string, key = name): string[] => [flags[key] ?? []].flat().map((text) => `--${name} ${shellWord(String(text))}`);
+  const member = flags["dataDir"] === undefined ? ["-- FLAGS"] : again("data-dir", "dataDir");
+  const sources = step === "check" || step === "copy" ? [...again("etcdutl"), ...again("from")] : [];
+  return [asTyped(`synod migrate ${step}`), ...(isBack ? ["--to etcd"] : []), ...sources, ...member].join(" ");
 }

@@ -1,23 +1,25 @@
 /** The steps that work on the files of a stopped server: `switch` and `undo`. */
-import { asTyped } from "#client";
-import { stillServing, takenAddresses } from "./cluster.js";
-import type { Member, Store, Task } from "./member.js";
+import { asTyped, messageOf, shellWord } from "#client";
+import { checkNoneServes, liftCommand, takenAddress } from "./cluster.js";
+import { checkDifferences } from "./comparing.js";
+import { refuseUnaccepted } from "./differences.js";
+import type { Member } from "./member.js";
 import { refusal } from "./refusal.js";
+import type { Store, Task } from "./task.js";
 
 /** Puts the copy in place, if it is still the old store's last state. */
-export async function switchOver({ member, connection, from, to, move, isDry, commandFor }: Task): Promise<readonly string[]> {
+export async function switchOver(task: Task): Promise<readonly string[]> {
+  const { member, from, to, move, isDry, commandFor } = task;
   const { record, isSwitched } = move;
   if (record?.to !== to.name || record.copy === undefined || !(isSwitched || move.hasCopy)) {
     throw refusal(`this member has no copy for ${to.name}`, `${commandFor("copy")}\nwhile ${from.name} runs`);
   }
-  const { own: summary, fencedAt } = record.copy;
+  const { own: summary, made } = record.copy;
   if (!isSwitched) {
-    await checkStopped(member, from);
-    const serving = await stillServing(connection, record.copy);
-    if (serving.length > 0) {
-      throw refusal(`a server still runs on ${serving.join(", ")}`, "stopping the servers of all members");
-    }
-    const change = await from.changeSince(member, summary, fencedAt);
+    await using _ = await lockStopped(member, from);
+    await checkNoneServes(task, record.copy);
+    checkDifferences(task, made); // a file of settings may have been edited
+    const change = await from.changeSince(member, summary, record.copy);
     if (change !== undefined) {
       const again = `${commandFor("undo")}\non every member; then begin again with check, which moves the later changes too`;
       throw refusal(`${from.name} may have changed after the copy: ${change}. Nothing was switched. Start ${to.name} on no member`, again);
@@ -25,30 +27,38 @@ export async function switchOver({ member, connection, from, to, move, isDry, co
     if (isDry) {
       return [`The copy is the last state of ${from.name}. Without --dry-run the old files go to ${move.oldFiles.join(" and ")}.`];
     }
-    await checkStopped(member, from); // a supervisor may have started it meanwhile
+    await checkSilent(member, from); // where files cannot be locked, a supervisor may have started it meanwhile
     move.switchOver();
   }
   return [
     `Switched at revision ${summary.revision}. The files of ${from.name} are in ${move.oldFiles.join(" and ")}.`,
-    `Next, when every member has switched: start ${asTyped(to.program)} with the same flags on all, then: ${commandFor("verify")}`,
+    `Next, when every member has switched: start ${asTyped(to.program)} with the checked flags and variables on all, then: ${commandFor("verify")}`,
   ];
 }
 
-/** Gives the move up, unless that would lose a write. */
-export async function undo({ member, from, to, move, isDry }: Task): Promise<readonly string[]> {
+/** Gives the move up, unless that would lose a write that the operator has not given up too. */
+export async function undo(task: Task): Promise<readonly string[]> {
+  const { member, from, to, move, isDry, accepted } = task;
   const { record } = move;
-  const wayBack = `synod migrate check --to ${from.name.toLowerCase()} -- FLAGS\nwhile ${to.name} runs; that way back keeps all writes`;
+  const command = `synod migrate check --to ${from.name.toLowerCase()} --data-dir ${shellWord(member.folders.dataDir)}`;
+  const wayBack = `${command}\n${to.name === "etcd" ? "while etcd runs" : "whether Synod runs or not"}; that way back keeps all writes`;
+  let change: string | undefined;
   if (record?.to === to.name && record.copy !== undefined && move.isSwitched) {
-    await checkStopped(member, to);
-    const change = move.hasOldFiles ? await to.changeSince(member, record.copy.made) : "the old files are gone";
-    if (change !== undefined) {
-      throw refusal(
-        `the move to ${to.name} cannot be undone: ${change}`,
-        `${wayBack}\nif another member has undone it, run switch there again`,
-      );
+    await using _ = await lockStopped(member, to);
+    const problem = `the move to ${to.name} cannot be undone`;
+    if (!move.hasOldFiles) {
+      throw refusal(`${problem}: the old files are gone`, wayBack);
     }
+    change = await to.changeSince(member, record.copy.made).catch((error: unknown) => `its files cannot be read (${messageOf(error)})`);
+    const loss = `${to.name} may hold changes after revision ${record.copy.made.revision}: ${change}`;
+    refuseUnaccepted(
+      change === undefined ? [] : [{ name: "later-writes", text: loss }],
+      accepted,
+      `${problem} without a loss`,
+      `${wayBack}\nif another member has undone it, run switch there again`,
+    );
     if (!isDry) {
-      await checkStopped(member, to);
+      await checkSilent(member, to);
       move.switchBack(record);
     }
   } else if (member.folders.kind !== from.name) {
@@ -57,17 +67,28 @@ export async function undo({ member, from, to, move, isDry }: Task): Promise<rea
     move.dropCopy();
   }
   return isDry
-    ? ["The move can be undone without losing a write."]
+    ? [`The move can be undone${change === undefined ? " without losing a write" : ", with that loss"}.`]
     : [
-        `The files of ${from.name} are in place.${from.name === "etcd" ? " Review its users: a fence lets anybody change them." : ""}`,
-        asTyped(`Next, when every member says so: start ${from.name} where it is stopped, then once: synod fence --lift`),
+        `The files of ${from.name} are in place.${from.name === "etcd" ? " Review its users: up to 3.5, a fence lets anybody change them." : ""}`,
+        `Next, when every member says so: start ${from.name} where it is stopped, then once: ${liftCommand(task)}`,
       ];
 }
 
-async function checkStopped(member: Member, store: Store): Promise<void> {
-  const [taken] = await takenAddresses(member);
-  if (taken !== undefined || (await store.holdsFiles(member))) {
-    const sign = taken === undefined ? "it holds its files" : `it listens on ${taken}`;
-    throw refusal(`${store.name} still runs on this member: ${sign}`, "stopping it so that nothing starts it again");
+const STOP = "stopping it so that nothing starts it again";
+
+/** Keeps a server from starting on the files until they have been moved. */
+async function lockStopped(member: Member, store: Store): Promise<AsyncDisposable> {
+  await checkSilent(member, store);
+  const lock = await store.lock(member);
+  if (lock === undefined) {
+    throw refusal(`${store.name} still runs on this member: it holds its files`, STOP);
+  }
+  return lock;
+}
+
+async function checkSilent(member: Member, store: Store): Promise<void> {
+  const taken = await takenAddress(member);
+  if (taken !== undefined) {
+    throw refusal(`${store.name} still runs on this member: it listens on ${taken}`, STOP);
   }
 }

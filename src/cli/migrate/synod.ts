@@ -6,50 +6,58 @@ import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
 import { AdminClient } from "../../client/admin-client.js";
 import { freeMemoryBytes } from "../../grpc/machine-memory.js";
+import type { KvStore } from "../../kv/kv-store.js";
 import { restoreAsFounder } from "../../main/files/last-resort.js";
-import { openUserParts } from "../../main/user-parts.js";
 import { differenceOf, summaryOfStore } from "../../offline/state-summary.js";
-import { lastStateOf } from "../../offline/stopped-state.js";
-import { SILENT_LOGGER } from "../../server/logger.js";
-import { dataBytesWithin } from "../../server/memory.js";
-import type { Store } from "./member.js";
+import { lastStateOf, stampOf } from "../../offline/stopped-state.js";
+import type { DirectoryLock } from "../../ports/file.js";
+import { dataBytesWithin, historyBytesWithin } from "../../server/memory.js";
+import { readDirectory } from "../../storage/directory/read-directory.js";
+import type { Difference } from "./differences.js";
+import type { Member } from "./member.js";
 import { refusal } from "./refusal.js";
-import { checkCertificateFiles, checkPeerCertificate, checkSecret } from "./start-checks.js";
+import { checkNamedFiles, checkPeerCertificate, checkSecret } from "./start-checks.js";
+import type { Store } from "./task.js";
+
+/** For reading a directory whose lock the step holds already. */
+class LockedFileSystem extends NodeFileSystem {
+  override async lock(): Promise<DirectoryLock> {
+    return { release: async () => {}, isHeld: () => true, mayHaveEvicted: false, lack: null };
+  }
+}
 
 export const SYNOD: Store = {
   name: "Synod",
   program: "synod server",
 
   async checkFiles(member) {
-    if (!(await this.holdsFiles(member))) {
+    await using lock = await this.lock(member);
+    if (lock !== undefined) {
       throw refusal(`no server runs on ${member.folders.store}`, "the --data-dir that Synod runs with");
     }
   },
 
-  async checkStart({ config, etcdFlags, notes, folders }, { own, peers }) {
+  async checkStart({ config, notes, folders }, { own, peers }) {
     const { log, member, walDir } = folders;
     const isLinked = walDir === undefined && existsSync(log) && !realpathSync(log).startsWith(realpathSync(member));
     for (const warning of [...notes, ...config.warnings, ...(isLinked ? [`${log} is a link. Synod keeps its log in ${member}.`] : [])]) {
       warn(warning);
     }
-    if (etcdFlags.get("enable-v2")?.text === "true") {
-      throw refusal("the keys of the v2 API are neither fenced nor moved", "leaving out --enable-v2, once no program uses that API");
-    }
     if (peers.length === 1 && config.replicas.length + config.join.length > 1) {
       throw refusal("--initial-cluster lists other members, but the cluster has only this one", "listing only this member");
     }
     checkMajority(config.quorum, peers.length);
-    checkCertificateFiles(config);
-    await openUserParts({ ...config, auditLog: null }, SILENT_LOGGER, false);
+    await checkNamedFiles(config);
     const sharesSecret = peers.length > 1 && config.peerCertificate === null;
     const fingerprint = checkSecret(config, sharesSecret);
     if (peers.length > 1 && !sharesSecret) {
       await checkPeerCertificate(config, own.address);
     }
-    return sharesSecret ? String(fingerprint) : "";
+    return { shared: sharesSecret ? String(fingerprint) : "", differences: [], lines: [] };
   },
 
-  async build({ config }, { own, peers }, { path }, to) {
+  async build(member, { own, peers }, { path }, to) {
+    const { config } = member;
     // The old server still runs, and must not be starved.
     const memoryBytesMax = Math.min(config.maxMemoryBytes, freeMemoryBytes());
     const members = { address: own.address, founders: peers.map(({ address }) => address), isListed: true };
@@ -63,23 +71,40 @@ export const SYNOD: Store = {
     for (const warning of warnings) {
       warn(warning);
     }
-    return summaryOfStore(store);
+    return { summary: summaryOfStore(store), differences: historyLoss(store, member) };
   },
 
-  async holdsFiles({ folders }) {
+  async lock({ folders }) {
     try {
-      await (await new NodeFileSystem().lock(folders.store)).release();
-      return false;
+      const lock = await new NodeFileSystem().lock(folders.store);
+      return { [Symbol.asyncDispose]: () => lock.release() };
     } catch (error) {
-      return reasonOf(error) === "ELOCKED" || Promise.reject(error);
+      return reasonOf(error) === "ELOCKED" ? undefined : Promise.reject(error);
     }
   },
 
-  async changeSince({ folders }, summary, fencedAt) {
-    const store = await lastStateOf(new NodeFileSystem(), folders.store);
-    return differenceOf(summary, summaryOfStore(store)) ?? (fencedAt === undefined || store.isFenced ? undefined : "its fence was lifted");
+  async changeSince({ folders }, summary, copy) {
+    const read = await readDirectory(new LockedFileSystem(), folders.store);
+    if (copy?.stamp !== undefined) {
+      return stampOf(read.durable) === copy.stamp ? undefined : "it has run again";
+    }
+    const store = await lastStateOf(read);
+    return differenceOf(summary, summaryOfStore(store)) ?? (copy === undefined || store.isFenced ? undefined : "its fence was lifted");
   },
 };
+
+/** What the coordinator would compact as soon as it starts, by the limits of `Retention`. */
+function historyLoss(store: KvStore, { config, service }: Member): readonly Difference[] {
+  const { historyBytes, liveBytes } = store.stats();
+  const limits = {
+    history_max_bytes: service.historyBytes ?? Number.POSITIVE_INFINITY,
+    "--quota-backend-bytes": config.quotaBytes,
+    "the memory (max_memory_bytes)": historyBytesWithin(config.maxMemoryBytes, liveBytes),
+  };
+  const exceeded = Object.entries(limits).flatMap(([name, bytes]) => (historyBytes > bytes ? `${name} allows ${formatBytes(bytes)}` : []));
+  const text = `Synod would compact at once: old versions take ${formatBytes(historyBytes)}, and ${exceeded.join(", and ")}`;
+  return exceeded.length === 0 ? [] : [{ name: "history", text }];
+}
 
 /** Throws unless the running cluster can be fenced, and needs a majority of its members for each write. */
 export async function checkCanLeave(connection: ConnectionOptions): Promise<void> {

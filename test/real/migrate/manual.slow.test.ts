@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ONLY_IN_FULL, sized } from "../../../src/base/testing/run-settings.js";
 import { LACKS_ETCD } from "../../support/etcd.js";
 import { ROOT } from "../../support/processes.js";
-import { commandOf, Site, skip } from "./site.js";
+import { commandOf, Site, skip, untyped } from "./site.js";
 
 const FILL = String.raw`etcdctl put city Rome; etcdctl put city Paris; printf '\377\000' | etcdctl put binary
   etcdctl put lock held --lease $(etcdctl lease grant 600 | cut -d ' ' -f 2)
@@ -35,6 +35,7 @@ async function roundTrip(site: Site): Promise<void> {
 
 test("the manual moves keys, history, leases and users to Synod, and back", { skip }, async () => {
   await using site = await Site.create({ size: sized({ short: 1, full: 3 }) });
+  site.commandOf = untyped;
   await roundTrip(site);
 });
 
@@ -43,6 +44,8 @@ test("the same with the etcd on the PATH, whose members have different hashes of
 }, async () => {
   await using site = await Site.create({ size: 3 });
   site.set({ PATH: `${ROOT}/bin:${process.env["PATH"]}` });
+  const tool = (await site.at(0).run("command -v etcdutl || command -v etcdctl")).trim();
+  site.commandOf = (step, to) => commandOf(step, to, `--etcdutl ${tool}`);
   await roundTrip(site);
 });
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROOT } from "../../support/processes.js";
-import { commandOf, skip as lacksEtcd, Site } from "./site.js";
+import { commandOf, skip as lacksEtcd, Site, untyped } from "./site.js";
 
 const skip = lacksEtcd || (process.getuid?.() !== 0 && "needs root");
 const AS_SERVICE = "setpriv --reuid 12345 --regid 54321 --clear-groups";
@@ -51,4 +51,36 @@ test("the service's user cannot lead root's work elsewhere", { skip }, async () 
   await machine.refuses(commandOf("check"), /data belongs to the user 12345, and the data to the user 0/);
   await machine.run("rm data/member; mv data/own data/member; chown 0 data");
   await machine.refuses(commandOf("check"), /the user 12345, who cannot write to .*data: EACCES/);
+});
+
+test("check finds a file that the service's user could not read at the switch, and refuses another user", { skip }, async () => {
+  await using site = await serviceSite();
+  const machine = site.at(0);
+  await machine.run("chown 0 data/member/snap/db");
+  await machine.refuses(untyped("check"), /the user 12345, who cannot write to .*snap\/db: EACCES/, {}, 1);
+  await machine.run("chmod -R a+rX data");
+  await machine.refuses(`setpriv --reuid 4321 ${commandOf("check")}`, /member belongs to the user 12345/, {}, 1);
+});
+
+test("root's service moves in a folder of another user, with keys that only root may read", { skip }, async () => {
+  await using site = await Site.create({
+    size: 1,
+    flags: ["--cert-file=certs/server-127.0.0.1.crt", "--key-file=certs/server-127.0.0.1.key"],
+  });
+  site.commandOf = untyped;
+  site.set({ ETCDCTL_CACERT: "certs/ca.crt" });
+  await site.each("synod certs --server 127.0.0.1 --dir certs; chmod 700 certs");
+  await site.start("etcd");
+  await site.each("etcdctl put a 1; chown -R 12345:54321 data; etcdctl defrag");
+  for (const to of ["Synod", "etcd"] as const) {
+    assert.match(await site.move(to), /^Identical: 1 key /);
+  }
+});
+
+test("root switches a stopped service as the user whom check has found", { skip }, async () => {
+  await using site = await serviceSite();
+  await site.prepare("Synod");
+  await site.stop();
+  await site.each(untyped("switch"));
+  assert.equal(await site.at(0).run("find data log ! -uid 12345"), "");
 });

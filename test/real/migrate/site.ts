@@ -21,11 +21,16 @@ export const skip = ETCD === undefined && "etcd 3.5.30 is not installed (scripts
 type Variables = Record<string, string>;
 type Options = { readonly size: number; readonly flags?: readonly string[]; readonly network?: CutNetwork };
 
-/** The page's command for a step. */
-export function commandOf(step: string, to: Kind = "Synod", more = ""): string {
-  const command = new RegExp(`\`\`\`sh\n(synod migrate ${step} .*)\n\`\`\``).exec(PAGE)?.[1];
+/** The page's command for a step. By default the flags are typed in place of the data directory, as version 0.4.0 needed it. */
+export function commandOf(step: string, to: Kind = "Synod", more = "", member = "-- $FLAGS"): string {
+  const command = new RegExp(`\`\`\`sh\n(synod migrate ${step}) --data-dir \\$DIR\n\`\`\``).exec(PAGE)?.[1];
   assert.ok(command !== undefined, `the page has a command for ${step}`);
-  return command.replace(" -- ", ` ${to === "etcd" ? "--to etcd" : ""} ${more} -- `);
+  return `${command} ${to === "etcd" ? "--to etcd" : ""} ${more} ${member}`;
+}
+
+/** The page's command as it stands, with none of the service's flags. */
+export function untyped(step: string, to: Kind = "Synod", more = ""): string {
+  return commandOf(step, to, more, "--data-dir $DIR");
 }
 
 export class Machine {
@@ -44,6 +49,7 @@ export class Machine {
     this.env = {
       PATH,
       HOME: cwd,
+      DIR: join(cwd, "data"),
       FLAGS: flags.join(" "),
       ETCDCTL_ENDPOINTS: endpoint,
       ETCDCTL_COMMAND_TIMEOUT: "30s",
@@ -64,10 +70,11 @@ export class Machine {
     return stdout;
   }
 
-  async refuses(commands: string, reason: RegExp, env?: Variables): Promise<void> {
+  async refuses(commands: string, reason: RegExp, env?: Variables, expected?: number): Promise<void> {
     const { status, output } = await this.attempt(commands, env);
     assert.notEqual(status, 0, `${commands}\n${output}`);
     assert.match(output, reason);
+    assert.equal(status, expected ?? status, output);
   }
 
   start(command: string): Running {
@@ -79,6 +86,8 @@ export class Machine {
 export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), "synod-test-"));
   readonly machines: Machine[] = [];
+  /** Makes the commands of `prepare` and `move`. */
+  commandOf: (step: string, to: Kind) => string = commandOf;
 
   static async create({ size, flags = [], network }: Options): Promise<Site> {
     const site = new Site();
@@ -122,17 +131,17 @@ export class Site {
 
   /** The steps while the old store runs. */
   async prepare(to: Kind): Promise<void> {
-    await this.each(commandOf("check", to));
-    await this.each(commandOf("copy", to));
+    await this.each(this.commandOf("check", to));
+    await this.each(this.commandOf("copy", to));
   }
 
   /** All steps. Gives what the first member's last one prints. */
   async move(to: Kind, signal?: NodeJS.Signals): Promise<string> {
     await this.prepare(to);
     await this.stop(signal);
-    await this.each(commandOf("switch", to));
+    await this.each(this.commandOf("switch", to));
     await this.start(to);
-    return (await this.each(commandOf("verify", to)))[0] ?? "";
+    return (await this.each(this.commandOf("verify", to)))[0] ?? "";
   }
 
   /** Moves to Synod and back while a program writes that nobody has stopped. */

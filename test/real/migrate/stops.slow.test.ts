@@ -75,7 +75,9 @@ for (const to of KINDS) {
       await site.start(to);
       await one.run(`etcdctl ${use}`);
       await site.stop();
-      await (use === "get late" ? one.run(commandOf("undo", to)) : one.refuses(commandOf("undo", to), /cannot be undone: it/));
+      await (use === "get late"
+        ? one.run(commandOf("undo", to))
+        : one.refuses(commandOf("undo", to), /cannot be undone without a loss:\n- later-writes: .*: it/));
     }
   });
 
@@ -126,12 +128,12 @@ test("wrong set-ups are refused while etcd still takes writes, and a dry run lea
   await one.run("head -c 200000 /dev/zero | etcdctl put large; synod certs --server elsewhere.test --dir certs");
   const peerTls =
     "--peer-cert-file certs/server-elsewhere.test.crt --peer-key-file certs/server-elsewhere.test.key --peer-trusted-ca-file certs/ca.crt";
-  await one.refuses("synod migrate", /the member's flags are missing/);
+  await one.refuses("synod migrate", /the member's flags are missing.*--data-dir \S+m0\/data\n/s, {}, 128);
   await one.refuses(check, /need a shared secret/, { SYNOD_SECRET: "" });
-  await one.refuses(`${check} --wal-dir=`, /does not hold the log of the member/);
-  await one.refuses(`${check} --data-dir ../m1/data --wal-dir ../m1/log`, /does not hold the log of the member/);
+  await one.run("mkdir -p other/member/snap; cp data/member/snap/db other/member/snap");
+  await one.refuses(`${check} --data-dir other --wal-dir=`, /does not hold the log of the member/);
+  await one.refuses(`${check} --data-dir ../m1/data --wal-dir ../m1/log`, /has the peer address/);
   await one.refuses(commandOf("check", "Synod", `--endpoints ${site.at(1).endpoint}`), /has the peer address/);
-  await one.refuses(`${check} --enable-v2`, /enable-v2/);
   await one.refuses(`${check} --force-new-cluster`, /a cluster of its own/);
   await one.refuses(`${check} --quota-backend-bytes 100000`, /would refuse writes above/);
   await one.refuses(`${check} --max-memory-bytes 1MiB`, /memory/);
