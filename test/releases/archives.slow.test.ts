@@ -53,7 +53,8 @@ for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
     });
 
     test("is listed, and is stale by now", async () => {
-      const spans = new RegExp(`  ${states[0]?.revision} to ${newest.revision}  .*\nThe newest revision is ${newest.revision}`);
+      const [first, last] = [states[0]?.revision, newest.revision];
+      const spans = new RegExp(`  ${first} to ${last}  .*\nThe archive (stores no --keep|keeps).*\nThe newest revision is ${last}`);
       assert.match(await command("archive list encrypted --stale-after forever"), spans);
       assert.match(await command("archive list encrypted --stale-after 1s -w json", 5), /"isStale":true/);
     });
