@@ -40,7 +40,7 @@ test("the page on metrics has those that a server, an archiver and a mirror serv
   const tables = {
     synod: served.filter(isOwn),
     etcd: served.filter((row) => !isOwn(row)),
-    archiver: rowsOf(metricsText({ ...newStatus(), timeline: 1 })),
+    archiver: rowsOf(metricsText({ ...newStatus(), timeline: 1, keepMs: 0 })),
     mirror: rowsOf(mirrorMetrics({ ...newMirrorStatus(), revision: 1, inStepMs: 0, shortestLeaseSeconds: 1 }, 0)),
   };
   for (const [name, rows] of Object.entries(tables)) {

@@ -30,6 +30,6 @@ export function nextExpiry(catalog: Catalog): Expiry | undefined {
 
 /** The timelines that have ended, and that the operator has not named. */
 export function keptTimelines({ timelines, expiring }: Catalog): readonly string[] {
-  const ended = timelines.filter(({ bases }) => bases.length > 0).slice(0, -1);
+  const ended = timelines.filter((_, at) => timelines.slice(at + 1).some(({ bases }) => bases.length > 0));
   return ended.map(({ name }) => name).filter((name) => !expiring.includes(name));
 }

@@ -41,6 +41,8 @@ export type LogEnd = {
   readonly cause: Cause | undefined;
   readonly logBytes: number;
   readonly part?: string;
+  /** As that part tells. */
+  readonly completeMs?: number | undefined;
 };
 
 /** Every revision above `revision` was written after `timeMs`, by the clock of `writer`. */
@@ -79,6 +81,7 @@ export class LogWriter {
   readonly stored: { revision: number; part: string | undefined; complete: Complete | undefined };
   private readonly options: LogOptions;
   private readonly cause: Cause | undefined;
+  private readonly earlierCompleteMs: number;
   private digest: string;
   /** The latest digests by revision. */
   private readonly digests = new Map<number, string>();
@@ -94,8 +97,9 @@ export class LogWriter {
   private lastCut: Moment | undefined;
   private writing: Promise<unknown> = Promise.resolve();
 
-  constructor(options: LogOptions, { links, cause, logBytes, part }: LogEnd) {
+  constructor(options: LogOptions, { links, cause, logBytes, part, completeMs = 0 }: LogEnd) {
     this.options = options;
+    this.earlierCompleteMs = completeMs;
     this.cause = cause;
     this.logBytes = logBytes;
     [this.revision, this.digest] = links.at(-1) as Link;
@@ -263,7 +267,7 @@ export class LogWriter {
     const reads = part.reads.map(({ revision, timeMs }): Mark => [revision, timeMs]);
     const content = encodePart({ salt: this.options.salt, leases, arrivals: part.arrivals, reads }, part.framed);
     const complete = part.reads.at(-1) ?? this.stored.complete;
-    await this.options.objects.put(part.name, { ...part.header, users, completeMs: complete?.timeMs ?? 0 }, content);
+    await this.options.objects.put(part.name, { ...part.header, users, completeMs: complete?.timeMs ?? this.earlierCompleteMs }, content);
     Object.assign(this.stored, { revision: part.last, part: part.name, complete });
   }
 }

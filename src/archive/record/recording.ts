@@ -111,7 +111,11 @@ export class Recording {
     if (base !== undefined && complete !== undefined) {
       const { timeMs: completeMs, writer } = complete;
       const hasHead = await objects.putHead({ kind: "head", timeline, baseRevision: base.last, revision, completeMs, writer, totals });
-      Object.assign(status, { revision, baseMs: base.timeMs, completeMs: hasHead ? completeMs : (this.log.stored.complete?.timeMs ?? 0) });
+      Object.assign(status, {
+        revision,
+        baseMs: base.timeMs,
+        completeMs: hasHead ? completeMs : (this.log.stored.complete?.timeMs ?? status.completeMs),
+      });
     }
   }
 

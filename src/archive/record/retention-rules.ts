@@ -29,18 +29,20 @@ export type RulesOptions = {
 
 export class RetentionRules {
   private readonly options: RulesOptions;
-  /** The flag, until the archive has it. It counts meanwhile, because a full bucket takes nothing before retention has made room. */
-  private unsavedKeepMs: number | undefined;
+  /** What the archive is yet to store. It counts meanwhile, because a full bucket takes nothing before retention has made room. */
+  private unsaved: "flag" | "default" | undefined;
   private savedFor: string | undefined;
 
   constructor(options: RulesOptions) {
     this.options = options;
-    this.unsavedKeepMs = options.keepMs;
+    this.unsaved = options.keepMs === undefined ? undefined : "flag";
   }
 
-  /** Undefined if nobody has said. It is read each time, since another archiver may have stored a later value. */
+  /** Undefined if nobody has said. Another archiver may have stored a later value, which counts unless this one's flag is longer. */
   async keepMs(): Promise<number | undefined> {
-    return this.unsavedKeepMs ?? (await this.storedKeep())?.keepMs;
+    const [{ unsaved }, given] = [this, this.options.keepMs];
+    const stored = unsaved === "flag" ? undefined : (await this.storedKeeps()).at(-1)?.keepMs;
+    return given !== undefined ? Math.max(given, stored ?? 0) : (stored ?? (unsaved === "default" ? DEFAULT_KEEP_MS : undefined));
   }
 
   async letsExpire(timeline: string): Promise<boolean> {
@@ -50,21 +52,26 @@ export class RetentionRules {
   /** Call it only once the cluster may write `timeline`: a run that is refused must leave the archive's rules alone. */
   async save(timeline: string, isNewArchive: boolean): Promise<void> {
     if (this.savedFor !== timeline) {
-      await this.saveKeep(isNewArchive);
+      this.unsaved ??= isNewArchive ? "default" : undefined;
+      await this.saveKeep();
       await this.saveEnds(timeline);
       this.savedFor = timeline;
     }
   }
 
-  private async saveKeep(isNewArchive: boolean): Promise<void> {
-    const { bucket, note } = this.options;
-    const [stored, given] = [await this.storedKeep(), this.unsavedKeepMs];
-    const keepMs = given ?? stored?.keepMs ?? (isNewArchive ? DEFAULT_KEEP_MS : undefined);
-    if (keepMs !== undefined && keepMs !== stored?.keepMs) {
-      await putOnce(bucket, keepName({ number: given === undefined ? 0 : (stored?.number ?? 0) + 1, keepMs }));
-      note(`The archive keeps ${formatKeep(keepMs)}${stored === undefined ? "" : `, in place of ${formatKeep(stored.keepMs)}`}.`);
+  private async saveKeep(): Promise<void> {
+    const { bucket, note, keepMs = DEFAULT_KEEP_MS } = this.options;
+    const earlier = this.unsaved === undefined ? [] : await this.storedKeeps();
+    const last = earlier.at(-1);
+    if (this.unsaved === "flag" ? keepMs !== last?.keepMs : this.unsaved === "default" && last === undefined) {
+      await putOnce(bucket, keepName({ number: this.unsaved === "flag" ? (last?.number ?? 0) + 1 : 0, keepMs }));
+      note(`The archive keeps ${formatKeep(keepMs)}${last === undefined ? "" : `, in place of ${formatKeep(last.keepMs)}`}.`);
+      // If the new name were lost, a shorter value would count again.
+      for (const replaced of earlier) {
+        await bucket.delete(keepName(replaced)).catch(() => "an archiver that keeps everything needs no right to delete");
+      }
     }
-    this.unsavedKeepMs = undefined;
+    this.unsaved = undefined;
   }
 
   private async saveEnds(current: string): Promise<void> {
@@ -80,8 +87,8 @@ export class RetentionRules {
     }
   }
 
-  private async storedKeep(): Promise<StoredKeep | undefined> {
-    return (await listAll(this.options.bucket, KEEP_FOLDER)).flatMap(({ name }) => parseKeep(name) ?? []).at(-1);
+  private async storedKeeps(): Promise<readonly StoredKeep[]> {
+    return (await listAll(this.options.bucket, KEEP_FOLDER)).flatMap(({ name }) => parseKeep(name) ?? []);
   }
 }
 
@@ -89,15 +96,21 @@ export function isNamed(timeline: string, { endTimelines }: Pick<RulesOptions, "
   return endTimelines.some((text) => namesTimeline(text, timeline));
 }
 
-/** Refuses what no timeline was ever called. A number that is yet to come would let a timeline expire that nobody has seen. */
+/** The flag may stay in a service's settings, so a number must never come to mean a timeline that the operator has not seen ended. */
 export function checkEndTimelines(endTimelines: readonly string[], timelines: readonly string[]): void {
   const numberLast = parseTimeline(timelines.at(-1) ?? "0").number;
-  const wrong = endTimelines.find((text) => !isTimeline(text) && !(/^0*[1-9]\d*$/.test(text) && Number(text) <= numberLast));
-  if (wrong !== undefined) {
-    throw badArgument(
-      `--end-timeline is '${wrong}', and the archive has no such timeline`,
-      "a name or number that synod archive list shows",
-    );
+  for (const text of endTimelines.filter((one) => !isTimeline(one))) {
+    if (!/^0*[1-9]\d*$/.test(text) || Number(text) > numberLast) {
+      throw badArgument(`--end-timeline is '${text}', and the archive has no such timeline`, "a name that synod archive list shows");
+    }
+    const named = timelines.filter((name) => namesTimeline(text, name));
+    if (Number(text) === numberLast || named.length > 1) {
+      const problem = named.length > 1 ? "several timelines have that number" : "no later timeline has begun";
+      throw badArgument(
+        `--end-timeline ${text} needs the whole name, because ${problem}`,
+        named.map((name) => `--end-timeline ${name}`).join("\nor "),
+      );
+    }
   }
 }
 

@@ -38,9 +38,9 @@ const CASES: Record<string, readonly string[]> = {
     ...["-base 1 5 5 10", "-part 1 6 8 15", "base 1 9 9 20", "part 1 9 12 30"],
     ...["base 2 30 30 90", "part 2 31 31 91"],
   ],
-  "each of several ended timelines keeps its last state, if it has one": [
-    ...["base 1 5 5 10", "-unfinished 2 6 6 15", "base 3 7 7 20", "part 3 8 8 21", "base 4 20 20 30", "part 4 21 21 31"],
-    ...["-part 5 25 25 40", "base 6 30 30 90", "part 6 31 31 91"],
+  "each of several ended timelines keeps its last state, even one that has lost its manifest": [
+    ...["base 1 5 5 10", "-unfinished 1 6 6 11", "unfinished 2 6 6 15", "base 3 7 7 20", "part 3 8 8 21", "base 4 20 20 30"],
+    ...["part 5 25 25 40", "base 6 30 30 90", "part 6 31 31 91"],
   ],
   "to name a timeline lets no earlier one expire": ["base 1 5 5 10", "-base 2 7 7 20", "-named 2", "base 3 3 3 90"],
   "an unfinished base goes when nobody can still be writing it": ["base 1 5 5 10", "-unfinished 1 5 5 103", "unfinished 1 5 5 109"],
@@ -154,15 +154,20 @@ test("a run without --keep follows the stored value, which only a flag changes",
     `Deleting timeline ${nameOf(1)} before its base at revision 6 of 1970-01-03T02:00:00.000Z, which is older than --keep (38 d 18 h).`,
   ]);
   assert.equal((await run()).status.keepMs, 930 * HOUR_MS);
-  await run(FOREVER);
+  const longer = await run(FOREVER);
   await shorter.apply();
   assert.equal(shorter.status.keepMs, FOREVER, "an archiver that still runs follows the later value");
-  assert.deepEqual([await basesOf(bucket), (await readCatalog(bucket)).foreign], [[6, 7], []]);
+  await runWith(bucket, { keepMs: HOUR_MS }).rules.save(nameOf(1), false);
+  await longer.apply();
+  assert.deepEqual(await basesOf(bucket), [6, 7], "but never below its own flag");
+  assert.deepEqual([(await listAll(bucket, "keep/")).length, (await readCatalog(bucket)).foreign], [1, []]);
 });
 
 test("a new archive stores 7 days, unless another archiver stores a flag at that moment", async () => {
   const [alone, shared] = [new MemoryBucket(), new MemoryBucket()];
-  await runWith(alone, {}).rules.save(nameOf(1), true);
+  const first = runWith(alone, {});
+  await Promise.all([first.rules.save(nameOf(1), true), first.apply()]);
+  assert.deepEqual(first.log, ["The archive keeps 7 d."]);
   assert.equal((await readCatalog(alone)).keepMs, 168 * HOUR_MS);
   await Promise.all([undefined, HOUR_MS, 2 * HOUR_MS].map((keepMs) => runWith(shared, { keepMs }).rules.save(nameOf(1), true)));
   assert.deepEqual([shared.objects.size, (await readCatalog(shared)).keepMs], [3, 2 * HOUR_MS]);
@@ -170,9 +175,9 @@ test("a new archive stores 7 days, unless another archiver stores a flag at that
 
 test("--end-timeline takes a name or a number, and the archive remembers it", async () => {
   const bucket = await archiveOf("base 1 5 5 10", "base 2 6 6 20", "base 3 7 7 30", "base 4 8 8 90");
-  const naming = runWith(bucket, { keepMs: KEEP_MS, endTimelines: ["1", nameOf(3), "4"] });
+  const naming = runWith(bucket, { keepMs: KEEP_MS, endTimelines: ["1", nameOf(3), nameOf(4)] });
   await naming.rules.save(nameOf(4), false);
-  assert.match(naming.log.join(), /--end-timeline 4 names no timeline that has ended/);
+  assert.match(naming.log.join(), /--end-timeline 000004-\S+ names no timeline that has ended/);
   const later = runWith(bucket, {});
   await later.apply();
   assert.deepEqual([await basesOf(bucket), later.status.keptTimelines], [[6, 8], 1]);
@@ -182,8 +187,10 @@ test("--end-timeline takes a name or a number, and the archive remembers it", as
   ]);
 });
 
-test("--end-timeline refuses what never was a timeline", () => {
-  checkEndTimelines(["1", "000002", nameOf(1)], [nameOf(2)]);
+test("--end-timeline refuses what never was a timeline, and a number that may mean one that goes on", () => {
+  checkEndTimelines(["1", "000002", nameOf(1), nameOf(3)], [nameOf(2), nameOf(3)]);
+  assert.throws(() => checkEndTimelines(["2"], [nameOf(2)]), { message: /no later timeline/, hint: `--end-timeline ${nameOf(2)}` });
+  assert.throws(() => checkEndTimelines(["2"], [nameOf(2), nameOf(2).replace(/.$/, "f"), nameOf(3)]), /several timelines/);
   for (const text of ["nonsense", "0", "3", "1e0", nameOf(2).slice(0, -1)]) {
     assert.throws(() => checkEndTimelines([text], [nameOf(2)]), { exitCode: 128, message: /has no such timeline/ }, text);
   }

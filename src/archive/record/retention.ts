@@ -79,12 +79,12 @@ export class Retention {
     const [expired, abandoned, kept]: [Deletion[], Deletion[], string[]] = [[], [], []];
     const why = `which is older than --keep (${formatDuration(keepMs)})`;
     let isReplaced = false;
-    for (const name of (await listTimelines(bucket)).toReversed()) {
+    const names = await listTimelines(bucket);
+    for (const name of names.toReversed()) {
       const all = await readBases(bucket, name, manifests);
       const finished = all.filter(({ isFinished }) => isFinished);
       if (isReplaced && now.timeMs - lastMsOf(await readTail(bucket, name, { manifests })) >= keepMs) {
-        // Without a base it has no state to keep.
-        if (finished.length === 0 || (await rules.letsExpire(name))) {
+        if (await rules.letsExpire(name)) {
           const lists = [all.flatMap(objectsOf), this.allParts(name), [rivalName(name), expireName(name)]];
           expired.unshift({ what: `all of timeline ${name}, ${why}`, lists });
           continue;
@@ -99,7 +99,8 @@ export class Retention {
         expired.unshift({ what, lists: this.namesBefore(oldest, others) });
         isReplaced = true;
       }
-      for (const base of all.filter(isAbandoned)) {
+      // The last base of an ended timeline may only have lost its manifest.
+      for (const base of finished.length > 0 || name === names.at(-1) ? all.filter(isAbandoned) : []) {
         abandoned.push({ what: `an unfinished base of timeline ${name}, at revision ${base.last}`, lists: [objectsOf(base)] });
       }
     }

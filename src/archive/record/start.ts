@@ -185,7 +185,7 @@ function comparableEnd(timeline: Timeline, header: PartHeader | undefined, optio
   if (oldest > part.last + 1 || (links.length === 1 && part.last > EMPTY)) {
     return "gap";
   }
-  return { links, cause: header.cause, logBytes: header.totals?.logBytes ?? 0, part: part.name };
+  return { links, cause: header.cause, logBytes: header.totals?.logBytes ?? 0, part: part.name, completeMs: header.completeMs };
 }
 
 /** Judges by the newest timeline that has a whole part or piece. */
