@@ -4,6 +4,8 @@ import { BucketFailure } from "../../src/archive/bucket/failure.js";
 import { MemoryBucket } from "../../src/archive/testing/memory-bucket.js";
 import type { World } from "./world.js";
 
+export const TRAVEL_MS_MAX = 40;
+
 /** Who calls the bucket. `onPut` and `onDelete` come just before the change, and `onStored` once the caller knows of it. */
 export type BucketCaller = {
   /** It never resolves for a process that was killed. */
@@ -18,6 +20,8 @@ export class SimBucket {
   readonly kind: "plain" | "write-once" | "versioned";
   /** The share of calls that fail: before they take effect, or after. */
   failureRate = 0;
+  /** The longest time of a request, and of its answer. */
+  travelMsMax = TRAVEL_MS_MAX;
   readonly counts = { heads: 0, deletes: 0 };
   private readonly world: World;
 
@@ -30,7 +34,7 @@ export class SimBucket {
   portFor({ pause, onPut, onStored, onDelete }: BucketCaller): Bucket {
     const { store, world, counts, kind } = this;
     const travel = async (): Promise<void> => {
-      await pause(world.int(1, 40));
+      await pause(world.int(1, this.travelMsMax));
       if (world.chance(this.failureRate)) {
         throw new BucketFailure("unavailable", "the bucket does not answer");
       }

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
-import { expireName, HEAD, type ParsedName, parseKeep, parseName, parseTimeline } from "../../src/archive/format/names.js";
+import { expireName, HEAD, manifestName, type ParsedName, parseKeep, parseName, parseTimeline } from "../../src/archive/format/names.js";
 import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/archive/format/object.js";
 import { decodePart } from "../../src/archive/format/part.js";
 import { metricsText } from "../../src/archive/record/metrics.js";
@@ -64,28 +64,29 @@ export class Claims {
 
   /** Before the bucket loses the object. */
   onDelete(name: string): void {
-    const { contents, keepMs, named, world, announcedMs } = this.stage;
+    const { contents, keepMs, named, owners, world, announcedMs } = this.stage;
     const parsed = parseName(name);
     if (parsed === undefined) {
+      assert.notEqual(name, contents.lastKeep, "the stored --keep is deleted");
       return;
     }
-    const { timeline } = parsed;
-    const bases = contents.basesOf(timeline);
-    assert.ok(
-      this.lines.some((line) => line.startsWith("Deleting") && line.includes(timeline)),
-      `${name} is deleted in silence`,
-    );
+    const { timeline, kind, last } = parsed;
+    const isLogged = (line: string): boolean => {
+      const [, whole, revision = 0] = /^Deleting (all of)?(?:.* at revision (\d+))?/.exec(line) ?? [];
+      return line.includes(timeline) && (whole !== undefined || Number(revision) >= last);
+    };
+    assert.ok(this.lines.some(isLogged), `${name} is deleted in silence`);
     assert.ok(named.has(timeline) || contents.reachOf(timeline, name) === contents.reachOf(timeline), `${name} is of a last state`);
-    if (parsed.kind === "manifest") {
-      const others = [...this.stage.owners.keys()]
-        .filter((one) => one > timeline && named.has(timeline))
-        .flatMap((one) => contents.basesOf(one));
-      const successors = [...bases.filter((base) => base.name !== name && base.last >= parsed.last), ...others];
-      const isOld = (base: ParsedName & { readonly name: string }): boolean =>
-        world.nowMs - (contents.takenMs.get(base.name) ?? 0) >= keepMs;
-      assert.ok(successors.some(isOld), `${name} is deleted within --keep`);
-      assert.ok(world.clockMs >= announcedMs, `${name} is deleted before the time that list gave`);
+    const bases = contents.basesOf(timeline);
+    if (kind === "piece") {
+      assert.ok(!bases.some((base) => base.name === manifestName(parsed)), `${name} is deleted before its manifest`);
+      return;
     }
+    const later = [...owners.keys()].flatMap((one) => (one > timeline && named.has(timeline) ? contents.basesOf(one) : []));
+    const successors = [...bases.filter((base) => base.name !== name && (kind === "part" ? base.first : base.last) >= last), ...later];
+    const isOld = ({ name: manifest }: { readonly name: string }): boolean => world.nowMs - (contents.takenMs.get(manifest) ?? 0) >= keepMs;
+    assert.ok(successors.some(isOld), `${name} is deleted within --keep`);
+    assert.ok(kind === "part" || world.clockMs >= announcedMs, `${name} is deleted before the time that list gave`);
   }
 
   /** Call it between the archiver's events. */
@@ -100,14 +101,14 @@ export class Claims {
     const changed = (name: string): number => (now[name] === this.before[name] ? 0 : (now[name] ?? 0));
     const own = [...this.timelines];
     const baseMs = Math.round(1000 * changed("base_timestamp_seconds"));
-    const ended = [...owners.keys()].filter((one) => contents.basesOf(one).length > 0).slice(0, -1);
     assert.ok(changed("revision") <= Math.max(0, ...own.map((one) => contents.reachOf(one))), "the metric of the revision is early");
     assert.ok(baseMs === 0 || own.some((one) => contents.basesOf(one).some(({ timeMs }) => timeMs === baseMs)), "there is no such base");
     assert.equal(now["written_bytes_total"], this.writtenBytes);
     assert.ok(changed("failures_total") === 0 || !this.stage.isCalm, "a failure is counted in calm");
     assert.ok(changed("damaged_bases_total") <= damage.size, "a whole base is counted as damaged");
-    assert.ok(changed("kept_timelines") <= ended.length, "more timelines are kept than have ended");
-    assert.ok([0, this.stage.keepMs].includes(1000 * changed("keep_seconds")), "the metric of --keep is not the operator's");
+    assert.ok(changed("kept_timelines") < Math.max(1, owners.size), "more timelines are kept than have ended");
+    const keepSeconds = this.stage.isKeepStored ? this.stage.keepMs / 1000 : 0;
+    assert.equal(now["keep_seconds"] ?? keepSeconds, keepSeconds, "the metric of --keep is not the operator's");
     if (changed("lag_seconds") !== 0) {
       this.checkLag(Math.round(1000 * (now["lag_seconds"] ?? 0)), status.completeMs > world.clockMs);
     }

@@ -15,6 +15,8 @@ export type Caller = { readonly hasLogin: boolean; isCutOff(): boolean; pause(ms
 export class SimCluster {
   history: History;
   isDown = false;
+  /** Watches deliver nothing meanwhile, although reads are answered. */
+  isWatchHeld = false;
   private readonly world: World;
   /** Synod tells the revision of a snapshot, and etcd does not. */
   private readonly tellsRevision: boolean;
@@ -89,7 +91,7 @@ export class SimCluster {
       if (revision < history.compacted) {
         throw new Compacted(history.compacted);
       }
-      if (pairs === undefined) {
+      if (pairs === undefined || this.isWatchHeld) {
         await new Promise<void>((resolve) => this.watchers.push(resolve));
         await caller.pause(this.world.chance(0.02) ? this.world.int(100, 1500) : this.world.int(1, 20));
       } else {

@@ -13,6 +13,13 @@ export class Contents {
     this.objects = objects;
   }
 
+  get lastKeep(): string | undefined {
+    return [...this.objects.keys()]
+      .filter((name) => name.startsWith("keep/"))
+      .sort()
+      .at(-1);
+  }
+
   basesOf(timeline: string): readonly Named[] {
     return this.objectsOf(timeline, "manifest");
   }

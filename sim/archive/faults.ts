@@ -1,6 +1,7 @@
 /** What goes wrong, and what an operator then does. Each begins and ends with archivers that run. */
 import assert from "node:assert/strict";
 import { CliError } from "#client";
+import { TRAVEL_MS_MAX } from "./bucket.js";
 import { checkList, checkNewest, extract, isOlder, readArchive } from "./checks.js";
 import { SimCluster } from "./cluster.js";
 import { History } from "./history.js";
@@ -81,6 +82,18 @@ const TROUBLES: readonly ((stage: Stage) => () => void)[] = [
     bucket.failureRate = world.pick([0.05, 0.3, 1]);
     return () => (bucket.failureRate = 0);
   },
+  ({ bucket }) => {
+    bucket.travelMsMax = 1500;
+    return () => (bucket.travelMsMax = TRAVEL_MS_MAX);
+  },
+  (stage) => {
+    stage.cluster.isWatchHeld = true;
+    stage.write();
+    return () => {
+      stage.cluster.isWatchHeld = false;
+      stage.cluster.wakeWatchers();
+    };
+  },
   (stage) => {
     [stage.cluster.isDown, stage.wasCutOff] = [true, true];
     stage.cluster.wakeWatchers();
@@ -110,15 +123,14 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
 
   async "stops and kills meet other troubles"(stage) {
     const { world } = stage;
-    const aWhile = (): Promise<void> => world.pause(world.int(1, world.pick([300, 3000, 30_000])));
     const trouble = async (): Promise<void> => {
-      await aWhile();
+      await world.pause(world.int(1, world.pick([300, 10_000])));
       const end = world.pick(TROUBLES)(stage);
-      await aWhile();
+      await world.pause(world.int(1, world.pick([3000, 40_000])));
       end();
     };
     const interrupt = async (): Promise<void> => {
-      await aWhile();
+      await world.pause(world.int(1, world.pick([300, 3000, 30_000])));
       if (world.chance(0.3)) {
         stage.kill();
       } else {
@@ -240,7 +252,9 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     await archiveMore(stage);
     stage.write();
     await world.pause(stage.flags.everyMs);
-    const archiver = stage.spawn("twin", new SimCluster(world, twin), { ...stage.flags, keepMs: 1 });
+    const twinCluster = Object.assign(new SimCluster(world, twin), { isWatchHeld: true });
+    const archiver = stage.spawn("twin", twinCluster, { ...stage.flags, keepMs: 1 });
+    world.after(world.int(1, 10_000), () => Object.assign(twinCluster, { isWatchHeld: false }).wakeWatchers());
     // Without a head, only writes show that another archiver is at work.
     for (let left = 60; left > 0; left--) {
       stage.write();
@@ -262,6 +276,14 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       await world.pause(world.int(1, MINUTE_MS));
     }
     bucket.failureRate = 0;
+  },
+
+  async "the bucket is slow"(stage) {
+    const { world, bucket } = stage;
+    stage.disturb();
+    bucket.travelMsMax = world.pick([1000, 4000]);
+    await world.pause(world.int(1, 4 * MINUTE_MS));
+    bucket.travelMsMax = TRAVEL_MS_MAX;
   },
 
   async "a compaction while no archiver runs"(stage) {

@@ -14,7 +14,7 @@ export async function runSeed(seed: number, { pointsPerSpan, tally }: Options): 
   const stage = new Stage(seed, count);
   const { world, bucket } = stage;
   // Each seed has only some kinds, so that rare ones meet.
-  const kinds = Object.entries(FAULTS).filter(([name]) => name === "kill" || world.chance(0.4));
+  const kinds = Object.entries(FAULTS).filter(([name]) => name.includes("kills") || world.chance(0.4));
   const story = async (): Promise<void> => {
     stage.log(`a ${bucket.kind} bucket, ${JSON.stringify(stage.flags)}`);
     stage.write(world.pick([0, 40]));

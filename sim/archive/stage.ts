@@ -70,12 +70,13 @@ export class Stage {
     this.bucket = new SimBucket(world);
     this.contents = new Contents(this.bucket.store.objects);
     this.lives = [{ sinceMs: 0, history: this.cluster.history }];
-    this.keepMs = world.pick(KEEPS_MS);
+    const keepMs = world.chance(0.1) ? undefined : world.pick(KEEPS_MS);
+    this.keepMs = keepMs ?? 7 * 24 * 60 * MINUTE_MS;
     this.archivers = world.chance(0.25) ? 2 : 1;
     this.flags = {
       ...{ everyMs: world.pick([5000, 10_000, 30_000]), baseEveryMs: world.pick([8, 25]) * MINUTE_MS, recipients: [], hasLogin: true },
       endTimelines: [],
-      keepMs: this.keepMs,
+      keepMs,
       sizes: { objectBytes: world.pick([6000, 30_000, 2 ** 20]), logBytesMin: world.pick([1, 2 ** 20]) },
     };
     void this.keepWriting();
