@@ -9,13 +9,28 @@ import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/ar
 import { decodePart } from "../../src/archive/format/part.js";
 import { metricsText } from "../../src/archive/record/metrics.js";
 import type { RunStatus } from "../../src/archive/record/status.js";
+import type { Contents } from "./contents.js";
 import type { History } from "./history.js";
-import type { Stage } from "./stage.js";
+import type { World } from "./world.js";
+
+/** The truth against which claims are judged. `Stage` explains the fields. */
+type Model = {
+  readonly world: World;
+  readonly contents: Contents;
+  readonly owners: ReadonlyMap<string, History>;
+  readonly damage: ReadonlyMap<string, unknown>;
+  readonly named: ReadonlySet<string>;
+  readonly keepMs: number;
+  readonly isKeepStored: boolean;
+  readonly announcedMs: number;
+  readonly isCalm: boolean;
+  checkRestorable(clockMs: number, what: string): void;
+};
 
 export class Claims {
   /** Of the objects that the bucket has acknowledged. */
   writtenBytes = 0;
-  private readonly stage: Stage;
+  private readonly model: Model;
   /** Without a login it is locked out, and cannot learn the revision at which that happened. */
   private readonly hasLogin: boolean;
   /** The writers that this archiver has drawn, and by how much their clock was ahead of the true time. */
@@ -25,26 +40,26 @@ export class Claims {
   private judged = "";
   private before: Readonly<Record<string, number>> = {};
 
-  constructor(stage: Stage, hasLogin: boolean) {
-    this.stage = stage;
+  constructor(model: Model, hasLogin: boolean) {
+    this.model = model;
     this.hasLogin = hasLogin;
   }
 
   onWriter(writer: string): void {
-    const { clockMs, nowMs } = this.stage.world;
+    const { clockMs, nowMs } = this.model.world;
     this.offsets.set(writer, clockMs - nowMs);
   }
 
   onLine(text: string): void {
     const [, revision] = /^Saved a base at revision (\d+)/.exec(text) ?? [];
-    const isSaved = (timeline: string): boolean => this.stage.contents.basesOf(timeline).some(({ last }) => last === Number(revision));
+    const isSaved = (timeline: string): boolean => this.model.contents.basesOf(timeline).some(({ last }) => last === Number(revision));
     assert.ok(revision === undefined || [...this.timelines].some(isSaved), `the log is early: ${text}`);
     this.lines.push(text);
   }
 
   /** Before the bucket has the object. */
   onPut(name: string, bytes: Uint8Array, history: History, status: RunStatus): void {
-    const { contents, keepMs, named } = this.stage;
+    const { contents, keepMs, named } = this.model;
     const [parsed, timeline = ""] = [parseName(name), name.split("/")[0]];
     if (parsed !== undefined) {
       this.timelines.add(timeline);
@@ -64,7 +79,7 @@ export class Claims {
 
   /** Before the bucket loses the object. */
   onDelete(name: string): void {
-    const { contents, keepMs, named, owners, world, announcedMs } = this.stage;
+    const { contents, keepMs, named, owners, world, announcedMs } = this.model;
     const parsed = parseName(name);
     if (parsed === undefined) {
       assert.notEqual(name, contents.lastKeep, "the stored --keep is deleted");
@@ -91,7 +106,7 @@ export class Claims {
 
   /** Call it between the archiver's events. */
   checkMetrics(status: RunStatus): void {
-    const { world, contents, damage, owners } = this.stage;
+    const { world, contents, damage, owners } = this.model;
     const text = Object.values(status).join();
     if (text === this.judged) {
       return;
@@ -104,10 +119,10 @@ export class Claims {
     assert.ok(changed("revision") <= Math.max(0, ...own.map((one) => contents.reachOf(one))), "the metric of the revision is early");
     assert.ok(baseMs === 0 || own.some((one) => contents.basesOf(one).some(({ timeMs }) => timeMs === baseMs)), "there is no such base");
     assert.equal(now["written_bytes_total"], this.writtenBytes);
-    assert.ok(changed("failures_total") === 0 || !this.stage.isCalm, "a failure is counted in calm");
+    assert.ok(changed("failures_total") === 0 || !this.model.isCalm, "a failure is counted in calm");
     assert.ok(changed("damaged_bases_total") <= damage.size, "a whole base is counted as damaged");
     assert.ok(changed("kept_timelines") < Math.max(1, owners.size), "more timelines are kept than have ended");
-    const keepSeconds = this.stage.isKeepStored ? this.stage.keepMs / 1000 : 0;
+    const keepSeconds = this.model.isKeepStored ? this.model.keepMs / 1000 : 0;
     assert.equal(now["keep_seconds"] ?? keepSeconds, keepSeconds, "the metric of --keep is not the operator's");
     if (changed("lag_seconds") !== 0) {
       this.checkLag(Math.round(1000 * (now["lag_seconds"] ?? 0)), status.completeMs > world.clockMs);
@@ -116,14 +131,14 @@ export class Claims {
   }
 
   private checkLag(lagMs: number, isAhead: boolean): void {
-    const { world } = this.stage;
+    const { world } = this.model;
     if (Number.isFinite(lagMs)) {
-      this.stage.checkRestorable(world.clockMs + (isAhead ? lagMs : -lagMs), "the lag");
+      this.model.checkRestorable(world.clockMs + (isAhead ? lagMs : -lagMs), "the lag");
     }
   }
 
   private checkObject(name: string, parsed: ParsedName, bytes: Uint8Array, history: History): void {
-    const { contents } = this.stage;
+    const { contents } = this.model;
     const trueMs = (timeMs: number): number => this.trueMs(parsed.writer, timeMs);
     assert.ok(history.writtenMsOf(parsed.last) <= trueMs(parsed.timeMs), `${name} is dated before its revision`);
     if (parsed.kind === "manifest") {
@@ -140,7 +155,7 @@ export class Claims {
         this.checkComplete(history, revision, trueMs(timeMs), name);
       }
       if (header.completeMs !== 0) {
-        const [shownMs = assert.fail(`${name} tells of a time that never was`)] = this.stage.world.timesShown(header.completeMs ?? 0);
+        const [shownMs = assert.fail(`${name} tells of a time that never was`)] = this.model.world.timesShown(header.completeMs ?? 0);
         this.checkComplete(history, parsed.last, shownMs, name);
       }
       for (const mark of header.users ?? []) {
@@ -165,7 +180,7 @@ export class Claims {
 
   /** The claim is that each write after `revision` came after that time. */
   private checkComplete(history: History, revision: number, trueMs: number, what: string): void {
-    assert.ok(trueMs <= this.stage.world.nowMs, `${what} tells of the future`);
+    assert.ok(trueMs <= this.model.world.nowMs, `${what} tells of the future`);
     assert.ok(history.writtenMsOf(revision + 1) >= trueMs, `${what} hides revision ${revision + 1}`);
   }
 

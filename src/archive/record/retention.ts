@@ -9,6 +9,7 @@ import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/ba
 import { listTimelines, readBases, readTail, type Timeline } from "../format/catalog.js";
 import { logParts } from "../format/log-index.js";
 import { expireName, rivalName } from "../format/names.js";
+import { isoTime } from "../read/point.js";
 import type { BaseVerdicts } from "./base-keeper.js";
 import type { ArchiveClock } from "./clock.js";
 import { isRefusal } from "./object-writer.js";
@@ -95,7 +96,7 @@ export class Retention {
       const oldest = await this.newestWhole(old, signal);
       if (oldest !== undefined) {
         const others = all.filter((base) => !isAbandoned(base));
-        const what = `timeline ${name} before its base at revision ${oldest.last} of ${new Date(oldest.timeMs).toISOString()}, ${why}`;
+        const what = `timeline ${name} before its base at revision ${oldest.last} of ${isoTime(oldest.timeMs)}, ${why}`;
         expired.unshift({ what, lists: this.namesBefore(oldest, others) });
         isReplaced = true;
       }
