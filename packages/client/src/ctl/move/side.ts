@@ -8,15 +8,14 @@ import { Maintenance, type ResponseHeader } from "../../wire/etcd.js";
 import type { Method } from "../../wire/protobuf.js";
 import { Compacted, type Source } from "../follow/cluster.js";
 import { revisionOf } from "../tools/inventory.js";
-import type { Mirror } from "./mirror.js";
-import type { Calls, StorePort } from "./ports.js";
+import type { Calls, Ports, StorePort } from "./ports.js";
 import { stop } from "./stops.js";
 
 const WARN_EVERY_MS = 10_000;
 /** A server that takes longer over its status counts as silent. */
 export const ANSWER_MS = 1000;
 
-type Context = Pick<Mirror, "clock" | "signal" | "say">;
+type Context = Pick<Ports, "clock"> & { readonly signal: AbortSignal; readonly say: (line: string) => void };
 
 export class Side {
   readonly name: "source" | "target";
