@@ -80,7 +80,7 @@ export {
 } from "./ctl/tools/inventory.js";
 export { type Outcome, StoreError, type StoreErrorCode } from "./error.js";
 export { readPages } from "./store/reads.js";
-export { insist, keepAlive, NEVER, within } from "./waiting.js";
+export { insist, keepAlive, NEVER, waitFor, within } from "./waiting.js";
 export { Watches } from "./watch/watches.js";
 export { writtenAt } from "./wire/compares.js";
 export { Cluster, EVENT_TYPE, header, type KeyValue, KV, Lease, Maintenance } from "./wire/etcd.js";

@@ -9,6 +9,7 @@ import {
   EXIT,
   explainRequest,
   hasCode,
+  insist,
   messageOf,
   type Source,
   type SourceCluster,
@@ -248,16 +249,9 @@ export class Archiver {
     }
   }
 
-  private async ttlOf(lease: LeaseId): Promise<number | undefined> {
+  private ttlOf(lease: LeaseId): Promise<number | undefined> {
     const { clock, stop } = this.shared;
-    for (const endsAtMs = clock.steadyMs() + LEASE_MS; ; await clock.pause(PAUSE_MS)) {
-      try {
-        return await this.options.cluster.ttlOf(lease);
-      } catch {
-        if (stop.aborted || clock.steadyMs() > endsAtMs) {
-          return undefined;
-        }
-      }
-    }
+    const ask = () => this.options.cluster.ttlOf(lease);
+    return insist(ask, { endsAt: clock.steadyMs() + LEASE_MS, clock }, () => !stop.aborted).catch(() => undefined);
   }
 }

@@ -1,4 +1,5 @@
 /** The archiver's times. The time of day may jump, which shows against the steady clock. */
+import { waitFor } from "#client";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 
@@ -49,17 +50,13 @@ export class ArchiveClock {
     this.recordedOffsetMs = Math.max(this.recordedOffsetMs ?? Number.NEGATIVE_INFINITY, recordedMs - this.steadyMs());
   }
 
+  timerAt(at: number, action: () => void): { cancel(): void } {
+    return this.clock.after(Math.max(0, at - this.steadyMs()), action);
+  }
+
   /** Resolves after `ms`, or as soon as `wake` aborts. */
   pause(ms: number, wake?: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        wake?.removeEventListener("abort", end);
-        resolve();
-      };
-      const timer = this.clock.after(wake?.aborted ? 0 : Math.max(0, ms), end);
-      wake?.addEventListener("abort", end);
-    });
+    return waitFor({ endsAt: this.steadyMs() + ms, signal: wake, clock: this });
   }
 
   private newWriter(): string {

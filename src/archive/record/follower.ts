@@ -2,7 +2,7 @@
  * One unbroken watch at one server, and the reads beside it that tell times and users. The log gets nothing before the watch has shown
  * that the cluster has the timeline's history.
  */
-import { Compacted, hasCode, type RevisionEvents, type Source, UnbrokenWatch } from "#client";
+import { Compacted, hasCode, type RevisionEvents, type Source, UnbrokenWatch, waitFor } from "#client";
 import { parseTimeline } from "../format/names.js";
 import { hasAuth, type Link } from "../format/object.js";
 import { frameEvents, nextDigest } from "../format/part.js";
@@ -52,7 +52,7 @@ export class Follower {
   private readonly changes: UnbrokenWatch;
   /** Of the revisions that the timeline has already, as the watch has delivered them. */
   private digest: Link[1];
-  private readonly waiting = new Set<{ readonly revision: number; readonly wake: AbortController }>();
+  private readonly waiting = new Set<{ readonly revision: number; wake(): void }>();
 
   constructor(source: Source, start: Start, log: LogWriter, options: FollowerOptions) {
     this.source = source;
@@ -72,14 +72,10 @@ export class Follower {
   async reach(revision: number, timeoutMs: number): Promise<void> {
     const { clock, signal } = this.options;
     if (this.position < revision) {
-      const waiter = { revision, wake: new AbortController() };
-      const end = (): void => waiter.wake.abort();
-      signal.throwIfAborted();
-      signal.addEventListener("abort", end);
+      const waiter = { revision, wake: (): void => {} };
       this.waiting.add(waiter);
-      await clock.pause(timeoutMs, waiter.wake.signal);
+      await waitFor({ endsAt: clock.steadyMs() + timeoutMs, signal, clock }, (wake) => (waiter.wake = wake));
       this.waiting.delete(waiter);
-      signal.removeEventListener("abort", end);
     }
     signal.throwIfAborted();
   }
@@ -111,7 +107,7 @@ export class Follower {
     const isPartComplete = revision > end && log.add(change);
     for (const waiter of this.waiting) {
       if (waiter.revision <= revision) {
-        waiter.wake.abort();
+        waiter.wake();
       }
     }
     if (isPartComplete) {
