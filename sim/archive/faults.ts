@@ -151,6 +151,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
 
   async "another --keep"(stage) {
+    stage.kill();
     stage.changeKeep(stage.world.pick(KEEPS_MS));
     stage.isKeepStored = true;
     restartWith(stage, { keepMs: stage.keepMs });
@@ -158,6 +159,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
 
   async "the archive is one that stores no --keep"(stage) {
     const { objects } = stage.bucket.store;
+    stage.kill();
     for (const name of [...objects.keys()].filter((one) => one.startsWith("keep/"))) {
       objects.delete(name);
     }
