@@ -1,11 +1,15 @@
 /** Runs the commands of docs/etcd/mirror.md, as they stand there, on a real etcd and a real Synod. */
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer, connect as dial } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { pipeline } from "node:stream";
 import { after, test } from "node:test";
 import { REMEDIES } from "../../packages/client/src/ctl/move/stops.js";
 import { connect } from "../../packages/client/src/index.js";
+import { splitAddress } from "../../src/base/address.js";
 import { Running } from "../ctl/user.js";
 import { LACKS_ETCDCTL } from "../etcd/etcdctl.js";
 import { LACKS_ETCD } from "../support/etcd.js";
@@ -89,6 +93,25 @@ test("the recipe moves a store with TLS and users to Synod, and back", { skip },
   await moveByThePage(synod, second);
 });
 
+test("a cluster with TLS and users may take the address of one without TLS", { skip }, async () => {
+  await shellWith({}).run("mkdir new && cd new && synod certs --server 127.0.0.1");
+  const file = (name: string): string => join(cwd, "new", "synod-certs", name);
+  const etcdFlags = [`--cert-file=${file("server-127.0.0.1.crt")}`, `--key-file=${file("server-127.0.0.1.key")}`];
+  await withStores(DIRECTIONS[1], { target: { etcdFlags, ca: readFileSync(file("ca.crt"), "utf8") } }, async (source, target) => {
+    await Promise.all([source.servers.enableUsers(), target.servers.enableUsers()]);
+    await source.fence();
+    const [OLD, NEW] = [source.servers.endpoint(0), target.servers.endpoint(0)];
+    const { start } = shellWith({ OLD, NEW, ROOT: `root:${ROOT_PASSWORD}`, CA: file("ca.crt") });
+    using mirror = start('synod make-mirror $NEW --exact --endpoints=$OLD --user "$ROOT" --dest-user "$ROOT" --dest-cacert "$CA"');
+    await mirror.prints(/^Identical/m);
+    await source.kill();
+    await mirror.prints(/switch the clients/);
+    const forward = createServer((socket) => pipeline(socket, dial(splitAddress(NEW)), socket, () => {}));
+    await once(forward.listen(splitAddress(OLD)), "listening");
+    equal(await mirror.status().finally(() => forward.close()), 0, mirror.output);
+  });
+});
+
 test("the commands that the fence and the mirror print lift a fence, with the password typed", { skip }, () =>
   withStores(DIRECTIONS[1], {}, async (source, target) => {
     const [OLD, NEW] = [source.servers.endpoint(0), target.servers.endpoint(0)];
@@ -103,6 +126,17 @@ test("the commands that the fence and the mirror print lift a fence, with the pa
       doesNotMatch(output, /secret/);
       equal(await run(`echo "$PASSWORD" | ${/synod fence --lift.*/.exec(output)?.[0]}`), "The fence is lifted.\n", output);
     }
+    await target.fence();
+    const ofSource = shellWith({
+      NEW,
+      PASSWORD: ROOT_PASSWORD,
+      ETCDCTL_ENDPOINTS: OLD,
+      ETCDCTL_USER: "root",
+      ETCDCTL_PASSWORD: ROOT_PASSWORD,
+    });
+    const output = await ofSource.run('synod make-mirror $NEW --exact --dest-user "root:$PASSWORD" 2>&1 || true');
+    const lift = /synod fence --lift.* --password=''$/m.exec(output)?.[0];
+    equal(await ofSource.run(`echo "$PASSWORD" | ${lift}`), "The fence is lifted.\n", output);
   }),
 );
 

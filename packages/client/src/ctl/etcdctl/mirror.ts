@@ -30,7 +30,7 @@ export const makeMirror = storeCommand({
   flags: {
     "--exact": "keep revisions and leases too, in a destination that was restored from a snapshot",
     "--metrics <address>": "with --exact: serve /metrics at HOST:PORT",
-    "--restart-wait <duration>": "with --exact: how long the old servers must stay down (default 3s)",
+    "--restart-wait <duration>": "with --exact: how long the old servers must stay down (default 5s)",
     "--prefix <prefix>": "mirror only the keys that begin with this",
     "--dest-prefix <prefix>": "replace --prefix by this at the destination",
     "--no-dest-prefix": "remove --prefix at the destination",

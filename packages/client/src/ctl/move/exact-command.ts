@@ -1,6 +1,6 @@
 /** `make-mirror --exact`: its flags, signals and metrics. */
 import { asksForTls, splitAddresses } from "../../../../../src/base/address.js";
-import type { Caller } from "../../calls/caller.js";
+import { Caller } from "../../calls/caller.js";
 import { keepAlive } from "../../waiting.js";
 import { destinationLookup, destinationOf } from "../connect/destination.js";
 import { flagsAgain } from "../connect/flags-again.js";
@@ -28,7 +28,8 @@ export async function runExactMirror(job: Job): Promise<void> {
   const pace = wait === undefined ? PACE : { ...PACE, restartMs: parseTimeout(wait, "--restart-wait", 15_000) };
   // The mirror waits by itself.
   await using target = await destinationOf({ ...job, connection: { ...job.connection, waitForStartMs: 0 } });
-  const ports = realPorts(job.caller, target);
+  await using successor = successorOf(job, target);
+  const ports = realPorts(job.caller, target, successor);
   const status = newMirrorStatus();
   const address = textFlag(job.flags, "metrics");
   const server = address === undefined ? undefined : await serveMetrics(address, () => mirrorMetrics(status, ports.clock.steadyMs()));
@@ -41,6 +42,12 @@ export async function runExactMirror(job: Job): Promise<void> {
   } finally {
     server?.close().closeAllConnections();
   }
+}
+
+/** The target has the source's users, so the source's login does, and the target's never goes to an old address. It is not sent without TLS. */
+function successorOf({ connection: { endpoints, login } }: Job, { settings: { security } }: Caller): Caller {
+  const hasTls = typeof security === "object" && security.kind === "certificate";
+  return new Caller(endpoints, hasTls ? { tls: { ca: security.ca, ...security.own }, login } : {});
 }
 
 /** Completes the commands in a hint. The target's addresses are those that are dialled: they may have got their port from the source. */

@@ -13,10 +13,10 @@ import { Handover } from "./handover.js";
 import { Leases, type LeaseTimes, readLeases } from "./leases.js";
 import { Lookout } from "./lookout.js";
 import { CHECK_MS, every, type Mirror, pause, until } from "./mirror.js";
-import type { Ports } from "./ports.js";
+import type { Ports, StorePort } from "./ports.js";
 import { Side } from "./side.js";
 import { standingOf, statusLine } from "./status.js";
-import { stop } from "./stops.js";
+import { LATER_REMEDIES, REMEDIES, stop } from "./stops.js";
 import { Writer } from "./writer.js";
 
 const REPORT_MS = 5000;
@@ -30,14 +30,15 @@ type Beside = (work: Promise<unknown>) => void;
 type End = { readonly leases: Leases; readonly lookout: Lookout };
 
 /** Resolves when the target has all of the fenced source, and the old servers have stopped and stayed down. Otherwise it rejects with a stop. */
-export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> & Ports): Promise<void> {
+export async function mirrorExactly(options: Omit<Mirror, "source" | "target" | "successor"> & Ports): Promise<void> {
   const ending = linkedTo(options.signal);
   const [{ signal }, { clock }] = [ending, options];
   const say = (line: string): void => (signal.aborted ? undefined : options.say(line));
   // New servers may take the old addresses over, so all that asks the source ends with it.
   const leaving = linkedTo(signal);
   const source = new Side("source", options.source, { clock, signal: leaving.signal, say });
-  const mirror = { ...options, signal, say, source, target: new Side("target", options.target, { clock, signal, say }) };
+  const sideOf = (port: StorePort): Side => new Side("target", port, { clock, signal, say });
+  const mirror = { ...options, signal, say, source, target: sideOf(options.target), successor: sideOf(options.successor) };
   const beside: Beside = (work) => void work.catch((error: unknown) => error === leaving.signal.reason || ending.abort(error));
   try {
     const moved = move(mirror, beside).then((end) => {
@@ -46,7 +47,8 @@ export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> &
     });
     await within(moved, { endsAt: NEVER, signal }, "the move");
   } catch (error) {
-    throw error === options.signal.reason ? stop("interrupted", standingOf(options.status)) : error;
+    const { interrupted: hint } = options.status.hasSourceStopped ? LATER_REMEDIES : REMEDIES;
+    throw error === options.signal.reason ? stop("interrupted", standingOf(options.status)).with({ hint }) : error;
   } finally {
     ending.abort();
   }
@@ -102,14 +104,13 @@ async function release(mirror: Mirror, { leases, lookout }: End, beside: Beside)
   // The renewals come last: leases may run out while any call waits for the target.
   const isWritten = (await checkTargetRevision(mirror)) > fence;
   await leases.renewAll();
-  await until(mirror, () => leases.areLive() && lookout.isQuietFor(0));
+  await until(mirror, async () => !(await lookout.isAnyOpen()) && leases.areLive());
   if (isWritten) {
     say(`Warning: clients have written to the target already, after revision ${fence}`);
   }
   const inTime = (): string => (status.shortestLeaseSeconds === undefined ? "" : ` within ${status.shortestLeaseSeconds} s`);
   say(`The old servers have stopped at revision ${fence}: switch the clients${inTime()}`);
 
-  lookout.prolong();
   await until(mirror, () => lookout.isQuietFor(pace.restartMs));
   await Promise.race([leases.renewAll(), until(mirror, () => lookout.isTakenOver)]);
   await until(mirror, () => (leases.areLive() || lookout.isTakenOver) && lookout.isQuietFor(pace.restartMs));

@@ -5,7 +5,7 @@ import { hexId } from "../tools/inventory.js";
 import type { Change } from "./feed.js";
 import { type Mirror, pause } from "./mirror.js";
 import type { Side } from "./side.js";
-import { REMEDIES, stop } from "./stops.js";
+import { LATER_REMEDIES, stop } from "./stops.js";
 
 /** For a lease that had ended when the source was asked. The deletion of its keys is on its way. */
 const GONE_TTL_SECONDS = 60;
@@ -78,8 +78,7 @@ export class Leases {
   throwIfLapsed(): void {
     if (this.lapsed !== undefined) {
       const error = stop("target-written", `the lease ${hexId(this.lapsed)} ran out in the target before the mirror could renew it`);
-      const hint = `if you have switched the clients, leave them there: only this lease and its keys are lost\nIf not, take ${REMEDIES["not-a-copy"]}`;
-      throw this.mirror.status.hasSourceStopped ? error.with({ hint }) : error;
+      throw this.mirror.status.hasSourceStopped ? error.with({ hint: LATER_REMEDIES["target-written"] }) : error;
     }
   }
 

@@ -1,11 +1,13 @@
 /** Keeps looking at the old servers after they have stopped, because a service manager may start them again. */
 import type { ResponseHeader } from "../../wire/etcd.js";
 import { every, GLANCE_MS, type Mirror } from "./mirror.js";
-import { describe, lookAt, type OldServer, type Sighting } from "./old-servers.js";
-import { stop } from "./stops.js";
+import { describe, lookAt, type OldServer } from "./old-servers.js";
+import { LATER_REMEDIES, REMEDIES, stop } from "./stops.js";
 
-/** Beyond the time for restarts, an address may stay unclear for this long. A new server that takes it over answers after its election. */
+/** Beyond the time for restarts, an address may stay unclear for this long. */
 const UNCLEAR_MS_MAX = 5000;
+/** The same while a new server is away: it may be loading its data at an old address. */
+const TAKEOVER_MS_MAX = 60_000;
 
 export class Lookout {
   /** The target answers at an old address, so clients can reach it, and the mirror may have lost it. */
@@ -15,7 +17,8 @@ export class Lookout {
   private readonly targetId: bigint;
   /** The latest row of looks that found all members stopped: when its first and its last began, and when that ended. */
   private quiet: { readonly fromMs: number; readonly untilMs: number; readonly knownMs: number } | undefined;
-  private giveUpMs = 0;
+  /** When the first unclear look began since the members last stayed down, and when a new server was last away. */
+  private doubt: { readonly fromMs: number; awayMs: number } | undefined;
 
   /** All of `servers` were seen stopped just now. `targetId` is the target's cluster id. */
   constructor(mirror: Mirror, servers: readonly OldServer[], targetId: bigint) {
@@ -24,7 +27,6 @@ export class Lookout {
     this.servers = servers;
     this.targetId = targetId;
     this.quiet = { fromMs: nowMs, untilMs: nowMs, knownMs: nowMs };
-    this.prolong();
   }
 
   /** Whether no member has run for `ms`, up to a moment ago. */
@@ -33,9 +35,10 @@ export class Lookout {
     return quiet !== undefined && quiet.untilMs - quiet.fromMs >= ms && mirror.clock.steadyMs() - quiet.knownMs <= 2 * GLANCE_MS;
   }
 
-  /** Counts the time for unclear addresses from now. */
-  prolong(): void {
-    this.giveUpMs = this.mirror.clock.steadyMs() + this.mirror.pace.restartMs + UNCLEAR_MS_MAX;
+  /** Whether a port of an old member accepts connections again. Writes are paused, so it does not wait for one that is silent. */
+  async isAnyOpen(): Promise<boolean> {
+    const ports = this.isQuietFor(0) ? [] : this.servers.flatMap(({ address = [], peers }) => peers.concat(address));
+    return (await Promise.all(ports.map((port) => this.mirror.knock(port, GLANCE_MS)))).includes("open");
   }
 
   /** Throws when a member is back, or cannot be shown to have stopped. */
@@ -48,27 +51,46 @@ export class Lookout {
   }
 
   private async look(): Promise<void> {
-    const { clock } = this.mirror;
+    const { clock, pace, target } = this.mirror;
     const askedMs = clock.steadyMs();
-    const sightings = await Promise.all(this.servers.map((server) => lookAt(this.mirror, server)));
-    for (const { address = "", answer } of sightings) {
-      this.checkAnswer(address, answer);
-    }
-    const isNew = ({ answer }: Sighting): boolean => answer?.clusterId === this.targetId;
-    const unclear = sightings.filter((sighting) => sighting.state !== "stopped" && !isNew(sighting));
-    if (unclear.length > 0 && askedMs > this.giveUpMs) {
-      throw stop("end-unclear", `the old servers had stopped, but ${unclear.map(describe).join(", ")} may run again`);
-    }
-    this.isTakenOver ||= sightings.some(isNew);
+    const unclear = (await Promise.all(this.servers.map((server) => this.doubtsAbout(server)))).flat();
     this.quiet = unclear.length > 0 ? undefined : { fromMs: this.quiet?.fromMs ?? askedMs, untilMs: askedMs, knownMs: clock.steadyMs() };
+    if (unclear.length === 0) {
+      // A member that crashes again and again must not earn new time with each crash.
+      this.doubt = this.isQuietFor(pace.restartMs) ? undefined : this.doubt;
+      return;
+    }
+    this.doubt ??= { fromMs: askedMs, awayMs: askedMs };
+    const { doubt } = this;
+    if (askedMs - pace.restartMs > Math.min(doubt.awayMs + UNCLEAR_MS_MAX, doubt.fromMs + TAKEOVER_MS_MAX)) {
+      throw stop("end-unclear", `the old servers had stopped, but ${unclear.join(", ")} may run again`);
+    }
+    const answers = await Promise.all(target.caller.endpoints.map((address) => target.headerAt(address)));
+    doubt.awayMs = answers.includes(undefined) ? clock.steadyMs() : doubt.awayMs;
+  }
+
+  /** Describes the member, unless it has stopped or the target has its address. */
+  private async doubtsAbout(server: OldServer): Promise<readonly string[]> {
+    const sighting = await lookAt(this.mirror, server);
+    const { address = "", state } = sighting;
+    const answer = state === "silent" ? await this.mirror.successor.headerAt(address) : sighting.answer;
+    this.checkAnswer(address, answer);
+    const isNew = answer?.clusterId === this.targetId;
+    this.isTakenOver ||= isNew;
+    return state === "stopped" || isNew ? [] : [describe(sighting)];
   }
 
   private checkAnswer(address: string, answer: ResponseHeader | undefined): void {
     const member = this.servers.find(({ id }) => id === answer?.memberId);
-    if (answer !== undefined && member !== undefined) {
-      const { fence = 0 } = this.mirror.status;
-      const lifted = answer.revision > fence ? `; its fence was lifted, and the target lacks the revisions after ${fence}` : "";
-      throw stop("old-server-back", `the old member ${member.name} runs again at ${address}${lifted}`);
+    if (answer === undefined || member === undefined) {
+      return;
     }
+    if (answer.clusterId === this.targetId) {
+      throw stop("end-unclear", `the old member ${member.name} or a new one answers at ${address}: equal ids do not tell them apart`);
+    }
+    const { fence = 0 } = this.mirror.status;
+    const lifted = answer.revision > fence ? `; its fence was lifted, and the target lacks the revisions after ${fence}` : "";
+    const hint = (lifted ? LATER_REMEDIES : REMEDIES)["old-server-back"];
+    throw stop("old-server-back", `the old member ${member.name} runs again at ${address}${lifted}`).with({ hint });
   }
 }

@@ -14,13 +14,14 @@ export const PACE = {
   lostAnswerMs: 8000,
   /** The fenced source may be out of sight for this long before it ends. */
   unseenMsMax: 3000,
-  /** How long the old servers must stay down. systemd and Docker restart after 100 ms, and our own unit after 1 s. */
-  restartMs: 3000,
+  /** How long the old servers must stay down. systemd and Docker restart after 100 ms, and a large Synod opens its port after 2.5 s. */
+  restartMs: 5000,
 };
 
 export type Mirror = Pick<Ports, "clock" | "knock"> & {
   readonly source: Side;
   readonly target: Side;
+  readonly successor: Pick<Side, "headerAt">;
   readonly status: MirrorStatus;
   readonly pace: Readonly<typeof PACE>;
   /** Aborts with the stop, or when the move is done. */
@@ -43,8 +44,8 @@ export async function pause(ms: number, { clock, signal }: Waiter, subscribe?: (
 }
 
 /** Resolves at once if the condition is met, and otherwise soon after it is. */
-export async function until(waiter: Waiter, isMet: () => boolean): Promise<void> {
-  while (!isMet()) {
+export async function until(waiter: Waiter, isMet: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await isMet())) {
     await pause(GLANCE_MS / 2, waiter);
   }
 }

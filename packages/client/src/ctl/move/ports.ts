@@ -17,14 +17,22 @@ export type StorePort = { readonly caller: Calls; readonly cluster: Pick<SourceC
 export type Ports = {
   readonly source: StorePort;
   readonly target: StorePort;
+  /** Reaches the target at the source's addresses, where it may have another kind of TLS. */
+  readonly successor: StorePort;
   readonly knock: typeof knock;
   /** `wallMs` is the time of day, and only shown. */
   readonly clock: Clock & { wallMs(): number };
 };
 
-export function realPorts(source: Caller, target: Caller): Ports {
+export function realPorts(source: Caller, target: Caller, successor: Caller = source): Ports {
   const portOf = (caller: Caller): StorePort => ({ caller, cluster: etcdCluster(caller) });
-  return { source: portOf(source), target: portOf(target), knock, clock: { ...SYSTEM_CLOCK, wallMs: Date.now } };
+  return {
+    source: portOf(source),
+    target: portOf(target),
+    successor: portOf(successor),
+    knock,
+    clock: { ...SYSTEM_CLOCK, wallMs: Date.now },
+  };
 }
 
 /** Whether something listens at an address. `timeout` is in milliseconds. */

@@ -7,8 +7,9 @@ export const LIFT_SOURCE = "synod fence --lift SOURCE";
 
 const ANEW = "a new snapshot of the source: restore the target from it, and start the mirror again";
 const AGAIN = "start the mirror again\nIf a lease has run out in the target by then, it needs a new snapshot.";
-const STAKES = "While it runs, its clients read stale values, and keep locks that the new cluster gives to others.";
+const STAKES = "While an old server runs, its clients read stale values, and keep locks that the new cluster gives to others.";
 const SWITCH = "Then switch the clients, if you have not, before the shortest lease runs out.";
+const MAKE_SURE = `make sure yourself that each old server is down, and stays down\n${STAKES}\n${SWITCH}`;
 
 /** By the name that the error shows. */
 export const REMEDIES = {
@@ -33,8 +34,17 @@ export const REMEDIES = {
   "early-write": `if you have switched the clients, stop every old server now: they serve stale reads, and renew locks\nIf not, lift the fence:\n${LIFT_SOURCE}\nThen take ${ANEW}`,
   "end-unseen": `keep clients off the target, start the old servers, and ${AGAIN}`,
   "old-server-back": `stop it now through its service manager, and keep it from starting, as with systemctl disable --now\n${STAKES}\n${SWITCH}`,
-  "end-unclear": `make sure yourself that it is down, and stays down\n${STAKES}\n${SWITCH}`,
+  "end-unclear": MAKE_SURE,
   interrupted: "start the mirror again before the shortest lease runs out, unless you have switched the clients",
+} as const;
+
+/** For the stops that need another remedy once the old servers have stopped. That of `old-server-back` is for a lifted fence. */
+export const LATER_REMEDIES = {
+  interrupted: MAKE_SURE,
+  "target-written": `if you have switched the clients, leave them there: each lease that ran out is lost, with its keys\nIf not, take ${ANEW}`,
+  "old-server-back":
+    "if you have switched the clients, stop every old server now, and keep its data: the target lacks those writes\n" +
+    `If not, keep the clients on the source, start all old servers, and ${AGAIN}`,
 } as const;
 
 /** The error that ends the mirror. */
