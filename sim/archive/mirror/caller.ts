@@ -20,6 +20,8 @@ export type Host = {
   readonly network: Network;
   pause(ms: number): Promise<void>;
   isAlive(): boolean;
+  /** Whether the caller's TLS fits this member's. */
+  trusts(member: Member): boolean;
   count(what: string): void;
 };
 
@@ -113,6 +115,9 @@ export class SimCaller implements Calls {
     const member = network.at(endpoint);
     if (member === "silent") {
       return await lost(timeoutMs);
+    }
+    if (member !== "refused" && !this.host.trusts(member)) {
+      throw failure("connection", endpoint);
     }
     if (member === "refused" || !(member.cluster.hasQuorum || LOCAL.includes(nameOf(method)))) {
       await pause(member === "refused" ? 1 : Math.min(timeoutMs, 300));

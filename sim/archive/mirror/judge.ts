@@ -59,7 +59,7 @@ export class Judge {
     } else if (line.startsWith("Identical")) {
       this.checkIdentical(first);
     } else if (line.includes("switch the clients")) {
-      this.checkSwitch(second || undefined);
+      this.checkSwitch(second || undefined, line.includes("stayed down"));
     } else if (line.startsWith("Warning: clients")) {
       assert.equal(this.target.history[first - 1]?.by, "client", "a client has written");
     } else {
@@ -84,7 +84,7 @@ export class Judge {
 
   onExit(error: unknown): void {
     if (error === undefined) {
-      this.checkSwitch(undefined);
+      this.checkSwitch(undefined, true);
       for (const { name, stoppedAtMs } of this.scene.source.members) {
         assert.ok(this.nowMs - stoppedAtMs >= this.scene.flags.pace.restartMs, `${name} has had the time to restart`);
       }
@@ -140,8 +140,8 @@ export class Judge {
     }
   }
 
-  /** Equal stores, live leases, and no old member that runs. */
-  private checkSwitch(seconds: number | undefined): void {
+  /** Equal stores, live leases, and no old member that runs. Only the last word waits for members that are out of sight. */
+  private checkSwitch(seconds: number | undefined, isLast: boolean): void {
     const { mirror, source, target, flags } = this.scene;
     const fence = Number(/^Identical at (\d+)/m.exec(mirror?.lines.join("\n") ?? "")?.[1]);
     assert.ok(this.agreed >= fence, "the target has all up to the fence");
@@ -155,7 +155,8 @@ export class Judge {
     }
     const lookMs = this.nowMs < source.darkAtMs + NOTICE_MS ? NOTICE_MS : LOOK_MS;
     for (const { name, state, startedAtMs } of source.members) {
-      assert.ok(state === "down" || this.nowMs - startedAtMs < lookMs, `${name} has stopped`);
+      const isHidden = !isLast && this.nowMs < source.darkAtMs + LOOK_MS;
+      assert.ok(state === "down" || isHidden || this.nowMs - startedAtMs < lookMs, `${name} has stopped`);
     }
     for (const [id, { ttl }] of this.isTakenOver ? [] : this.leases()) {
       const lease = this.target.leases.get(id);

@@ -16,7 +16,13 @@ const COMMON = [
 const RARE = [
   ...["killed", "interrupted"].flatMap((how) => ["following", "fencing", "stopping", "switching"].map((step) => `${how} while ${step}`)),
   ...["early-write while stopping", "end-unseen while stopping", "fence-lifted while stopping", "target-written while switching"],
-  ...["compacted while following", "users-changed while following", "grave fault while stopping", "grave fault while switching"],
+  ...[
+    "compacted while following",
+    "users-changed while following",
+    "calm end",
+    "grave fault while stopping",
+    "grave fault while switching",
+  ],
   ...Object.keys(GRAVE),
 ];
 

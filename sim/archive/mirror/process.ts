@@ -5,12 +5,15 @@ import type { Ports } from "../../../packages/client/src/ctl/move/ports.js";
 import { mirrorMetrics, newMirrorStatus } from "../../../packages/client/src/ctl/move/status.js";
 import { NEVER } from "../../../packages/client/src/waiting.js";
 import { type Host, SimCaller } from "./caller.js";
+import type { SimCluster } from "./cluster.js";
 
 export type Flags = {
   readonly source: readonly string[];
   readonly target: readonly string[];
   readonly pace: typeof PACE;
   readonly hasSession: boolean;
+  /** The clusters have certificates of different authorities. */
+  readonly hasTwoAuthorities?: boolean;
 };
 
 export type Observer = Pick<Host, "world" | "network" | "count"> & {
@@ -33,8 +36,9 @@ export class SimMirror {
     const { world, network } = observer;
     const after = (ms: number, run: () => void) => world.after(Math.max(0, ms), () => this.isAlive && run());
     const pause = (ms: number): Promise<void> => new Promise((resolve) => after(ms, resolve));
-    const portOf = (endpoints: readonly string[]) => {
-      const caller = new SimCaller({ ...observer, pause, isAlive: () => this.isAlive }, endpoints, flags.hasSession);
+    const portOf = (endpoints: readonly string[], own: SimCluster | undefined) => {
+      const trusts: Host["trusts"] = ({ cluster }) => !flags.hasTwoAuthorities || cluster === own;
+      const caller = new SimCaller({ ...observer, pause, trusts, isAlive: () => this.isAlive }, endpoints, flags.hasSession);
       return { caller, cluster: caller };
     };
     const knock: Ports["knock"] = async (address, timeoutMs) => {
@@ -60,7 +64,14 @@ export class SimMirror {
       wallMs: () => world.clockMs,
       timerAt: (at, action) => (at === NEVER ? { cancel: () => {} } : after(at - this.clock.steadyMs(), action)),
     };
-    const ports = { source: portOf(flags.source), target: portOf(flags.target), knock, clock: this.clock };
+    const [old, next] = network.clusters;
+    const ports = {
+      source: portOf(flags.source, old),
+      target: portOf(flags.target, next),
+      successor: portOf(flags.source, next),
+      knock,
+      clock: this.clock,
+    };
     mirrorExactly({ ...ports, status: this.status, pace: flags.pace, signal: this.interruption.signal, say }).then(() => end(), end);
   }
 

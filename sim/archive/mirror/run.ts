@@ -9,6 +9,10 @@ import { Stage, type Tally } from "./stage.js";
 /** Enough for any step once the faults have ended: a hung watch takes 30 s. */
 const STEP_MS = 90_000;
 const FAULTS_PER_STEP = 3;
+/** Without faults, the word to switch follows the end of the old servers within this time. */
+const PROMPT_MS = 160;
+/** A look at the old servers takes this long if nothing answers. */
+const SLOW_LOOK_MS = 4000;
 
 /** Resolves to what happened. Rejects with the check that failed, and with the same lines. */
 export async function runSeed(seed: number, tally: Tally): Promise<readonly string[]> {
@@ -37,7 +41,7 @@ class Move {
     const often = world.chance(0.5) ? { matchLeasesMs: 3000, compareMs: 5000, historyMs: 20_000 } : {};
     const endpoints = world.pick([flags.source, flags.source.slice(0, 1), [...flags.source, "balancer:2379"]]);
     network.proxies.set("balancer:2379", source.members);
-    stage.flags = { ...flags, source: endpoints, pace: { ...PACE, ...often } };
+    stage.flags = { ...flags, source: endpoints, hasTwoAuthorities: world.chance(0.3), pace: { ...PACE, ...often } };
     stage.log(JSON.stringify(stage.flags));
   }
 
@@ -57,13 +61,14 @@ class Move {
     this.judgeExit();
   }
 
-  /** Begins a step, whose faults come within `ms`. */
-  private begin(step: Move["step"], ms: number): void {
+  /** Begins a step, whose faults come within `ms`. True if it has none, and none is left from before. */
+  private begin(step: Move["step"], ms: number): boolean {
     const { stage } = this;
     const { world } = stage;
     this.step = step;
     stage.log(`STEP: ${step}`);
-    for (let left = world.int(0, FAULTS_PER_STEP + 1); left > 0; left--) {
+    const count = world.int(0, FAULTS_PER_STEP + 1);
+    for (let left = count; left > 0; left--) {
       const [name, fault] = world.pick(this.faults);
       const strike = (): unknown => {
         stage.log(`FAULT: ${name}`);
@@ -73,6 +78,7 @@ class Move {
       };
       this.beside(world.pause(world.int(0, ms)).then(strike));
     }
+    return count === 0 && Math.max(stage.source.troubledAtMs, stage.target.troubledAtMs) < world.nowMs - SLOW_LOOK_MS;
   }
 
   /** Starts the mirror again if it was ended, until it says this. False if it has stopped for good. */
@@ -103,9 +109,9 @@ class Move {
   private async stopOldServers(): Promise<boolean> {
     const { stage } = this;
     const { world, source } = stage;
-    this.begin("stopping", 2000);
+    const isCalm = this.begin("stopping", 2000);
     await world.pause(world.int(0, 2000));
-    const [closingMs, restartMs] = [world.pick([0, 0, 2000]), world.pick([0, 0, 0, 100, 1000, 2500, 5000])];
+    const [closingMs, restartMs] = [world.pick([0, 0, 2000]), world.pick([0, 0, 0, 100, 1000, 4500, 7000])];
     for (const member of source.members) {
       source.set([member], member.state === "down" ? "down" : "closing");
       const stopped = world.pause(closingMs).then(() => source.set([member], "down"));
@@ -116,6 +122,11 @@ class Move {
       await world.pause(world.pick([0, 0, 300]));
     }
     const isOver = () => !stage.mirror?.isAlive || stage.mirror.hasSaid(/switch the clients/);
+    if (isCalm && restartMs === 0 && !stage.mirror?.hasSaid(/does not answer/)) {
+      await stage.until(() => source.members.every(({ state }) => state === "down"), STEP_MS);
+      assert.ok(await stage.until(isOver, PROMPT_MS), "the word to switch comes at once");
+      stage.count("calm end");
+    }
     if (!(await stage.until(isOver, 12_000))) {
       stage.log("the operator stops them again");
       source.set(source.members, "down");
@@ -127,14 +138,16 @@ class Move {
   private async switchClients(): Promise<void> {
     const { stage } = this;
     const { world, source, target, judge } = stage;
-    const way = world.pick(["at the exit", "at the line", "at the line", "takeover", "power off"]);
+    const way = world.pick(["at the exit", "at the line", "at the line", "takeover", "power off", "target lost"]);
     this.begin("switching", 3000);
-    await world.pause(world.int(0, 1000));
+    await world.pause(world.int(0, world.pick([1000, 4000])));
     stage.log(`switch: ${way}`);
     if (way === "takeover" && source.members.every(({ state }) => state === "down")) {
-      await stage.takeOver(world.int(1, 3000));
+      await stage.takeOver(world.int(1, world.pick([3000, 20_000])));
     } else if (way === "power off") {
       this.beside(stage.darken(source, source.members, STEP_MS));
+    } else if (way === "target lost") {
+      this.beside(stage.darken(target, target.members, world.int(1, 20_000)));
     }
     if (way !== "at the exit" && target.hasQuorum) {
       stage.put(target, "switched");
@@ -148,7 +161,7 @@ class Move {
   /** The mirror waits for ever only for a member that it has never reached. */
   private async awaitExit(): Promise<void> {
     const { stage } = this;
-    if (!(await stage.until(() => !stage.mirror?.isAlive, 30_000))) {
+    if (!(await stage.until(() => !stage.mirror?.isAlive, STEP_MS))) {
       assert.ok(stage.mirror?.hasSaid(/^Waiting for the end of .*never reached/), "the mirror ends");
       stage.mirror?.interruption.abort();
       await stage.world.pause(1);
@@ -172,14 +185,23 @@ class Move {
     const isApart = judge.agreed < target.store.revision || judge.expired.size > 0;
     const wasTroubled = (ms: number): boolean => source.troubledAtMs > world.nowMs - ms;
     const firstStopMs = Math.min(...source.members.map(({ stoppedAtMs }) => stoppedAtMs));
-    const causes: Readonly<Record<string, boolean | undefined>> = {
-      ...{ 0: true, killed: true, interrupted: mirror?.interruption.signal.aborted, "no source": wasTroubled(10_000) },
+    const mayRun = wasTroubled(SLOW_LOOK_MS) || source.members.some(({ state }) => state !== "down");
+    const hasRestarted = mayRun && source.members.some(({ startedAtMs, stoppedAtMs }) => startedAtMs > stoppedAtMs - 100);
+    const lapsed = BigInt(`0x${/the lease (\w+) ran out/.exec(`${mirror?.exit?.error}`)?.[1] ?? 0}`);
+    const always = {
+      ...{ 0: true, killed: true, interrupted: mirror?.interruption.signal.aborted, "old-server-back": hasRestarted },
+      "end-unclear": source.darkAtMs > world.nowMs - SLOW_LOOK_MS || hasRestarted,
+    };
+    const before = {
       ...{ "target-written": isApart, "not-a-copy": isApart, "early-write": isApart, "users-changed": judge.haveUsersChanged },
-      "fence-lifted": judge.wasLifted,
-      compacted: source.store.compacted > 0 || isApart,
+      ...{ "no source": wasTroubled(10_000), "fence-lifted": judge.wasLifted, compacted: source.store.compacted > 0 || isApart },
       "end-unseen": source.darkAtMs > firstStopMs - 10_000 || source.members.some(({ startedAtMs }) => startedAtMs > 0),
-      "old-server-back": source.members.some(({ startedAtMs, stoppedAtMs }) => startedAtMs > stoppedAtMs - 100),
-      "end-unclear": source.darkAtMs > world.nowMs - 3000 || source.members.some(({ state }) => state !== "down") || judge.isTakenOver,
+    };
+    // Clients may write to the target by then. A lease that they revoke while it is out of reach looks like one that ran out.
+    const after = { "target-written": judge.expired.has(lapsed) || (judge.revoked.has(lapsed) && target.troubledAtMs > firstStopMs) };
+    const causes: Readonly<Record<string, boolean | undefined>> = {
+      ...always,
+      ...(mirror?.hasSaid(/switch the clients/) ? after : before),
     };
     assert.ok(causes[ending], `the story has a cause for: ${ending}`);
     stage.count(`${ending} while ${this.step}`);

@@ -10,11 +10,11 @@ import { Stage } from "./stage.js";
 import { SimStore } from "./store.js";
 
 const SOURCES = new URL("../../../../packages/client/src/ctl/move/", import.meta.url);
-const STEP_MS = 60_000;
+const STEP_MS = 75_000;
 
 /** How far the move has come when the cause strikes. */
 const POINTS = { start: undefined, following: /^Following/, identical: /^Identical/, switch: /switch the clients/ };
-type Case = readonly [point: keyof typeof POINTS, cause: (stage: Stage) => unknown, error: RegExp];
+type Case = readonly [point: keyof typeof POINTS, cause: (stage: Stage) => unknown, error: RegExp, hint?: RegExp];
 
 const second = ({ members }: SimCluster): Member => members[1] as Member;
 const interrupt = ({ mirror }: Stage) => mirror?.interruption.abort();
@@ -226,7 +226,12 @@ const CASES: Readonly<Record<string, Case>> = {
     /end-unseen/,
   ],
 
-  "an interruption after the word to switch": ["switch", interrupt, /interrupted.*not seen to stay down/],
+  "an interruption after the word to switch": [
+    "switch",
+    interrupt,
+    /interrupted.*not seen to stay down/,
+    /^make sure yourself(?!.*mirror again)/s,
+  ],
   "an old member that restarts": [
     "switch",
     (stage) => stage.boot(stage.source, [second(stage.source)], 100),
@@ -244,6 +249,7 @@ const CASES: Readonly<Record<string, Case>> = {
       void stage.boot(stage.source, stage.source.members, 100);
     },
     /old-server-back.*lacks the revisions after 2/,
+    /keep the clients on the source(?!.*Then switch)/s,
   ],
   "an old member that restarts and waits for a quorum": [
     "switch",
@@ -251,6 +257,26 @@ const CASES: Readonly<Record<string, Case>> = {
     /end-unclear.*old1 at \S+ \(silent\)/,
   ],
   "an old address that times out": ["switch", ({ network }) => network.dark.add("old1:2379"), /end-unclear.*old1 at \S+ \(silent\)/],
+  "an old member that crashes again and again": [
+    "switch",
+    ({ source, world }) => {
+      for (let at = 0; at < 40; at++) {
+        world.after(2000 * at, () => source.set([second(source)], at % 2 === 0 ? "mute" : "down"));
+      }
+    },
+    /end-unclear.*old1/,
+  ],
+  "new servers that never answer at the old addresses": ["switch", (stage) => void stage.takeOver(2 * STEP_MS), /end-unclear.*silent/],
+  "a new server that has the ids of the old one": [
+    "start",
+    (stage) => {
+      Object.assign(stage.target.store, { clusterId: stage.source.store.clusterId });
+      Object.assign(second(stage.target), { id: second(stage.source).id });
+      void reach(stage, "switch").then(() => stage.takeOver(100));
+    },
+    /end-unclear.*old1 or a new one/,
+    /^make sure yourself/,
+  ],
   "a third cluster at an old address": [
     "switch",
     ({ world, network }) => {
@@ -267,6 +293,7 @@ const CASES: Readonly<Record<string, Case>> = {
       void reach(stage, "switch").then(() => stage.darken(stage.target, stage.target.members, 8000));
     },
     /target-written.*the lease 1 ran out/,
+    /each lease that ran out/,
   ],
 };
 
@@ -288,25 +315,87 @@ async function reach(stage: Stage, point: keyof typeof POINTS): Promise<void> {
 /** The places in the source at which the cases have stopped. */
 const places = new Set<string>();
 
-for (const [title, [point, cause, expected]] of Object.entries(CASES)) {
+function newStage(): Stage {
+  const stage = new Stage(1);
+  stage.network.proxies.set("balancer:2379", stage.source.members);
+  stage.flags = { ...stage.flags, source: ["old0:2379", "balancer:2379"] };
+  stage.put(stage.source, "city");
+  stage.restore();
+  stage.target.set(stage.target.members, "serves");
+  return stage;
+}
+
+for (const [title, [point, cause, expected, hint]] of Object.entries(CASES)) {
   test(`the mirror fails at ${title}`, async () => {
-    const stage = new Stage(1);
-    stage.network.proxies.set("balancer:2379", stage.source.members);
-    stage.flags = { ...stage.flags, source: ["old0:2379", "balancer:2379"] };
-    stage.put(stage.source, "city");
-    stage.restore();
-    stage.target.set(stage.target.members, "serves");
+    const stage = newStage();
     await stage.play(async () => {
       await (point === "start" && cause(stage));
       const mirror = stage.start();
       await (point !== "start" && reach(stage, point).then(() => cause(stage)));
       await stage.until(() => !mirror.isAlive, STEP_MS);
-      const error = mirror.exit?.error as Error & { readonly exitCode?: number };
+      const error = mirror.exit?.error as Error & { readonly exitCode?: number; readonly hint?: string };
       assert.match(String(error), expected);
+      assert.match(error.hint ?? "", hint ?? /^/);
       if (!(error instanceof StoreError)) {
         assert.equal(error.exitCode, /\(interrupted\)/.test(error.message) ? 5 : 1);
         places.add(/move\/(?!stops)[\w-]+\.[jt]s:\d+/.exec(error.stack ?? "")?.[0] ?? "");
       }
+    });
+  });
+}
+
+/** What the new servers do after the word to switch. */
+const TAKEOVERS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
+  async "late, and load their data for long"(stage) {
+    await stage.world.pause(3000);
+    stage.target.set(stage.target.members, "down");
+    await stage.world.pause(10_000);
+    await stage.takeOver(30_000);
+  },
+  async "while the others go on serving"(stage) {
+    const { address, peer } = second(stage.source);
+    stage.target.set([second(stage.target)], "down");
+    await stage.boot(stage.target, [Object.assign(second(stage.target), { address, peer })], 30_000);
+  },
+  "at once": (stage) => stage.takeOver(100),
+};
+
+for (const [title, takeOver] of Object.entries(TAKEOVERS)) {
+  for (const hasTwoAuthorities of [false, true]) {
+    test(`the mirror succeeds if new servers${hasTwoAuthorities ? " of another authority" : ""} take old addresses ${title}`, async () => {
+      const stage = newStage();
+      stage.flags = { ...stage.flags, hasTwoAuthorities };
+      stage.grant(stage.source, 1n, 600);
+      await stage.play(async () => {
+        const mirror = stage.start();
+        await reach(stage, "switch");
+        await takeOver(stage);
+        await stage.until(() => !mirror.isAlive, STEP_MS);
+        assert.deepEqual(mirror.exit, { error: undefined });
+      });
+    });
+  }
+}
+
+for (const [title, strike, isTold] of [
+  ["does not wait for an old address that has gone out of reach", ({ network }) => network.dark.add("old1:2379"), true],
+  ["waits for an old address that is open again", ({ source }) => source.set([second(source)], "mute"), false],
+] satisfies ReadonlyArray<readonly [string, (stage: Stage) => unknown, boolean]>) {
+  test(`the word to switch ${title}`, async () => {
+    const stage = newStage();
+    const { source, target, world } = stage;
+    await stage.play(async () => {
+      const mirror = stage.start();
+      await reach(stage, "identical");
+      target.set(target.members, "down");
+      source.set(source.members, "down");
+      await world.pause(300);
+      strike(stage);
+      await world.pause(300);
+      target.set(target.members, "serves");
+      await stage.until(() => !mirror.isAlive, STEP_MS);
+      assert.equal(mirror.hasSaid(POINTS.switch), isTold);
+      assert.match(String(mirror.exit?.error), /end-unclear/);
     });
   });
 }
