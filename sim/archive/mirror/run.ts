@@ -29,6 +29,7 @@ class Move {
   private readonly stage: Stage;
   private readonly faults: ReadonlyArray<readonly [string, (stage: Stage) => unknown]>;
   private step: "following" | "fencing" | "stopping" | "switching" = "following";
+  private stoppingAtMs = Number.POSITIVE_INFINITY;
 
   constructor(stage: Stage) {
     const { world, flags, network, source } = stage;
@@ -111,6 +112,7 @@ class Move {
     const { world, source } = stage;
     const isCalm = this.begin("stopping", 2000);
     await world.pause(world.int(0, 2000));
+    this.stoppingAtMs = world.nowMs;
     const [closingMs, restartMs] = [world.pick([0, 0, 2000]), world.pick([0, 0, 0, 100, 1000, 4500, 7000])];
     for (const member of source.members) {
       source.set([member], member.state === "down" ? "down" : "closing");
@@ -186,7 +188,8 @@ class Move {
     const wasTroubled = (ms: number): boolean => source.troubledAtMs > world.nowMs - ms;
     const firstStopMs = Math.min(...source.members.map(({ stoppedAtMs }) => stoppedAtMs));
     const mayRun = wasTroubled(SLOW_LOOK_MS) || source.members.some(({ state }) => state !== "down");
-    const hasRestarted = mayRun && source.members.some(({ startedAtMs, stoppedAtMs }) => startedAtMs > stoppedAtMs - 100);
+    const hasRestarted =
+      mayRun && source.members.some(({ startedAtMs, stoppedAtMs }) => startedAtMs > Math.min(stoppedAtMs - 100, this.stoppingAtMs));
     const lapsed = BigInt(`0x${/the lease (\w+) ran out/.exec(`${mirror?.exit?.error}`)?.[1] ?? 0}`);
     const always = {
       ...{ 0: true, killed: true, interrupted: mirror?.interruption.signal.aborted, "old-server-back": hasRestarted },

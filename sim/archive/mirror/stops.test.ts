@@ -400,6 +400,21 @@ for (const [title, strike, isTold] of [
   });
 }
 
+test("the mirror gives the whole time for restarts to a member that stops during a look", async () => {
+  const stage = newStage();
+  const { source, world } = stage;
+  await stage.play(async () => {
+    const mirror = stage.start();
+    await reach(stage, "switch");
+    source.set([second(source)], "mute");
+    await world.pause(2900);
+    source.set([second(source)], "down");
+    assert.equal(await stage.until(() => !mirror.isAlive, stage.flags.pace.restartMs - 100), false);
+    await stage.until(() => !mirror.isAlive, STEP_MS);
+    assert.deepEqual(mirror.exit, { error: undefined });
+  });
+});
+
 test("each place at which the mirror stops has a case", () => {
   for (const file of readdirSync(SOURCES).filter((name) => name !== "stops.ts" && name.endsWith(".ts"))) {
     const reached = [...places].filter((place) => place.startsWith(`move/${file.slice(0, -"ts".length)}`));

@@ -15,7 +15,7 @@ export class Lookout {
   private readonly mirror: Mirror;
   private readonly servers: readonly OldServer[];
   private readonly targetId: bigint;
-  /** The latest row of looks that found all members stopped: when its first and its last began, and when that ended. */
+  /** The latest row of looks that found all members stopped: when its first ended, and when its last began and ended. */
   private quiet: { readonly fromMs: number; readonly untilMs: number; readonly knownMs: number } | undefined;
   /** When the first unclear look began since the members last stayed down, and when a new server was last away. */
   private doubt: { readonly fromMs: number; awayMs: number } | undefined;
@@ -54,7 +54,8 @@ export class Lookout {
     const { clock, pace, target } = this.mirror;
     const askedMs = clock.steadyMs();
     const unclear = (await Promise.all(this.servers.map((server) => this.doubtsAbout(server)))).flat();
-    this.quiet = unclear.length > 0 ? undefined : { fromMs: this.quiet?.fromMs ?? askedMs, untilMs: askedMs, knownMs: clock.steadyMs() };
+    const knownMs = clock.steadyMs();
+    this.quiet = unclear.length > 0 ? undefined : { fromMs: this.quiet?.fromMs ?? knownMs, untilMs: askedMs, knownMs };
     if (unclear.length === 0) {
       // A member that crashes again and again must not earn new time with each crash.
       this.doubt = this.isQuietFor(pace.restartMs) ? undefined : this.doubt;
