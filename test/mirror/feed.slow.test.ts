@@ -52,7 +52,10 @@ describe("the feed of an exact mirror", { skip: LACKS_ETCD, concurrency: true },
       const ports = realPorts(caller, caller);
       const source = new Side("source", ports.source, { ...ports, signal: ending.signal, say });
       const { clusterId } = await source.atOneServer((server) => server.read());
-      const feed = new Feed({ ...ports, source, target: source, status, pace: PACE, signal: ending.signal, say }, clusterId);
+      const feed = new Feed(
+        { ...ports, source, target: source, successor: source, status, pace: PACE, signal: ending.signal, say },
+        clusterId,
+      );
       feed.run().catch(() => "it ends with the test");
       try {
         for (const count of [32, 32, 16]) {

@@ -237,6 +237,11 @@ const CASES: Readonly<Record<string, Case>> = {
     (stage) => stage.boot(stage.source, [second(stage.source)], 100),
     /old-server-back.*old1 runs again at \S+$/,
   ],
+  "an old member that opens its port only after four seconds": [
+    "switch",
+    (stage) => stage.world.pause(4000).then(() => stage.boot(stage.source, [second(stage.source)], 7000)),
+    /old-server-back/,
+  ],
   "an old member that restarts at another address behind a balancer": [
     "switch",
     (stage) => stage.boot(stage.source, [Object.assign(second(stage.source), { address: "moved:2379", peer: "moved:2380" })], 100),
