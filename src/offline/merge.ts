@@ -43,6 +43,8 @@ export type Merged = {
   readonly decided: Slot;
   /** Governs the slot after `last`. */
   readonly configuration: Configuration;
+  /** Those that may have been in force since `decided`. */
+  readonly possible: readonly Configuration[];
   /** The highest ballot that any of them promised or accepted at. */
   readonly promised: Ballot;
   readonly knowledge: readonly Knowledge[];
@@ -222,6 +224,7 @@ function collect(disks: readonly Disk[], first: Disk): MergeResult {
     last,
     decided,
     configuration,
+    possible,
     promised: disks.reduce<Ballot>((most, { durable }) => higher(most, durable.promised), BALLOT_ZERO),
     knowledge: disks.map((disk) => knowledgeOf(disk, configuration)),
     absent: votersOf(possible).filter(({ replica }) => isAbsent(replica)),

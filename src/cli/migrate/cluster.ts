@@ -1,5 +1,16 @@
 /** The running cluster, as seen through the member that is moved. */
-import { asTyped, Caller, Cluster, type ConnectionOptions, knock, Maintenance, messageOf, settingLookup, shellWord } from "#client";
+import {
+  asTyped,
+  Caller,
+  Cluster,
+  type ConnectionOptions,
+  type Flags,
+  flagsAgain,
+  knock,
+  Maintenance,
+  messageOf,
+  settingLookup,
+} from "#client";
 import { lowestAddress } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
@@ -16,23 +27,39 @@ const COMMAND_TIMEOUT = "30s";
 /** How long a server that should be stopped has to show that it is not. */
 const PROBE_MS = 2000;
 
-/**
- * Only the flag --endpoints replaces the member's own address: a variable or a context may name another cluster.
- * Without TLS, Synod takes an operator's calls from other addresses than loopback only with its secret.
- */
-export async function connectionTo({ flags, start, running = start, folders }: Member, { endpoint }: Service): Promise<ConnectionOptions> {
-  const own = { endpoints: endpoint, discoverySrv: "", ...flags };
+/** Only the flag --endpoints replaces the member's own address: a variable or a context may name another cluster. */
+function flagsFor({ flags }: Member, { endpoint }: Service): Flags {
+  return { endpoints: endpoint, discoverySrv: "", ...flags };
+}
+
+/** Reads the operator's own certificates. */
+export async function connectionTo(member: Member, service: Service): Promise<ConnectionOptions> {
+  const own = flagsFor(member, service);
   const hasTimeout = settingLookup(own, process.env)("command-timeout") !== undefined;
   const options = await clientOptions(hasTimeout ? own : { ...own, commandTimeout: COMMAND_TIMEOUT });
   if (options.endpoints.length > 1) {
     throw refusal("--endpoints names several servers", "only this member's address, or leaving the flag out");
   }
-  const needsSecret = folders.kind === "Synod" && options.tls === undefined && options.login === undefined;
-  const readSecret = (): string | undefined =>
-    flags["secretFile"] === undefined
-      ? inFolder(start.workingDir, () => operatorSecret({ ...running.flags, ...start.flags }, start.variables))
-      : operatorSecret(flags, {});
-  return { ...options, secret: needsSecret ? readSecret() : undefined };
+  return { ...options, secret: namesSecretFile(member) ? undefined : secretFor(options, member) };
+}
+
+/** Call it as the service's user: root must not send a file that the service has only named. */
+export function withServiceSecret(options: ConnectionOptions, member: Member): ConnectionOptions {
+  return namesSecretFile(member) ? { ...options, secret: secretFor(options, member) } : options;
+}
+
+function namesSecretFile({ flags, start, running = start }: Member): boolean {
+  return !flags["secretFile"] && Boolean(start.flags["secretFile"] || running.flags["secretFile"] || start.variables["SYNOD_SECRET_FILE"]);
+}
+
+/** Without TLS, Synod takes an operator's calls from other addresses than loopback only with its secret. */
+function secretFor({ tls, login }: ConnectionOptions, { flags, start, running = start, folders }: Member): string | undefined {
+  if (folders.kind !== "Synod" || tls !== undefined || login !== undefined) {
+    return undefined;
+  }
+  return flags["secretFile"] === undefined
+    ? inFolder(start.workingDir, () => operatorSecret({ ...running.flags, ...start.flags }, start.variables))
+    : operatorSecret(flags, {});
 }
 
 /** Throws unless the server that answers is the one that the flags describe. */
@@ -91,7 +118,6 @@ export async function checkNoneServes({ connection }: Task, { clusterId, peers }
   }
 }
 
-export function liftCommand({ member, connection }: Task): string {
-  const endpoint = member.flags["endpoints"] === undefined ? member.old.endpoint : connection.endpoints.join();
-  return `${asTyped("synod fence --lift")} --endpoints ${shellWord(endpoint)}`;
+export function liftCommand({ member }: Task): string {
+  return `${asTyped("synod fence --lift")}${flagsAgain(settingLookup(flagsFor(member, member.old), process.env))}`;
 }

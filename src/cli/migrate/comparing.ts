@@ -16,7 +16,9 @@ const PROBE_MS = 30_000;
 
 /** Throws unless the operator has accepted each difference of the settings, and those in `more`. */
 export function checkDifferences({ member, from, to, accepted }: Task, { authRevision }: Summary, more: readonly Difference[] = []): void {
-  const ofSettings = compareServices({ old: member.old, next: member.service, hasUsers: authRevision > NO_USERS });
+  // Settings that are typed may lack the one by which the old server has found its data.
+  const old = { ...member.old, dataDir: member.folders.dataDir };
+  const ofSettings = compareServices({ old, next: member.service, hasUsers: authRevision > NO_USERS });
   const remedy =
     ofSettings.length === 0
       ? "removing the cause: see docs/etcd/migration.md"

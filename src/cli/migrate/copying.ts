@@ -23,7 +23,7 @@ import { convert, describe, keepCopy, type Source } from "./convert.js";
 import { refuseUnaccepted } from "./differences.js";
 import { makeFolder, remove } from "./files.js";
 import { clearMarks, setMark, unchecked } from "./marks.js";
-import { changesOf, planOf } from "./member.js";
+import { changesOf, type Member, planOf } from "./member.js";
 import type { Converted } from "./move.js";
 import { refusal } from "./refusal.js";
 import { convertStopped, othersOf } from "./stopped.js";
@@ -175,7 +175,10 @@ export async function verify(task: Task): Promise<readonly string[]> {
   if (!move.isSwitched || record?.to !== to.name || record.copy === undefined) {
     throw refusal(`this member has not switched to ${to.name}`, "the earlier steps, with the same --to: see synod migrate --help");
   }
-  checkDifferences(task, record.copy.made, await probeServer(member.service, connection, true));
+  const { made } = record.copy;
+  const compareService = async (now: Member): Promise<void> =>
+    checkDifferences({ ...task, member: now }, made, await probeServer(now.service, connection, true));
+  await compareService(member);
   await using caller = new Caller(connection.endpoints, connection);
   const status = await compareWith(
     { caller, flags: { ignoreLater: true } },
@@ -185,6 +188,9 @@ export async function verify(task: Task): Promise<readonly string[]> {
     const hint = "going on without it: copy and switch have compared the files of both stores";
     throw hasCode(error, "compacted") ? refusal("the revision of the move is compacted, and cannot be read any more", hint) : error;
   });
+  if (member.running === undefined) {
+    await compareService(task.readAgain()); // at first the server may have been starting
+  }
   const { clusterId, peers } = await readRoster(caller, member);
   const lost = record.copy.peers.filter((old) => !peers.some(({ address }) => address === old.address));
   if (status !== EXIT.ok || String(clusterId) === record.copy.clusterId || lost.length > 0) {

@@ -75,7 +75,7 @@ function checkFlagNames(start: Start): void {
   if (twice.length > 0) {
     throw refusal(
       `etcd would not start with ${twice.join(", ")} beside the flag of the same name`,
-      `${twice.map((name) => `${name}=`).join(" ")} before this command, and taking that out of the service`,
+      `${twice.map((name) => `${name}=`).join(" ")} before this command, and the flag in place of that variable in the service`,
     );
   }
   const isGiven = (name: string): boolean => flags.has(name) || variables.has(name);

@@ -34,8 +34,8 @@ export type Request = {
   readonly parse: (words: readonly string[]) => Pick<Start, "flags" | "text">;
   readonly from: StoreName;
   readonly to: StoreName;
-  /** Whether to go on from the last check. */
-  readonly remembers: boolean;
+  /** Whether to go on from the last check: of any move, or only of one that has not switched. */
+  readonly remembers: "any" | "unswitched" | "none";
 };
 
 /** They can hold a login or a token, and mean nothing to a member that has data. */
@@ -46,7 +46,7 @@ const SECRET_FLAG = /^(ETCD_)?(discovery(?!.?srv)|initial.?cluster.?token)/i;
  * and each variable replaces its own. If the process cannot be seen, what is given describes both.
  */
 export function readMember(request: Request): Member {
-  const { flags, serverFlags, from, to } = request;
+  const { flags, serverFlags, from, to, remembers } = request;
   const typed: Start = { flags: serverFlags, variables: variablesOf(process.env), workingDir: process.cwd() };
   const named = textFlag(flags, "dataDir");
   const dataDir =
@@ -54,12 +54,16 @@ export function readMember(request: Request): Member {
   const place = new Folders(dataDir, undefined);
   const server = serverWith([place.database, ...namesIn(place.store).map((name) => join(place.store, name))]);
   const running = server && readRunning(server, place, request);
-  const kept = request.remembers ? Move.latest(place).planFor(to) : undefined;
+  const move = Move.latest(place);
+  const kept = remembers === "any" || (remembers === "unswitched" && move.orNext() === move) ? move.planFor(to) : undefined;
   const known = kept?.plan.start ?? running?.start ?? typed;
   const hasFlags = Object.keys(serverFlags).length > 0;
   const start: Start = {
     ...(hasFlags ? typed : known),
-    variables: { ...running?.start.variables, ...known.variables, ...typed.variables },
+    variables: {
+      ...withoutTwins({ ...running?.start.variables, ...known.variables }, hasFlags ? serverFlags : known.flags),
+      ...typed.variables,
+    },
     workingDir: (hasFlags && named === undefined ? typed : known).workingDir,
   };
   const next = (server?.store === to ? running : undefined) ?? readAs(to, withSettings(start));
@@ -68,12 +72,14 @@ export function readMember(request: Request): Member {
     throw badArgument("--force-new-cluster would make this member a cluster of its own", "taking it out of the service's flags");
   }
   const folders = new Folders(dataDir, (from === "etcd" ? old : next.service).walDir);
+  // By a link, the service's user can make any of root's processes seem to have one of its files open.
+  const user = running !== undefined || server?.user.uid !== 0 ? server?.user : undefined;
   return {
     ...next,
     start,
     old,
     running: running?.start,
-    user: kept?.user === undefined || kept.user.uid === server?.user.uid ? server?.user : kept.user,
+    user: kept?.user === undefined || kept.user.uid === user?.uid ? user : kept.user,
     accepted: kept?.plan.accepted ?? [],
     flags,
     folders,
@@ -95,6 +101,13 @@ export function changesOf({ start, running = start }: Member): readonly string[]
     (name) => (isSetting(name) || name === SECRET_VARIABLE) && start.variables[name] !== (running.variables[name] ?? ""),
   );
   return [...(textOf(start) === textOf(running) ? [] : ["the flags"]), ...variables];
+}
+
+/** A script may give as flags what the service has in variables. etcd would refuse to get a setting in both ways. */
+function withoutTwins(variables: Start["variables"], flags: Flags): Start["variables"] {
+  const given = etcdFlags(flags);
+  const twins = [...etcdVariables(variables)].flatMap(([name, { text, origin }]) => (given.get(name)?.text === text ? origin.where : []));
+  return Object.fromEntries(Object.entries(variables).filter(([name]) => !twins.includes(name)));
 }
 
 function isSetting(name: string): boolean {

@@ -30,6 +30,8 @@ export type Copy = Converted & {
   readonly stamp?: string;
   readonly clusterId: string;
   readonly peers: ReadonlyArray<{ readonly name: string; readonly address: string; readonly clientUrls: readonly string[] }>;
+  /** The members that the new store will not have. They could still form a quorum of the old one. */
+  readonly leftOut?: Copy["peers"];
 };
 
 /** What the steps need to know once the old server is stopped. `start` is that of the new one. */
@@ -90,7 +92,7 @@ export class Move {
     if (!existsSync(path)) {
       return undefined;
     }
-    const descriptor = openSync(path, "r");
+    const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW); // a link could lead to a file of another owner
     try {
       const { uid, gid } = fstatSync(descriptor);
       return { record: JSON.parse(readFileSync(descriptor, "utf8")), owner: { uid, gid } };

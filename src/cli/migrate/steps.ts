@@ -9,12 +9,12 @@ import { rmdirSync } from "node:fs";
 import { asTyped, badArgument, EXIT, type Flags, isSet, oneOf, print, shellWord, textFlag } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { told } from "../commands/file-work.js";
-import { connectionTo } from "./cluster.js";
+import { connectionTo, withServiceSecret } from "./cluster.js";
 import { check, copy, verify } from "./copying.js";
 import { acceptedIn } from "./differences.js";
 import { ETCD } from "./etcd.js";
 import { makeFolder, namesIn } from "./files.js";
-import { type Request, readMember } from "./member.js";
+import { type Member, type Request, readMember } from "./member.js";
 import { Move } from "./move.js";
 import { refusal } from "./refusal.js";
 import { becomeServiceUser } from "./service-user.js";
@@ -22,6 +22,7 @@ import { switchOver, undo } from "./switching.js";
 import { SYNOD } from "./synod.js";
 
 const STEPS = { check, copy, switch: switchOver, verify, undo };
+const LOSSES: readonly string[] = ["lost-quorum", "later-writes"];
 
 /** Resolves to the exit status. */
 export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "flags" | "serverFlags" | "parse">): Promise<number> {
@@ -34,13 +35,16 @@ export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "
   const commandFor = (next: string): string => commandOf(next, isBack, flags);
   const isDry = isSet(flags, "dryRun");
   const names = acceptedIn(flags);
-  const member = readMember({ ...request, from: from.name, to: to.name, remembers: step !== "check" });
-  // An undo loses writes only if its own command says so.
-  const accepted = step === "undo" ? names : [...new Set([...member.accepted, ...names])];
+  const remembers = step === "check" ? "none" : step === "copy" ? "unswitched" : "any";
+  const readAgain = (): Member => readMember({ ...request, from: from.name, to: to.name, remembers });
+  const member = readAgain();
+  // A step loses writes only if its own command says so.
+  const accepted = [...new Set([...member.accepted.filter((name) => !LOSSES.includes(name)), ...names])];
   const { folders } = member;
   folders.checkMovable();
-  const connection = await connectionTo(member, step === "verify" ? member.service : member.old); // reads the operator's own certificates
+  const ofOperator = await connectionTo(member, step === "verify" ? member.service : member.old);
   becomeServiceUser(member);
+  const connection = withServiceSecret(ofOperator, member);
   const lock = await new NodeFileSystem().lock(makeFolder(folders.moves));
   try {
     const move = Move.latest(folders);
@@ -57,7 +61,7 @@ export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "
       }
       move.settle();
     }
-    await print(await told(STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor })));
+    await print(await told(STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor, readAgain })));
     return EXIT.ok;
   } finally {
     await lock.release();
@@ -71,6 +75,7 @@ export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "
 function commandOf(step: string, isBack: boolean, flags: Flags): string {
   const again = (name: string, key = name): string[] => [flags[key] ?? []].flat().map((text) => `--${name} ${shellWord(String(text))}`);
   const member = flags["dataDir"] === undefined ? ["-- FLAGS"] : again("data-dir", "dataDir");
-  const sources = step === "check" || step === "copy" ? [...again("etcdutl"), ...again("from")] : [];
+  const loss = acceptedIn(flags).includes("lost-quorum") ? ["--accept lost-quorum"] : [];
+  const sources = step === "check" || step === "copy" ? [...again("etcdutl"), ...again("from"), ...loss] : [];
   return [asTyped(`synod migrate ${step}`), ...(isBack ? ["--to etcd"] : []), ...sources, ...member].join(" ");
 }

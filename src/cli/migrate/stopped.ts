@@ -6,7 +6,8 @@
  * the chosen one, even if none of them knew that (Paxos Made Simple, P2c). Writes that nobody acknowledged may be kept too.
  *
  * The files of other members could be stale copies. But etcd forms only of a majority with the same copy, and each of those has merged its
- * own real directory, which `switch` finds untouched. So that majority meets every quorum by itself, and leaves Synod none.
+ * own real directory, which `switch` finds untouched. If all members vote, that majority meets every quorum by itself, and
+ * leaves Synod none. Once the voters have shrunk it may not, and nothing shows whether the copy of a voter is its last state.
  */
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
@@ -45,7 +46,7 @@ export async function convertStopped(task: Task, step: "check" | "copy"): Promis
   await checkNoneServes(task, { clusterId: String(roster.clusterId), peers: everyone });
   const start = await to.checkStart(member, roster);
   const summary = summaryOfStore(store);
-  checkDifferences(task, summary, [...start.differences, ...differences]);
+  checkDifferences(task, summary, [...start.differences, ...differences, ...unknownSettings(member)]);
   const move = task.move.orNext();
   const checked = { own: summary, made: summary };
   const record = { to: to.name, checked, plan: planOf(member, accepted) };
@@ -73,12 +74,20 @@ export async function convertStopped(task: Task, step: "check" | "copy"): Promis
     return [
       `Synod is stopped. Its directories hold ${found}`,
       ...start.lines,
+      "No server has shown its settings, so those that were given stand for Synod's. What they lack was not compared.",
       `Next, on each of them: ${commandFor(isDry ? step : "copy")}`,
     ];
   }
   await saveInventory(inventoryOf(store), move.path("keys"));
-  keepCopy(task, move, record, { ...checked, roster, stamp });
+  const leftOut = everyone.flatMap(({ id: _, ...peer }) => (roster.peers.some(({ address }) => address === peer.address) ? [] : peer));
+  keepCopy(task, move, record, { ...checked, roster, stamp, leftOut });
   return [`Copied ${found}`, `Next, when all of them show that fingerprint, on each: ${commandFor("switch")}`];
+}
+
+/** A server that keeps its files flat was started with Synod's own settings, and etcd's flags cannot describe those. */
+function unknownSettings({ folders: { store, dataDir } }: Member): readonly Difference[] {
+  const text = "Synod ran with settings of its own, so TLS, addresses and limits cannot be compared";
+  return store === dataDir ? [{ name: "unknown-settings", text }] : [];
 }
 
 async function readMerged(member: Member) {
@@ -114,7 +123,7 @@ async function readMerged(member: Member) {
 }
 
 /** With too few directories, etcd gets only their members. It could not elect a leader among all. */
-async function rosterOf({ configuration, knowledge, survivor, canStart }: Merged, replica: number, member: Member) {
+async function rosterOf({ configuration, possible, knowledge, survivor, canStart }: Merged, replica: number, member: Member) {
   const { clusterId } = survivor.durable;
   const entries = configuration.roster.filter(({ diskId, electable }) => diskId !== null && electable);
   const everyone = entries.map(
@@ -131,9 +140,13 @@ async function rosterOf({ configuration, knowledge, survivor, canStart }: Merged
   }
   await checkOwnAddress(own, member, `the directory ${member.folders.dataDir}`);
   const present = everyone.filter(({ address }) => knowledge.some((known) => known.address === address));
-  const isEnough = canStart && 2 * present.length > everyone.length;
+  const isShrunk = possible.some(({ voters }) => entries.some((entry) => !voters.includes(entry.replica)));
+  const isEnough = canStart && !isShrunk && 2 * present.length > everyone.length;
   const absent = everyone.filter((peer) => !present.includes(peer)).map(({ name }) => name);
-  const lack = absent.length > 0 ? `without --from DIR for ${absent.join(", ")}` : "with a member in quarantine or in removal";
+  const doubt = isShrunk
+    ? "not all members had a vote, so if a voter's copy is not its last state"
+    : "with a member in quarantine or in removal";
+  const lack = absent.length > 0 ? `without --from DIR for ${absent.join(", ")}` : doubt;
   const text = `${lack}, acknowledged writes may be lost, and etcd gets only ${present.map(({ name }) => name).join(", ")}`;
   const peers = (isEnough ? everyone : present).toSorted((a, b) => (a.address < b.address ? -1 : 1));
   const [roster, differences]: [Roster, readonly Difference[]] = [

@@ -17,7 +17,7 @@ export async function switchOver(task: Task): Promise<readonly string[]> {
   const { own: summary, made } = record.copy;
   if (!isSwitched) {
     await using _ = await lockStopped(member, from);
-    await checkNoneServes(task, record.copy);
+    await checkNoneServes(task, { ...record.copy, peers: [...record.copy.peers, ...(record.copy.leftOut ?? [])] });
     checkDifferences(task, made); // a file of settings may have been edited
     const change = await from.changeSince(member, summary, record.copy);
     if (change !== undefined) {

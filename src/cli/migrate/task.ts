@@ -58,4 +58,6 @@ export type Task = {
   /** The names of --accept, from this step and the last check. */
   readonly accepted: readonly string[];
   readonly commandFor: (step: string) => string;
+  /** The member as it is now. */
+  readonly readAgain: () => Member;
 };

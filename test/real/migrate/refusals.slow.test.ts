@@ -175,7 +175,7 @@ test("a cluster at the level of version 0.1.0 cannot be fenced, but its stopped 
   await site.start("Synod");
   await one.refuses(back, /cannot be fenced at its level/, {}, 1);
   await site.stop();
-  assert.match(await one.run(commandOf("copy", "etcd")), /^Copied [1-9]\d* keys /);
+  assert.match(await one.run(commandOf("copy", "etcd", "--accept unknown-settings")), /^Copied [1-9]\d* keys /);
 });
 
 test("a stranger's attempt to add a user to a fenced etcd stops the switch, also if etcd has refused it", { skip }, async () => {
@@ -188,6 +188,18 @@ test("a stranger's attempt to add a user to a fenced etcd stops the switch, also
   const { status } = await one.attempt("etcdctl user add stranger:1", { ETCDCTL_USER: "" });
   await site.stop("SIGTERM");
   await one.refuses(untyped("switch"), status === 0 ? /its users differ/ : /users, or a request for one that etcd refused/, {}, 1);
+});
+
+test("a log of etcd that is cut short, or ends before the fence, stops the switch", { skip }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  await site.start("etcd");
+  await site.prepare("Synod");
+  await site.stop("SIGTERM");
+  await refusesEach(one, [
+    [`truncate -s 30 data/member/wal/*.wal; ${untyped("switch")}`, /its log cannot be read to the end/],
+    [`truncate -s 0 data/member/wal/*.wal; ${untyped("switch")}`, /its log lacks entry \d+/],
+  ]);
 });
 
 test("members of etcd with different keys stop the copy", { skip }, async () => {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROOT } from "../../support/processes.js";
+import { until } from "../../support/wait.js";
 import { commandOf, skip as lacksEtcd, Site, untyped } from "./site.js";
 
 const skip = lacksEtcd || (process.getuid?.() !== 0 && "needs root");
@@ -51,6 +52,25 @@ test("the service's user cannot lead root's work elsewhere", { skip }, async () 
   await machine.refuses(commandOf("check"), /data belongs to the user 12345, and the data to the user 0/);
   await machine.run("rm data/member; mv data/own data/member; chown 0 data");
   await machine.refuses(commandOf("check"), /the user 12345, who cannot write to .*data: EACCES/);
+});
+
+test("the service's user cannot make root keep its rights, or read a secret for it", { skip }, async () => {
+  await using site = await serviceSite();
+  const machine = site.at(0);
+  await site.prepare("Synod");
+  await site.stop();
+  await site.each(commandOf("switch"));
+  await site.start("Synod", AS_SERVICE);
+  await site.stop();
+  using bystander = machine.start("node -e 'console.log(\"ready\"); setInterval(() => {}, 1000)' server 3>>roots.log");
+  await until("root's process", () => bystander.output.includes("ready") || null);
+  await machine.run(`${AS_SERVICE} ln -s ../../roots.log data/member/x; ${commandOf("check", "etcd")}`);
+  assert.equal(await machine.run("find data ! -uid 12345"), "");
+  await machine.run("umask 077; echo $SYNOD_SECRET >roots.secret");
+  const named = { SYNOD_SECRET: "", SYNOD_SECRET_FILE: "roots.secret" };
+  await machine.refuses(commandOf("check", "etcd"), /roots.secret.* cannot be read: EACCES/, named, 128);
+  await machine.run("mv data/member.migrate/2/move.json record; ln -s ../../../record data/member.migrate/2/move.json");
+  await machine.refuses(untyped("copy", "etcd"), /ELOOP/);
 });
 
 test("check finds a file that the service's user could not read at the switch, and refuses another user", { skip }, async () => {

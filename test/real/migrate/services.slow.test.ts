@@ -202,6 +202,28 @@ test("the way back refuses a data directory that only Synod reads, until etcd's 
   await finish(one, "etcd", install(one, { variables: { ...variables, "data-dir": "data" } })("etcd"), "plain");
 });
 
+test("a script may give as flags what the service has in variables", { skip }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  const FLAGS = one.env["FLAGS"] ?? "";
+  const commandFor = install(one, { variables: partsOf(one).plain });
+  await serve(one, commandFor("Synod"), "plain");
+  await one.run(`etcdctl put a 1; ${commandOf("check", "etcd")}; ${commandOf("copy", "etcd")}`, { FLAGS });
+  await finish(one, "etcd", commandFor("etcd"), "plain");
+});
+
+test("verify compares a service that starts only after it", { skip }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  await site.start("etcd");
+  await site.prepare("Synod");
+  await site.stop();
+  await one.run(untyped("switch"));
+  const waits = "until ls data/member.migrate | grep -q lock; do sleep 0.1; done";
+  one.server = one.start(`sh -c '${waits}; exec synod server $FLAGS --max-txn-ops 5'`);
+  await one.refuses(untyped("verify"), /- txn-ops: .* 128 before, 5 after/, {}, 1);
+});
+
 /** The command sees no other process, as in a container of its own. */
 const HIDDEN = "unshare --pid --fork --mount-proc";
 const lacksNamespaces = (await runProgram("sh", ["-c", `${HIDDEN} true`])).status !== 0 && "needs the right to make namespaces";

@@ -70,11 +70,12 @@ export class Machine {
     return stdout;
   }
 
+  /** Without `expected`, `synod migrate` must exit with 1, and another program with anything but 0. */
   async refuses(commands: string, reason: RegExp, env?: Variables, expected?: number): Promise<void> {
     const { status, output } = await this.attempt(commands, env);
     assert.notEqual(status, 0, `${commands}\n${output}`);
     assert.match(output, reason);
-    assert.equal(status, expected ?? status, output);
+    assert.equal(status, expected ?? (commands.includes("synod migrate") ? 1 : status), output);
   }
 
   start(command: string): Running {

@@ -57,7 +57,7 @@ test("a majority's directories keep a write that only one of them has, and does 
   await using site = await Site.create({ size: 3 });
   const [lost, newest, behind] = [site.at(0), site.at(1), site.at(2)];
   await site.start("Synod");
-  await behind.server?.status("SIGKILL");
+  await behind.server?.status("SIGTERM"); // after a kill it may not know that it is a member, and then never answers alone
   await behind.run("cp -r data ../early");
   // A server notes a decision some time after it, so the kill may have to be tried again.
   await until("a last write that is not known as decided", async () => {
@@ -103,10 +103,40 @@ test("one directory of three becomes an etcd of one if the loss is accepted, and
   await site.start("Synod");
   await until("the removal", () => one.run("etcdctl member remove $(etcdctl member list | grep member2 | cut -d , -f 1)"));
   await one.run("etcdctl put a 1");
-  await site.stop();
+  await site.stop("SIGTERM");
   await removed.refuses(back("check", "--from ../m0/data --from ../m1/data"), /this member is a learner, or was removed/, {}, 1);
+  assert.match(await one.run(back("check", "--accept lost-quorum")), /Next, .* --accept lost-quorum /);
+  await one.refuses(untyped("copy", "etcd"), /- lost-quorum: /, {}, 1);
+  await one.run(untyped("copy", "etcd", "--accept lost-quorum"));
+  const leftOut = site.at(1);
+  leftOut.server = leftOut.start("synod server $FLAGS");
+  await until("the member that is left out", () => leftOut.run("etcdctl endpoint status"));
+  await one.refuses(untyped("switch", "etcd"), /a server still runs on member1/, {}, 1);
+  await site.stop();
   await leave([one], "--accept lost-quorum");
   assert.match(await one.run("etcdctl put b 1; etcdctl get a; etcdctl member list"), /^OK\na\n1\n[^\n]*member0[^\n]*\n$/);
+});
+
+test("after the voters have shrunk, even the directories of all members need the operator's word", { skip }, async () => {
+  await using site = await Site.create({ size: 3 });
+  const [one, last] = [site.at(0), site.at(2)];
+  site.set({ SYNOD_QUORUM: "shrinking" });
+  await site.start("Synod");
+  await last.server?.status("SIGKILL");
+  await until("two voters", async () => /^synod_voters 2$/m.test(await (await fetch(`http://${one.endpoint}/metrics`)).text()) || null);
+  await site.stop();
+  await one.refuses(back("check", "--from ../m1/data --from ../m2/data"), /- lost-quorum: not all members had a vote/, {}, 1);
+});
+
+test("a stopped Synod is not compared by settings that lack its data directory, or that it cannot have had", { skip }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  const peer = /listen-peer-urls[ =]http:..(\S+)/.exec(one.env["FLAGS"] ?? "")?.[1];
+  one.server = one.start(`synod server "my_addr:'${one.endpoint}' my_paxos:'${peer}' replica:'${peer}' data_dir:'own'"`);
+  await until("a write", () => one.run("etcdctl put a 1"));
+  await site.stop();
+  const differences = /- data-dir: \S.*own before, \S+data after\n.*- unknown-settings: /s;
+  await one.refuses(back("check", "--data-dir own"), differences, {}, 1);
 });
 
 test("undo gives up later writes, or damaged files, only if its own command accepts that", { skip }, async () => {

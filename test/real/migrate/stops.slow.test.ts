@@ -134,7 +134,7 @@ test("wrong set-ups are refused while etcd still takes writes, and a dry run lea
   await one.refuses(`${check} --data-dir other --wal-dir=`, /does not hold the log of the member/);
   await one.refuses(`${check} --data-dir ../m1/data --wal-dir ../m1/log`, /has the peer address/);
   await one.refuses(commandOf("check", "Synod", `--endpoints ${site.at(1).endpoint}`), /has the peer address/);
-  await one.refuses(`${check} --force-new-cluster`, /a cluster of its own/);
+  await one.refuses(`${check} --force-new-cluster`, /a cluster of its own/, {}, 128);
   await one.refuses(`${check} --quota-backend-bytes 100000`, /would refuse writes above/);
   await one.refuses(`${check} --max-memory-bytes 1MiB`, /memory/);
   await one.refuses(`${check} ${peerTls} --peer-cert-allowed-cn other`, /the other servers would refuse .*its certificate/);
@@ -154,7 +154,7 @@ test("a Synod with its files flat in the data directory moves to etcd", { skip }
   await site.start("Synod");
   await site.at(0).run("test -f data/synod-format; etcdctl put a 1");
   await site.at(0).refuses(`${commandOf("check", "etcd")} --quorum majority`, /etcd would not start with --quorum/);
-  await site.at(0).refuses(commandOf("check", "etcd"), /SYNOD_COMMAND_TIMEOUT/, { SYNOD_COMMAND_TIMEOUT: "soon" });
+  await site.at(0).refuses(commandOf("check", "etcd"), /SYNOD_COMMAND_TIMEOUT/, { SYNOD_COMMAND_TIMEOUT: "soon" }, 128);
   await site.at(0).refuses(commandOf("check", "etcd", "--etcdutl synod"), /may be Synod under that name/);
   assert.match(await site.move("etcd", "SIGTERM"), /^Identical: 1 key /);
   assert.equal(await site.at(0).run("ls data"), "member\nmember.migrate\n");
