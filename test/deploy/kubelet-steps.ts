@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
+import { isAtLeast } from "../support/etcd.js";
 import { ROOT, SYNOD } from "../support/processes.js";
 import { chartSteps } from "./chart-steps.js";
 import { IMAGE } from "./image.js";
@@ -29,8 +30,9 @@ export async function kubeletSteps(archive: string): Promise<void> {
 
 /** A running Kubernetes moves from etcd to Synod, and back. */
 export async function kubeadmSteps(archive: string): Promise<void> {
-  await step("the image for root", () => loadImages(archive));
   const onEtcd = { local: { imageTag: /\d\S+/.exec(await run("etcd --version"))?.[0] ?? "" } };
+  assert.ok(isAtLeast(onEtcd.local.imageTag, "3.5.11"), "kubeadm probes /readyz: put etcd 3.5.11 or later first on the PATH");
+  await step("the image for root", () => loadImages(archive));
   const etcdImage = await importProgram("etcd", onEtcd.local.imageTag);
   await step("kubeadm init on etcd", () => init(onEtcd, etcdImage));
   await step("move to Synod", async () => {
@@ -69,8 +71,7 @@ async function move(to: "synod" | "etcd", image: string, flags: readonly string[
   const [container] = manifest.spec.containers;
   container.image = image;
   container.command = [...container.command.filter((word: string) => !word.startsWith("--peer-cert-allowed-cn")), ...flags];
-  // The names of the peers leave with Synod, and etcd 3.4 has only etcdctl.
-  const back = to === "etcd" ? ["--accept=peer-names", ...(image.includes(":3.4.") ? ["--etcdutl=etcdctl"] : [])] : [];
+  const back = to === "etcd" ? ["--accept=peer-names"] : []; // the names of the peers leave with Synod
   const migrate = (name: string): Promise<string> =>
     output([SYNOD, "migrate", name, `--to=${to}`, ...back, ...TLS.split(" "), "--", ...container.command.slice(1)], {
       env: { SYNOD_SECRET: "" },

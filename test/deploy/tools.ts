@@ -20,7 +20,7 @@ const SOURCES = {
   "/usr/lib/cni/bridge": "Debian: containernetworking-plugins",
   ip: "Debian: iproute2",
   iptables: "Debian: iptables",
-  etcd: "Debian: etcd-server",
+  etcd: "scripts/build-etcd.sh",
   etcdctl: "Debian: etcd-client",
   promtool: "Debian: prometheus",
   "systemd-analyze": "Debian: systemd",
