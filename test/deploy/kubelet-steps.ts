@@ -70,7 +70,8 @@ async function move(to: "synod" | "etcd", image: string, flags: readonly string[
   const manifest = parse(readFileSync(MANIFEST, "utf8"));
   const [container] = manifest.spec.containers;
   container.image = image;
-  container.command = [...container.command.filter((word: string) => !word.startsWith("--peer-cert-allowed-cn")), ...flags];
+  const dropped = to === "etcd" ? /^--(peer-cert-allowed-cn|experimental-)/ : /^--peer-cert-allowed-cn/;
+  container.command = [...container.command.filter((word: string) => !dropped.test(word)), ...flags];
   const back = to === "etcd" ? ["--accept=peer-names"] : []; // the names of the peers leave with Synod
   const migrate = (name: string): Promise<string> =>
     output([SYNOD, "migrate", name, `--to=${to}`, ...back, ...TLS.split(" "), "--", ...container.command.slice(1)], {
