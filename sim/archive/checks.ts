@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { CliError } from "#client";
 import { UNKNOWN_TTL_SECONDS } from "../../src/archive/format/part.js";
-import { completeMsOf } from "../../src/archive/read/age.js";
+import { completeMsOf, readLastHeaders } from "../../src/archive/read/age.js";
 import { nextExpiry } from "../../src/archive/read/expiry.js";
 import { snapshotOf } from "../../src/archive/read/extract.js";
 import { resolvePoint, type Wanted } from "../../src/archive/read/point.js";
@@ -73,7 +73,7 @@ export async function checkKept(stage: Stage): Promise<void> {
 export async function checkList(stage: Stage): Promise<void> {
   const { world, keepMs, isKeepStored } = stage;
   const archive = await readArchive(stage);
-  const completeMs = await completeMsOf(archive);
+  const completeMs = completeMsOf(archive, await readLastHeaders(archive));
   if (completeMs !== undefined) {
     stage.checkRestorable(completeMs, "the age in list");
   }

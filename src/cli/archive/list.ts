@@ -1,7 +1,7 @@
 /** `synod archive list`. Monitoring reads its exit status. */
 import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#client";
 import { type Catalog, newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
-import { completeMsOf, lastHeaderOf } from "../../archive/read/age.js";
+import { completeMsOf, readLastHeaders } from "../../archive/read/age.js";
 import { repeatedTimes } from "../../archive/read/clock.js";
 import { formatKeep, keptTimelines, nextExpiry } from "../../archive/read/expiry.js";
 import { describeCause, isoTime } from "../../archive/read/point.js";
@@ -18,14 +18,15 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
   const { timelines, foreign } = archive.catalog;
   const newest = newestTimeline(archive.catalog)?.spans.at(-1);
   const nowMs = Date.now();
-  const lastMs = await completeMsOf(archive);
+  const headers = await readLastHeaders(archive);
+  const lastMs = completeMsOf(archive, headers);
   const ageMs = lastMs && Math.abs(nowMs - lastMs);
   const isAhead = (lastMs ?? 0) > nowMs;
   const isStale = ageMs === undefined || ageMs > staleAfterMs;
   const spans = timelines.flatMap((timeline) => timeline.spans);
   const asOf = ageMs === undefined ? "" : `, as of ${formatDuration(ageMs)} ${isAhead ? "from now" : "ago"}`;
   const age = newest && `The newest revision is ${newest.last}${asOf}.`;
-  const causes = await Promise.all(timelines.map(async (timeline) => (await lastHeaderOf(archive, timeline))?.cause));
+  const causes = timelines.map((timeline) => headers.get(timeline)?.cause);
   const beginnings = timelines.flatMap((timeline, at) => (timeline.number > 1 ? describeCause(timeline, causes[at]) : []));
   const table = (): string => renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd();
   const result = {
