@@ -118,6 +118,11 @@ export async function checkNoneServes({ connection }: Task, { clusterId, peers }
   }
 }
 
+/** The flags with which a printed command reaches the old server. */
+export function connectionFlags(member: Member): string {
+  return flagsAgain(settingLookup(flagsFor(member, member.old), process.env));
+}
+
 export function liftCommand({ member }: Task): string {
-  return `${asTyped("synod fence --lift")}${flagsAgain(settingLookup(flagsFor(member, member.old), process.env))}`;
+  return `${asTyped("synod fence --lift")}${connectionFlags(member)}`;
 }

@@ -17,7 +17,7 @@ import {
   warn,
 } from "#client";
 import { toCliError } from "../failures.js";
-import { liftCommand, readRoster, takenAddress } from "./cluster.js";
+import { connectionFlags, liftCommand, readRoster, takenAddress } from "./cluster.js";
 import { checkDifferences, probeServer } from "./comparing.js";
 import { convert, describe, keepCopy, type Source } from "./convert.js";
 import { refuseUnaccepted } from "./differences.js";
@@ -118,7 +118,7 @@ async function copyRunning(task: Task): Promise<readonly string[]> {
   }
   const record = { to: to.name, checked, plan: planOf(member, task.accepted) };
   move.save(record);
-  const revision = await raiseFence(caller);
+  const revision = await raiseFence(caller, connectionFlags(member));
   note(`Fenced at revision ${revision}: ${from.name} refuses writes. To give up: ${liftCommand(task)}`);
   const { raftAppliedIndex: fencedAt } = await caller.read(Maintenance.status, {});
   const { own, made, differences } = await convert(task, source, move.folder);
@@ -219,7 +219,7 @@ async function openSource({ member, connection, from }: Task): Promise<Source> {
 
 /** The quick checks. */
 async function checkMember({ member, connection, from, to }: Task, { caller, roster }: Source): Promise<StartCheck> {
-  await checkNoOtherAlarm(caller);
+  await checkNoOtherAlarm(caller, connectionFlags(member));
   await from.checkFiles(member, roster);
   const start = await to.checkStart(member, roster);
   const warning = await fenceWarning(caller);

@@ -78,7 +78,7 @@ test("an alarm, a missing login and a history beyond Synod's limits stop a move"
   await site.stop();
   one.server = one.start("etcd $FLAGS --quota-backend-bytes 1000000");
   await until("the alarm", () => one.run("etcdctl put a 1 || etcdctl alarm list | grep NOSPACE"));
-  await one.refuses(check, /has the alarm NOSPACE/, {}, 4);
+  await one.refuses(check, /has the alarm NOSPACE\ntry: synod alarm disarm --endpoints=\S+/, {}, 4);
 });
 
 test("the way back names its tool and its etcd, and refuses what they would not take", { skip }, async () => {
