@@ -1,6 +1,6 @@
 /**
- * Starts embedded servers in two steps. First each gets its ports and opens its disk, which settles its address; then all start with the
- * list of these addresses. A start that fails must never leave a port, a lock or a timer behind.
+ * Starts embedded servers in steps. Each opens its disk, which may settle its address; each gets the ports that it still lacks; then all
+ * start with the list of these addresses. A start that fails must never leave a port, a lock or a timer behind.
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
@@ -13,21 +13,21 @@ import { createLogger } from "../main/logger.js";
 import { Credentials } from "../main/tls/credentials.js";
 import { provideSelfSigned } from "../main/tls/self-signed.js";
 import type { ServerConfig } from "../server/config.js";
+import { newestConfiguration } from "../server/lifecycle/directory-checks.js";
 import { SILENT_LOGGER } from "../server/logger.js";
-import { configOf } from "./options.js";
+import { addressesOf, configOf } from "./options.js";
 import { checkTimersRun } from "./real-timers.js";
 import type { EmbeddedServer, ServerOptions } from "./types.js";
 
 const HOST = "127.0.0.1";
 
+/** Two free ports, which are held so that the system gives them to nobody else until the server listens. */
+type Ports = { readonly myAddr: string; readonly myPaxos: string; readonly releasePorts: () => void };
+
+type Opened = { readonly options: ServerOptions; readonly disk: Disk };
+
 /** A server before its start. */
-type Prepared = {
-  readonly options: ServerOptions;
-  readonly myAddr: string;
-  readonly myPaxos: string;
-  readonly disk: Disk;
-  readonly releasePorts: () => void;
-};
+type Prepared = Opened & Ports;
 
 /** The steps that undo a start so far, by the thing that each of them frees. */
 type Undo = Map<object, () => unknown>;
@@ -37,7 +37,11 @@ export async function launch(all: readonly ServerOptions[]): Promise<readonly Em
   await checkTimersRun();
   const undo: Undo = new Map();
   try {
-    const prepared = await allOf(all.map((options) => prepare(options, undo)));
+    const named = all.flatMap(addressesOf);
+    const opened = await allOf(all.map((options) => open(options, named, undo)));
+    const members = opened.flatMap(({ disk }) => newestConfiguration(disk.storage.durable)?.roster ?? []);
+    const needed = [...named, ...members.map(({ address }) => address), ...opened.flatMap(({ disk }) => disk.owner ?? [])];
+    const prepared = await allOf(opened.map((one) => prepare(one, needed, undo)));
     const replica = prepared.map(({ myPaxos }) => myPaxos);
     return await allOf(prepared.map((one) => start(one, replica, undo)));
   } catch (error) {
@@ -51,26 +55,47 @@ export async function stopAll(servers: readonly EmbeddedServer[]): Promise<void>
   await allOf(servers.map((server) => server.stop()));
 }
 
-async function prepare(options: ServerOptions, undo: Undo): Promise<Prepared> {
-  const client = await reservePort(undo);
-  const paxos = await reservePort(undo);
-  const draft = configOf(options, { myAddr: client.address, myPaxos: paxos.address, replica: [options.myPaxos ?? paxos.address] });
+async function open(options: ServerOptions, needed: readonly string[], undo: Undo): Promise<Opened> {
+  const { myAddr, myPaxos, releasePorts } = await reservePorts(needed, undo);
+  releasePorts(); // they only complete the settings
+  const draft = configOf(options, { myAddr, myPaxos, replica: [options.myPaxos ?? myPaxos] });
   const disk = await openDisk(draft, options.inMemory === true ? new MemoryFileSystem() : new NodeFileSystem());
   undo.set(disk, () => disk.storage.close());
+  return { options, disk };
+}
+
+async function prepare({ options, disk }: Opened, needed: readonly string[], undo: Undo): Promise<Prepared> {
+  const ports = await reservePorts(needed, undo);
+  return { options, disk, ...ports, myPaxos: options.myPaxos ?? disk.owner ?? ports.myPaxos };
+}
+
+async function reservePorts(needed: readonly string[], undo: Undo): Promise<Ports> {
+  const client = await reservePort(needed, undo);
+  const paxos = await reservePort(needed, undo);
   const releasePorts = (): void => {
     client.release();
     paxos.release();
   };
-  return { options, myAddr: client.address, myPaxos: options.myPaxos ?? disk.owner ?? paxos.address, disk, releasePorts };
+  return { myAddr: client.address, myPaxos: paxos.address, releasePorts };
 }
 
-/** Holds a free port until the server listens on it, so that the system gives it to nobody else meanwhile. */
-async function reservePort(undo: Undo): Promise<{ readonly address: string; readonly release: () => void }> {
-  const holder = createServer((socket) => socket.destroy());
-  const release = (): void => void holder.close();
-  undo.set(holder, release);
-  await once(holder.listen({ host: HOST, port: 0, exclusive: true }), "listening");
-  return { address: `${HOST}:${(holder.address() as AddressInfo).port}`, release };
+/** Skips the ports of the addresses in `needed`, which the system offers as long as nobody listens there. */
+async function reservePort(needed: readonly string[], undo: Undo): Promise<{ readonly address: string; readonly release: () => void }> {
+  const skipped: (() => void)[] = []; // held, so that each is offered once
+  for (;;) {
+    const holder = createServer((socket) => socket.destroy());
+    const release = (): void => void holder.close();
+    undo.set(holder, release);
+    await once(holder.listen({ host: HOST, port: 0, exclusive: true }), "listening");
+    const { port } = holder.address() as AddressInfo;
+    if (!needed.some((address) => address.includes(`:${port}`))) {
+      for (const releaseSkipped of skipped) {
+        releaseSkipped();
+      }
+      return { address: `${HOST}:${port}`, release };
+    }
+    skipped.push(release);
+  }
 }
 
 async function start(prepared: Prepared, replica: readonly string[], undo: Undo): Promise<EmbeddedServer> {

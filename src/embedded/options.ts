@@ -86,6 +86,11 @@ export function optionsOfEach(count: number, options: ServerOptions): readonly S
   return Array.from({ length: count }, (_, i) => (isPath ? { ...options, dataDir: join(dataDir, `server-${i + 1}`) } : options));
 }
 
+/** Every address that the options may name. They are not checked yet. */
+export function addressesOf(options: ServerOptions): readonly string[] {
+  return OF_ONE_SERVER.flatMap((name) => options[name]).filter((value) => typeof value === "string");
+}
+
 function layerOf(options: Readonly<Record<string, unknown>>): RawSettings {
   const layer = new Map<string, readonly RawValue[]>();
   for (const [name, given] of Object.entries(options)) {
