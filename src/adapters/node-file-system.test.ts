@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { MAPPED_BYTES } from "../base/native.js";
 import { DISK_TMPDIR } from "../base/testing/run-settings.js";
 import { slot } from "../paxos/terms/ids.js";
 import { openStorage, type Storage } from "../storage/storage.js";
@@ -47,6 +48,17 @@ function quickPace(): FlushPace {
 
 fileSystemConformance("node", async () => ({ fileSystem: new NodeFileSystem(), directory: place() }));
 fileSystemConformance("node on a quick disk", async () => ({ fileSystem: new NodeFileSystem(quickPace()), directory: place() }));
+
+test("a read of a whole segment gets a block that the allocator returns to the system", async () => {
+  const path = place();
+  const content = Buffer.alloc(16 * 1024 * 1024, "segment");
+  writeFileSync(path, content);
+  const file = await new NodeFileSystem().open(path, { mode: "read", durable: false });
+  const [whole, small] = [await file.read(0, content.length), await file.read(0, 8192)];
+  await file.close();
+  assert.ok(content.equals(whole));
+  assert.deepEqual([whole.buffer.byteLength, small.buffer.byteLength], [MAPPED_BYTES, 8192]);
+});
 
 test("reads that may block give the same bytes, and let the event loop turn", async () => {
   const path = place();

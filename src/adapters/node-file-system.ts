@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import * as fsPromises from "node:fs/promises";
 import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
-import { uncleared } from "../base/native.js";
+import { returnable } from "../base/native.js";
 import type { DirectoryLock, File, FileSystem, OpenOptions } from "../ports/file.js";
 import { FlushPace } from "./flush-pace.js";
 import { lockDirectory } from "./node-directory-lock.js";
@@ -113,7 +113,7 @@ class NodeFile implements File {
     });
   }
 
-  async read(position: number, length: number, room: Uint8Array = uncleared(length)): Promise<Uint8Array> {
+  async read(position: number, length: number, room: Uint8Array = returnable(length)): Promise<Uint8Array> {
     let filled = 0;
     while (filled < length) {
       const count = await this.readSome(room.subarray(filled, length), position + filled);

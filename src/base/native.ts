@@ -28,6 +28,14 @@ export function uncleared(length: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
 }
 
+/** From this size on, glibc maps a block by itself, and so returns it to the system when it is freed; smaller blocks stay with the process. */
+export const MAPPED_BYTES = 32 * 1024 * 1024;
+
+/** Like `uncleared`, but a large array goes back to the system when it is collected. It is the start of a block whose rest takes no memory. */
+export function returnable(length: number): Uint8Array {
+  return length < MAPPED_BYTES / 4 ? uncleared(length) : uncleared(Math.max(length, MAPPED_BYTES)).subarray(0, length);
+}
+
 /**
  * Makes an array of `length` arbitrary bytes that another thread has written: the first write to new memory costs several times as much as
  * a later one. `done` is never called without Node.

@@ -4,7 +4,7 @@
  * state: nothing here may influence a reply.
  */
 import { assert } from "../../base/assert.js";
-import { touchElsewhere, uncleared } from "../../base/native.js";
+import { MAPPED_BYTES, touchElsewhere, uncleared } from "../../base/native.js";
 
 /** A page. Its records are found through their owners, or by walking it from the start. */
 export type Page = {
@@ -23,11 +23,8 @@ export const PAGE_BYTES = 1 << 20;
 export const OWN_PAGE_BYTES = PAGE_BYTES / 4;
 /** The first page of a slab: a small store needs no more. */
 export const FIRST_PAGE_BYTES = PAGE_BYTES / 16;
-/**
- * The pages of a slab that holds this much already. From this size on, glibc maps a block by itself, and so returns it to the system when
- * it is freed; smaller blocks stay with the process.
- */
-export const LARGE_PAGE_BYTES = 32 * PAGE_BYTES;
+/** The pages of a slab that holds this much already. They go back to the system when they are freed. */
+export const LARGE_PAGE_BYTES = MAPPED_BYTES;
 /** The largest share of a server's memory that one page takes. */
 const PAGE_SHARE_MAX = 1 / 64;
 /** Empty pages kept for reuse; more go back to the runtime. */
