@@ -67,17 +67,22 @@ const ONLY_USED_BUILTINS = {
 };
 
 /**
- * esbuild would load all that `#client` exports as soon as one name is needed, which doubles the code of `synod/client`. This plugin gives
- * each importer a copy that has only the exports which it names.
+ * esbuild would load all that `#client` or `#ctl` exports as soon as one name is needed, which doubles the code of `synod/client`. This
+ * plugin gives each importer a copy that has only the exports which it names.
  */
 const ONLY_USED_CLIENT = {
   name: "only-used-client",
   setup(plugin) {
-    const entry = join(root, "packages/client/src/internal.ts");
+    const { imports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
     const namesIn = (statement) => statement.match(/\w+(?=,|\s+\}| as )/g) ?? [];
-    plugin.onResolve({ filter: /^#client$/ }, ({ importer }) => ({ path: relative(root, importer), namespace: "client" }));
-    plugin.onLoad({ filter: /./, namespace: "client" }, ({ path }) => {
-      const used = (readFileSync(join(root, path), "utf8").match(/\{[^{}]*\} from "#client"/g) ?? []).flatMap(namesIn);
+    plugin.onResolve({ filter: /^#(client|ctl)$/ }, ({ path, importer }) => ({
+      path: relative(root, importer),
+      namespace: "client",
+      suffix: path,
+    }));
+    plugin.onLoad({ filter: /./, namespace: "client" }, ({ path, suffix }) => {
+      const entry = join(root, imports[suffix].module);
+      const used = (readFileSync(join(root, path), "utf8").match(/\{[^{}]*\} from "#\w+"/g) ?? []).flatMap(namesIn);
       const statements = readFileSync(entry, "utf8").match(/^export [^;]*;/gm);
       const contents = statements.filter((statement) => namesIn(statement).some((name) => used.includes(name))).join("\n");
       return { contents, loader: "ts", resolveDir: dirname(entry) };

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { CliError, explainRequest, type Source, StoreError } from "#client";
+import { StoreError } from "#client";
+import { CliError, explainRequest, type Source } from "#ctl";
 import { BucketFailure } from "../../src/archive/bucket/failure.js";
 import { HEAD } from "../../src/archive/format/names.js";
 import { SimCluster } from "./cluster.js";

@@ -1,6 +1,6 @@
 /** Asks the user before a step that is hard to undo. */
 import { createInterface } from "node:readline/promises";
-import { CliError, EXIT, type Flags, isSet } from "#client";
+import { CliError, EXIT, type Flags, isSet } from "#ctl";
 
 /** The question is `Type "WORD" to PURPOSE`. `otherwise` is the error for any other answer. */
 type Question = { readonly word: string; readonly purpose: string; readonly otherwise: string };

@@ -1,5 +1,6 @@
 /** Words failures for users of `synod`, with remedies that only Synod has. It must never suggest `synod recover`. */
-import { badArgument, CliError, EXIT, explainRequest, HINTS, type Hints, messageOf, StoreError, type StoreErrorCode } from "#client";
+import { messageOf, StoreError, type StoreErrorCode } from "#client";
+import { badArgument, CliError, EXIT, explainRequest, HINTS, type Hints } from "#ctl";
 import { SettingError } from "../settings/raw-settings.js";
 
 const SYNOD_HINTS: Hints = {

@@ -4,7 +4,8 @@
  */
 import { once } from "node:events";
 import { createConnection } from "node:net";
-import { Caller, type CallerOptions, Cluster, dialled, type Given } from "#client";
+import { Caller, type CallerOptions, Cluster, dialled } from "#client";
+import type { Given } from "#ctl";
 
 /** The data directory of `synod up`. */
 export const DEFAULT_DATA_DIR = "./synod-data";

@@ -1,5 +1,5 @@
 /** The entry of the command `synod`. It must import nothing heavy, so that `synod get` starts fast. */
-import { COMMANDS, runProgram } from "#client";
+import { COMMANDS, runProgram } from "#ctl";
 import { keepThreadPoolAwake } from "../adapters/thread-pool.js";
 import { STORE_PROGRAM } from "./store-program.js";
 

@@ -2,7 +2,7 @@
  * The commands of `synod`: its own, and those that it shares with `synodctl`.
  * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
-import { badArgument, COMMANDS, CONNECTION_FLAGS, type Command, type Group, type Program, type Terms } from "#client";
+import { badArgument, COMMANDS, CONNECTION_FLAGS, type Command, type Group, type Program, type Terms } from "#ctl";
 import { flagOf, SETTINGS, type Setting, settingsBySubject } from "../settings/settings.js";
 import { ETCD_FLAGS, spellingsOf } from "../settings/sources/etcd/flags.js";
 import { archive } from "./archive/group.js";

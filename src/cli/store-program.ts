@@ -1,5 +1,5 @@
 /** `synod` with only the commands that read and write keys. Scripts call them in loops, so it must never import the other commands. */
-import { COMMANDS, CONNECTION_FLAGS, type Program } from "#client";
+import { COMMANDS, CONNECTION_FLAGS, type Program } from "#ctl";
 import { readVersion } from "../main/package.js";
 import { clientOptions } from "./client-options.js";
 import { explain } from "./failures.js";

@@ -1,5 +1,6 @@
 /** What `SynodClient` needs for the Admin service. It is loaded on use, because it brings the protobuf library. */
-import { type CallerOptions, CliError, StoreError } from "#client";
+import { type CallerOptions, StoreError } from "#client";
+import { CliError } from "#ctl";
 import { Admin } from "../gen/admin_pb.js";
 import { operatorSecret } from "../settings/operator-secret.js";
 import { AdminClient, methodOf } from "./admin-client.js";

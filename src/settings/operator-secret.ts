@@ -1,6 +1,6 @@
 /** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never silently use a file that others can read. */
 
-import { badArgument, badInput, type Environment, type Flags, readPath, reasonOf, textFlag, variable, warn } from "#client";
+import { badArgument, badInput, type Environment, type Flags, readPath, reasonOf, textFlag, variable, warn } from "#ctl";
 import { parseSecrets } from "../grpc/tls/secret.js";
 import { isOpenToOthers, opennessText, readSecretText, SECRET_VARIABLE, usualSecretFile } from "./secret-file.js";
 

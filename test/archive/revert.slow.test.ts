@@ -5,7 +5,8 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { batchesOf, bytesOf, Caller, KV, Lease, type Method, prefixSpan, readPages, StoreError, textOf } from "#client";
+import { Caller, KV, Lease, type Method, prefixSpan, readPages, StoreError } from "#client";
+import { batchesOf, bytesOf, textOf } from "#ctl";
 import { openBucket } from "../../src/archive/bucket/open.js";
 import { readCatalog } from "../../src/archive/format/catalog.js";
 import { resolvePoint } from "../../src/archive/read/point.js";

@@ -4,7 +4,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { Caller, etcdCluster, serveMetrics } from "#client";
+import { Caller } from "#client";
+import { etcdCluster, serveMetrics } from "#ctl";
 import { NodeClock } from "../../src/adapters/node-clock.js";
 import { NodeRandom } from "../../src/adapters/node-random.js";
 import { BucketFailure } from "../../src/archive/bucket/failure.js";

@@ -123,7 +123,7 @@ test("the synchronous layers know no Promise", () => {
   assert.deepEqual(found, []);
 });
 
-test("src/ enters the client package by #client, and `synod/client` by its public entry", () => {
+test("src/ enters the client package by #client and #ctl, and `synod/client` by its public entry", () => {
   const found = production.filter(({ path, tree }) => path.startsWith("src/") && /packages\/client\/src\/(?!index\.js)/.test(tree.text));
   assert.deepEqual(
     found.map(({ path }) => path),

@@ -5,7 +5,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { badArgument, decodeText, type Environment, homeDirectory, reasonOf } from "#client";
+import { badArgument, decodeText, type Environment, homeDirectory, reasonOf } from "#ctl";
 import type { ProxySettings } from "./proxy.js";
 
 export type Keys = { readonly kind: "keys"; readonly accessKeyId: string; readonly secretAccessKey: string; readonly sessionToken: string };

@@ -1,5 +1,5 @@
 /** What every kind of bucket provides. */
-import type { Environment } from "#client";
+import type { Environment } from "#ctl";
 
 export type StoredObject = { readonly name: string; readonly size: number };
 

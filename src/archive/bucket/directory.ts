@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { readdir, readFile, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { reasonOf } from "#client";
+import { reasonOf } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import type { Bucket, Receipt, StoredObject } from "./bucket.js";
 import { forEachEntry, ifMissing, walkFiles } from "./directory-walk.js";

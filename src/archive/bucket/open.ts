@@ -1,6 +1,6 @@
 /** Where an archive's objects are kept: a directory or S3. */
 import { fileURLToPath } from "node:url";
-import { badArgument } from "#client";
+import { badArgument } from "#ctl";
 import type { Bucket, BucketOptions } from "./bucket.js";
 import { DirectoryBucket } from "./directory.js";
 

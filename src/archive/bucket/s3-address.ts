@@ -1,5 +1,5 @@
 /** Where a bucket is. AWS's library knows the hosts of AWS. At another endpoint only the addressing style counts, not AWS's rules for names. */
-import { badArgument } from "#client";
+import { badArgument } from "#ctl";
 import type { AwsSettings } from "./aws-settings.js";
 import { AwsClient } from "./libraries.js";
 

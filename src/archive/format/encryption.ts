@@ -4,7 +4,8 @@
  */
 import { readFile } from "node:fs/promises";
 import { setImmediate } from "node:timers/promises";
-import { badArgument, CliError, decodeText, EXIT, messageOf, reasonOf } from "#client";
+import { messageOf } from "#client";
+import { badArgument, CliError, decodeText, EXIT, reasonOf } from "#ctl";
 
 /** Gives an age file. */
 export type Encrypt = (bytes: Uint8Array) => Promise<Uint8Array>;

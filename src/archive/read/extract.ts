@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { access, constants, link, lstat, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { badArgument, CliError, EXIT, reasonOf } from "#client";
+import { badArgument, CliError, EXIT, reasonOf } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { exportStore } from "../../etcd-file/export.js";
 import type { KvStore } from "../../kv/kv-store.js";

@@ -2,19 +2,8 @@
  * The archiver: one recording after another, until it is stopped. It remembers nothing that matters, since each recording finds its start
  * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
-import {
-  badArgument,
-  CliError,
-  Compacted,
-  EXIT,
-  explainRequest,
-  hasCode,
-  insist,
-  messageOf,
-  type Source,
-  type SourceCluster,
-  StoreError,
-} from "#client";
+import { hasCode, insist, messageOf, StoreError } from "#client";
+import { badArgument, CliError, Compacted, EXIT, explainRequest, type Source, type SourceCluster } from "#ctl";
 import type { LeaseId } from "../../kv/model.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";

@@ -1,6 +1,7 @@
 /** Copies a snapshot into the archive piece by piece, so that it is never whole in memory, nor in the clear on a disk. */
 import { createHash } from "node:crypto";
-import { CliError, EXIT, type Source, StoreError } from "#client";
+import { StoreError } from "#client";
+import { CliError, EXIT, type Source } from "#ctl";
 import { isBolt } from "../../etcd-file/bolt-reader.js";
 import { type Extent, pieceName } from "../format/names.js";
 import { hasAuth, type ManifestHeader } from "../format/object.js";

@@ -1,5 +1,5 @@
 /** Knows the base on which a recording's log rests: takes new ones, and trusts none that it has not read back. */
-import type { Source } from "#client";
+import type { Source } from "#ctl";
 import { formatBytes } from "../../base/quantities.js";
 import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";

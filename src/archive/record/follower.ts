@@ -2,7 +2,8 @@
  * One unbroken watch at one server, and the reads beside it that tell times and users. The log gets nothing before the watch has shown
  * that the cluster has the timeline's history.
  */
-import { Compacted, hasCode, type RevisionEvents, type Source, UnbrokenWatch, waitFor } from "#client";
+import { hasCode, waitFor } from "#client";
+import { Compacted, type RevisionEvents, type Source, UnbrokenWatch } from "#ctl";
 import { parseTimeline } from "../format/names.js";
 import { hasAuth, type Link } from "../format/object.js";
 import { frameEvents, nextDigest } from "../format/part.js";

@@ -1,5 +1,5 @@
 /** The archiver's metrics, in the text format of Prometheus. */
-import { metricsPage } from "#client";
+import { metricsPage } from "#ctl";
 import type { RunStatus } from "./status.js";
 
 /** The page for one scrape. */

@@ -1,5 +1,6 @@
 /** Asks a server for its revision and the version of its users, and notes when. */
-import { type Position, type Source, StoreError } from "#client";
+import { StoreError } from "#client";
+import type { Position, Source } from "#ctl";
 import { UNKNOWN_USERS, type UsersMark } from "../format/object.js";
 import type { ArchiveClock, Moment } from "./clock.js";
 

@@ -1,6 +1,6 @@
 /** All that rests on one watch: runs the jobs that `nextStep` asks for, which write parts, bases and the head. */
 
-import type { Source } from "#client";
+import type { Source } from "#ctl";
 import type { Manifests } from "../format/bases.js";
 import { listTimelines, readBases, readTail } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";

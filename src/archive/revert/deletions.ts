@@ -2,7 +2,8 @@
  * Watches for deletions while a revert is planned and written. A key that was created and deleted again compares like one that was never
  * touched, so no guard of a transaction can notice it.
  */
-import { type Caller, CliError, EVENT_TYPE, EXIT, messageOf, type Span, textOf, Watches, within } from "#client";
+import { type Caller, EVENT_TYPE, messageOf, type Span, Watches, within } from "#client";
+import { CliError, EXIT, textOf } from "#ctl";
 
 /** A watch that stays behind an answered write for this long is taken for lost. */
 const BEHIND_MS_MAX = 60_000;

@@ -2,7 +2,8 @@
  * Finds out whether an archived state is of the running cluster's own past. The cluster's id does not tell: etcd derives it from its flags,
  * so a twin or a cluster that was set up anew has the same.
  */
-import { type Caller, hasCode, type KeyValue, readPages, type Span, textOf } from "#client";
+import { type Caller, hasCode, type KeyValue, readPages, type Span } from "#client";
+import { textOf } from "#ctl";
 import type { Pair } from "../../kv/model.js";
 import { currentPairs, type Earlier, isSame, keysOf } from "./plan.js";
 

@@ -1,5 +1,6 @@
 /** Compares the keys of a running cluster with an earlier state, and lists the writes that bring that state back. It writes nothing. */
-import { type Caller, hasCode, type KeyValue, Lease, readPages, type Span, textOf } from "#client";
+import { type Caller, hasCode, type KeyValue, Lease, readPages, type Span } from "#client";
+import { textOf } from "#ctl";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { Pair } from "../../kv/model.js";
 

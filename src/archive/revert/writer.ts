@@ -1,5 +1,6 @@
 /** Writes the steps of a revert in batches, each key guarded by the revision that the plan saw. It must never undo a write that came later. */
-import { batchesOf, bytesOf, type Caller, hasCode, insist, isPassing, KV, keepAlive, writtenAt } from "#client";
+import { type Caller, hasCode, insist, isPassing, KV, keepAlive, writtenAt } from "#client";
+import { batchesOf, bytesOf } from "#ctl";
 import type { Deletions } from "./deletions.js";
 import { type Earlier, isSame, type Step } from "./plan.js";
 

@@ -12,7 +12,7 @@ import {
   printable,
   textFlag,
   textOf,
-} from "#client";
+} from "#ctl";
 import { type Change, changesOf } from "../../archive/read/changes.js";
 import { isoTime, timelinesNamed } from "../../archive/read/point.js";
 import { BrokenLog } from "../../archive/read/replay.js";

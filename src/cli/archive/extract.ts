@@ -1,6 +1,6 @@
 /** `synod archive extract`. */
 import { resolve } from "node:path";
-import { CliError, clearProgress, EXIT, type Flags, interruption, isSet, note, pipeFor, progressLine, show, textFlag } from "#client";
+import { CliError, clearProgress, EXIT, type Flags, interruption, isSet, note, pipeFor, progressLine, show, textFlag } from "#ctl";
 import { UNKNOWN_TTL_SECONDS } from "../../archive/format/part.js";
 import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/read/extract.js";
 import { describePoint, isoTime } from "../../archive/read/point.js";

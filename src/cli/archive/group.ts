@@ -1,5 +1,5 @@
 /** The commands of `synod archive`. Every start of `synod` loads these tables, so they import their code only when they run. */
-import type { Group } from "#client";
+import type { Group } from "#ctl";
 import { READ_COMMANDS } from "./read-commands.js";
 import { RECORD_COMMANDS } from "./record-commands.js";
 import { revert } from "./revert-command.js";

@@ -1,5 +1,5 @@
 /** `synod archive list`. Monitoring reads its exit status. */
-import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#client";
+import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#ctl";
 import { type Catalog, newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
 import { completeMsOf, readLastHeaders } from "../../archive/read/age.js";
 import { repeatedTimes } from "../../archive/read/clock.js";

@@ -1,5 +1,5 @@
 /** Opens an archive for a command that reads it, as its flags say. */
-import { clearProgress, type Flags, progressLine, textFlag, warn } from "#client";
+import { clearProgress, type Flags, progressLine, textFlag, warn } from "#ctl";
 import { openBucket } from "../../archive/bucket/open.js";
 import { decryptWith } from "../../archive/format/encryption.js";
 import { SKEW_MS_MAX } from "../../archive/read/clock.js";

@@ -1,5 +1,5 @@
 /** Reads the flags that the commands of `synod archive` share. A wrong value throws a `CliError` with status 128. */
-import { badArgument, camelCase, type Flags, numberFlag, textFlag } from "#client";
+import { badArgument, camelCase, type Flags, numberFlag, textFlag } from "#ctl";
 import { parseSpan, parseTime } from "./times.js";
 
 /** Milliseconds since 1970 of the flag `--name`, if it was given. */

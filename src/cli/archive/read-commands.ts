@@ -1,5 +1,5 @@
 /** The commands that only read an archive. */
-import type { Command } from "#client";
+import type { Command } from "#ctl";
 import { IDENTITY_FLAG, POINT_FLAGS, TIME_HELP, TIMELINE_FLAG, URL_ARG } from "./terms.js";
 
 const FORMATS = ["simple", "json"];

@@ -1,5 +1,5 @@
 /** The commands that write an archive. */
-import type { Command } from "#client";
+import type { Command } from "#ctl";
 import { URL_ARG } from "./terms.js";
 
 const run: Command = {

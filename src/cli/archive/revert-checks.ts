@@ -1,5 +1,5 @@
 /** Refuses a revert that is probably not what its user means. Each check throws a `CliError` with status 128. */
-import { badArgument, type Flags, isSet } from "#client";
+import { badArgument, type Flags, isSet } from "#ctl";
 import { namesCluster } from "../../archive/format/names.js";
 import type { Point } from "../../archive/read/point.js";
 import { formatDuration } from "../../base/quantities.js";

@@ -1,5 +1,5 @@
 /** The command that writes an earlier state of an archive into a running cluster. */
-import type { Command } from "#client";
+import type { Command } from "#ctl";
 import { IDENTITY_FLAG, POINT_FLAGS, TIME_HELP, URL_ARG } from "./terms.js";
 
 const NOTES = `

@@ -1,5 +1,6 @@
 /** Refuses a state that is not of the running cluster's past, and says how far that could be checked. */
-import { badArgument, type Caller, CliError, KV, keyCount, printable, warn } from "#client";
+import { type Caller, KV } from "#client";
+import { badArgument, CliError, keyCount, printable, warn } from "#ctl";
 import { type Archived, compareHistory } from "../../archive/revert/history.js";
 import type { Earlier } from "../../archive/revert/plan.js";
 import { newClusterHint } from "./revert-checks.js";

@@ -1,21 +1,19 @@
 /** `synod archive revert`: plans, asks, writes and reports. It must never write before the user or --yes has confirmed. */
+import { Caller, KV, prefixSpan } from "#client";
 import {
   bytesOf,
-  Caller,
   CliError,
   clearProgress,
   EXIT,
   type Flags,
   interruption,
   isSet,
-  KV,
   keyCount,
-  prefixSpan,
   print,
   printable,
   progressLine,
   textFlag,
-} from "#client";
+} from "#ctl";
 import { describePoint } from "../../archive/read/point.js";
 import { readState } from "../../archive/read/state.js";
 import { Deletions } from "../../archive/revert/deletions.js";

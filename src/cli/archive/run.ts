@@ -1,17 +1,6 @@
 /** `synod archive run`. */
-import {
-  badArgument,
-  Caller,
-  clearProgress,
-  EXIT,
-  etcdCluster,
-  type Flags,
-  interruption,
-  note,
-  progressLine,
-  serveMetrics,
-  textFlag,
-} from "#client";
+import { Caller } from "#client";
+import { badArgument, clearProgress, EXIT, etcdCluster, type Flags, interruption, note, progressLine, serveMetrics, textFlag } from "#ctl";
 import { NodeClock } from "../../adapters/node-clock.js";
 import { NodeRandom } from "../../adapters/node-random.js";
 import { openBucket } from "../../archive/bucket/open.js";

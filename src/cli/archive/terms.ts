@@ -1,5 +1,5 @@
 /** The arguments and flags that the commands of `synod archive` share. options.ts reads their values. */
-import type { Terms } from "#client";
+import type { Terms } from "#ctl";
 
 export const URL_ARG: Terms = { "<url>": "the archive: a directory, or s3://bucket/path" };
 

@@ -1,5 +1,5 @@
 /** `synod archive verify`. */
-import { CliError, clearProgress, EXIT, type Flags, show, textFlag } from "#client";
+import { CliError, clearProgress, EXIT, type Flags, show, textFlag } from "#ctl";
 import { timelinesNamed } from "../../archive/read/point.js";
 import { Damage } from "../../archive/read/reader.js";
 import { hasExpiredSince, verifyArchive } from "../../archive/read/verify.js";

@@ -5,7 +5,7 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { badInput, CliError, EXIT, reasonOf } from "#client";
+import { badInput, CliError, EXIT, reasonOf } from "#ctl";
 import { asUtf8 } from "../../base/encoding.js";
 import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
 import { makeDirectories } from "../up/directories.js";

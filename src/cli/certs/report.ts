@@ -1,5 +1,5 @@
 /** What `synod certs` prints: the files, and commands to paste. It must never print a key or a password. */
-import { asTyped, harmless, printable, renderTable, shellWord } from "#client";
+import { asTyped, harmless, printable, renderTable, shellWord } from "#ctl";
 import { isLoopback, joinAddress } from "../../base/address.js";
 import { DEFAULT_DATA_DIR } from "../local-cluster.js";
 import { isClusterOfUp } from "../up/state.js";

@@ -1,6 +1,6 @@
 /** `synod backup` and `synod restore`: save a running store to a file, verify such a file, and start a new cluster from it. */
 import { resolve } from "node:path";
-import { asTyped, EXIT, type Flags, interruption, isSet, type Pipe, pipeFor, progressLine } from "#client";
+import { asTyped, EXIT, type Flags, interruption, isSet, type Pipe, pipeFor, progressLine } from "#ctl";
 import { AdminClient } from "../../client/admin-client.js";
 import type { BackupFacts } from "../../main/files/last-resort.js";
 import { clientAddressBeside } from "../../operator/join-command.js";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
-import { badArgument, EXIT, type Flags, numberFlag, printable, readPath, textFlag } from "#client";
+import { badArgument, EXIT, type Flags, numberFlag, printable, readPath, textFlag } from "#ctl";
 import { isWildcard, parseAddress } from "../../base/address.js";
 import { SECRET_BYTES } from "../../grpc/tls/secret.js";
 import { DAY_MS, Folder } from "../certs/folder.js";

@@ -3,7 +3,7 @@
  * must never print a verdict on a history that it did not read to the end.
  */
 import { createReadStream, writeFileSync } from "node:fs";
-import { badArgument, CliError, decodeLines, EXIT, type Flags, harmless, renderTable, strayAt, textFlag } from "#client";
+import { badArgument, CliError, decodeLines, EXIT, type Flags, harmless, renderTable, strayAt, textFlag } from "#ctl";
 import { byKey, checkHistory } from "../../linearizability/check.js";
 import { explain } from "../../linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.js";

@@ -1,6 +1,6 @@
 /** `synod client`: the prompt on a terminal, the same commands from a pipe without one. There a watch outlives the input, unless EXIT ends it. */
 
-import { badArgument, EXIT, type Flags, readLine } from "#client";
+import { badArgument, EXIT, type Flags, readLine } from "#ctl";
 import { clientOptions } from "../client-options.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";

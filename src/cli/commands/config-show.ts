@@ -1,6 +1,6 @@
 /** `synod config show`: every setting, its value and where the value comes from. It must never start anything. */
 
-import { badArgument, bytesFor, EXIT, type Flags, renderTable, textFlag, warn } from "#client";
+import { badArgument, bytesFor, EXIT, type Flags, renderTable, textFlag, warn } from "#ctl";
 import { hidePasswords } from "../../base/passwords.js";
 import { readVersion } from "../../main/package.js";
 import { SettingError } from "../../settings/raw-settings.js";

@@ -1,6 +1,6 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
-import { CliError, EXIT, type Flags } from "#client";
+import { CliError, EXIT, type Flags } from "#ctl";
 import { AdminClient } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { operatorOptions } from "../client-options.js";

@@ -2,7 +2,7 @@
  * `synod down`: stops the servers that `synod up` started, and removes their data on request. It must never end a process that is not ours.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { CliError, EXIT, type Flags, isSet } from "#client";
+import { CliError, EXIT, type Flags, isSet } from "#ctl";
 import { STOP_MS_MAX } from "../up/cluster.js";
 import { upDataDir } from "../up/plan.js";
 import { isRunning, type ProcessRecord } from "../up/processes.js";

@@ -1,6 +1,6 @@
 /** What the commands share that read or write backups and data directories. */
 import { resolve } from "node:path";
-import { badArgument, CliError, clearProgress, EXIT, progressLine } from "#client";
+import { badArgument, CliError, clearProgress, EXIT, progressLine } from "#ctl";
 import { storageError } from "../storage-error.js";
 
 const STDIN = ["-", "/dev/stdin", "/dev/fd/0"];

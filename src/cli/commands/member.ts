@@ -3,7 +3,7 @@
  * settled, and reports it.
  */
 
-import { asTyped, CliError, EXIT, type Flags, isSet, painter, parseTimeout, textFlag } from "#client";
+import { asTyped, CliError, EXIT, type Flags, isSet, painter, parseTimeout, textFlag } from "#ctl";
 import type { MemberChange } from "../../client/admin-client.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";

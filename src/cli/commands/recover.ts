@@ -4,7 +4,7 @@
  */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
-import { asTyped, badArgument, CliError, EXIT, type Flags, interruption, progressLine, textFlag } from "#client";
+import { asTyped, badArgument, CliError, EXIT, type Flags, interruption, progressLine, textFlag } from "#ctl";
 import { parseAddress } from "../../base/address.js";
 import { confirm } from "../confirm.js";
 import { told } from "./file-work.js";

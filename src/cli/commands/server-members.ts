@@ -2,7 +2,8 @@
  * Completes a server's configuration once its data directory is open. Only a server that does not know its cluster reads SRV records.
  * It must never found with a part of them: servers with lists that do not overlap would found a cluster each.
  */
-import { CliError, messageOf, srvUrls } from "#client";
+import { messageOf } from "#client";
+import { CliError, srvUrls } from "#ctl";
 import { lowestAddress } from "../../base/address.js";
 import { awaitAlias, findAlias } from "../../main/alias.js";
 import type { Disk } from "../../main/directory/disk.js";

@@ -4,7 +4,7 @@
  * certificates.
  */
 
-import { CliError, type Flags, isSet } from "#client";
+import { CliError, type Flags, isSet } from "#ctl";
 import { joinAddress, socketPathOf } from "../../base/address.js";
 import type { Disk } from "../../main/directory/disk.js";
 import { readVersion } from "../../main/package.js";

@@ -1,6 +1,6 @@
 /** `synod sim`: runs the simulator of the checkout that this command is in. It must never import the simulator. */
 import { existsSync } from "node:fs";
-import { CliError, EXIT, runChild } from "#client";
+import { CliError, EXIT, runChild } from "#ctl";
 import { PACKAGE_ROOT } from "../../main/package.js";
 
 /** Builds the simulator, and gives it `words`. */

@@ -1,5 +1,5 @@
 /** `synod snapshot restore`: etcdutl's command. It is run on each member, and the members then form one cluster. */
-import { badArgument, EXIT, type Flags, interruption, isSet, numberFlag, progressLine, textFlag } from "#client";
+import { badArgument, EXIT, type Flags, interruption, isSet, numberFlag, progressLine, textFlag } from "#ctl";
 import { findAlias } from "../../main/alias.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";

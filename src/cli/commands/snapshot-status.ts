@@ -1,5 +1,5 @@
 /** `synod snapshot status`: etcdutl's command, for a file of either store. Backup jobs read its output. */
-import { EXIT, type Flags, fieldLines, framedTable, show, sizeText, textFlag } from "#client";
+import { EXIT, type Flags, fieldLines, framedTable, show, sizeText, textFlag } from "#ctl";
 import { inputPath, reading, told, warn } from "./file-work.js";
 
 /** Resolves to the exit status. */

@@ -1,6 +1,6 @@
 /** `synod status`: one row for each server that can be found. The exit status is 5 unless the cluster is healthy. */
 
-import { CliError, EXIT, type Flags, painter, textFlag, warn } from "#client";
+import { CliError, EXIT, type Flags, painter, textFlag, warn } from "#ctl";
 import { gatherStatus, probing } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
 import { operatorSecret } from "../../settings/operator-secret.js";

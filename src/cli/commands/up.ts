@@ -3,7 +3,7 @@
  * It must never leave a server running when it ends, and never remove data.
  */
 
-import { asTyped, CliError, EXIT, type Flags, harmless, isSet, readLine, renderError, renderTable } from "#client";
+import { asTyped, CliError, EXIT, type Flags, harmless, isSet, readLine, renderError, renderTable } from "#ctl";
 import { AdminClient, type AdminOptions } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";

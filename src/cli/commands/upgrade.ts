@@ -1,5 +1,5 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
-import { CliError, EXIT, type Flags, textFlag } from "#client";
+import { CliError, EXIT, type Flags, textFlag } from "#ctl";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { levelIn, upgradeTarget } from "../../operator/levels.js";
 import { operatorOptions } from "../client-options.js";

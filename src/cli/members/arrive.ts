@@ -3,7 +3,8 @@
  * by their disks. Nothing is written for a server that never starts.
  */
 
-import { CliError, EXIT, StoreError } from "#client";
+import { StoreError } from "#client";
+import { CliError, EXIT } from "#ctl";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";

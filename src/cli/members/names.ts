@@ -3,7 +3,7 @@
  * for the server that is asked. It must never guess between two members.
  */
 
-import { badInput, CliError, EXIT } from "#client";
+import { badInput, CliError, EXIT } from "#ctl";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";

@@ -3,7 +3,8 @@
  * all client addresses, so it can continue if the server that it asked first is removed.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { type ConnectionOptions, StartWait, StoreError } from "#client";
+import { StartWait, StoreError } from "#client";
+import type { ConnectionOptions } from "#ctl";
 import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../../client/admin-client.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { StatusClient } from "../status-client.js";

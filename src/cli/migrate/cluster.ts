@@ -1,16 +1,6 @@
 /** The running cluster, as seen through the member that is moved. */
-import {
-  asTyped,
-  Caller,
-  Cluster,
-  type ConnectionOptions,
-  type Flags,
-  flagsAgain,
-  knock,
-  Maintenance,
-  messageOf,
-  settingLookup,
-} from "#client";
+import { Caller, Cluster, Maintenance, messageOf } from "#client";
+import { asTyped, type ConnectionOptions, type Flags, flagsAgain, knock, settingLookup } from "#ctl";
 import { lowestAddress } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";

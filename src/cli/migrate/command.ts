@@ -1,5 +1,5 @@
 /** The words of `synod migrate`. Every start of `synod` loads this table, so it imports the steps only when they run. */
-import { badArgument, type Command, oneOf, parseWords, type Terms } from "#client";
+import { badArgument, type Command, oneOf, parseWords, type Terms } from "#ctl";
 
 const STEPS = ["check", "copy", "switch", "verify", "undo"] as const;
 

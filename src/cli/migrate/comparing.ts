@@ -1,7 +1,8 @@
 /** Compares the old service with the new one, and with what its running server does. */
 import { get } from "node:http";
 import { get as getByTls } from "node:https";
-import { Caller, type ConnectionOptions, knock, Maintenance, messageOf } from "#client";
+import { Caller, Maintenance, messageOf } from "#client";
+import { type ConnectionOptions, knock } from "#ctl";
 import { socketPathOf, splitAddress, urlOf } from "../../base/address.js";
 import type { Summary } from "../../offline/state-summary.js";
 import { compareServices, type Difference, refuseUnaccepted } from "./differences.js";

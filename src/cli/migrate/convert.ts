@@ -1,20 +1,18 @@
 /** Makes the new store's files from a snapshot of the running one: as a trial, and again behind the fence. */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { Caller, KV, StoreError } from "#client";
 import {
-  Caller,
   type ConnectionOptions,
   hexId,
   type Inventory,
-  KV,
   keyCount,
   progressLine,
   revisionOf,
-  StoreError,
   saveInventory,
   snapshotBlobs,
   takeInventory,
-} from "#client";
+} from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
 import type { Difference } from "./differences.js";

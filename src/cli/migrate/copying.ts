@@ -1,21 +1,19 @@
 /** The steps that talk to a running store: `check` and `copy` to the old one, `verify` to the new one. */
 import { join } from "node:path";
+import { Caller, hasCode, Maintenance } from "#client";
 import {
   Authentication,
-  Caller,
   checkNoOtherAlarm,
   compareWith,
   EXIT,
   fenceWarning,
-  hasCode,
   hexId,
   loadInventory,
-  Maintenance,
   note,
   raiseFence,
   readFence,
   warn,
-} from "#client";
+} from "#ctl";
 import { toCliError } from "../failures.js";
 import { connectionFlags, liftCommand, readRoster, takenAddress } from "./cluster.js";
 import { checkDifferences, probeServer } from "./comparing.js";

@@ -1,6 +1,6 @@
 /** What stops a move until the operator accepts it by name: a wider access, a loss of data or history, or a refusal of today's use. */
 import { readFileSync } from "node:fs";
-import { type Flags, oneOf, warn } from "#client";
+import { type Flags, oneOf, warn } from "#ctl";
 import { isLoopback, isWildcard, splitAddress } from "../../base/address.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { LIMITS } from "../../server/config.js";

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { camelCase, type Flags, shellWord, textFlag } from "#client";
+import { camelCase, type Flags, shellWord, textFlag } from "#ctl";
 import { flagOf, SETTINGS } from "../../settings/settings.js";
 import { ETCD_FLAGS, spellingsOf } from "../../settings/sources/etcd/flags.js";
 import { etcdFlags, etcdVariables } from "../../settings/sources/etcd/given.js";

@@ -3,7 +3,8 @@
  * lease with an id that the others can work out. Unlike a key, that makes no revision and wakes no watcher.
  */
 import { createHash } from "node:crypto";
-import { type Caller, hasCode, Lease, warn } from "#client";
+import { type Caller, hasCode, Lease } from "#client";
+import { warn } from "#ctl";
 import type { Peer, Roster } from "./task.js";
 
 /** How long a check counts. */

@@ -1,7 +1,8 @@
 /** The member that is moved: its old service, its new one, and its files. */
 import { existsSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { badArgument, type Environment, type Flags, messageOf, readPath, shellWord, textFlag, warn } from "#client";
+import { messageOf } from "#client";
+import { badArgument, type Environment, type Flags, readPath, shellWord, textFlag, warn } from "#ctl";
 import { SECRET_VARIABLE } from "../../settings/secret-file.js";
 import { SETTINGS, variableOf } from "../../settings/settings.js";
 import { etcdFlags, etcdVariables } from "../../settings/sources/etcd/given.js";

@@ -1,4 +1,4 @@
-import { CliError, EXIT } from "#client";
+import { CliError, EXIT } from "#ctl";
 
 /** The error of a step that must not go on. */
 export function refusal(problem: string, hint: string): CliError {

@@ -1,7 +1,7 @@
 /** What each store makes of the same flags and variables. It must never use a setting for a store that does not read it. */
 import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
-import { decodeText, type Flags, textFlag, variable, warn } from "#client";
+import { decodeText, type Flags, textFlag, variable, warn } from "#ctl";
 import { isWildcard, joinAddress, socketPathOf, urlOf } from "../../base/address.js";
 import { readVersion } from "../../main/package.js";
 import type { ListenAddress, ServerConfig } from "../../server/config.js";

@@ -6,7 +6,7 @@
  * stopped.ts has the argument for a Synod that does not run.
  */
 import { rmdirSync } from "node:fs";
-import { asTyped, badArgument, EXIT, type Flags, isSet, oneOf, print, shellWord, textFlag } from "#client";
+import { asTyped, badArgument, EXIT, type Flags, isSet, oneOf, print, shellWord, textFlag } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { told } from "../commands/file-work.js";
 import { connectionTo, withServiceSecret } from "./cluster.js";

@@ -12,7 +12,8 @@
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { hexId, type Inventory, type Item, idOf, itemOf, progressLine, readPath, saveInventory, warn } from "#client";
+import { idOf } from "#client";
+import { hexId, type Inventory, type Item, itemOf, progressLine, readPath, saveInventory, warn } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { snapshotOf } from "../../archive/read/extract.js";

@@ -1,5 +1,6 @@
 /** The steps that work on the files of a stopped server: `switch` and `undo`. */
-import { asTyped, messageOf, shellWord } from "#client";
+import { messageOf } from "#client";
+import { asTyped, shellWord } from "#ctl";
 import { checkNoneServes, liftCommand, takenAddress } from "./cluster.js";
 import { checkDifferences } from "./comparing.js";
 import { refuseUnaccepted } from "./differences.js";

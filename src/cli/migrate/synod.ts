@@ -1,6 +1,6 @@
 /** Synod's part in a move. */
 import { existsSync, realpathSync } from "node:fs";
-import { type ConnectionOptions, progressLine, reasonOf, warn } from "#client";
+import { type ConnectionOptions, progressLine, reasonOf, warn } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";

@@ -1,7 +1,7 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Environment, homeDirectory, variable } from "#client";
+import { type Environment, homeDirectory, variable } from "#ctl";
 
 /** Lines kept. */
 export const HISTORY_MAX = 1000;

@@ -2,21 +2,8 @@
  * The language of the prompt: finds the command of a line, checks its words, runs it. Both the prompt and the piped mode use it,
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
-import {
-  bytesOf,
-  CliError,
-  EXIT,
-  harmless,
-  hasCode,
-  KV,
-  type Line,
-  levelLines,
-  narrowedText,
-  outageText,
-  printable,
-  readLevel,
-  type StoreClient,
-} from "#client";
+import { hasCode, KV, type StoreClient } from "#client";
+import { bytesOf, CliError, EXIT, harmless, type Line, levelLines, narrowedText, outageText, printable, readLevel } from "#ctl";
 import { nearestCommand } from "../../base/suggest.js";
 import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";

@@ -1,6 +1,6 @@
 /** Runs commands from a pipe or file, one per line, with results on stdout and errors on stderr. It must never continue after EXIT. */
 import type { Writable } from "node:stream";
-import { bytesFor, EXIT, harmless, type Line, renderHint } from "#client";
+import { bytesFor, EXIT, harmless, type Line, renderHint } from "#ctl";
 import type { Interpreter } from "./interpreter.js";
 
 export type PipedStreams = {

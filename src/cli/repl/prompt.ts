@@ -3,7 +3,7 @@
  * a line, or leaves. It must never run two lines at once.
  */
 import { clearScreenDown, createInterface, cursorTo, type Interface, moveCursor } from "node:readline";
-import { bytesFor, renderError } from "#client";
+import { bytesFor, renderError } from "#ctl";
 import { HISTORY_MAX, loadHistory, saveHistory } from "./history.js";
 import type { Interpreter } from "./interpreter.js";
 

@@ -1,6 +1,6 @@
 /** The tour of `synod client ADDR true`: fills the store with sample pairs, then shows DELETE, GET and PUT, each with its result. */
 import type { Writable } from "node:stream";
-import { bytesFor, EXIT } from "#client";
+import { bytesFor, EXIT } from "#ctl";
 import type { Interpreter } from "./interpreter.js";
 import { quoteWord } from "./parse.js";
 

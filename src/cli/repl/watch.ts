@@ -1,6 +1,7 @@
 /** The prompt's WATCH: announces the changes below one prefix, while further commands run. */
 import { EventEmitter, once } from "node:events";
-import { bytesOf, harmless, prefixSpan, readableLine, type StoreClient } from "#client";
+import { prefixSpan, type StoreClient } from "#client";
+import { bytesOf, harmless, readableLine } from "#ctl";
 import { toCliError } from "../failures.js";
 
 /** How long a write of the prompt waits for its own change to be shown. */

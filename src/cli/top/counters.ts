@@ -1,6 +1,7 @@
 /** Samples from the counters of all servers. A slow server holds up no sample: it is named, and its answer counts for a later one. */
 import { setTimeout as pause } from "node:timers/promises";
-import { type Caller, CliError, EXIT, hasCode, messageOf } from "#client";
+import { type Caller, hasCode, messageOf } from "#client";
+import { CliError, EXIT } from "#ctl";
 import { methodOf } from "../../client/admin-client.js";
 import { Admin } from "../../gen/admin_pb.js";
 import { Clients } from "../../gen/clients_pb.js";

@@ -1,24 +1,6 @@
 /** `synod du`: the number and size of the keys in each folder. Synod sums them up itself; other stores have to send every value. */
-import {
-  bytesOf,
-  Caller,
-  CliError,
-  EXIT,
-  type Flags,
-  hasCode,
-  idOf,
-  KV,
-  narrowedText,
-  note,
-  prefixSpan,
-  print,
-  readPages,
-  renderTable,
-  type Span,
-  textOf,
-  warn,
-  withinRights,
-} from "#client";
+import { Caller, hasCode, idOf, KV, prefixSpan, readPages, type Span } from "#client";
+import { bytesOf, CliError, EXIT, type Flags, narrowedText, note, print, renderTable, textOf, warn, withinRights } from "#ctl";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.js";
 import { folderLength } from "../../base/folders.js";
 import { formatBytes } from "../../base/quantities.js";

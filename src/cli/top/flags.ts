@@ -1,5 +1,5 @@
 /** The flags that `synod top` and `synod du` share. */
-import { badArgument, type Flags, numberFlag, textFlag } from "#client";
+import { badArgument, type Flags, numberFlag, textFlag } from "#ctl";
 import { DEPTH_MAX } from "../../base/folders.js";
 
 const DEPTH = 2;

@@ -1,22 +1,7 @@
 /** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
 import { setTimeout as pause } from "node:timers/promises";
-import {
-  badArgument,
-  Caller,
-  CliError,
-  EXIT,
-  type Flags,
-  hasCode,
-  interruption,
-  NEVER,
-  numberFlag,
-  oneOf,
-  parseTimeout,
-  print,
-  textFlag,
-  variable,
-  within,
-} from "#client";
+import { Caller, hasCode, NEVER, within } from "#client";
+import { badArgument, CliError, EXIT, type Flags, interruption, numberFlag, oneOf, parseTimeout, print, textFlag, variable } from "#ctl";
 import { GAP, ORDERS } from "../../operator/traffic.js";
 import { clientOptions } from "../client-options.js";
 import { Counters, STATUS, TRAFFIC } from "./counters.js";

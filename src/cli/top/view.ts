@@ -1,5 +1,5 @@
 /** A sample of `synod top` as a table or as JSON. It must never show a zero for what is not known, nor let a name act on the terminal. */
-import { printable, renderTextTable, textOf } from "#client";
+import { printable, renderTextTable, textOf } from "#ctl";
 import { formatBytes } from "../../base/quantities.js";
 import { isQuiet, type Order, type RateRow, type Rates, ROWS_MAX, rateText, sumOf } from "../../operator/traffic.js";
 import type { Sample, Source } from "./source.js";

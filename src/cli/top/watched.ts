@@ -1,5 +1,6 @@
 /** Samples from a watch of all keys that the user may read. It needs only etcd's API, and sees only the writes that took effect. */
-import { type Caller, hasCode, idOf, KV, messageOf, narrowedText, prefixSpan, type Span, Watches, withinRights } from "#client";
+import { type Caller, hasCode, idOf, KV, messageOf, prefixSpan, type Span, Watches } from "#client";
+import { narrowedText, withinRights } from "#ctl";
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { folderLength } from "../../base/folders.js";
 import { noRates, type RateRow } from "../../operator/traffic.js";

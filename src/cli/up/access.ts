@@ -3,7 +3,8 @@
  * token is made from it.
  */
 import { randomBytes } from "node:crypto";
-import { Authentication, asTyped, Caller, shellWord, warn } from "#client";
+import { Caller } from "#client";
+import { Authentication, asTyped, shellWord, warn } from "#ctl";
 import type { AdminOptions } from "../../client/admin-client.js";
 import { readVersion } from "../../main/package.js";
 import { openSecretFile, readSecretText, usualSecretFile } from "../../settings/secret-file.js";

@@ -3,7 +3,7 @@
  * that the user has not asked for.
  */
 
-import { asTyped, CliError, EXIT } from "#client";
+import { asTyped, CliError, EXIT } from "#ctl";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Traced } from "../../main/supervisor.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";

@@ -1,6 +1,6 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
-import { CliError, EXIT, painter } from "#client";
+import { CliError, EXIT, painter } from "#ctl";
 import type { AdminClient } from "../../client/admin-client.js";
 import { type Asker, gatherStatus, probing, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";

@@ -3,7 +3,7 @@
  * servers of existing data.
  */
 import { join, resolve } from "node:path";
-import { badArgument, type Flags, isSet, textFlag } from "#client";
+import { badArgument, type Flags, isSet, textFlag } from "#ctl";
 import { isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { QUORUM_POLICIES, REPLICAS_MAX } from "../../server/config.js";
 import { quoteText } from "../../settings/sources/text-format.js";

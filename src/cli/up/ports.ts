@@ -1,6 +1,6 @@
 /** Checks that the ports are free before any server starts. It must never keep a port open. */
 import { createServer } from "node:net";
-import { CliError, EXIT } from "#client";
+import { CliError, EXIT } from "#ctl";
 import { parseAddress } from "../../base/address.js";
 import type { UpPlan } from "./plan.js";
 

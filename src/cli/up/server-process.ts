@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { CliError, EXIT } from "#client";
+import { CliError, EXIT } from "#ctl";
 import type { ApiError } from "../../api/rpc/terms/synod-errors.js";
 import { LAUNCHER } from "../../main/package.js";
 import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } from "../../main/supervisor.js";

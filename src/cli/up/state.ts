@@ -16,7 +16,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { CliError, EXIT } from "#client";
+import { CliError, EXIT } from "#ctl";
 import { dataDirFlag, ENDPOINTS_NAME } from "../local-cluster.js";
 import { makeDirectories } from "./directories.js";
 import { isRunning, type ProcessRecord, recordOf } from "./processes.js";

@@ -3,7 +3,7 @@
  * cluster's health.
  */
 
-import { asTyped, type Paint, renderTable, width } from "#client";
+import { asTyped, type Paint, renderTable, width } from "#ctl";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import type { ServerRow } from "../../operator/gather.js";

@@ -1,6 +1,6 @@
 /** Checks that the files which a server reads at its start exist, for commands that promise a start. */
 import { statSync } from "node:fs";
-import { badArgument, isInUse, reasonOf } from "#client";
+import { badArgument, isInUse, reasonOf } from "#ctl";
 import type { ServerConfig } from "../../server/config.js";
 import type { ResolvedConfig } from "../server-config.js";
 

@@ -1,5 +1,5 @@
 /** Gathers the layers of a server's configuration from the process: flags, argument, environment, file. It must never judge a value. */
-import { decodeText, type Environment, type Flags, isInUse, readPath, strayAt, textFlag, variable } from "#client";
+import { decodeText, type Environment, type Flags, isInUse, readPath, strayAt, textFlag, variable } from "#ctl";
 import { present } from "../../base/assert.js";
 import { openFilesMax } from "../open-files.js";
 import { merge, type RawSettings, type RawValue } from "../raw-settings.js";

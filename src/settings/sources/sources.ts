@@ -3,7 +3,8 @@
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
 
-import { badArgument, CliError, lineFinder, messageOf } from "#client";
+import { messageOf } from "#client";
+import { badArgument, CliError, lineFinder } from "#ctl";
 import { splitAddresses } from "../../base/address.js";
 import { nearest } from "../../base/suggest.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../raw-settings.js";

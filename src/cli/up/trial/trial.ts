@@ -4,7 +4,8 @@
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { asTyped, CliError, settingsOf } from "#client";
+import { settingsOf } from "#client";
+import { asTyped, CliError } from "#ctl";
 import type { ApiError } from "../../../api/rpc/terms/synod-errors.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { AdminClient, type AdminOptions } from "../../../client/admin-client.js";

@@ -1,6 +1,6 @@
 /** Collects the values of etcd's flags from the command line, the ETCD_* variables and etcd's file. It must never translate one. */
 
-import { CliError, camelCase, type Environment, type Flags, parseSwitch } from "#client";
+import { CliError, camelCase, type Environment, type Flags, parseSwitch } from "#ctl";
 import { hidePasswords } from "../../../base/passwords.js";
 import { nearest } from "../../../base/suggest.js";
 import type { Origin } from "../../raw-settings.js";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { test } from "node:test";
-import { type Environment, findCommand, parseWords } from "#client";
+import { type Environment, findCommand, parseWords } from "#ctl";
 import { temporaryFolder } from "../../../base/testing/temporary-folder.js";
 import { SYNOD } from "../../../cli/program.js";
 import { LIMITS, type ServerConfig } from "../../../server/config.js";
