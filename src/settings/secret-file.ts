@@ -3,11 +3,10 @@
  * Must never write over a file, nor go on with the default one if other users may read it.
  */
 
-import { closeSync, existsSync, fsyncSync, linkSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { homeDirectory, reasonOf, writeWholeSync } from "#ctl";
 import { asUtf8 } from "../base/encoding.js";
-import { isError } from "../base/errors.js";
 import { parseSecrets, SECRET_BYTES, type Secret } from "../grpc/tls/secret.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 
@@ -22,13 +21,9 @@ const NAME_BYTES = 8;
 const NOTE =
   "# The secret that the Synod servers of a cluster share. Copy this file to the other machines of the cluster, and keep it from all others.\n";
 
-/** The default secret file, shared by all servers and commands of one user. The root directory stands in for a missing home. */
+/** The default secret file, shared by all servers and commands of one user. */
 export function usualSecretFile(): string {
-  try {
-    return join(homedir() || "/", USUAL_NAME);
-  } catch {
-    return join("/", USUAL_NAME);
-  }
+  return join(homeDirectory(), USUAL_NAME);
 }
 
 /** The secrets in `path`. Throws StorageFailure. */
@@ -72,33 +67,13 @@ export function openSecretFile(path: string, random: (count: number) => Uint8Arr
   try {
     statSync(path);
   } catch {
-    // The name is random and the file must be new, so another user cannot prepare a file to receive the secret.
-    const fresh = `${path}.${hex(NAME_BYTES)}`;
-    attempt(path, () => writeFileSync(fresh, `${NOTE}${hex(SECRET_BYTES)}\n`, { mode: 0o600, flag: "wx", flush: true }));
-    try {
-      linkSync(fresh, path); // atomic: of several servers that start together, the first wins
-      syncDirectory(dirname(path));
+    // Of several servers that start together, the first wins.
+    const options = { draft: `${path}.${hex(NAME_BYTES)}`, existing: "keep-strictly" } as const;
+    if (attempt(path, () => writeWholeSync(path, `${NOTE}${hex(SECRET_BYTES)}\n`, options))) {
       onMade();
-    } catch (error) {
-      if (!(isError(error) && "code" in error && error.code === "EEXIST")) {
-        throw refusedBySystem(path, error);
-      }
-    } finally {
-      rmSync(fresh);
     }
   }
   return readSecretFile(path);
-}
-
-function syncDirectory(directory: string): void {
-  if (process.platform !== "win32") {
-    const descriptor = openSync(directory, "r");
-    try {
-      fsyncSync(descriptor);
-    } finally {
-      closeSync(descriptor);
-    }
-  }
 }
 
 function attempt<T>(path: string, work: () => T): T {
@@ -110,7 +85,7 @@ function attempt<T>(path: string, work: () => T): T {
 }
 
 function refusedBySystem(path: string, error: unknown): StorageFailure {
-  const reason = isError(error) && "code" in error ? String(error.code) : String(error);
+  const reason = reasonOf(error);
   if (reason === "ENOENT") {
     const missing = existsSync(dirname(path)) ? "it" : `the directory ${dirname(path)}`;
     return unusable(path, `${missing} does not exist`, "Create it, or name another file with secret_file (SYNOD_SECRET_FILE).");

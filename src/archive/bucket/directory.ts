@@ -1,8 +1,8 @@
 /** A bucket in a directory: each object is a file that only this user may read. */
 import { randomUUID } from "node:crypto";
-import { readdir, readFile, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { reasonOf } from "#ctl";
+import { reasonOf, writeWhole } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import type { Bucket, Receipt, StoredObject } from "./bucket.js";
 import { forEachEntry, ifMissing, walkFiles } from "./directory-walk.js";
@@ -34,15 +34,11 @@ export class DirectoryBucket implements Bucket {
     return this.attempt("write", name, async (path) => {
       await this.files.makeDirectory(this.url);
       await this.removeAbandoned();
-      const unfinished = join(this.url, `.synod-${randomUUID()}`);
-      try {
-        await writeFile(unfinished, bytes, { mode: 0o600, flag: "wx", flush: true });
-        await this.files.makeDirectory(dirname(path));
-        await rename(unfinished, path);
-      } finally {
-        await rm(unfinished, { force: true });
-      }
-      await this.files.syncDirectory(dirname(path));
+      const write = async (draft: string): Promise<void> => {
+        await writeFile(draft, bytes, { mode: 0o600, flag: "wx", flush: true });
+        await this.files.makeDirectory(dirname(path)); // only now, because `delete` removes empty folders
+      };
+      await writeWhole(path, write, { draft: join(this.url, `.synod-${randomUUID()}`) });
       return { isVersioned: false };
     });
   }

@@ -1,8 +1,8 @@
 /** Writes a state as etcd's snapshot file. It must never replace a file, nor leave a part of one under its name. */
 import { createHash, randomBytes } from "node:crypto";
-import { access, constants, link, lstat, rename, rm } from "node:fs/promises";
+import { access, constants, lstat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { badArgument, CliError, EXIT, reasonOf } from "#ctl";
+import { badArgument, CliError, EXIT, reasonOf, writeWhole } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { exportStore } from "../../etcd-file/export.js";
 import type { KvStore } from "../../kv/kv-store.js";
@@ -41,20 +41,14 @@ export async function checkNewFile(path: string): Promise<void> {
 
 /** Rejects with a `CliError`, or with the reason of `signal`. */
 export async function writeNewFile(path: string, pieces: Iterable<Uint8Array>, signal: AbortSignal): Promise<void> {
-  const unfinished = `${path}.${randomBytes(4).toString("hex")}.part`;
+  const draft = `${path}.${randomBytes(4).toString("hex")}.part`;
   try {
-    await writeDurably(unfinished, pieces, signal);
-    // A link fails if the name was taken meanwhile. Some file systems have no links.
-    await link(unfinished, path).catch(async () => {
-      await checkNewFile(path);
-      await rename(unfinished, path);
-    });
-    await new NodeFileSystem().syncDirectory(dirname(path));
+    if (!(await writeWhole(path, () => writeDurably(draft, pieces, signal), { draft, existing: "keep" }))) {
+      throw existing(path);
+    }
   } catch (error) {
     signal.throwIfAborted();
     throw error instanceof CliError ? error : unwritable(path, error);
-  } finally {
-    await rm(unfinished, { force: true }).catch(() => "the first error says more");
   }
 }
 

@@ -3,9 +3,9 @@
  * a refusal changes nothing. It must never overwrite a key or a password.
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
-import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { badInput, CliError, EXIT, reasonOf } from "#ctl";
+import { badInput, CliError, EXIT, reasonOf, writeWholeSync } from "#ctl";
 import { asUtf8 } from "../../base/encoding.js";
 import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
 import { makeDirectories } from "../up/directories.js";
@@ -100,8 +100,7 @@ export class Folder {
         writeFileSync(this.pathOf(name), text, { flag: "wx", mode: 0o600, flush: true });
       }
       for (const [name, text] of this.certificates) {
-        writeFileSync(this.pathOf(`${name}.new`), text, { flush: true });
-        renameSync(this.pathOf(`${name}.new`), this.pathOf(name));
+        writeWholeSync(this.pathOf(name), text, { mode: 0o666 });
       }
     } catch (cause) {
       throw this.failure(`${this.directory} cannot be written`, cause);

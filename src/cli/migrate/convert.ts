@@ -11,12 +11,13 @@ import {
   revisionOf,
   saveInventory,
   snapshotBlobs,
+  syncPath,
   takeInventory,
 } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
 import type { Difference } from "./differences.js";
-import { checkSpace, remove, sync, syncAll } from "./files.js";
+import { checkSpace, remove, syncAll } from "./files.js";
 import { marksOf } from "./marks.js";
 import type { Converted, Copy, Findings, Move } from "./move.js";
 import { refusal } from "./refusal.js";
@@ -67,7 +68,7 @@ export function keepCopy(
 ): void {
   const { roster, ...copy } = made;
   syncAll(move.path("new"));
-  sync(move.path("keys"));
+  syncPath(move.path("keys"));
   const peers = roster.peers.map(({ name, address, clientUrls }) => ({ name, address, clientUrls }));
   move.save({ ...record, copy: { ...copy, clusterId: String(roster.clusterId), peers, walDir: member.folders.walDir } });
 }

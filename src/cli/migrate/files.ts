@@ -1,6 +1,7 @@
 /** File operations that outlast a power cut. They are synchronous, so that nothing comes between two renames. */
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
+import { syncPath } from "#ctl";
 import { formatBytes } from "../../base/quantities.js";
 import { refusal } from "./refusal.js";
 
@@ -9,21 +10,12 @@ export function namesIn(folder: string): readonly string[] {
   return fs.existsSync(folder) && fs.statSync(folder).isDirectory() ? fs.readdirSync(folder).sort() : [];
 }
 
-export function sync(path: string): void {
-  const descriptor = fs.openSync(path, "r");
-  try {
-    fs.fsyncSync(descriptor);
-  } finally {
-    fs.closeSync(descriptor);
-  }
-}
-
 /** Makes a folder in one that exists. It gets all data, so it must be closed to other users. */
 export function makeFolder(path: string): string {
   const found = fs.lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) {
     fs.mkdirSync(path, { mode: 0o700 });
-    sync(dirname(path));
+    syncPath(dirname(path));
   } else if (!found.isDirectory() || found.uid !== (process.getuid?.() ?? found.uid)) {
     throw refusal(`${path} is not a folder of the service's user`, "giving it to that user, or moving it away if its move is over");
   }
@@ -33,7 +25,7 @@ export function makeFolder(path: string): string {
 /** Syncs a folder with all that is in it. */
 export function syncAll(folder: string): void {
   for (const name of [...fs.readdirSync(folder, { recursive: true, encoding: "utf8" }), "."]) {
-    sync(join(folder, name));
+    syncPath(join(folder, name));
   }
 }
 
@@ -46,21 +38,13 @@ export function moveAll(moves: ReadonlyArray<readonly [from: string, to: string]
     fs.renameSync(from, to);
   }
   for (const folder of new Set(moves.flat().map(dirname))) {
-    sync(folder);
+    syncPath(folder);
   }
 }
 
 export function remove(path: string): void {
   fs.rmSync(path, { recursive: true, force: true });
-  sync(dirname(path));
-}
-
-/** The file is whole or missing, whenever the process is killed. */
-export function writeWhole(path: string, text: string): void {
-  fs.rmSync(`${path}.part`, { force: true });
-  fs.writeFileSync(`${path}.part`, text, { flag: "wx", mode: 0o600, flush: true });
-  fs.renameSync(`${path}.part`, path);
-  sync(dirname(path));
+  syncPath(dirname(path));
 }
 
 /** The mount points at and below a folder. Only Linux tells them. */

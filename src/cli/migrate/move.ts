@@ -10,9 +10,10 @@
  */
 import { closeSync, constants, copyFileSync, existsSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { syncPath, writeWholeSync } from "#ctl";
 import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
 import type { Summary } from "../../offline/state-summary.js";
-import { makeFolder, moveAll, namesIn, remove, sync, writeWhole } from "./files.js";
+import { makeFolder, moveAll, namesIn, remove } from "./files.js";
 import type { Folders } from "./folders.js";
 import { refusal } from "./refusal.js";
 import type { User } from "./running-server.js";
@@ -105,7 +106,7 @@ export class Move {
 
   save(record: Findings): void {
     makeFolder(this.folder);
-    writeWhole(this.path("move.json"), `${JSON.stringify(record)}\n`);
+    writeWholeSync(this.path("move.json"), `${JSON.stringify(record)}\n`);
   }
 
   /** The check stays, so that the next one can tell whether the users have changed. */
@@ -141,7 +142,7 @@ export class Move {
   switchOver(): void {
     const { member, dataDir, store } = this.folders;
     const old = makeFolder(this.path("old"));
-    writeWhole(this.sign, "");
+    writeWholeSync(this.sign, "");
     if (this.record?.to === "etcd") {
       this.placeLog(this.path("new", "wal"));
     }
@@ -156,7 +157,7 @@ export class Move {
 
   /** The new store's files go back to new/member, and stay there. */
   switchBack(record: Findings): void {
-    writeWhole(this.sign, "");
+    writeWholeSync(this.sign, "");
     this.save({ ...record, isUndone: true });
     if (record.to === "Synod") {
       this.placeLog(this.oldLog);
@@ -220,9 +221,9 @@ export class Move {
       this.setLogAside();
       for (const path of logFilesIn(from)) {
         copyFileSync(path, join(walDir, basename(path)), constants.COPYFILE_EXCL);
-        sync(join(walDir, basename(path)));
+        syncPath(join(walDir, basename(path)));
       }
-      sync(walDir);
+      syncPath(walDir);
     }
   }
 

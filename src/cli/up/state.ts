@@ -8,7 +8,6 @@ import {
   openSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmdirSync,
   rmSync,
   statSync,
@@ -16,7 +15,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { CliError, EXIT } from "#ctl";
+import { CliError, EXIT, writeWholeSync } from "#ctl";
 import { dataDirFlag, ENDPOINTS_NAME } from "../local-cluster.js";
 import { makeDirectories } from "./directories.js";
 import { isRunning, type ProcessRecord, recordOf } from "./processes.js";
@@ -39,6 +38,8 @@ export type UpFile = { readonly up: ProcessRecord; readonly servers: ReadonlyArr
 
 const CLUSTER_NAME = "cluster.json";
 const UP_NAME = "up.json";
+/** What a killed first start may leave. */
+const OF_UP = /^up\.json|^cluster\.json\.part$/;
 /** The default data directories of `synod server` in the same folder, such as `127.0.0.1_9000`. */
 const OF_SERVER = /_[0-9]+$/;
 /** Exists at the root of a mounted file system. */
@@ -49,7 +50,7 @@ const NAMES_SHOWN = 3;
 /** Throws `CliError` if a new cluster would share its directory with foreign files, which `down --wipe` might delete. */
 export function refuseForeign(dataDir: string, shown: string): void {
   const names = existsSync(dataDir) && statSync(dataDir).isDirectory() ? readdirSync(dataDir) : [];
-  const strange = names.filter((name) => !name.startsWith(UP_NAME) && !OF_SERVER.test(name) && name !== LOST_FOUND).sort();
+  const strange = names.filter((name) => !OF_UP.test(name) && !OF_SERVER.test(name) && name !== LOST_FOUND).sort();
   if (strange.length > 0 && !names.includes(CLUSTER_NAME)) {
     const more = strange.length > NAMES_SHOWN ? ` and ${strange.length - NAMES_SHOWN} more` : "";
     throw new CliError(`${shown} has files that are not from synod up: ${strange.slice(0, NAMES_SHOWN).join(", ")}${more}`, {
@@ -81,7 +82,7 @@ export function readClusterFile(dataDir: string): ClusterFile | undefined {
 export function writeClusterFile(dataDir: string, file: ClusterFile): void {
   try {
     makeDirectories(dataDir);
-    writeFileSync(join(dataDir, CLUSTER_NAME), `${JSON.stringify(file)}\n`);
+    writeJson(join(dataDir, CLUSTER_NAME), file);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CliError(`the data directory ${dataDir} cannot be written: ${reason}`, {
@@ -140,9 +141,7 @@ export function lockUp(dataDir: string, shown: string): void {
 /** Writes down which servers run. */
 export function writeUpFile(dataDir: string, servers: UpFile["servers"]): void {
   const file: UpFile = { up: recordOf(process.pid), servers: [...servers] };
-  const path = join(dataDir, UP_NAME);
-  writeFileSync(`${path}.new`, `${JSON.stringify(file)}\n`);
-  renameSync(`${path}.new`, path);
+  writeJson(join(dataDir, UP_NAME), file);
 }
 
 /** Tells clients that are started in the same folder where the servers are. */
@@ -172,6 +171,10 @@ export function wipe(dataDir: string, cluster: ClusterFile): readonly string[] {
     rmdirSync(dataDir);
   }
   return removed;
+}
+
+function writeJson(path: string, file: ClusterFile | UpFile): void {
+  writeWholeSync(path, `${JSON.stringify(file)}\n`, { mode: 0o666 });
 }
 
 function parseJson(path: string): unknown {

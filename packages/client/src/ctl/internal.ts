@@ -55,6 +55,7 @@ export { bytesFor, keyCount, type Line, note, print, show, warn } from "./output
 export { clearProgress, progressLine } from "./output/progress.js";
 export { type Paint, painter, renderTable, renderTextTable, width } from "./output/table.js";
 export { bytesOf, harmless, printable, strayAt, textOf } from "./output/text.js";
+export { syncPath, writeWhole, writeWholeSync } from "./output/whole-file.js";
 export { withinRights } from "./readable.js";
 export { levelLines, narrowedText, readLevel } from "./tools/browse.js";
 export { compareWith } from "./tools/compare.js";

@@ -5,8 +5,9 @@ import { badArgument, CliError, EXIT, reasonOf } from "../frame/errors.js";
 import { type Environment, variable } from "../frame/flags.js";
 import { decodeText } from "../input/decode.js";
 import { homeDirectory } from "../input/path.js";
+import { writeWholeSync } from "../output/whole-file.js";
 
-const { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } = process.getBuiltinModule("node:fs");
+const { existsSync, mkdirSync, readFileSync } = process.getBuiltinModule("node:fs");
 
 /** The flags whose values a context keeps. */
 export const CONTEXT_SETTINGS = ["endpoints", "cacert", "cert", "key", "insecure-skip-tls-verify", "user"];
@@ -36,11 +37,10 @@ export function readContexts(environment: Environment): Contexts {
 /** Replaces the file in one step, so that other commands never read half of it. */
 export function writeContexts(environment: Environment, { current, contexts }: Contexts): void {
   const path = pathOf(environment);
-  const draft = `${path}.${process.pid}`;
+  const draft = `${path}.${crypto.randomUUID()}`;
   try {
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(draft, `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`, { mode: 0o600 });
-    renameSync(draft, path);
+    writeWholeSync(path, `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`, { draft });
   } catch (error) {
     const hint = "XDG_CONFIG_HOME with a directory that you may write to";
     throw new CliError(`${path} cannot be written: ${reasonOf(error)}`, { exitCode: EXIT.io, hint });

@@ -9,11 +9,9 @@ import { type Job, storeCommand } from "../job.js";
 import { type Pipe, pipeFor } from "../output/pipe.js";
 import { note, print } from "../output/print.js";
 import { clearProgress, progressLine } from "../output/progress.js";
+import { writeWhole } from "../output/whole-file.js";
 import { missing } from "./cluster.js";
 import { Upkeep } from "./wire.js";
-
-/** A snapshot holds every value, secrets included. */
-const OWNER_ONLY = 0o600;
 
 const save = storeCommand({
   name: "save",
@@ -36,14 +34,10 @@ const save = storeCommand({
 });
 
 async function saveToFile(job: Job, file: string): Promise<void> {
-  const { rename, rm, writeFile } = process.getBuiltinModule("node:fs/promises");
   const signal = interruption();
-  const part = `${file}.part`;
   try {
-    await writeFile(part, snapshotBlobs(job.caller, { signal }), { mode: OWNER_ONLY, flush: true });
-    await rename(part, file);
+    await writeWhole(file, snapshotBlobs(job.caller, { signal }));
   } catch (error) {
-    await rm(part, { force: true }).catch(() => "the first error says more");
     signal.throwIfAborted();
     throw error;
   }

@@ -6,6 +6,7 @@ import { idOf, prefixSpan } from "../../wire/keys.js";
 import { badInput, CliError, EXIT, reasonOf } from "../frame/errors.js";
 import { decodeLines } from "../input/decode.js";
 import { bytesOf } from "../output/text.js";
+import { writeWhole } from "../output/whole-file.js";
 
 /** One key. `key` is its `idOf`, `value` a SHA-256 hash, `lease` an id in hex. */
 export type Item = {
@@ -68,7 +69,7 @@ export function hexId(id: bigint): string {
 
 /** Replaces only a file of this kind, and only when the new one is whole. Resolves to the number of keys. */
 export async function saveInventory({ items, ...head }: Inventory, path: string): Promise<number> {
-  const { rename, rm, stat, writeFile } = process.getBuiltinModule("node:fs/promises");
+  const { stat } = process.getBuiltinModule("node:fs/promises");
   const existing = await stat(path).catch(() => undefined);
   if (existing !== undefined && !(existing.isFile() && (existing.size === 0 || (await isInventory(path).catch(() => false))))) {
     throw badInput(`${path} exists, and was not written by compare --save`, "another file name");
@@ -86,12 +87,9 @@ export async function saveInventory({ items, ...head }: Inventory, path: string)
     }
     yield `${piece}${END}\n`;
   }
-  const draft = `${path}.${process.pid}`;
   try {
-    await writeFile(draft, pieces(), { flag: "wx", mode: 0o600 });
-    await rename(draft, path);
+    await writeWhole(path, pieces(), { draft: `${path}.${process.pid}` });
   } catch (error) {
-    await rm(draft, { force: true });
     throw error instanceof Error && "syscall" in error ? fileFailure(`${path} cannot be written`, error) : error;
   }
   return count;
