@@ -43,6 +43,7 @@ export class HttpStream {
   onClose: (() => void) | undefined;
   /** Whether a long answer waits for its place. The callback of `onDrain` follows. */
   isHeldBack = false;
+  hasResponded = false;
   readonly flows: HttpFlows;
   private readonly host: CallHost;
   private readonly handler: HttpHandler;
@@ -103,6 +104,7 @@ export class HttpStream {
   /** Once, before `write` and `end`. */
   respond(fields: HeaderFields): void {
     if (this.state === "answering") {
+      this.hasResponded = true;
       this.host.session.writer.headers(this.stream, fields, false);
     }
   }

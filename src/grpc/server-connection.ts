@@ -152,7 +152,8 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   }
 
   get awaitsCalls(): boolean {
-    return !this.closed && (this.leaving === "announced" || this.openCalls > this.streaming + this.replies.size);
+    const awaitsHttp = [...this.streams.values()].some((call) => call instanceof HttpStream && !call.hasResponded);
+    return !this.closed && (this.leaving === "announced" || awaitsHttp || this.openCalls > this.streaming + this.replies.size);
   }
 
   // --- what handlers do -------------------------------------------------------------------------------------------

@@ -1,9 +1,10 @@
 /** A graceful stop answers the calls that a client began before it heard of the stop. */
 import { equal } from "node:assert/strict";
 import { once } from "node:events";
+import { request } from "node:http";
 import { connect } from "node:http2";
 import { createConnection } from "node:net";
-import { Duplex, PassThrough } from "node:stream";
+import { Duplex, PassThrough, type Writable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { startServer } from "../../src/embedded/index.js";
 import { PATIENCE_MS, pause } from "../support/wait.js";
@@ -58,5 +59,41 @@ for (const bytes of [0, 6]) {
     await pause(DELAY_MS);
     call.end(PUT.subarray(bytes));
     equal(await status, "0");
+  });
+}
+
+const JSON_PUT = JSON.stringify({ key: "YQ==" });
+const JSON_HEADERS = { "content-type": "application/json", expect: "100-continue" };
+
+/** Each sends the headers of a put. `call` emits `continue` once the server has them. */
+const BEGIN_JSON: Record<string, (endpoint: string) => { call: Writable; status: Promise<unknown> }> = {
+  "HTTP/1": (endpoint) => {
+    const call = request(`http://${endpoint}/v3/kv/put`, { method: "POST", headers: JSON_HEADERS });
+    return { call, status: once(call, "response").then(([response]) => response.resume().statusCode, String) };
+  },
+  "HTTP/2": (endpoint) => {
+    const session = connect(`http://${endpoint}`).on("error", () => {});
+    const call = session.request({ ":method": "POST", ":path": "/v3/kv/put", ...JSON_HEADERS }).resume();
+    return { call, status: once(call, "response").then(([fields]) => fields[":status"], String) };
+  },
+};
+
+for (const [version, begin] of Object.entries(BEGIN_JSON)) {
+  test(`a JSON write by ${version} whose body arrives during a stop succeeds`, async () => {
+    await using server = await startServer({ inMemory: true, drainMs: PATIENCE_MS, requestTimeoutMs: PATIENCE_MS });
+    const { call, status } = begin(server.endpoint);
+    await once(call, "continue");
+    void server.stop();
+    await pause(DELAY_MS);
+    call.end(JSON_PUT);
+    equal(await status, 200);
+  });
+
+  test(`a JSON write by ${version} that is still incomplete after drain_ms gets status 503`, async () => {
+    await using server = await startServer({ inMemory: true, drainMs: 0, requestTimeoutMs: PATIENCE_MS });
+    const { call, status } = begin(server.endpoint);
+    await once(call, "continue");
+    await server.stop();
+    equal(await status, 503);
   });
 }

@@ -54,10 +54,17 @@ export class HttpConnection implements Conversation {
     return this.unanswered === 0;
   }
 
+  get awaitsCalls(): boolean {
+    return this.running === undefined ? !this.isQuiet : !this.running.headersSent;
+  }
+
   /** A request has begun, which `response` will answer. */
   begin(response: ServerResponse): void {
     this.unanswered++;
-    response.once("close", () => this.unanswered--);
+    response.once("close", () => {
+      this.unanswered--;
+      this.leaveIfIdle();
+    });
   }
 
   /** A call has the whole connection from now on, until both end. */
@@ -107,12 +114,15 @@ export class HttpConnection implements Conversation {
     this.isLeaving = true;
     if (this.running !== undefined) {
       announceEnd(this.running);
-    } else if (!this.busy) {
-      this.socket.destroySoon();
     }
+    this.leaveIfIdle();
   }
 
+  /** As in HTTP/2, only a request that no handler has seen is refused: a client may take that as a reason to repeat it. */
   shutDown(): void {
+    if (!this.busy && !this.isQuiet && this.socket.writable) {
+      this.socket.write("HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+    }
     this.socket.destroy();
   }
 
@@ -132,7 +142,12 @@ export class HttpConnection implements Conversation {
         announceEnd(turn.response);
       }
       turn.answer();
-    } else if (this.isLeaving) {
+    }
+    this.leaveIfIdle();
+  }
+
+  private leaveIfIdle(): void {
+    if (this.isLeaving && this.isQuiet && !this.busy) {
       this.socket.destroySoon();
     }
   }
