@@ -1,4 +1,4 @@
-/** The archiver on simulated ports. ARCHIVE_SEEDS=FIRST-LAST runs other seeds. */
+/** The archiver on simulated ports. TEST_SEED=FIRST first runs ten seeds from that one on. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IS_SHORT, SEED, sized } from "../../src/base/testing/run-settings.js";
@@ -6,10 +6,9 @@ import type { Tally } from "./checks.js";
 import { FAULTS } from "./faults.js";
 import { runSeed } from "./run.js";
 
-const CHOSEN = process.env["ARCHIVE_SEEDS"]?.split("-").map(Number);
 const range = (first: number, last: number): readonly number[] => Array.from({ length: last - first + 1 }, (_, at) => first + at);
 const FIXED = range(1, sized({ short: 4, full: 40 }));
-const SEEDS = CHOSEN ? range(CHOSEN[0] ?? 1, CHOSEN.at(-1) ?? 1) : [...FIXED, ...(SEED > 1 ? range(SEED, SEED + 9) : [])];
+const SEEDS = [...(SEED > 1 ? range(SEED, SEED + 9) : []), ...FIXED];
 const ANSWERS = ["users same", "users newer", "users older", "time exact", "time may lack writes", "time refused for the clock"];
 const MEETINGS = ["write-once bucket", "versioned bucket", "stop in trouble, status 0", "stop in trouble, failed", "timeline expired"];
 
@@ -19,14 +18,12 @@ test("each point that list offers extracts to the model's keys, leases and users
     await runSeed(seed, { pointsPerSpan: sized({ short: 3, full: 8 }), tally });
   }
   t.diagnostic(JSON.stringify(Object.fromEntries([...tally].sort())));
-  if (CHOSEN === undefined) {
-    const wanted = IS_SHORT ? ["users same", "time exact"] : [...ANSWERS, ...MEETINGS, ...Object.keys(FAULTS)];
-    assert.deepEqual(
-      [...wanted, "objects deleted"].filter((what) => !tally.get(what)),
-      [],
-    );
-    assert.ok((tally.get("users same") ?? 0) > 2 * ((tally.get("users older") ?? 0) + (tally.get("users unknown") ?? 0)));
-  }
+  const wanted = IS_SHORT ? ["users same", "time exact"] : [...ANSWERS, ...MEETINGS, ...Object.keys(FAULTS)];
+  assert.deepEqual(
+    [...wanted, "objects deleted"].filter((what) => !tally.get(what)),
+    [],
+  );
+  assert.ok((tally.get("users same") ?? 0) > 2 * ((tally.get("users older") ?? 0) + (tally.get("users unknown") ?? 0)));
 });
 
 test("a seed repeats", async () => {

@@ -33,11 +33,10 @@ test("a copy without a bug does what the program does", async () => {
 
 test("ten of them, drawn by the seed, are caught again", async (context) => {
   const { readRecord, hunt } = (await import(new URL("scripts/mutants.js", REPOSITORY).href)) as Hunter;
-  const draw = Number(process.env["SYNOD_DRAW"] ?? SEED);
-  const prng = seedPrng(draw);
+  const prng = seedPrng(SEED);
   const left = [...(await loadPlanter()).readBugs()];
   const sample = Array.from({ length: SAMPLE }, () => left.splice(nextInt(prng, 0, left.length), 1)).flat();
-  context.diagnostic(`${sample.map(({ name }) => name).join(", ")}; the same again with SYNOD_DRAW=${draw}`);
+  context.diagnostic(`${sample.map(({ name }) => name).join(", ")}; the same again with TEST_SEED=${SEED}`);
   for (const bug of sample) {
     notEqual(await hunt(bug, readRecord().get(bug.name)), null, `npm run mutants -- ${bug.name}`);
   }

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../base/prng.js";
-import { sized } from "../base/testing/run-settings.js";
+import { SEED, sized } from "../base/testing/run-settings.js";
 import { listUsers } from "../kv/auth/listing.js";
 import { OPERATOR } from "../kv/auth/model.js";
 import type { KvStore } from "../kv/kv-store.js";
@@ -21,7 +21,7 @@ import { storageVersionOf } from "./import.js";
 import { EtcdFileRefused, writeLease, writeStamp, writeUser, writeVersion } from "./records.js";
 import { boltOf, fileOf, importOf, openBolt } from "./testing/files.js";
 
-const SEEDS = Number(process.env["SYNOD_SEEDS"] ?? sized({ short: 6, full: 20 }));
+const SEEDS = sized({ short: 6, full: 20 });
 
 function churn(store: KvStore, prng: Prng, commands: number): void {
   for (let i = 0; i < commands; i++) {
@@ -70,7 +70,7 @@ function assertUsable(store: KvStore): void {
 }
 
 test("a store comes back as it was when its export began", async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const prng = seedPrng(seed);
     const store = randomStore(prng);
     const { compactedRevision, revision: newest } = store;
@@ -213,7 +213,7 @@ test("what Synod cannot hold is refused with a remedy", async () => {
 
 test("a file with random damage is refused, or gives a store that works", async () => {
   const outcomes = { refused: 0, taken: 0 };
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const prng = seedPrng(seed);
     const whole = fileOf(randomStore(prng));
     const used = [...whole.keys()].filter((at) => whole[at] !== 0);

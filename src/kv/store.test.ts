@@ -11,7 +11,7 @@ import { Model } from "../../sim/model/model.js";
 import { MalformedBytes } from "../base/bytes.js";
 import { LEVEL_MAX, LEVEL_MIN } from "../base/levels.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../base/prng.js";
-import { sized } from "../base/testing/run-settings.js";
+import { SEED, sized } from "../base/testing/run-settings.js";
 import type { KvStore } from "./kv-store.js";
 import { FIRST_KEY, type LeaseId, OPEN_END } from "./model.js";
 import { Store } from "./store.js";
@@ -146,10 +146,7 @@ function separate(requests: readonly Request[]): Request[] {
 }
 
 test("random commands: replies, reads, totals, slices, hashes and snapshots are the model's", () => {
-  const { KV_SEED = "1", KV_SEEDS = sized({ short: 8, full: 25 }) } = process.env;
-  const seeds = Number(KV_SEEDS);
-  const first = Number(KV_SEED);
-  for (let seed = first; seed < first + seeds; seed++) {
+  for (let seed = SEED; seed < SEED + sized({ short: 8, full: 25 }); seed++) {
     runSeed(seed, 60);
   }
 });

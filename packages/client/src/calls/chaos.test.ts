@@ -1,23 +1,23 @@
 /**
  * Thousands of writes through servers that misbehave in every way that HTTP/2 has, while callers abort and close. The
  * client's outcome for each write is compared with what the servers did: none applied twice, none acknowledged and lost,
- * none disowned and applied. SEED=n draws another order.
+ * none disowned and applied. TEST_SEED=n draws another order.
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { nextChance, nextInt, seedPrng } from "../../../../src/base/prng.js";
+import { SEED } from "../../../../src/base/testing/run-settings.js";
 import { StoreError } from "../error.js";
 import { FakeSessions } from "../testing/fake-server.js";
 import { Putter } from "../testing/putter.js";
 import { LATE_MS, startUnrulyServer, type UnrulyWorld } from "../testing/unruly-server.js";
 
-const { SEED = "1" } = process.env;
 const WRITES = 2000;
 const CALLERS = 40;
 
 for (const exactlyOnce of [true, false]) {
-  test(`the reported outcome of each write is true, ${exactlyOnce ? "in a session" : "without one"} (SEED=${SEED})`, async (context) => {
-    const prng = seedPrng(Number(SEED));
+  test(`the reported outcome of each write is true, ${exactlyOnce ? "in a session" : "without one"} (TEST_SEED=${SEED})`, async (context) => {
+    const prng = seedPrng(SEED);
     const world: UnrulyWorld = { prng, sessions: new FakeSessions(), applied: new Map() };
     const servers = await Promise.all([1, 2, 3].map(() => startUnrulyServer(world)));
     const store = new Putter(
