@@ -15,9 +15,9 @@ import { readState } from "../../src/archive/read/state.js";
 import { Deletions } from "../../src/archive/revert/deletions.js";
 import { planRevert } from "../../src/archive/revert/plan.js";
 import { RevertWriter } from "../../src/archive/revert/writer.js";
-import { Running } from "../ctl/user.js";
 import { etcdWithAllChecks } from "../support/etcd.js";
 import { type RunResult, SYNOD, spawnProgram, spawnSynod, synod } from "../support/processes.js";
+import { Running } from "../support/running.js";
 import { CHEAP_LOGINS, KINDS, type Kind, lacks, type Servers, type StoreOptions, withServers } from "../support/stores.js";
 import { PATIENCE_MS, until } from "../support/wait.js";
 

@@ -8,8 +8,8 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { Running } from "../ctl/user.js";
 import { freePorts, ROOT, runProgram, spawnProgram } from "../support/processes.js";
+import { Running } from "../support/running.js";
 import { serverTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
 

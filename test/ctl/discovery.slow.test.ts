@@ -1,6 +1,6 @@
 /** `--discovery-srv` with a name server of the test's own. The same lines run on Synod and on etcd, each with its own etcdctl. */
 import { equal, match, notEqual } from "node:assert/strict";
-import { type Host, LACKS_ETCD_35, play } from "../etcd/runbooks/host.js";
+import { type Host, LACKS_ETCD_35, play } from "../etcd/runbooks/play.js";
 import { startDnsServer } from "../support/dns-server.js";
 import { networkTest } from "../support/own-network.js";
 

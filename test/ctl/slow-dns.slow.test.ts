@@ -6,12 +6,12 @@ import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "../../packages/client/src/index.js";
-import { type Host, play } from "../etcd/runbooks/host.js";
+import { type Host, play } from "../etcd/runbooks/play.js";
 import { startDnsServer } from "../support/dns-server.js";
 import { networkTest } from "../support/own-network.js";
 import { spawnProgram } from "../support/processes.js";
+import { Running } from "../support/running.js";
 import { useDefaultTimeouts } from "../support/timeouts.js";
-import { Running } from "./user.js";
 
 useDefaultTimeouts();
 

@@ -1,48 +1,14 @@
 /** A user of `synodctl` with one real server, shared by the tests of a file. It must never touch the real user's home. */
 import { equal } from "node:assert/strict";
-import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { delimiter, dirname } from "node:path";
 import { after } from "node:test";
 import { type Client, connect } from "../../packages/client/src/index.js";
 import { Cluster } from "../support/cluster.js";
-import { ending, type RunOptions, type RunResult, runProgram, SYNODCTL, spawnProgram } from "../support/processes.js";
-import { until, within } from "../support/wait.js";
+import { type RunOptions, type RunResult, runProgram, SYNODCTL, spawnProgram } from "../support/processes.js";
+import { Running } from "../support/running.js";
 
 /** Words in a list, or in one text with spaces between them. */
 type Words = string | readonly string[];
-
-/** A program that runs beside the test. */
-export class Running {
-  /** stdout and stderr so far. */
-  output = "";
-  readonly child: ChildProcessWithoutNullStreams;
-
-  constructor(child: ChildProcessWithoutNullStreams) {
-    this.child = child;
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.setEncoding("utf8").on("data", (text: string) => {
-        this.output += text;
-      });
-    }
-  }
-
-  /** Waits until the output matches. */
-  prints(pattern: RegExp): Promise<RegExpExecArray> {
-    return until(`${pattern}`, () => pattern.exec(this.output), 30_000).catch((cause: unknown) => {
-      throw new Error(`expected ${pattern} in ${JSON.stringify(this.output)}`, { cause });
-    });
-  }
-
-  /** Waits for the exit status, after sending `signal` if there is one. */
-  async status(signal?: NodeJS.Signals): Promise<number | null> {
-    this.child.kill(signal ?? 0);
-    return (await within("the program to end", ending(this.child))).status;
-  }
-
-  [Symbol.dispose](): void {
-    this.child.kill("SIGKILL");
-  }
-}
 
 /** Runs commands with the server's address in the environment, and `synodctl` on the PATH. */
 export class User {

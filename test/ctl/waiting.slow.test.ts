@@ -3,9 +3,9 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { connect } from "../../packages/client/src/index.js";
-import { type Host, play } from "../etcd/runbooks/host.js";
+import { type Host, play } from "../etcd/runbooks/play.js";
 import { spawnProgram } from "../support/processes.js";
-import { Running } from "./user.js";
+import { Running } from "../support/running.js";
 
 const skip = spawnSync("script", ["--version"]).status !== 0 && "script is not installed";
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";

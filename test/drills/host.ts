@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { Running } from "../ctl/user.js";
 import type { CutNetwork } from "../support/cut-network.js";
 import { type RunResult, runProgram, SYNOD, spawnProgram } from "../support/processes.js";
+import { Running } from "../support/running.js";
 
 type Variables = Readonly<Record<string, string>>;
 

@@ -1,7 +1,7 @@
 /** Stands in for systemd, which a test cannot start: it runs the commands of an installed unit with the unit's variables, and no sandbox. */
 import { mkdirSync, readFileSync } from "node:fs";
-import type { Running } from "../ctl/user.js";
 import type { RunResult } from "../support/processes.js";
+import type { Running } from "../support/running.js";
 import type { Host } from "./host.js";
 
 export class Unit {

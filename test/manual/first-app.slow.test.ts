@@ -3,8 +3,8 @@ import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Running } from "../ctl/user.js";
 import { ROOT } from "../support/processes.js";
+import type { Running } from "../support/running.js";
 import { until } from "../support/wait.js";
 import { blocks, section, shell, type, typedIn } from "./reader.js";
 

@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { Running } from "../ctl/user.js";
 import { freePorts, ROOT, runProgram, spawnProgram } from "../support/processes.js";
+import { Running } from "../support/running.js";
 import { serverTimeouts } from "../support/timeouts.js";
 
 /** The text below a heading of a page, up to the next heading. */

@@ -1,6 +1,6 @@
 /** Holds a page's sample of `--trace` against real servers. */
 import { deepEqual, doesNotMatch, match } from "node:assert/strict";
-import type { Running } from "../ctl/user.js";
+import type { Running } from "../support/running.js";
 import { until } from "../support/wait.js";
 import { shapesOf, type shell } from "./reader.js";
 

@@ -3,9 +3,9 @@ import { equal, match, ok } from "node:assert/strict";
 import { describe, test } from "node:test";
 import { nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
 import { SEED } from "../../src/base/testing/run-settings.js";
-import { Running } from "../ctl/user.js";
 import { LACKS_ETCD } from "../support/etcd.js";
 import { SYNODCTL, spawnProgram } from "../support/processes.js";
+import { Running } from "../support/running.js";
 import { pause, until } from "../support/wait.js";
 import { assertIdentical, DIRECTIONS, prefixOf, putOf, type Store, withStores } from "./stores.js";
 

@@ -4,7 +4,7 @@ import { type DnsServer, startDnsServer } from "../../support/dns-server.js";
 import { networkTest } from "../../support/own-network.js";
 import { ending } from "../../support/processes.js";
 import { until } from "../../support/wait.js";
-import { type Host, IS_35, LACKS_ETCD_35, play, type StoreName } from "./host.js";
+import { type Host, IS_35, LACKS_ETCD_35, play, type StoreName } from "./play.js";
 
 const PLAIN = "_etcd-server._tcp.db.test";
 const SECURE = "_etcd-server-ssl._tcp.db.test";

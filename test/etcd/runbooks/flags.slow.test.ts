@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { askHttp } from "../../support/http-ask.js";
 import { until } from "../../support/wait.js";
-import { LACKS_ETCD_35, ONCE_EXPERIMENTAL, play, type Runbook } from "./host.js";
+import { LACKS_ETCD_35, ONCE_EXPERIMENTAL, play, type Runbook } from "./play.js";
 
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ADDRESSES } from "./addresses.js";
 import { DIRECTORIES } from "./directories.js";
 import { GRAMMAR } from "./grammar.js";
-import { LACKS_ETCD_35, play } from "./host.js";
+import { LACKS_ETCD_35, play } from "./play.js";
 import { SCRIPTS } from "./scripts.js";
 
 const RUNBOOKS = { ...DIRECTORIES, ...GRAMMAR, ...ADDRESSES, ...SCRIPTS };

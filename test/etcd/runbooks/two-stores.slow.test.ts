@@ -9,7 +9,7 @@ import { readSources } from "../../../src/settings/sources/read-sources.js";
 import { buildOf, RELEASES } from "../../support/release.js";
 import { ADDRESS, byAddress, LACKS_NAME, NAME } from "./addresses.js";
 import { ALONE, cityOf, START, withSnapshot } from "./directories.js";
-import { type Host, LACKS_ETCD_35, play } from "./host.js";
+import { type Host, LACKS_ETCD_35, play } from "./play.js";
 
 const skip = LACKS_ETCD_35;
 const released = await buildOf(RELEASES[2]);

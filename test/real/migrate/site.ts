@@ -7,10 +7,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { type ConnectOptions, connect } from "../../../packages/client/src/index.js";
-import { Running } from "../../ctl/user.js";
 import type { CutNetwork } from "../../support/cut-network.js";
 import { etcdFlags, etcdWithAllChecks } from "../../support/etcd.js";
 import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/processes.js";
+import { Running } from "../../support/running.js";
 import type { Kind } from "../../support/stores.js";
 import { pause, until } from "../../support/wait.js";
 
