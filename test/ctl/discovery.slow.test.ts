@@ -1,7 +1,8 @@
 /** `--discovery-srv` with a name server of the test's own. The same lines run on Synod and on etcd, each with its own etcdctl. */
 import { equal, match, notEqual } from "node:assert/strict";
-import { type Host, LACKS_ETCD_35, play } from "../etcd/runbooks/play.js";
+import { LACKS_ETCD_35, play } from "../etcd/runbooks/play.js";
 import { startDnsServer } from "../support/dns-server.js";
+import type { Host } from "../support/host.js";
 import { networkTest } from "../support/own-network.js";
 
 const CA = "--cacert synod-certs/ca.crt";

@@ -1,7 +1,8 @@
 /** Commands that are open while servers die. They name no address, so the test needs port 8000, on a network of its own. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { type Host, play } from "../etcd/runbooks/play.js";
+import { play } from "../etcd/runbooks/play.js";
+import type { Host } from "../support/host.js";
 import { networkTest } from "../support/own-network.js";
 import { ending, spawnProgram } from "../support/processes.js";
 import { Running } from "../support/running.js";

@@ -3,7 +3,8 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { connect } from "../../packages/client/src/index.js";
-import { type Host, play } from "../etcd/runbooks/play.js";
+import { play } from "../etcd/runbooks/play.js";
+import type { Host } from "../support/host.js";
 import { spawnProgram } from "../support/processes.js";
 import { Running } from "../support/running.js";
 

@@ -111,3 +111,8 @@ export function transcriptOf(block: string): { readonly command: string; readonl
     );
   return { command: first.slice(2), patterns: lines.map(patternOf) };
 }
+
+/** Moves the system's paths in a text of the manual into `folder`. */
+export function localized(text: string, folder: string): string {
+  return text.replaceAll(/(?<=^|[\s='])\/(etc|var)\//g, `${folder}/$1/`);
+}

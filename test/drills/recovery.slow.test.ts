@@ -4,9 +4,9 @@
  */
 import { doesNotMatch, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import type { Host } from "../support/host.js";
 import { networkTest } from "../support/own-network.js";
 import { until } from "../support/wait.js";
-import type { Host } from "./host.js";
 import { filled, Manual, transcriptOf } from "./pages.js";
 import { loseFirstSite } from "./second-site.js";
 import { type Contents, copy, ROOT_LOGIN, Site } from "./site.js";

@@ -1,11 +1,14 @@
 /** Three servers at the manual's addresses and an operator's machine, with data in them and a way to judge a copy. Only in a `networkTest`. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
 import { CutNetwork } from "../support/cut-network.js";
+import { Host, type Variables } from "../support/host.js";
+import { SYNOD } from "../support/processes.js";
 import { until } from "../support/wait.js";
-import { Host } from "./host.js";
-import { blockWith } from "./pages.js";
+import { blockWith, localized } from "./pages.js";
 
 export const SECRET_FILE = ".synod_secret";
 export const ROOT_LOGIN = "root:pw-of-root";
@@ -19,6 +22,22 @@ export type Server = { readonly from: Host; readonly endpoint: string };
 /** Keys, leases and users, as etcd's JSON has them. */
 export type Contents = { readonly kvs: ReadonlyArray<{ readonly key: string; readonly value: string }>; readonly rest: object };
 
+/** Its folder also holds what a command calls /etc and /var. Its commands get none of the settings that other tests give to servers. */
+function hostOn(network: CutNetwork, index: number): Host {
+  const address = network.addressOf(index);
+  const folder = join(tmpdir(), address);
+  for (const path of ["etc/systemd/system", "var/lib", "var/tmp"]) {
+    mkdirSync(join(folder, path), { recursive: true });
+  }
+  const PATH = [dirname(SYNOD), dirname(process.execPath), process.env["PATH"]].join(delimiter);
+  const env = { PATH, HOME: folder, TMPDIR: join(folder, "var/tmp"), NO_COLOR: "1", AWS_EC2_METADATA_DISABLED: "true" };
+  const shell = (script: string, variables: Variables): readonly string[] => {
+    const pairs = Object.entries(variables).map((pair) => pair.join("="));
+    return network.commandOn(index, ["env", "-i", ...pairs, "bash", "--norc", "-ec", localized(script, folder)]);
+  };
+  return new Host({ address, folder, env, shell });
+}
+
 export class Site {
   readonly hasUsers: boolean;
   readonly hosts: readonly [Host, Host, Host];
@@ -26,7 +45,7 @@ export class Site {
 
   constructor(hasUsers: boolean) {
     const network = new CutNetwork(4, "10.0.0");
-    const hostAt = (index: number): Host => new Host(network, index, tmpdir());
+    const hostAt = (index: number): Host => hostOn(network, index);
     this.hasUsers = hasUsers;
     this.hosts = [hostAt(0), hostAt(1), hostAt(2)];
     this.operator = hostAt(3);

@@ -1,8 +1,9 @@
 /** Stands in for systemd, which a test cannot start: it runs the commands of an installed unit with the unit's variables, and no sandbox. */
 import { mkdirSync, readFileSync } from "node:fs";
+import type { Host } from "../support/host.js";
 import type { RunResult } from "../support/processes.js";
 import type { Running } from "../support/running.js";
-import type { Host } from "./host.js";
+import { localized } from "./pages.js";
 
 export class Unit {
   private readonly host: Host;
@@ -35,8 +36,11 @@ export class Unit {
   }
 
   private variables(): Record<string, string> {
-    const files = this.values("EnvironmentFile").map((path) => readFileSync(this.host.localized(path), "utf8"));
-    const lines = [...this.values("Environment").map((line) => this.host.localized(line)), ...files.flatMap((file) => file.split("\n"))];
+    const files = this.values("EnvironmentFile").map((path) => readFileSync(localized(path, this.host.folder), "utf8"));
+    const lines = [
+      ...this.values("Environment").map((line) => localized(line, this.host.folder)),
+      ...files.flatMap((file) => file.split("\n")),
+    ];
     const STATE_DIRECTORY = this.host.path(`var/lib/${this.values("StateDirectory")[0]}`);
     mkdirSync(STATE_DIRECTORY, { recursive: true });
     return { ...Object.fromEntries(lines.filter((line) => line !== "").map((line) => line.split(/=(.*)/))), STATE_DIRECTORY };

@@ -1,6 +1,7 @@
 /** Runbooks that look into the data directory, delete it, or replace it. */
 import assert from "node:assert/strict";
-import type { Host, Runbook } from "./play.js";
+import type { Host } from "../../support/host.js";
+import type { Runbook } from "./play.js";
 
 export const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
 export const START = `etcd $N0 ${ALONE} --data-dir d`;

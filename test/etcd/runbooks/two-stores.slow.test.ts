@@ -6,10 +6,11 @@ import { NodeFileSystem } from "../../../src/adapters/node-file-system.js";
 import { openDisk } from "../../../src/main/directory/disk.js";
 import { resolveServerConfig } from "../../../src/settings/server-config.js";
 import { readSources } from "../../../src/settings/sources/read-sources.js";
+import type { Host } from "../../support/host.js";
 import { buildOf, RELEASES } from "../../support/release.js";
 import { ADDRESS, byAddress, LACKS_NAME, NAME } from "./addresses.js";
 import { ALONE, cityOf, START, withSnapshot } from "./directories.js";
-import { type Host, LACKS_ETCD_35, play } from "./play.js";
+import { LACKS_ETCD_35, play } from "./play.js";
 
 const skip = LACKS_ETCD_35;
 const released = await buildOf(RELEASES[2]);

@@ -23,8 +23,8 @@ const LAYOUTS: Readonly<Record<string, { flags?: string[]; before: string; holds
 
 /** A host has mounts of its own, which end with each command. */
 async function outside(site: Site, commands: string): Promise<void> {
-  for (const { cwd } of site.machines) {
-    const { status, stderr } = await runProgram("sh", ["-ec", commands], { cwd });
+  for (const { folder } of site.machines) {
+    const { status, stderr } = await runProgram("sh", ["-ec", commands], { cwd: folder });
     assert.equal(status, 0, stderr);
   }
 }

@@ -65,10 +65,10 @@ test("the same with certificates, and a stale --initial-cluster as kubeadm leave
 
 test("the same with --auto-tls, and with flags in a file", { skip: ONLY_IN_FULL || skip }, async () => {
   await using site = await Site.create({ size: 2 });
-  for (const { cwd, env } of site.machines) {
+  for (const { folder, env } of site.machines) {
     const flags = env["FLAGS"]?.replaceAll("http:", "https:").replace(/--([\w-]+)[ =](\S+) ?/g, "$1: $2\n");
     const tls = ["client", "peer"].map((port) => `${port}-transport-security: { auto-tls: true }\n`).join("");
-    writeFileSync(`${cwd}/etcd.yaml`, `${flags}wal-dir: log\nself-signed-cert-validity: 1\n${tls}`);
+    writeFileSync(`${folder}/etcd.yaml`, `${flags}wal-dir: log\nself-signed-cert-validity: 1\n${tls}`);
   }
   site.set({ FLAGS: "--config-file etcd.yaml", ETCDCTL_INSECURE_SKIP_TLS_VERIFY: "true", ETCDCTL_INSECURE_TRANSPORT: "false" });
   await roundTrip(site);

@@ -22,8 +22,8 @@ async function refusesEach(machine: Machine, rows: readonly Row[]): Promise<void
 }
 
 /** An operator's wrapper of etcdutl in a folder without etcd, which runs `script` in place of a restore. */
-function wrapper({ cwd }: Machine, script: string, version = "etcdutl version"): string {
-  writeFileSync(join(cwd, "tool"), `#!/bin/sh\n[ "$1" = version ] && exec ${version}\n${script}\n`, { mode: 0o755 });
+function wrapper({ folder }: Machine, script: string, version = "etcdutl version"): string {
+  writeFileSync(join(folder, "tool"), `#!/bin/sh\n[ "$1" = version ] && exec ${version}\n${script}\n`, { mode: 0o755 });
   return "--etcdutl ./tool";
 }
 
@@ -170,7 +170,7 @@ test("files in the way stop a switch, and verify refuses the old cluster and a c
 test("a cluster at the level of version 0.1.0 cannot be fenced, but its stopped directory can be copied", { skip }, async () => {
   await using site = await Site.create({ size: 1 });
   const one = site.at(0);
-  const { address } = unpack(RELEASES[0], one.cwd).alone;
+  const { address } = unpack(RELEASES[0], one.folder).alone;
   one.env["FLAGS"] += ` --data-dir stopped --initial-advertise-peer-urls http://${address} --initial-cluster member0=http://${address}`;
   await site.start("Synod");
   await one.refuses(back, /cannot be fenced at its level/, {}, 1);

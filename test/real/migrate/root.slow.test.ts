@@ -14,8 +14,8 @@ async function serviceSite(): Promise<Site> {
   await site.each(`chmod 755 ..; install -d -o 12345 -g 54321 -m 700 data log; mkdir -p opt/dist
     cp -r '${ROOT}/bin' '${ROOT}/package.json' opt; cp -r '${ROOT}/dist/synod' opt/dist
     for name in node etcd etcdutl; do cp "$(command -v $name)" opt/bin; done; chmod -R a+rX .`);
-  const { cwd, env } = site.at(0);
-  site.set({ PATH: `${cwd}/opt/bin:${env["PATH"]}`, SYNOD_SECRET: "ab".repeat(32) });
+  const { folder, env } = site.at(0);
+  site.set({ PATH: `${folder}/opt/bin:${env["PATH"]}`, SYNOD_SECRET: "ab".repeat(32) });
   await site.start("etcd", AS_SERVICE);
   return site;
 }

@@ -73,7 +73,7 @@ function install(machine: Machine, { flags = {}, variables = {}, file: inFile, o
   const section = Object.entries(inFile ?? {}).filter(([name]) => name in { ...KEYS, ...CA });
   const outside = Object.entries(inFile ?? {}).filter(([name]) => !(name in { ...KEYS, ...CA }));
   const lines = [...outside, ["client-transport-security", `{ ${section.map((pair) => pair.join(": ")).join(", ")} }`]];
-  writeFileSync(join(machine.cwd, "etcd.yaml"), lines.map((pair) => `${pair.join(": ")}\n`).join(""));
+  writeFileSync(join(machine.folder, "etcd.yaml"), lines.map((pair) => `${pair.join(": ")}\n`).join(""));
   const words = Object.entries({ ...flags, ...(inFile && { "config-file": "etcd.yaml" }) }).map(([name, value]) => `--${name}=${value}`);
   machine.env["FLAGS"] = words.join(" ");
   const assigned = Object.entries(variables).map(([name, value]) => [`ETCD_${name.toUpperCase().replaceAll("-", "_")}`, value]);

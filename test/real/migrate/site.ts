@@ -3,14 +3,15 @@
  * docs/etcd/migration.md.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { type ConnectOptions, connect } from "../../../packages/client/src/index.js";
 import type { CutNetwork } from "../../support/cut-network.js";
 import { etcdFlags, etcdWithAllChecks } from "../../support/etcd.js";
-import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
+import { Host, type Variables } from "../../support/host.js";
+import { freePorts, ROOT, runProgram } from "../../support/processes.js";
+import type { Running } from "../../support/running.js";
 import type { Kind } from "../../support/stores.js";
 import { pause, until } from "../../support/wait.js";
 
@@ -18,7 +19,6 @@ const PAGE = readFileSync(join(ROOT, "docs/etcd/migration.md"), "utf8");
 const ETCD = etcdWithAllChecks()?.program;
 export const skip = ETCD === undefined && "etcd 3.5.30 is not installed (scripts/fetch-etcd.sh)";
 
-type Variables = Record<string, string>;
 type Options = { readonly size: number; readonly flags?: readonly string[]; readonly network?: CutNetwork };
 
 /** The page's command for a step. By default the flags are typed in place of the data directory, as version 0.4.0 needed it. */
@@ -33,41 +33,23 @@ export function untyped(step: string, to: Kind = "Synod", more = ""): string {
   return commandOf(step, to, more, "--data-dir $DIR");
 }
 
-export class Machine {
-  readonly cwd: string;
+/** The host of one member. */
+export class Machine extends Host {
   readonly endpoint: string;
-  readonly env: Variables;
   server: Running | undefined;
-  private readonly shell: readonly string[];
 
-  constructor(cwd: string, endpoint: string, flags: readonly string[], shell: readonly string[]) {
-    mkdirSync(cwd);
-    this.cwd = cwd;
-    this.endpoint = endpoint;
-    this.shell = shell;
-    const PATH = [join(ROOT, "bin"), dirname(ETCD ?? ""), process.env["PATH"]].join(delimiter);
-    this.env = {
-      PATH,
-      HOME: cwd,
-      DIR: join(cwd, "data"),
+  constructor(folder: string, endpoint: string, flags: readonly string[], shell: readonly string[]) {
+    const env = {
+      PATH: [join(ROOT, "bin"), dirname(ETCD ?? ""), process.env["PATH"]].join(delimiter),
+      HOME: folder,
+      DIR: join(folder, "data"),
       FLAGS: flags.join(" "),
       ETCDCTL_ENDPOINTS: endpoint,
       ETCDCTL_COMMAND_TIMEOUT: "30s",
       ETCDCTL_DIAL_TIMEOUT: "30s",
     };
-  }
-
-  async attempt(commands: string, env: Variables = {}) {
-    const [program = "", ...words] = this.shell;
-    const result = await runProgram(program, [...words, commands], { cwd: this.cwd, env: { ...this.env, ...env } });
-    return { ...result, output: result.stdout + result.stderr };
-  }
-
-  /** Runs commands that must succeed, and gives their stdout. */
-  async run(commands: string, env?: Variables): Promise<string> {
-    const { status, stdout, output } = await this.attempt(commands, env);
-    assert.equal(status, 0, `${commands}\n${output}\n${this.server?.output.slice(-2000)}`);
-    return stdout;
+    super({ folder, env, address: new URL(`http://${endpoint}`).hostname, shell: (script) => [...shell, script] });
+    this.endpoint = endpoint;
   }
 
   /** Without `expected`, `synod migrate` must exit with 1, and another program with anything but 0. */
@@ -76,11 +58,6 @@ export class Machine {
     assert.notEqual(status, 0, `${commands}\n${output}`);
     assert.match(output, reason);
     assert.equal(status, expected ?? (commands.includes("synod migrate") ? 1 : status), output);
-  }
-
-  start(command: string): Running {
-    const [program = "", ...words] = this.shell;
-    return new Running(spawnProgram(program, [...words, `exec ${command}`], { cwd: this.cwd, env: this.env }));
   }
 }
 

@@ -25,8 +25,8 @@ async function leave(machines: readonly Machine[], more: string): Promise<Readon
 }
 
 /** Whether the last slot of a stopped server is accepted, but not known to be decided. */
-async function endsUndecided({ cwd }: Machine): Promise<boolean> {
-  const { durable, release } = await readDirectory(new NodeFileSystem(), join(cwd, "data/member"));
+async function endsUndecided({ folder }: Machine): Promise<boolean> {
+  const { durable, release } = await readDirectory(new NodeFileSystem(), join(folder, "data/member"));
   await release();
   return highestHeld(durable) > durableDecided(durable);
 }
