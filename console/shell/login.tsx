@@ -1,6 +1,7 @@
 /** The form that stands in place of the page while the servers want a login. It must never keep the password. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { messageOf } from "../../src/base/errors.js";
 import { Auth } from "../../src/gen/etcd/rpc_pb.js";
 import { CallError, refusalOf } from "../members/call-error.js";
 import type { Members } from "../members/members.js";
@@ -88,7 +89,7 @@ export function Login({ members, earlier, onLogin }: Props): JSX.Element {
 }
 
 function problemOf(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   if (refusalOf(error) === "not ready") {
     return "The server answers, but cannot check a login now: that needs a quorum. The address that synod console prints needs none.";
   }

@@ -1,6 +1,6 @@
 /** Asks the user before a step that is hard to undo. */
 import { createInterface } from "node:readline/promises";
-import { CliError, EXIT, type Flags, isSet } from "#ctl";
+import { CliError, EXIT, type Flags, isSet, refusal } from "#ctl";
 
 /** The question is `Type "WORD" to PURPOSE`. `otherwise` is the error for any other answer. */
 type Question = { readonly word: string; readonly purpose: string; readonly otherwise: string };
@@ -11,7 +11,7 @@ export async function confirm(flags: Flags, { word, purpose, otherwise }: Questi
     return;
   }
   if (!process.stdin.isTTY) {
-    throw new CliError(`${otherwise}: confirmation needs a terminal`, { exitCode: EXIT.error, hint: "--yes, if you agree" });
+    throw refusal(`${otherwise}: confirmation needs a terminal`, "--yes, if you agree");
   }
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   // Ctrl-C and Ctrl-D are answers too.

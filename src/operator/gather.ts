@@ -3,6 +3,7 @@
  * It must never take silence for an answer: a server that does not answer is a row too.
  */
 import { parseAddress } from "../base/address.js";
+import { messageOf } from "../base/errors.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { listedElsewhere, newestOf } from "./members.js";
 
@@ -76,7 +77,7 @@ async function ask(client: Asker, endpoint: string, known: Known, refusals: Erro
     if (error instanceof Error && "code" in error && (error.code === "unauthenticated" || error.code === "permission-denied")) {
       refusals.push(error);
     }
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     return { endpoint, ...known, status: undefined, error: text, refusal: client.refusalOf?.(error) };
   }
 }

@@ -13,6 +13,7 @@ import { type Fault, messengerFor } from "./presets.js";
 import { Proof } from "./proof.js";
 import { Servers } from "./servers.js";
 import "./break-it.css";
+import { messageOf } from "../../../src/base/errors.js";
 
 const EVERY_MS = 250;
 /** The next server is tried after this at the earliest. */
@@ -56,14 +57,14 @@ function Trials(): JSX.Element | null {
     };
     members.askAt(endpoint, Trial.method.fault, request).then(
       () => setProblem(""),
-      (failure: unknown) => setProblem(textOf(failure)),
+      (failure: unknown) => setProblem(messageOf(failure)),
     );
   };
   if (error instanceof CallError && error.code === CODE.unauthenticated) {
     return <Closed />;
   }
   if (now === undefined) {
-    return error === undefined ? null : <p class="note hot">{textOf(error)}</p>;
+    return error === undefined ? null : <p class="note hot">{messageOf(error)}</p>;
   }
   return (
     <>
@@ -79,8 +80,6 @@ function Trials(): JSX.Element | null {
     </>
   );
 }
-
-const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Shown to visitors without a token. */
 function Closed(): JSX.Element {

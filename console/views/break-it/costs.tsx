@@ -1,6 +1,7 @@
 /** Shows the cost of each fault, and exports the equivalent commands and the client's history. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { messageOf } from "../../../src/base/errors.js";
 import { type Cost, Trial } from "../../../src/gen/trial_pb.js";
 import { useMembers } from "../../members/context.js";
 import type { Members } from "../../members/members.js";
@@ -16,7 +17,7 @@ export function Costs({ costs }: { readonly costs: readonly Cost[] }): JSX.Eleme
   const tell = (work: Promise<void>, done: string): void => {
     work.then(
       () => setNote(done),
-      (error: unknown) => setNote(error instanceof Error ? error.message : String(error)),
+      (error: unknown) => setNote(messageOf(error)),
     );
   };
   return (

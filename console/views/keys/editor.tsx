@@ -4,6 +4,7 @@
  */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { messageOf } from "../../../src/base/errors.js";
 import { utf8Decode, utf8Encode } from "../../../src/base/utf8.js";
 import { isDenied } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
@@ -108,7 +109,7 @@ function Review({ name, draft, onChange, onSaved, children }: Props & { readonly
         onChange({ ...draft, base: outcome.base, step: "conflict" });
       }
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       setProblem(
         isDenied(error)
           ? "Not saved: you need the rights to read and to write this key. Your text is kept."

@@ -1,5 +1,6 @@
 /** The calls that change the members. Each is made once, for the members that the person saw: a server that knows newer ones refuses. */
 import { useState } from "preact/hooks";
+import { messageOf } from "../../../src/base/errors.js";
 import { Admin, type ChangeMembersRequest, type Member, type StatusResponse } from "../../../src/gen/admin_pb.js";
 import { CallError } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
@@ -50,6 +51,6 @@ export function useChanges(view: StatusResponse | undefined): Changes {
 }
 
 function textOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   return error instanceof CallError && !error.isAnswered ? `No answer: ${text}. The table shows whether it was done.` : text;
 }

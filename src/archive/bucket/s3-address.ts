@@ -1,5 +1,6 @@
 /** Where a bucket is. AWS's library knows the hosts of AWS. At another endpoint only the addressing style counts, not AWS's rules for names. */
 import { badArgument } from "#ctl";
+import { messageOf } from "../../base/errors.js";
 import type { AwsSettings } from "./aws-settings.js";
 import { AwsClient } from "./libraries.js";
 
@@ -29,7 +30,7 @@ function addressAtAws(bucket: string, { region, addressingStyle, variant }: AwsS
     );
   } catch (error) {
     throw badArgument(
-      `AWS has no address for S3 in ${region}: ${error instanceof Error ? error.message : error}`,
+      `AWS has no address for S3 in ${region}: ${messageOf(error)}`,
       "checking AWS_REGION, AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT",
     );
   }

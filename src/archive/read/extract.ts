@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { access, constants, lstat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { badArgument, CliError, EXIT, reasonOf, writeWhole } from "#ctl";
+import { badArgument, CliError, fileFailure, writeWhole } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { exportStore } from "../../etcd-file/export.js";
 import type { KvStore } from "../../kv/kv-store.js";
@@ -81,5 +81,5 @@ function existing(path: string): CliError {
 
 function unwritable(path: string, cause: unknown): CliError {
   const hint = "a directory that exists, may be written and has room";
-  return new CliError(`${path} cannot be written: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint, cause });
+  return fileFailure(`${path} cannot be written`, cause, hint);
 }

@@ -4,7 +4,7 @@ import { readSync } from "node:fs";
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CliError, EXIT, reasonOf } from "#ctl";
+import { CliError, EXIT, fileFailure } from "#ctl";
 import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { formatBytes } from "../../base/quantities.js";
 import { BoltReader } from "../../etcd-file/bolt-reader.js";
@@ -192,7 +192,7 @@ async function namelessFile(): Promise<FileHandle> {
 
 function failScratch(cause: unknown): never {
   const hint = "the variable TMPDIR, with a directory that has room for a snapshot";
-  throw new CliError(`a base cannot be unpacked in ${tmpdir()}: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint, cause });
+  throw fileFailure(`a base cannot be unpacked in ${tmpdir()}`, cause, hint);
 }
 
 /** Equal for two results of `readState` that have the same keys, with the same values, revisions, versions and leases. */

@@ -2,7 +2,6 @@
 import { Caller, KV, prefixSpan } from "#client";
 import {
   bytesOf,
-  CliError,
   clearProgress,
   EXIT,
   type Flags,
@@ -12,6 +11,7 @@ import {
   print,
   printable,
   progressLine,
+  refusal,
   textFlag,
 } from "#ctl";
 import { describePoint } from "../../archive/read/point.js";
@@ -116,15 +116,15 @@ async function carryOut(caller: Caller, plan: Plan, options: Pick<WriterOptions,
     await print([...lines.sort(), `Reverted ${counts.reverted} of ${keyCount(steps.length)}.${leftOut(plan)}${rest}`]);
   }
   if (counts["too-large"] > 0) {
-    throw new CliError(`the cluster's limits leave no room for ${keyCount(counts["too-large"])}`, {
-      exitCode: EXIT.error,
-      hint: "a higher limit on the size of a request, on every server, then the same command again",
-    });
+    throw refusal(
+      `the cluster's limits leave no room for ${keyCount(counts["too-large"])}`,
+      "a higher limit on the size of a request, on every server, then the same command again",
+    );
   }
   if (counts.conflict > 0) {
-    throw new CliError(`other clients wrote ${keyCount(counts.conflict)} after the plan was made; their writes were kept`, {
-      exitCode: EXIT.error,
-      hint: "the same command again, only if those writes should be undone too",
-    });
+    throw refusal(
+      `other clients wrote ${keyCount(counts.conflict)} after the plan was made; their writes were kept`,
+      "the same command again, only if those writes should be undone too",
+    );
   }
 }

@@ -3,7 +3,8 @@
  * must never print a verdict on a history that it did not read to the end.
  */
 import { createReadStream, writeFileSync } from "node:fs";
-import { badArgument, CliError, decodeLines, EXIT, type Flags, harmless, renderTable, strayAt, textFlag } from "#ctl";
+import { badArgument, badInput, CliError, decodeLines, EXIT, type Flags, harmless, renderTable, strayAt, textFlag } from "#ctl";
+import { codeOf, messageOf } from "../../base/errors.js";
 import { byKey, checkHistory } from "../../linearizability/check.js";
 import { explain } from "../../linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.js";
@@ -30,10 +31,7 @@ export async function runCheckHistory(file: string, flags: Flags): Promise<numbe
   const history = await readHistory(file, name, progress);
   const { operations } = history;
   if (operations.length === 0) {
-    throw new CliError(`${name} holds no operation`, {
-      exitCode: EXIT.invalidInput,
-      hint: "a file with one JSON object per line: docs/internals/histories.md",
-    });
+    throw badInput(`${name} holds no operation`, "a file with one JSON object per line: docs/internals/histories.md");
   }
   const result = checkHistory(operations, {
     limits: { stepsMax },
@@ -100,9 +98,7 @@ function report(name: string, { operations, originNs }: History, { key, contradi
     process.stdout.write(`Timeline: ${svg}\n`);
   } catch (error) {
     // A failed drawing does not change the exit status, because scripts read the verdict from it.
-    process.stderr.write(
-      `The timeline could not be written: ${error instanceof Error ? error.message : String(error)}\ntry: --svg with a file that can be written\n`,
-    );
+    process.stderr.write(`The timeline could not be written: ${messageOf(error)}\ntry: --svg with a file that can be written\n`);
   }
 }
 
@@ -138,21 +134,13 @@ async function readHistory(file: string, name: string, progress: Progress): Prom
     if (error instanceof HistoryError) {
       throw new CliError(`${name}, ${error.message}`, { exitCode: EXIT.invalidInput, hint: error.remedy, cause: error });
     }
-    const reason = isDirectory(error) ? "it is a directory" : messageOf(error);
+    const reason = codeOf(error) === "EISDIR" ? "it is a directory" : messageOf(error);
     throw new CliError(`${name} could not be read: ${reason}`, {
       exitCode: EXIT.io,
       hint: "synod check-history FILE, or - for stdin",
       cause: error,
     });
   }
-}
-
-function isDirectory(error: unknown): boolean {
-  return error instanceof Error && "code" in error && error.code === "EISDIR";
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** A progress line that is overwritten in place. It is shown on a terminal only. */

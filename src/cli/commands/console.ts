@@ -1,6 +1,6 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
-import { CliError, EXIT, type Flags } from "#ctl";
+import { badInput, CliError, EXIT, type Flags } from "#ctl";
 import { AdminClient } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { operatorOptions } from "../client-options.js";
@@ -10,10 +10,10 @@ export async function runConsole(flags: Flags): Promise<number> {
   const options = await operatorOptions(flags);
   const { secret } = options;
   if (secret === undefined) {
-    throw new CliError("the link is made from the cluster's secret, which this user does not have", {
-      exitCode: EXIT.invalidInput,
-      hint: "--secret-file with the file of a server's user, or a copy of it",
-    });
+    throw badInput(
+      "the link is made from the cluster's secret, which this user does not have",
+      "--secret-file with the file of a server's user, or a copy of it",
+    );
   }
   using client = new AdminClient({ ...options, login: undefined }); // the link needs only the secret, and a login needs a quorum
   const { clientAddress, clusterId } = await client.status();

@@ -2,7 +2,8 @@
  * `synod down`: stops the servers that `synod up` started, and removes their data on request. It must never end a process that is not ours.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { CliError, EXIT, type Flags, isSet } from "#ctl";
+import { CliError, EXIT, type Flags, isSet, refusal } from "#ctl";
+import { codeOf } from "../../base/errors.js";
 import { STOP_MS_MAX } from "../up/cluster.js";
 import { upDataDir } from "../up/plan.js";
 import { isRunning, type ProcessRecord } from "../up/processes.js";
@@ -28,10 +29,7 @@ export async function runDown(flags: Flags): Promise<number> {
   );
   if (cluster === undefined) {
     if (isSet(flags, "wipe")) {
-      throw new CliError(`${shown} has no data of such a cluster; nothing was deleted`, {
-        exitCode: EXIT.error,
-        hint: "--data-dir with the directory of the cluster",
-      });
+      throw refusal(`${shown} has no data of such a cluster; nothing was deleted`, "--data-dir with the directory of the cluster");
     }
     return EXIT.ok;
   }
@@ -62,7 +60,7 @@ function send(target: ProcessRecord, signal: "SIGTERM" | "SIGKILL"): void {
     process.kill(target.pid, signal);
     process.kill(target.pid, "SIGCONT"); // a paused server cannot handle the signal
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ESRCH") {
+    if (codeOf(error) === "ESRCH") {
       return; // it ended in between
     }
     throw new CliError(`process ${target.pid} cannot be stopped: ${String(error)}`, {

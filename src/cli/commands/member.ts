@@ -3,7 +3,7 @@
  * settled, and reports it.
  */
 
-import { asTyped, CliError, EXIT, type Flags, isSet, painter, parseTimeout, textFlag } from "#ctl";
+import { asTyped, badInput, EXIT, type Flags, isSet, painter, parseTimeout, textFlag } from "#ctl";
 import type { MemberChange } from "../../client/admin-client.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
@@ -79,16 +79,16 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
   }
   const old = findMember(view, oldName, self);
   if (old === undefined) {
-    throw new CliError(`'${oldName}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`, {
-      exitCode: EXIT.invalidInput,
-      hint: "synod member list; synod member add, if the old one is gone already",
-    });
+    throw badInput(
+      `'${oldName}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`,
+      "synod member list; synod member add, if the old one is gone already",
+    );
   }
   if (old.replicaId === newestAt(view, address)?.replicaId) {
-    throw new CliError(`${describeMember(old)} cannot replace itself; expected the my_paxos of another server`, {
-      exitCode: EXIT.invalidInput,
-      hint: "synod member replace OLD NEW; a server whose disk was lost comes back by itself, under a new id",
-    });
+    throw badInput(
+      `${describeMember(old)} cannot replace itself; expected the my_paxos of another server`,
+      "synod member replace OLD NEW; a server whose disk was lost comes back by itself, under a new id",
+    );
   }
   const { member } = await arrive(operator, { address, staysObserver: false, waitMs, say });
   await operator.settled(0, waitMs);
@@ -124,10 +124,7 @@ function priorityNote(before: StatusResponse, chosen: string): string {
 async function addressOf(operator: Operator, view: StatusResponse, name: string): Promise<string> {
   const member = findMember(view, name, await operator.self());
   if (member === undefined) {
-    throw new CliError(`'${name}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`, {
-      exitCode: EXIT.invalidInput,
-      hint: "synod member list",
-    });
+    throw badInput(`'${name}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`, "synod member list");
   }
   return member.paxosAddress;
 }

@@ -84,43 +84,36 @@ function fieldOf(error: unknown, name: string): unknown {
 
 /** Turns the error of a failed start into one that names the setting to change. */
 export function startFailure(error: unknown, config: ServerConfig): unknown {
+  const failure = (message: string, hint: string) => new CliError(message, { exitCode: EXIT_STATUS.startup, hint, cause: error });
   const socket = listenersOf(config).find(({ host }) => socketPathOf(host) === (fieldOf(error, "address") ?? fieldOf(error, "path") ?? ""));
   if (socket !== undefined) {
     const isTaken = fieldOf(error, "code") === "EADDRINUSE";
-    return new CliError(`${socket.name} ${socket.host} ${isTaken ? "is another program's socket, or another file" : "cannot be made"}`, {
-      exitCode: EXIT_STATUS.startup,
-      hint: isTaken ? "stopping that program, or another path" : "a path in a directory that exists, and that this user may write to",
-      cause: error,
-    });
+    return failure(
+      `${socket.name} ${socket.host} ${isTaken ? "is another program's socket, or another file" : "cannot be made"}`,
+      isTaken ? "stopping that program, or another path" : "a path in a directory that exists, and that this user may write to",
+    );
   }
   switch (fieldOf(error, "code")) {
     case "EADDRINUSE":
-      return new CliError(`${settingOf(error, config)} is in use by another program`, {
-        exitCode: EXIT_STATUS.startup,
-        hint: "stopping that program (synod down, if synod up started it), or another port",
-        cause: error,
-      });
+      return failure(
+        `${settingOf(error, config)} is in use by another program`,
+        "stopping that program (synod down, if synod up started it), or another port",
+      );
     case "EADDRNOTAVAIL":
-      return new CliError(`${settingOf(error, config)} does not belong to this machine`, {
-        exitCode: EXIT_STATUS.startup,
-        hint: "0.0.0.0 to listen on every interface, or an address that this machine has",
-        cause: error,
-      });
+      return failure(
+        `${settingOf(error, config)} does not belong to this machine`,
+        "0.0.0.0 to listen on every interface, or an address that this machine has",
+      );
     case "ENOTFOUND":
     case "EAI_AGAIN":
-      return new CliError(`${hostSettingOf(error, config)} is a name that does not resolve here`, {
-        exitCode: EXIT_STATUS.startup,
-        hint: "an address or a name that this machine knows, or a name server that knows it",
-        cause: error,
-      });
+      return failure(
+        `${hostSettingOf(error, config)} is a name that does not resolve here`,
+        "an address or a name that this machine knows, or a name server that knows it",
+      );
     // These concern a port: missing rights to a data directory arrive as a StorageFailure.
     case "EACCES":
     case "EPERM":
-      return new CliError(`${settingOf(error, config)} may not be used by this user`, {
-        exitCode: EXIT_STATUS.startup,
-        hint: "a port above 1023",
-        cause: error,
-      });
+      return failure(`${settingOf(error, config)} may not be used by this user`, "a port above 1023");
     default:
       return storageError(error) ?? error;
   }

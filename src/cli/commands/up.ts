@@ -3,7 +3,7 @@
  * It must never leave a server running when it ends, and never remove data.
  */
 
-import { asTyped, CliError, EXIT, type Flags, harmless, isSet, readLine, renderError, renderTable } from "#ctl";
+import { asTyped, CliError, EXIT, type Flags, harmless, isSet, readLine, refusal, renderError, renderTable } from "#ctl";
 import { AdminClient, type AdminOptions } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";
@@ -90,7 +90,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
     endHungUp();
   }
   if (endedAlone) {
-    throw new CliError("no server is left running", { exitCode: EXIT.error, hint: `the logs, such as ${plan.servers[0]?.logFile}` });
+    throw refusal("no server is left running", `the logs, such as ${plan.servers[0]?.logFile}`);
   }
   return exitCode;
 }

@@ -1,5 +1,5 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
-import { CliError, EXIT, type Flags, textFlag } from "#ctl";
+import { EXIT, type Flags, refusal, textFlag } from "#ctl";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { levelIn, upgradeTarget } from "../../operator/levels.js";
 import { operatorOptions } from "../client-options.js";
@@ -18,10 +18,10 @@ export async function runUpgradeFinish(flags: Flags): Promise<number> {
   if (old.length > 0) {
     // Such a server would not understand the request.
     const names = old.map(({ replicaId, paxosAddress, version }) => `Replica ${replicaId} (${paxosAddress}) runs Synod ${version}.`);
-    throw new CliError(`The upgrade needs every member. ${names.join(" ")}`, {
-      exitCode: EXIT.error,
-      hint: `restarting each with Synod ${target.version} or later, one at a time`,
-    });
+    throw refusal(
+      `The upgrade needs every member. ${names.join(" ")}`,
+      `restarting each with Synod ${target.version} or later, one at a time`,
+    );
   }
   const slot = levelIn(view) >= target.levelMax ? 0 : await operator.change({ kind: "raiseLevel", level: target.levelMax });
   const { isSettled, view: after } = await operator.settled(slot, SETTLE_MS);

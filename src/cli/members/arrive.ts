@@ -4,7 +4,7 @@
  */
 
 import { StoreError } from "#client";
-import { CliError, EXIT } from "#ctl";
+import { badInput, refusal } from "#ctl";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
@@ -26,19 +26,16 @@ export type Arrival = {
 export function newAddress(view: StatusResponse, text: string): string {
   const parsed = parseAddress(text);
   if ("problem" in parsed) {
-    throw new CliError(`the new server's address '${text}' ${parsed.problem}; expected ${parsed.allowed}`, {
-      exitCode: EXIT.invalidInput,
-      hint: "its my_paxos, such as 10.0.0.4:9000",
-    });
+    throw badInput(
+      `the new server's address '${text}' ${parsed.problem}; expected ${parsed.allowed}`,
+      "its my_paxos, such as 10.0.0.4:9000",
+    );
   }
   const wrong = membersOf(view).find((member) => member.clientAddress === parsed.canonical && member.paxosAddress !== parsed.canonical);
   if (wrong !== undefined) {
-    throw new CliError(
+    throw badInput(
       `${parsed.canonical} is where clients reach server ${wrong.replicaId}; expected the new server's address for servers (my_paxos)`,
-      {
-        exitCode: EXIT.invalidInput,
-        hint: "a my_paxos that is not taken, such as 10.0.0.4:9000",
-      },
+      "a my_paxos that is not taken, such as 10.0.0.4:9000",
     );
   }
   return parsed.canonical;
@@ -88,10 +85,10 @@ export async function arrive(operator: Operator, arrival: Arrival): Promise<{ re
   if (isReached && done !== undefined) {
     return done;
   }
-  throw new CliError(`${address} has not arrived within ${formatDuration(waitMs)}: ${last}`, {
-    exitCode: EXIT.error,
-    hint: "the log of the new server; then the same command again, which continues the change",
-  });
+  throw refusal(
+    `${address} has not arrived within ${formatDuration(waitMs)}: ${last}`,
+    "the log of the new server; then the same command again, which continues the change",
+  );
 }
 
 /** Drops repeated lines. */

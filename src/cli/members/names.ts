@@ -3,7 +3,7 @@
  * for the server that is asked. It must never guess between two members.
  */
 
-import { badInput, CliError, EXIT } from "#ctl";
+import { badInput } from "#ctl";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
@@ -29,21 +29,18 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
   const [first, second] = found;
   if (first === undefined) {
     const list = members.map(describeMember).join(", ");
-    throw new CliError(`'${name}' is not a member; the members are ${list}`, {
-      exitCode: EXIT.invalidInput,
-      hint: "synod member list; a removed member can be named by its id alone, as that list showed it",
-    });
+    throw badInput(
+      `'${name}' is not a member; the members are ${list}`,
+      "synod member list; a removed member can be named by its id alone, as that list showed it",
+    );
   }
   if (second !== undefined && second.paxosAddress !== first.paxosAddress) {
     throw badInput(`'${name}' is several members: ${found.map(describeMember).join(", ")}`, "the id of one of them");
   }
   if (second !== undefined) {
-    throw new CliError(
+    throw badInput(
       `'${name}' is two members, ${found.map(({ replicaId }) => replicaId).join(" and ")}: its disk was lost, and the new one joined under a new id`,
-      {
-        exitCode: EXIT.invalidInput,
-        hint: `the id: ${first.replicaId} is the lost disk`,
-      },
+      `the id: ${first.replicaId} is the lost disk`,
     );
   }
   return first;
@@ -67,10 +64,7 @@ export function isIdentity(name: string): boolean {
 export function idOf(view: StatusResponse, name: string, self: bigint): number {
   const id = findMember(view, name, self)?.replicaId ?? (name === "self" ? self : BigInt(name));
   if (id === 0n) {
-    throw new CliError(`'${name}' is not a member id; expected a whole number above 0`, {
-      exitCode: EXIT.invalidInput,
-      hint: "synod member list",
-    });
+    throw badInput(`'${name}' is not a member id; expected a whole number above 0`, "synod member list");
   }
   return Number(id);
 }

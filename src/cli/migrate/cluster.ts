@@ -1,6 +1,6 @@
 /** The running cluster, as seen through the member that is moved. */
 import { Caller, Cluster, Maintenance, messageOf } from "#client";
-import { asTyped, type ConnectionOptions, type Flags, flagsAgain, knock, settingLookup } from "#ctl";
+import { asTyped, type ConnectionOptions, type Flags, flagsAgain, knock, refusal, settingLookup } from "#ctl";
 import { lowestAddress } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
@@ -8,7 +8,6 @@ import { clientOptions } from "../client-options.js";
 import { dialled } from "./comparing.js";
 import type { Member } from "./member.js";
 import type { Copy } from "./move.js";
-import { refusal } from "./refusal.js";
 import { inFolder, type Service } from "./service.js";
 import type { Peer, Roster, Task } from "./task.js";
 

@@ -8,6 +8,7 @@ import {
   type Inventory,
   keyCount,
   progressLine,
+  refusal,
   revisionOf,
   saveInventory,
   snapshotBlobs,
@@ -20,7 +21,6 @@ import type { Difference } from "./differences.js";
 import { checkSpace, remove, syncAll } from "./files.js";
 import { marksOf } from "./marks.js";
 import type { Converted, Copy, Findings, Move } from "./move.js";
-import { refusal } from "./refusal.js";
 import type { Roster, Snapshot, Task } from "./task.js";
 
 /** The old store, through this member. */

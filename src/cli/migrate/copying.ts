@@ -12,6 +12,7 @@ import {
   note,
   raiseFence,
   readFence,
+  refusal,
   warn,
 } from "#ctl";
 import { toCliError } from "../failures.js";
@@ -23,7 +24,6 @@ import { makeFolder, remove } from "./files.js";
 import { clearMarks, setMark, unchecked } from "./marks.js";
 import { changesOf, type Member, planOf } from "./member.js";
 import type { Converted } from "./move.js";
-import { refusal } from "./refusal.js";
 import { convertStopped, othersOf } from "./stopped.js";
 import { checkCanLeave } from "./synod.js";
 import type { StartCheck, Task } from "./task.js";

@@ -1,10 +1,9 @@
 /** What stops a move until the operator accepts it by name: a wider access, a loss of data or history, or a refusal of today's use. */
 import { readFileSync } from "node:fs";
-import { type Flags, oneOf, warn } from "#ctl";
+import { type Flags, oneOf, refusal, warn } from "#ctl";
 import { isLoopback, isWildcard, splitAddress } from "../../base/address.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { LIMITS } from "../../server/config.js";
-import { refusal } from "./refusal.js";
 import type { Demand, Service } from "./service.js";
 
 /** The two services, and whether the store has users. */

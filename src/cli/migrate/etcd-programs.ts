@@ -2,11 +2,10 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { camelCase, type Flags, shellWord, textFlag } from "#ctl";
+import { camelCase, type Flags, refusal, shellWord, textFlag } from "#ctl";
 import { flagOf, SETTINGS } from "../../settings/settings.js";
 import { ETCD_FLAGS, spellingsOf } from "../../settings/sources/etcd/flags.js";
 import { etcdFlags, etcdVariables } from "../../settings/sources/etcd/given.js";
-import { refusal } from "./refusal.js";
 import { etcdFileOf, type Start } from "./service.js";
 import type { StartCheck } from "./task.js";
 

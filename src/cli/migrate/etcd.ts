@@ -1,7 +1,7 @@
 /** etcd's part in a move. Its own tool makes its files, because only that knows the format of its release. */
 import { accessSync, constants, existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { progressLine } from "#ctl";
+import { progressLine, refusal } from "#ctl";
 import { lockFile } from "../../adapters/file-lock.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { asksForTls, urlOf } from "../../base/address.js";
@@ -15,7 +15,6 @@ import { checkSpace, isLocked } from "./files.js";
 import { databaseIn } from "./folders.js";
 import type { Member } from "./member.js";
 import { logFilesIn } from "./move.js";
-import { refusal } from "./refusal.js";
 import { checkNamedFiles } from "./start-checks.js";
 import type { Peer, Store } from "./task.js";
 

@@ -1,9 +1,8 @@
 /** File operations that outlast a power cut. They are synchronous, so that nothing comes between two renames. */
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
-import { syncPath } from "#ctl";
+import { refusal, syncPath } from "#ctl";
 import { formatBytes } from "../../base/quantities.js";
-import { refusal } from "./refusal.js";
 
 /** The names in a folder; none if it is missing, or a plain file. */
 export function namesIn(folder: string): readonly string[] {

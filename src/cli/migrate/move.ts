@@ -10,12 +10,11 @@
  */
 import { closeSync, constants, copyFileSync, existsSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { syncPath, writeWholeSync } from "#ctl";
+import { refusal, syncPath, writeWholeSync } from "#ctl";
 import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
 import type { Summary } from "../../offline/state-summary.js";
 import { makeFolder, moveAll, namesIn, remove } from "./files.js";
 import type { Folders } from "./folders.js";
-import { refusal } from "./refusal.js";
 import type { User } from "./running-server.js";
 import type { Service, Start, StoreName } from "./service.js";
 

@@ -6,9 +6,9 @@ import { spawnSync } from "node:child_process";
 import { constants, existsSync, lstatSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { refusal } from "#ctl";
 import { checkAccess } from "./folders.js";
 import type { Member } from "./member.js";
-import { refusal } from "./refusal.js";
 
 const ROOT = 0;
 

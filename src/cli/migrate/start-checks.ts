@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { messageOf } from "#client";
-import { warn } from "#ctl";
+import { refusal, warn } from "#ctl";
 import { NodeRandom } from "../../adapters/node-random.js";
 import { splitAddress } from "../../base/address.js";
 import { openSocket } from "../../grpc/tls/client.js";
@@ -14,7 +14,6 @@ import { openUserParts } from "../../main/user-parts.js";
 import type { ServerConfig } from "../../server/config.js";
 import { SILENT_LOGGER } from "../../server/logger.js";
 import { usualSecretFile } from "../../settings/secret-file.js";
-import { refusal } from "./refusal.js";
 import { OPERATOR_UID } from "./service-user.js";
 
 /** A server would make a missing secret, and its self-signed certificate. This must not. */

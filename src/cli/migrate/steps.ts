@@ -6,7 +6,7 @@
  * stopped.ts has the argument for a Synod that does not run.
  */
 import { rmdirSync } from "node:fs";
-import { asTyped, badArgument, EXIT, type Flags, isSet, oneOf, print, shellWord, textFlag } from "#ctl";
+import { asTyped, badArgument, EXIT, type Flags, isSet, oneOf, print, refusal, shellWord, textFlag } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { told } from "../commands/file-work.js";
 import { connectionTo, withServiceSecret } from "./cluster.js";
@@ -16,7 +16,6 @@ import { ETCD } from "./etcd.js";
 import { makeFolder, namesIn } from "./files.js";
 import { type Member, type Request, readMember } from "./member.js";
 import { Move } from "./move.js";
-import { refusal } from "./refusal.js";
 import { becomeServiceUser } from "./service-user.js";
 import { switchOver, undo } from "./switching.js";
 import { SYNOD } from "./synod.js";

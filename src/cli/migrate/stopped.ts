@@ -13,7 +13,7 @@ import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { idOf } from "#client";
-import { hexId, type Inventory, type Item, itemOf, progressLine, readPath, saveInventory, warn } from "#ctl";
+import { hexId, type Inventory, type Item, itemOf, progressLine, readPath, refusal, saveInventory, warn } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { snapshotOf } from "../../archive/read/extract.js";
@@ -31,7 +31,6 @@ import { buildFrom, describe, keepCopy } from "./convert.js";
 import type { Difference } from "./differences.js";
 import { checkSpace, makeFolder, remove } from "./files.js";
 import { type Member, planOf } from "./member.js";
-import { refusal } from "./refusal.js";
 import type { Peer, Roster, Task } from "./task.js";
 
 /** The directories of --from. */

@@ -1,11 +1,10 @@
 /** The steps that work on the files of a stopped server: `switch` and `undo`. */
 import { messageOf } from "#client";
-import { asTyped, shellWord } from "#ctl";
+import { asTyped, refusal, shellWord } from "#ctl";
 import { checkNoneServes, liftCommand, takenAddress } from "./cluster.js";
 import { checkDifferences } from "./comparing.js";
 import { refuseUnaccepted } from "./differences.js";
 import type { Member } from "./member.js";
-import { refusal } from "./refusal.js";
 import type { Store, Task } from "./task.js";
 
 /** Puts the copy in place, if it is still the old store's last state. */

@@ -1,6 +1,6 @@
 /** Synod's part in a move. */
 import { existsSync, realpathSync } from "node:fs";
-import { type ConnectionOptions, progressLine, reasonOf, warn } from "#ctl";
+import { type ConnectionOptions, progressLine, reasonOf, refusal, warn } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
@@ -15,7 +15,6 @@ import { dataBytesWithin, historyBytesWithin } from "../../server/memory.js";
 import { readDirectory } from "../../storage/directory/read-directory.js";
 import type { Difference } from "./differences.js";
 import type { Member } from "./member.js";
-import { refusal } from "./refusal.js";
 import { checkNamedFiles, checkPeerCertificate, checkSecret } from "./start-checks.js";
 import type { Store } from "./task.js";
 

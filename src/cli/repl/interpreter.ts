@@ -3,7 +3,7 @@
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
 import { hasCode, KV, type StoreClient } from "#client";
-import { bytesOf, CliError, EXIT, harmless, type Line, levelLines, narrowedText, outageText, printable, readLevel } from "#ctl";
+import { badInput, bytesOf, CliError, EXIT, harmless, type Line, levelLines, narrowedText, outageText, printable, readLevel } from "#ctl";
 import { nearestCommand } from "../../base/suggest.js";
 import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";
@@ -130,7 +130,7 @@ export class Interpreter {
   private invalid(detail: string | undefined): CliError {
     const valid = this.commands.map((command) => command.usage).join(", ");
     const message = detail === undefined ? "Invalid command." : `Invalid command. ${detail}`;
-    return new CliError(message, { exitCode: EXIT.invalidInput, hint: valid });
+    return badInput(message, valid);
   }
 
   private keyCommands(client: StoreClient): readonly ReplCommand[] {

@@ -1,6 +1,6 @@
 /** `synod du`: the number and size of the keys in each folder. Synod sums them up itself; other stores have to send every value. */
 import { Caller, hasCode, idOf, KV, prefixSpan, readPages, type Span } from "#client";
-import { bytesOf, CliError, EXIT, type Flags, narrowedText, note, print, renderTable, textOf, warn, withinRights } from "#ctl";
+import { bytesOf, EXIT, type Flags, narrowedText, note, print, refusal, renderTable, textOf, warn, withinRights } from "#ctl";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.js";
 import { folderLength } from "../../base/folders.js";
 import { formatBytes } from "../../base/quantities.js";
@@ -84,9 +84,7 @@ async function* readWhole({ caller, prefix, depth }: Query, spans: ReadonlyArray
     }
   } catch (error) {
     const hint = "the command again, or a longer prefix";
-    throw hasCode(error, "compacted")
-      ? new CliError(`revision ${at} was compacted while it was read`, { exitCode: EXIT.error, hint })
-      : error;
+    throw hasCode(error, "compacted") ? refusal(`revision ${at} was compacted while it was read`, hint) : error;
   }
 }
 

@@ -3,7 +3,7 @@
  * that the user has not asked for.
  */
 
-import { asTyped, CliError, EXIT } from "#ctl";
+import { asTyped, badInput } from "#ctl";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Traced } from "../../main/supervisor.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
@@ -66,10 +66,7 @@ export class Cluster {
     const planned = this.planned(number);
     const process = this.processes.get(number);
     if (process?.isRunning === true) {
-      throw new CliError(`server ${number} is already running (process ${process.record.pid})`, {
-        exitCode: EXIT.invalidInput,
-        hint: `STOP ${number}, or KILL ${number}`,
-      });
+      throw badInput(`server ${number} is already running (process ${process.record.pid})`, `STOP ${number}, or KILL ${number}`);
     }
     return this.launch(planned);
   }
@@ -160,10 +157,7 @@ export class Cluster {
     const planned = this.plan.servers.find((one) => one.number === number);
     if (planned === undefined) {
       const count = this.plan.servers.length;
-      throw new CliError(`there is no server ${number}; servers are numbered from 1 to ${count}`, {
-        exitCode: EXIT.invalidInput,
-        hint: "SERVERS",
-      });
+      throw badInput(`there is no server ${number}; servers are numbered from 1 to ${count}`, "SERVERS");
     }
     return planned;
   }
@@ -172,7 +166,7 @@ export class Cluster {
     this.planned(number);
     const server = this.processes.get(number);
     if (server?.isRunning !== true) {
-      throw new CliError(`server ${number} is not running`, { exitCode: EXIT.invalidInput, hint: `START ${number}` });
+      throw badInput(`server ${number} is not running`, `START ${number}`);
     }
     return server;
   }

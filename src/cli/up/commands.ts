@@ -1,6 +1,6 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
-import { CliError, EXIT, painter } from "#ctl";
+import { painter, refusal } from "#ctl";
 import type { AdminClient } from "../../client/admin-client.js";
 import { type Asker, gatherStatus, probing, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
@@ -68,10 +68,7 @@ async function startedText(server: ServerProcess, client: AdminClient, signal: A
   const answered = waitForAnswer(client, server.planned.clientAddress, { timeoutMs: START_MS_MAX, signal });
   const first = await Promise.race([answered, ended]);
   if (typeof first === "object") {
-    throw new CliError(`${describeServerEnding(server, first)} when it started:\n${server.tail()}`, {
-      exitCode: EXIT.error,
-      hint: describeFailedStart(server.planned, first),
-    });
+    throw refusal(`${describeServerEnding(server, first)} when it started:\n${server.tail()}`, describeFailedStart(server.planned, first));
   }
   return first
     ? `server ${number} is running (process ${server.record.pid})`

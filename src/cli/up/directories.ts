@@ -1,6 +1,7 @@
 /** Makes directories for `synod up`. It must never hang, and never remove one. */
 import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { codeOf } from "../../base/errors.js";
 
 /**
  * Creates the directory and its parents, or throws the system's error. It works one level at a time, because Node's recursive mkdir loops
@@ -27,7 +28,7 @@ function isMissing(path: string): boolean {
     statSync(path);
     return false;
   } catch (error) {
-    return error instanceof Error && "code" in error && error.code === "ENOENT";
+    return codeOf(error) === "ENOENT";
   }
 }
 

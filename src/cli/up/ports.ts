@@ -1,6 +1,6 @@
 /** Checks that the ports are free before any server starts. It must never keep a port open. */
 import { createServer } from "node:net";
-import { CliError, EXIT } from "#ctl";
+import { refusal } from "#ctl";
 import { parseAddress } from "../../base/address.js";
 import type { UpPlan } from "./plan.js";
 
@@ -14,17 +14,17 @@ export async function checkPortsFree(plan: UpPlan): Promise<void> {
   const busy = found.filter((one) => one.problem === "EADDRINUSE");
   if (busy.length > 0) {
     const names = busy.map((one) => `${one.address} (${one.what})`).join(", ");
-    throw new CliError(`already in use by another program: ${names}`, {
-      exitCode: EXIT.error,
-      hint: "synod up --port 8100 --paxos-port 9100 --data-dir ./synod-data-2\nuses other ports; if another cluster of yours has them, stop it: synod down",
-    });
+    throw refusal(
+      `already in use by another program: ${names}`,
+      "synod up --port 8100 --paxos-port 9100 --data-dir ./synod-data-2\nuses other ports; if another cluster of yours has them, stop it: synod down",
+    );
   }
   const wrong = found.find((one) => one.problem !== undefined);
   if (wrong !== undefined) {
-    throw new CliError(`cannot listen on ${wrong.address} (${wrong.what}): ${wrong.problem}`, {
-      exitCode: EXIT.error,
-      hint: wrong.problem === "EACCES" ? "ports above 1023" : "--host 127.0.0.1, or another address of this machine",
-    });
+    throw refusal(
+      `cannot listen on ${wrong.address} (${wrong.what}): ${wrong.problem}`,
+      wrong.problem === "EACCES" ? "ports above 1023" : "--host 127.0.0.1, or another address of this machine",
+    );
   }
 }
 

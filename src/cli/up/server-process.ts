@@ -4,6 +4,7 @@ import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { CliError, EXIT } from "#ctl";
 import type { ApiError } from "../../api/rpc/terms/synod-errors.js";
+import { messageOf } from "../../base/errors.js";
 import { LAUNCHER } from "../../main/package.js";
 import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } from "../../main/supervisor.js";
 import { makeDirectories } from "./directories.js";
@@ -152,7 +153,10 @@ function openLog(path: string): { readonly descriptor: number; readonly size: nu
     const descriptor = openSync(path, "a");
     return { descriptor, size: statSync(path).size };
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new CliError(`the log ${path} cannot be written: ${reason}`, { exitCode: EXIT.io, hint: "another --data-dir", cause: error });
+    throw new CliError(`the log ${path} cannot be written: ${messageOf(error)}`, {
+      exitCode: EXIT.io,
+      hint: "another --data-dir",
+      cause: error,
+    });
   }
 }

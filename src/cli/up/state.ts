@@ -15,7 +15,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { CliError, EXIT, writeWholeSync } from "#ctl";
+import { CliError, EXIT, refusal, writeWholeSync } from "#ctl";
+import { messageOf } from "../../base/errors.js";
 import { dataDirFlag, ENDPOINTS_NAME } from "../local-cluster.js";
 import { makeDirectories } from "./directories.js";
 import { isRunning, type ProcessRecord, recordOf } from "./processes.js";
@@ -53,10 +54,10 @@ export function refuseForeign(dataDir: string, shown: string): void {
   const strange = names.filter((name) => !OF_UP.test(name) && !OF_SERVER.test(name) && name !== LOST_FOUND).sort();
   if (strange.length > 0 && !names.includes(CLUSTER_NAME)) {
     const more = strange.length > NAMES_SHOWN ? ` and ${strange.length - NAMES_SHOWN} more` : "";
-    throw new CliError(`${shown} has files that are not from synod up: ${strange.slice(0, NAMES_SHOWN).join(", ")}${more}`, {
-      exitCode: EXIT.error,
-      hint: "--data-dir with a new or empty directory",
-    });
+    throw refusal(
+      `${shown} has files that are not from synod up: ${strange.slice(0, NAMES_SHOWN).join(", ")}${more}`,
+      "--data-dir with a new or empty directory",
+    );
   }
 }
 
@@ -84,8 +85,7 @@ export function writeClusterFile(dataDir: string, file: ClusterFile): void {
     makeDirectories(dataDir);
     writeJson(join(dataDir, CLUSTER_NAME), file);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new CliError(`the data directory ${dataDir} cannot be written: ${reason}`, {
+    throw new CliError(`the data directory ${dataDir} cannot be written: ${messageOf(error)}`, {
       exitCode: EXIT.io,
       hint: "another --data-dir",
       cause: error,
@@ -111,17 +111,17 @@ export function stillRunning(file: UpFile | undefined): { readonly up: ProcessRe
 export function refuseIfRunning(dataDir: string, shown: string): void {
   const { up, servers } = stillRunning(readUpFile(dataDir));
   if (up !== undefined) {
-    throw new CliError(`a cluster is already running in ${shown} (process ${up.pid})`, {
-      exitCode: EXIT.error,
-      hint: `synod client\nopens a prompt on that cluster; to stop the cluster: synod down${dataDirFlag(shown)}`,
-    });
+    throw refusal(
+      `a cluster is already running in ${shown} (process ${up.pid})`,
+      `synod client\nopens a prompt on that cluster; to stop the cluster: synod down${dataDirFlag(shown)}`,
+    );
   }
   if (servers.length > 0) {
     const pids = servers.map((server) => server.pid).join(", ");
-    throw new CliError(`servers of an earlier synod up are still running in ${shown} (processes ${pids})`, {
-      exitCode: EXIT.error,
-      hint: `synod down${dataDirFlag(shown)}\nstops them; then start again`,
-    });
+    throw refusal(
+      `servers of an earlier synod up are still running in ${shown} (processes ${pids})`,
+      `synod down${dataDirFlag(shown)}\nstops them; then start again`,
+    );
   }
 }
 

@@ -1,6 +1,7 @@
 /** A button that sends one write through the cluster, so that an idle cluster has something to show. It must never change a key. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { messageOf } from "../../../../src/base/errors.js";
 import { utf8Encode } from "../../../../src/base/utf8.js";
 import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../src/gen/etcd/rpc_pb.js";
 import { useMembers } from "../../../members/context.js";
@@ -32,7 +33,7 @@ export function TestWrite(): JSX.Element {
   const write = (): void => {
     members.write(KV.method.txn, HARMLESS).then(
       () => setProblem(""),
-      (error: unknown) => setProblem(error instanceof Error ? error.message : String(error)),
+      (error: unknown) => setProblem(messageOf(error)),
     );
   };
   return (

@@ -26,7 +26,7 @@ export { metricsPage, serveMetrics } from "./follow/metrics.js";
 export { UnbrokenWatch } from "./follow/unbroken-watch.js";
 export { asTyped, shellWord } from "./frame/as-typed.js";
 export type { Command, Group, Program, Terms } from "./frame/command.js";
-export { badArgument, badInput, CliError, EXIT, reasonOf, renderError, renderHint } from "./frame/errors.js";
+export { badArgument, badInput, CliError, EXIT, fileFailure, reasonOf, refusal, renderError, renderHint } from "./frame/errors.js";
 export {
   camelCase,
   type Environment,

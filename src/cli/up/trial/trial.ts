@@ -7,6 +7,7 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import { settingsOf } from "#client";
 import { asTyped, CliError } from "#ctl";
 import type { ApiError } from "../../../api/rpc/terms/synod-errors.js";
+import { messageOf } from "../../../base/errors.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { AdminClient, type AdminOptions } from "../../../client/admin-client.js";
 import {
@@ -125,7 +126,7 @@ export class Trial {
       }
     } catch (error) {
       const status = error instanceof CliError ? GRPC_STATUS.FAILED_PRECONDITION : GRPC_STATUS.INVALID_ARGUMENT;
-      return { status, text: error instanceof Error ? error.message : String(error) };
+      return { status, text: messageOf(error) };
     }
   };
 

@@ -1,7 +1,7 @@
 /** The file of named clusters: `~/.config/synod/contexts.json`. It must never hold a password. */
 
 import { dirname, join } from "node:path";
-import { badArgument, CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { badArgument, fileFailure } from "../frame/errors.js";
 import { type Environment, variable } from "../frame/flags.js";
 import { decodeText } from "../input/decode.js";
 import { homeDirectory } from "../input/path.js";
@@ -30,7 +30,7 @@ export function readContexts(environment: Environment): Contexts {
     }
     return { current: file.current, contexts: new Map(Object.entries(file.contexts)) };
   } catch (error) {
-    throw new CliError(`${path} cannot be read: ${reasonOf(error)}`, { exitCode: EXIT.io, hint: "correct the file, or delete it" });
+    throw fileFailure(`${path} cannot be read`, error, "correct the file, or delete it");
   }
 }
 
@@ -43,7 +43,7 @@ export function writeContexts(environment: Environment, { current, contexts }: C
     writeWholeSync(path, `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`, { draft });
   } catch (error) {
     const hint = "XDG_CONFIG_HOME with a directory that you may write to";
-    throw new CliError(`${path} cannot be written: ${reasonOf(error)}`, { exitCode: EXIT.io, hint });
+    throw fileFailure(`${path} cannot be written`, error, hint);
   }
 }
 

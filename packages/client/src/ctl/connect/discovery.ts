@@ -1,7 +1,7 @@
 /** `--discovery-srv`, by etcdctl's rules. It must never fall back to the default address, which may be another cluster's. */
 import { asksForTls } from "../../../../../src/base/address.js";
 import type { TlsOptions } from "../../api.js";
-import { CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { type CliError, reasonOf, refusal } from "../frame/errors.js";
 import { warn } from "../output/print.js";
 import type { Given, Lookup } from "./lookup.js";
 import { srvUrls } from "./srv-records.js";
@@ -14,7 +14,7 @@ export async function discover(domain: Given, needsTls: boolean, lookup: Lookup)
   const where = `the SRV records of '${domain.text}' (${domain.where})`;
   const failure = (problem: string): CliError => {
     const hint = `dig SRV _etcd-client-ssl${name ? `-${name}` : ""}._tcp.DOMAIN\nshows the servers with TLS, and without -ssl the others`;
-    return new CliError(`${where} ${problem}`, { exitCode: EXIT.error, hint });
+    return refusal(`${where} ${problem}`, hint);
   };
   const found = await srvUrls("etcd-client", domain.text, name).catch((error: unknown) => {
     throw failure(`cannot be read: ${reasonOf(error)}`);

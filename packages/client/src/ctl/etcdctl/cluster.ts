@@ -4,7 +4,7 @@ import { hasCode, messageOf } from "../../checks.js";
 import { Cluster, KV, Maintenance, type StatusResponse } from "../../wire/etcd.js";
 import type { Decoded, Method } from "../../wire/protobuf.js";
 import type { Command, Group } from "../frame/command.js";
-import { CliError, EXIT } from "../frame/errors.js";
+import { CliError, EXIT, refusal } from "../frame/errors.js";
 import { isSet, numberFlag, parseSwitch, textFlag, variable } from "../frame/flags.js";
 import { type Job, storeCommand } from "../job.js";
 import { fieldLines, framedTable, goMessage, headerLines } from "../output/go.js";
@@ -47,7 +47,7 @@ const health = storeCommand({
       if (textFlag(job.flags, "writeOut") === "simple") {
         note(failures.join("\n"));
       }
-      throw new CliError("unhealthy cluster", { exitCode: EXIT.error, hint: "synod endpoint status --cluster" });
+      throw refusal("unhealthy cluster", "synod endpoint status --cluster");
     }
   },
 });

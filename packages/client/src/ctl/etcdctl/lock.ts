@@ -5,7 +5,7 @@ import { OLDEST } from "../../hold/queue.js";
 import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../../waiting.js";
 import { KV } from "../../wire/etcd.js";
 import { prefixSpan } from "../../wire/keys.js";
-import { badArgument, CliError, EXIT } from "../frame/errors.js";
+import { badArgument, CliError, EXIT, refusal } from "../frame/errors.js";
 import { isSet, numberFlag } from "../frame/flags.js";
 import { interruption, superviseChild } from "../frame/processes.js";
 import { type Job, storeCommand } from "../job.js";
@@ -98,5 +98,5 @@ async function listen({ caller, client, flags, show }: Job, name: string, signal
 
 function lost(what: string, { signal }: Lock): CliError {
   const hint = "the same command again; a longer --ttl survives longer outages";
-  return new CliError(`${what} was lost: ${messageOf(signal.reason)}`, { exitCode: EXIT.error, hint });
+  return refusal(`${what} was lost: ${messageOf(signal.reason)}`, hint);
 }

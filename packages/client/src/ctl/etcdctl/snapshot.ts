@@ -3,7 +3,7 @@ import type { Caller } from "../../calls/caller.js";
 import { streamFromAny } from "../../calls/read-stream.js";
 import { StoreError } from "../../error.js";
 import type { Group } from "../frame/command.js";
-import { CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { CliError, fileFailure } from "../frame/errors.js";
 import { interruption } from "../frame/processes.js";
 import { type Job, storeCommand } from "../job.js";
 import { type Pipe, pipeFor } from "../output/pipe.js";
@@ -24,9 +24,7 @@ const save = storeCommand({
     try {
       await (pipe === undefined ? saveToFile(job, file) : saveToPipe(job, pipe));
     } catch (error) {
-      throw error instanceof StoreError || error instanceof CliError
-        ? error
-        : new CliError(`${pipe?.name ?? file} was not saved: ${reasonOf(error)}`, { exitCode: EXIT.io, cause: error });
+      throw error instanceof StoreError || error instanceof CliError ? error : fileFailure(`${pipe?.name ?? file} was not saved`, error);
     } finally {
       clearProgress();
     }

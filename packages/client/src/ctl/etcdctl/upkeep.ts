@@ -2,7 +2,7 @@
 import type { ResponseHeader } from "../../wire/etcd.js";
 import type { Decoded } from "../../wire/protobuf.js";
 import type { Group } from "../frame/command.js";
-import { CliError, EXIT } from "../frame/errors.js";
+import { EXIT, refusal } from "../frame/errors.js";
 import { textFlag } from "../frame/flags.js";
 import { type Job, storeCommand } from "../job.js";
 import { fieldLines, goMessage, headerLines } from "../output/go.js";
@@ -68,7 +68,7 @@ function checkDirectory(directory: string): number {
     return EXIT.ok;
   }
   const hint = "another --data-dir, or a user who may read it\nfor a directory of etcd, etcd's own etcdutl";
-  throw new CliError(`found no data of Synod in ${directory}`, { exitCode: EXIT.error, hint });
+  throw refusal(`found no data of Synod in ${directory}`, hint);
 }
 
 function alarmsResult(response: { readonly header?: ResponseHeader; readonly alarms: ReadonlyArray<Decoded<typeof Alarm>> }): Result {

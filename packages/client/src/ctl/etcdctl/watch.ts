@@ -4,7 +4,7 @@ import { StoreError } from "../../error.js";
 import type { Event, WatchResponse } from "../../wire/etcd.js";
 import { explainRequest } from "../connect/failures.js";
 import type { Input } from "../frame/command.js";
-import { badArgument, badInput, CliError, EXIT } from "../frame/errors.js";
+import { badArgument, badInput, type CliError, EXIT, refusal } from "../frame/errors.js";
 import { isSet, numberFlag, textFlag, variable } from "../frame/flags.js";
 import { runChild } from "../frame/processes.js";
 import { readLine } from "../frame/stdin.js";
@@ -109,7 +109,7 @@ async function runForEach({ header, events }: WatchResponse, command: readonly s
     });
     if (status !== EXIT.ok) {
       const hint = `--rev ${event.kv.modRevision}\ncontinues with the change that failed`;
-      throw new CliError(`'${command[0]}' ended with status ${status}`, { exitCode: EXIT.error, hint });
+      throw refusal(`'${command[0]}' ended with status ${status}`, hint);
     }
   }
 }

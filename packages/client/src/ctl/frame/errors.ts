@@ -62,6 +62,16 @@ export function badInput(message: string, hint: string): CliError {
   return new CliError(message, { exitCode: EXIT.invalidInput, hint });
 }
 
+/** A command cannot go on: status 1. */
+export function refusal(message: string, hint: string): CliError {
+  return new CliError(message, { exitCode: EXIT.error, hint });
+}
+
+/** A file or a stream has failed: status 6. The system's reason follows `what`. */
+export function fileFailure(what: string, cause: unknown, hint?: string): CliError {
+  return new CliError(`${what}: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint, cause });
+}
+
 /** The code of a system error, such as ENOENT. */
 export function reasonOf(error: unknown): string {
   return String(isError(error) && "code" in error ? error.code : error);

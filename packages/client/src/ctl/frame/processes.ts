@@ -1,6 +1,6 @@
 /** Signals to this process, and the programs that it runs for the user. It must never return while such a program still runs. */
 
-import { CliError, EXIT, reasonOf } from "./errors.js";
+import { CliError, EXIT, reasonOf, refusal } from "./errors.js";
 import type { Environment } from "./flags.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -62,7 +62,7 @@ function start([file = "", ...args]: readonly string[], variables: Environment, 
   const exitCode = new Promise<number>((resolve, reject) => {
     child.on("exit", (status, signal) => resolve(signal === null ? Number(status) : SIGNALLED + signals[signal]));
     child.on("error", (error) => {
-      reject(new CliError(`'${file}' cannot be run: ${reasonOf(error)}`, { exitCode: EXIT.error, hint: "the full path of the program" }));
+      reject(refusal(`'${file}' cannot be run: ${reasonOf(error)}`, "the full path of the program"));
     });
   });
   return { pid: child.pid, exitCode };

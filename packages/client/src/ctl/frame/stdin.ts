@@ -3,7 +3,7 @@ import { formatBytes } from "../../../../../src/base/quantities.js";
 import { decodeLines, keptBytesWarning } from "../input/decode.js";
 import { warn } from "../output/print.js";
 import { strayAt } from "../output/text.js";
-import { badArgument, badInput, CliError, EXIT, reasonOf } from "./errors.js";
+import { badArgument, badInput, fileFailure } from "./errors.js";
 
 /** A string of Node holds a little less than 512 MiB. */
 const INPUT_BYTES_MAX = 500 * 1024 * 1024;
@@ -39,7 +39,7 @@ export async function readAll(stream: AsyncIterable<Uint8Array>, what: string, s
       pieces.push(piece);
     }
   } catch (error) {
-    throw new CliError(`${what} could not be read from ${source}: ${reasonOf(error)}`, { exitCode: EXIT.io, cause: error });
+    throw fileFailure(`${what} could not be read from ${source}`, error);
   }
   if (bytes > INPUT_BYTES_MAX) {
     throw badInput(`${what} is larger than ${formatBytes(INPUT_BYTES_MAX)}`, "smaller parts");

@@ -1,5 +1,5 @@
 /** Where a command sends a snapshot if its argument is no ordinary file. */
-import { badArgument, CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { badArgument, fileFailure } from "../frame/errors.js";
 import { warn } from "./print.js";
 
 const STDOUT = ["-", "/dev/stdout", "/dev/fd/1"];
@@ -24,7 +24,7 @@ export async function pipeFor(file: string, command: string): Promise<Pipe | und
     return undefined;
   }
   const fail = (error: unknown): never => {
-    throw new CliError(`${file} cannot be written: ${reasonOf(error)}`, { exitCode: EXIT.io, cause: error });
+    throw fileFailure(`${file} cannot be written`, error);
   };
   const handle = await open(file, "w").catch(fail);
   return { name: file, write: (bytes) => handle.writeFile(bytes).catch(fail) };

@@ -4,7 +4,7 @@ import { writtenAt } from "../../wire/compares.js";
 import { KV } from "../../wire/etcd.js";
 import { changesBetween, type Pairs, readPairs, requestFor, type Values, valuesOf } from "../changes.js";
 import { spanOf } from "../etcdctl/requests.js";
-import { CliError, EXIT } from "../frame/errors.js";
+import { EXIT, refusal } from "../frame/errors.js";
 import { isSet, variable } from "../frame/flags.js";
 import { runChild } from "../frame/processes.js";
 import { type Job, storeCommand } from "../job.js";
@@ -61,7 +61,7 @@ export async function replaceIfUnchanged({ caller, flags }: Job, pairs: Pairs, w
   const success = changes.map((change) => requestFor(change, pairs.get(change.key)?.lease));
   if (changes.length > 0 && !(await caller.write(KV.txn, { compare, success })).succeeded) {
     const hint = "the same command again, which starts from the new values";
-    throw new CliError("another client has changed one of these keys meanwhile; nothing was written", { exitCode: EXIT.error, hint });
+    throw refusal("another client has changed one of these keys meanwhile; nothing was written", hint);
   }
   note(`${keyCount(changes.length)} changed.`);
 }
@@ -87,9 +87,6 @@ async function runEditor(path: string): Promise<void> {
   const editor = variable(process.env, "VISUAL") ?? variable(process.env, "EDITOR") ?? "vi";
   const status = await runChild(["sh", "-c", `${editor} "$1"`, "sh", path]);
   if (status !== EXIT.ok) {
-    throw new CliError(`the editor ended with status ${status}; nothing was written`, {
-      exitCode: EXIT.error,
-      hint: "another editor in VISUAL or EDITOR",
-    });
+    throw refusal(`the editor ended with status ${status}; nothing was written`, "another editor in VISUAL or EDITOR");
   }
 }

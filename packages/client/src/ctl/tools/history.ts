@@ -6,7 +6,7 @@ import { prefixSpan } from "../../wire/keys.js";
 import { changesBetween, readPairs, valuesOf } from "../changes.js";
 import { explainRequest } from "../connect/failures.js";
 import { spanOf } from "../etcdctl/requests.js";
-import { badArgument, CliError, EXIT } from "../frame/errors.js";
+import { badArgument, type CliError, refusal } from "../frame/errors.js";
 import { type Flags, isSet, numberFlag } from "../frame/flags.js";
 import { storeCommand } from "../job.js";
 import { changeLine, DRY_RUN_FLAG } from "../output/change.js";
@@ -105,5 +105,5 @@ function requiredRevision(flags: Flags): number {
 }
 
 function absent(key: string | undefined): CliError {
-  return new CliError(`the key '${key}' does not exist`, { exitCode: EXIT.error, hint: "--rev with a revision at which it existed" });
+  return refusal(`the key '${key}' does not exist`, "--rev with a revision at which it existed");
 }

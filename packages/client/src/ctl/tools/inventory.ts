@@ -3,7 +3,7 @@ import type { Caller } from "../../calls/caller.js";
 import { readPages } from "../../store/reads.js";
 import { type KeyValue, KV, Lease } from "../../wire/etcd.js";
 import { idOf, prefixSpan } from "../../wire/keys.js";
-import { badInput, CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { badInput, fileFailure } from "../frame/errors.js";
 import { decodeLines } from "../input/decode.js";
 import { bytesOf } from "../output/text.js";
 import { writeWhole } from "../output/whole-file.js";
@@ -90,7 +90,7 @@ export async function saveInventory({ items, ...head }: Inventory, path: string)
   try {
     await writeWhole(path, pieces(), { draft: `${path}.${process.pid}` });
   } catch (error) {
-    throw error instanceof Error && "syscall" in error ? fileFailure(`${path} cannot be written`, error) : error;
+    throw error instanceof Error && "syscall" in error ? fileFailure(`${path} cannot be written`, error, "another path") : error;
   }
   return count;
 }
@@ -129,7 +129,7 @@ async function openLines(path: string) {
   await process
     .getBuiltinModule("node:events")
     .once(stream, "open")
-    .catch((error: unknown) => Promise.reject(fileFailure(`${path} cannot be read`, error)));
+    .catch((error: unknown) => Promise.reject(fileFailure(`${path} cannot be read`, error, "another path")));
   const lines = decodeLines(stream, path);
   const next = async () => {
     try {
@@ -139,8 +139,4 @@ async function openLines(path: string) {
     }
   };
   return { next, close: (): void => void stream.destroy() };
-}
-
-function fileFailure(what: string, cause: unknown): CliError {
-  return new CliError(`${what}: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint: "another path", cause });
 }
