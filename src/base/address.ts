@@ -34,7 +34,7 @@ export type AddressOptions = {
 const SOCKET = "unix://";
 /** Linux takes 107 bytes, and Node cuts a longer path without a word. */
 const SOCKET_PATH_BYTES_MAX = 107;
-const PORT_MAX = 65_535;
+export const PORT_MAX = 65_535;
 const HOST_LENGTH_MAX = 253;
 const ALLOWED_FORM = "host:port, such as 127.0.0.1:9000, localhost:9000, [::1]:9000 or db1.example.org:9000";
 const ALLOWED_PORT = `a port from 1 to ${PORT_MAX}`;
@@ -195,7 +195,7 @@ function splitHostPort(text: string): { readonly host: string; readonly port: st
   return { host: parts[0] ?? "", port: parts[1] };
 }
 
-function parsePort(text: string): number | undefined {
+export function parsePort(text: string): number | undefined {
   const port = /^[1-9][0-9]{0,4}$/.test(text) ? Number(text) : 0;
   return port >= 1 && port <= PORT_MAX ? port : undefined;
 }

@@ -68,7 +68,8 @@ function wordAt(hash: Hash64, from: number): number {
   return word;
 }
 
-function finalMix(word: number): number {
+/** Mixes `word` well: MurmurHash3's finalizer. */
+export function finalMix(word: number): number {
   let h = word;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);

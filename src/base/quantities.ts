@@ -1,4 +1,4 @@
-/** Parses and formats durations and sizes. It must never guess a unit: ambiguous text is refused. */
+/** Parses and formats durations, sizes and counts. It must never guess a unit: ambiguous text is refused. */
 
 const MS_PER: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const BYTES_PER: Readonly<Record<string, number>> = {
@@ -75,4 +75,22 @@ export function formatDuration(ms: number): string {
     .filter(([amount]) => amount > 0)
     .map(([amount, unit]) => `${amount} ${unit}`)
     .join(" ");
+}
+
+/** `4.6 ms`, `38 ms`, `12.3 s`: two digits or more. */
+export function millisText(ms: number): string {
+  if (ms >= 1000) {
+    return `${(ms / 1000).toFixed(1)} s`;
+  }
+  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`;
+}
+
+/** As `millisText`, from microseconds. */
+export function timeText(micros: number): string {
+  return millisText(micros / 1000);
+}
+
+/** `1 lease` or `2 leases`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -2,20 +2,13 @@
  * The states of a search that led nowhere, so that none is searched twice. A state is kept whole and compared whole: a hash
  * alone could take an open state for a dead one and call a good history bad. Its memory is bounded.
  */
+import { finalMix } from "../base/hash64.js";
 
 const SLOTS_FIRST = 1024;
 const ARENA_WORDS_FIRST = 8192;
 const EMPTY = -1;
 /** Words of an entry before the state: hash, number of exact words, number of words. */
 const HEAD = 3;
-
-/** Mixes `word` well: MurmurHash3's finalizer. */
-export function mixWord(word: number): number {
-  let h = word | 0;
-  h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
-  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return h ^ (h >>> 16);
-}
 
 /**
  * A set of numbers below `size` with an incremental hash. A search adds numbers roughly in order, so the stored form omits leading words of
@@ -35,13 +28,13 @@ export class HashedSet {
     const word = member >>> 5;
     this.words[word] = (this.words[word] as number) | (1 << (member & 31));
     this.wordsEnd = Math.max(this.wordsEnd, word + 1);
-    this.hash ^= mixWord(member);
+    this.hash ^= finalMix(member);
   }
 
   remove(member: number): void {
     const word = member >>> 5;
     this.words[word] = (this.words[word] as number) & ~(1 << (member & 31));
-    this.hash ^= mixWord(member);
+    this.hash ^= finalMix(member);
   }
 
   /** Appends the bits from the word `from` on. The caller accounts for the earlier words. */

@@ -17,9 +17,10 @@
  * It must never call a history bad because a limit was reached.
  */
 
+import { finalMix } from "../base/hash64.js";
 import { EventList } from "./event-list.js";
 import { hasLostRead } from "./lost-read.js";
-import { HashedSet, Memo, mixWord } from "./memo.js";
+import { HashedSet, Memo } from "./memo.js";
 import type { Operation } from "./operation.js";
 import { ABSENT, NONE, prepareRegister, type Register, type RegisterAccess, type UnknownKind } from "./register.js";
 import { rankByUrgency } from "./urgency.js";
@@ -147,7 +148,7 @@ class Search {
     this.ordered.appendTo(this.state, from);
     this.exactWords = this.state.length;
     this.usedUnknown.appendTo(this.state, 0);
-    return this.ordered.hash ^ mixWord(~this.value);
+    return this.ordered.hash ^ finalMix(~this.value);
   }
 
   /** The next write that could come now, after the one at `cursor`: answered ones by their urgency, then unanswered ones. */

@@ -8,7 +8,7 @@ import { chainHash, type Hash64 } from "../base/hash64.js";
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../paxos/terms/ballot.js";
 import type { Batch } from "../paxos/terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH, isQuorum, type RosterEntry } from "../paxos/terms/configuration.js";
-import { type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../paxos/terms/ids.js";
+import { formatClusterId, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../paxos/terms/ids.js";
 import { kinshipOf } from "../paxos/terms/kinship.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../paxos/terms/record.js";
@@ -99,7 +99,7 @@ function refuseStrangers(survivors: readonly Survivor[]): string | null {
     }
     const kinship = kinshipOf(own.durable, durable);
     if (kinship === "otherCluster") {
-      return `${own.name} belongs to cluster ${hex(own.durable.clusterId)}, ${name} to cluster ${hex(durable.clusterId)}: give only the directories of one cluster.`;
+      return `${own.name} belongs to cluster ${formatClusterId(own.durable.clusterId)}, ${name} to cluster ${formatClusterId(durable.clusterId)}: give only the directories of one cluster.`;
     }
     if (kinship !== "same") {
       return `${own.name} is of lineage ${lineageText(own.durable)}, ${name} of lineage ${lineageText(durable)}: a forced recovery lies between them. Give only the directories of the lineage that you want to keep.`;
@@ -108,12 +108,8 @@ function refuseStrangers(survivors: readonly Survivor[]): string | null {
   return null;
 }
 
-function hex(id: bigint): string {
-  return id.toString(16).padStart(16, "0");
-}
-
 function lineageText({ lineage }: Durable): string {
-  return `${lineage.number} (${hex(lineage.random)})`;
+  return `${lineage.number} (${lineage.random.toString(16).padStart(16, "0")})`;
 }
 
 /** Refuses two copies of one disk: one of them lacks promises of the other, and the merge must not guess which. */

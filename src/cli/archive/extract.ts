@@ -6,7 +6,7 @@ import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/read/extra
 import { describePoint, isoTime } from "../../archive/read/point.js";
 import { readKeys } from "../../archive/read/state.js";
 import { chooseUsers, describeUsers } from "../../archive/read/users.js";
-import { counted } from "../commands/file-work.js";
+import { counted } from "../../base/quantities.js";
 import { openFor, pointFor } from "./open.js";
 
 const NEXT = "Give it to `synod restore`, or to `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.";

@@ -5,9 +5,9 @@ import { decryptWith } from "../../archive/format/encryption.js";
 import { SKEW_MS_MAX } from "../../archive/read/clock.js";
 import { isoTime, NO_HEAD, type Point, resolvePoint } from "../../archive/read/point.js";
 import { type ArchiveReader, openArchive } from "../../archive/read/reader.js";
+import { counted } from "../../base/quantities.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";
 import { pageBytesFor, storeBytesWithin } from "../../server/memory.js";
-import { counted } from "../commands/file-work.js";
 import { pointFlag } from "./options.js";
 
 /** Reads --identity. */

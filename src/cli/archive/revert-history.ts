@@ -1,8 +1,9 @@
 /** Refuses a state that is not of the running cluster's past, and says how far that could be checked. */
 import { type Caller, KV } from "#client";
-import { badArgument, CliError, keyCount, printable, warn } from "#ctl";
+import { badArgument, CliError, printable, warn } from "#ctl";
 import { type Archived, compareHistory } from "../../archive/revert/history.js";
 import type { Earlier } from "../../archive/revert/plan.js";
+import { counted } from "../../base/quantities.js";
 import { newClusterHint } from "./revert-checks.js";
 
 /** The end of the archived history that the state belongs to. */
@@ -21,7 +22,7 @@ export async function checkHistory(caller: Caller, archived: Archived, later: La
       return `The cluster agrees with the archive on these keys at revision ${one.revision}.`;
     }
     return finding.keys > 0
-      ? `The cluster has compacted revision ${one.revision}. It agrees with the archive on the ${keyCount(finding.keys)} not written since.`
+      ? `The cluster has compacted revision ${one.revision}. It agrees with the archive on the ${counted(finding.keys, "key")} not written since.`
       : undefined;
   };
   let line = await compare(archived);

@@ -1,24 +1,12 @@
 /** `synod archive revert`: plans, asks, writes and reports. It must never write before the user or --yes has confirmed. */
 import { Caller, KV, prefixSpan } from "#client";
-import {
-  bytesOf,
-  clearProgress,
-  EXIT,
-  type Flags,
-  interruption,
-  isSet,
-  keyCount,
-  print,
-  printable,
-  progressLine,
-  refusal,
-  textFlag,
-} from "#ctl";
+import { bytesOf, clearProgress, EXIT, type Flags, interruption, isSet, print, printable, progressLine, refusal, textFlag } from "#ctl";
 import { describePoint } from "../../archive/read/point.js";
 import { readState } from "../../archive/read/state.js";
 import { Deletions } from "../../archive/revert/deletions.js";
 import { type Plan, planRevert, type Step } from "../../archive/revert/plan.js";
 import { type Outcome, RevertWriter, type WriterOptions } from "../../archive/revert/writer.js";
+import { counted } from "../../base/quantities.js";
 import { clientOptions } from "../client-options.js";
 import { confirm } from "../confirm.js";
 import { openFor, pointFor } from "./open.js";
@@ -66,17 +54,17 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
   ]);
   if (plan.steps.length === 0 || isSet(flags, "dryRun")) {
     const nothing = count + earlier.stats().keys === 0 ? "Nothing to change: there is no such key, then or now." : "Nothing to change.";
-    await print([(plan.steps.length === 0 ? nothing : `Dry run: ${keyCount(plan.steps.length)} would change.`) + leftOut(plan)]);
+    await print([(plan.steps.length === 0 ? nothing : `Dry run: ${counted(plan.steps.length, "key")} would change.`) + leftOut(plan)]);
     return EXIT.ok;
   }
-  await confirm(flags, { word: "yes", purpose: `change ${keyCount(plan.steps.length)}`, otherwise: "nothing was written" });
+  await confirm(flags, { word: "yes", purpose: `change ${counted(plan.steps.length, "key")}`, otherwise: "nothing was written" });
   await carryOut(caller, plan, { earlier, deletions });
   return EXIT.ok;
 }
 
 function planLines({ steps, leased, restorable }: Plan, keysMax: number): readonly string[] {
   const section = (keys: readonly string[], sign: string, title: string): readonly string[] => [
-    ...(keys.length > 0 ? [`${keyCount(keys.length)} ${title}:`] : []),
+    ...(keys.length > 0 ? [`${counted(keys.length, "key")} ${title}:`] : []),
     ...keys.slice(0, keysMax).map((key) => `  ${sign} ${printable(key)}`),
     ...(keys.length > keysMax ? [`  and ${keys.length - keysMax} more; --dry-run lists all`] : []),
   ];
@@ -92,7 +80,7 @@ function planLines({ steps, leased, restorable }: Plan, keysMax: number): readon
 function leftOut({ leased, restorable }: Plan): string {
   const count = leased.length + restorable.length;
   const offer = restorable.length > 0 ? `; --live-leases restores ${restorable.length}` : "";
-  return count > 0 ? ` Left out ${keyCount(count)} with a lease${offer}.` : "";
+  return count > 0 ? ` Left out ${counted(count, "key")} with a lease${offer}.` : "";
 }
 
 /** Reports what was done, also if the work ends early. Throws unless every key was reverted, or has ended with its lease. */
@@ -113,17 +101,17 @@ async function carryOut(caller: Caller, plan: Plan, options: Pick<WriterOptions,
   } finally {
     clearProgress();
     const rest = counts.reverted + lines.length < steps.length ? " Run the command again for the rest." : "";
-    await print([...lines.sort(), `Reverted ${counts.reverted} of ${keyCount(steps.length)}.${leftOut(plan)}${rest}`]);
+    await print([...lines.sort(), `Reverted ${counts.reverted} of ${counted(steps.length, "key")}.${leftOut(plan)}${rest}`]);
   }
   if (counts["too-large"] > 0) {
     throw refusal(
-      `the cluster's limits leave no room for ${keyCount(counts["too-large"])}`,
+      `the cluster's limits leave no room for ${counted(counts["too-large"], "key")}`,
       "a higher limit on the size of a request, on every server, then the same command again",
     );
   }
   if (counts.conflict > 0) {
     throw refusal(
-      `other clients wrote ${keyCount(counts.conflict)} after the plan was made; their writes were kept`,
+      `other clients wrote ${counted(counts.conflict, "key")} after the plan was made; their writes were kept`,
       "the same command again, only if those writes should be undone too",
     );
   }

@@ -3,8 +3,7 @@ import { CliError, clearProgress, EXIT, type Flags, show, textFlag } from "#ctl"
 import { timelinesNamed } from "../../archive/read/point.js";
 import { Damage } from "../../archive/read/reader.js";
 import { hasExpiredSince, verifyArchive } from "../../archive/read/verify.js";
-import { formatBytes } from "../../base/quantities.js";
-import { counted } from "../commands/file-work.js";
+import { counted, formatBytes } from "../../base/quantities.js";
 import { openFor, warnOfStrays } from "./open.js";
 
 const ATTEMPTS_MAX = 3;

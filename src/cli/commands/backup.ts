@@ -1,11 +1,12 @@
 /** `synod backup` and `synod restore`: save a running store to a file, verify such a file, and start a new cluster from it. */
 import { resolve } from "node:path";
 import { asTyped, EXIT, type Flags, interruption, isSet, type Pipe, pipeFor, progressLine } from "#ctl";
+import { counted } from "../../base/quantities.js";
 import { AdminClient } from "../../client/admin-client.js";
 import type { BackupFacts } from "../../main/files/last-resort.js";
 import { clientAddressBeside } from "../../operator/join-command.js";
 import { operatorOptions } from "../client-options.js";
-import { counted, inputPath, reading, told, warn } from "./file-work.js";
+import { inputPath, reading, told, warn } from "./file-work.js";
 import { target } from "./recover.js";
 
 /** Scripts look for the word "verified", so only one of these has it. */

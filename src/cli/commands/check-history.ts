@@ -5,6 +5,7 @@
 import { createReadStream, writeFileSync } from "node:fs";
 import { badArgument, badInput, CliError, decodeLines, EXIT, type Flags, harmless, renderTable, strayAt, textFlag } from "#ctl";
 import { codeOf, messageOf } from "../../base/errors.js";
+import { counted } from "../../base/quantities.js";
 import { byKey, checkHistory } from "../../linearizability/check.js";
 import { explain } from "../../linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.js";
@@ -106,8 +107,7 @@ function summary(operations: readonly Operation[]): string {
   const count = (outcome: Operation["outcome"]): number => operations.filter((operation) => operation.outcome === outcome).length;
   const keys = new Set(operations.map(({ key }) => key)).size;
   const clients = new Set(operations.map(({ client }) => client)).size;
-  const plural = (n: number, one: string): string => `${n} ${one}${n === 1 ? "" : "s"}`;
-  return `${plural(operations.length, "operation")} on ${plural(keys, "key")} by ${plural(clients, "client")}, ${count("unknown")} without an answer, ${count("fail")} failed`;
+  return `${counted(operations.length, "operation")} on ${counted(keys, "key")} by ${counted(clients, "client")}, ${count("unknown")} without an answer, ${count("fail")} failed`;
 }
 
 async function readHistory(file: string, name: string, progress: Progress): Promise<History> {

@@ -4,6 +4,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { CliError, EXIT, type Flags, isSet, refusal } from "#ctl";
 import { codeOf } from "../../base/errors.js";
+import { counted } from "../../base/quantities.js";
 import { STOP_MS_MAX } from "../up/cluster.js";
 import { upDataDir } from "../up/plan.js";
 import { isRunning, type ProcessRecord } from "../up/processes.js";
@@ -23,9 +24,7 @@ export async function runDown(flags: Flags): Promise<number> {
   }
   await end(servers.filter(isRunning), STOP_MS_MAX);
   process.stdout.write(
-    servers.length === 0
-      ? `No server is running in ${shown}.\n`
-      : `Stopped ${servers.length} ${servers.length === 1 ? "server" : "servers"} in ${shown}.\n`,
+    servers.length === 0 ? `No server is running in ${shown}.\n` : `Stopped ${counted(servers.length, "server")} in ${shown}.\n`,
   );
   if (cluster === undefined) {
     if (isSet(flags, "wipe")) {

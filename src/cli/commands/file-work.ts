@@ -40,8 +40,3 @@ export function warn(warnings: readonly (string | null)[]): void {
     process.stderr.write(`warning: ${warning}\n`);
   }
 }
-
-/** `1 lease` or `2 leases`. */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
-}

@@ -1,11 +1,12 @@
 /** `synod snapshot restore`: etcdutl's command. It is run on each member, and the members then form one cluster. */
 import { badArgument, EXIT, type Flags, interruption, isSet, numberFlag, progressLine, textFlag } from "#ctl";
+import { counted } from "../../base/quantities.js";
 import { findAlias } from "../../main/alias.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";
 import { resolveServerConfig } from "../../settings/server-config.js";
 import { readSources } from "../../settings/sources/read-sources.js";
-import { counted, inputPath, reading, told, warn } from "./file-work.js";
+import { inputPath, reading, told, warn } from "./file-work.js";
 
 /** Resolves to the exit status. */
 export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {

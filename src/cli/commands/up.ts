@@ -4,6 +4,7 @@
  */
 
 import { asTyped, CliError, EXIT, type Flags, harmless, isSet, readLine, refusal, renderError, renderTable } from "#ctl";
+import { counted } from "../../base/quantities.js";
 import { AdminClient, type AdminOptions } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";
@@ -169,7 +170,7 @@ async function stopCluster(cluster: Cluster, stops: Stops): Promise<void> {
   stops.asked.abort();
   const count = cluster.running.length;
   if (count > 0) {
-    process.stdout.write(`Stopping ${count} ${count === 1 ? "server" : "servers"} ...\n`);
+    process.stdout.write(`Stopping ${counted(count, "server")} ...\n`);
   }
   await cluster.stopAll(stops.hurry.signal);
   if (count > 0) {
@@ -208,7 +209,7 @@ function endHungUp(): void {
 
 function intro(plan: UpPlan, isResumed: boolean): string {
   const rows = plan.servers.map((server) => [String(server.number), server.clientAddress, server.paxosAddress, server.logFileShown]);
-  const what = `${plan.servers.length} ${plan.servers.length === 1 ? "server" : "servers"}`;
+  const what = counted(plan.servers.length, "server");
   const how = isResumed ? `Starting ${what} with the data in` : `Starting ${what} with new data in`;
   const failing =
     plan.failRate === undefined ? "" : `, which fail ${Math.round(Number(plan.failRate) * 1000) / 10} % of Prepares and Proposes as a test`;

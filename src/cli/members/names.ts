@@ -5,7 +5,7 @@
 
 import { badInput } from "#ctl";
 import { memberIdOf } from "../../api/etcd/header.js";
-import { parseAddress } from "../../base/address.js";
+import { canonicalOf, parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { describeMember, membersOf } from "../../operator/members.js";
 import { clusterId as clusterIdOf, replicaId as replicaIdOf } from "../../paxos/terms/ids.js";
@@ -73,11 +73,6 @@ export function idOf(view: StatusResponse, name: string, self: bigint): number {
 function etcdIdsOf({ clusterId }: StatusResponse, member: Member): readonly string[] {
   const id = memberIdOf(clusterIdOf(BigInt(`0x0${clusterId}`)), replicaIdOf(Number(member.replicaId)));
   return [id.toString(16), id.toString(10)];
-}
-
-function canonicalOf(name: string): string {
-  const parsed = parseAddress(name);
-  return "canonical" in parsed ? parsed.canonical : name;
 }
 
 function isAt({ paxosAddress, clientAddress }: Member, address: string): boolean {

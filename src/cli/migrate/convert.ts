@@ -6,7 +6,6 @@ import {
   type ConnectionOptions,
   hexId,
   type Inventory,
-  keyCount,
   progressLine,
   refusal,
   revisionOf,
@@ -16,6 +15,7 @@ import {
   takeInventory,
 } from "#ctl";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import { counted } from "../../base/quantities.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
 import type { Difference } from "./differences.js";
 import { checkSpace, remove, syncAll } from "./files.js";
@@ -74,7 +74,7 @@ export function keepCopy(
 }
 
 export function describe({ keyCount: count, revision }: Summary): string {
-  return `${keyCount(count)} at revision ${revision}`;
+  return `${counted(count, "key")} at revision ${revision}`;
 }
 
 /**

@@ -4,10 +4,10 @@
  */
 import { join, resolve } from "node:path";
 import { badArgument, type Flags, isSet, textFlag } from "#ctl";
-import { isWildcard, joinAddress, parseAddress } from "../../base/address.js";
+import { canonicalOf, isWildcard, joinAddress, PORT_MAX, parseAddress, parsePort } from "../../base/address.js";
 import { QUORUM_POLICIES, REPLICAS_MAX } from "../../server/config.js";
 import { quoteText } from "../../settings/sources/text-format.js";
-import { DEFAULT_DATA_DIR, dataDirFlag } from "../local-cluster.js";
+import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, dataDirFlag } from "../local-cluster.js";
 import type { ClusterFile } from "./state.js";
 
 export type UpPlan = {
@@ -39,11 +39,9 @@ export type PlannedServer = {
 
 export const DEFAULT_SERVERS = 5;
 const DEFAULT_HOST = "127.0.0.1";
-const DEFAULT_PORT = 8000;
 /** The port that clients of etcd dial by default. */
 const ETCD_PORT = 2379;
 const DEFAULT_PAXOS_PORT = 9000;
-const PORT_MAX = 65_535;
 
 /** The data directory that `flags` name: absolute, and as written. */
 export function upDataDir(flags: Flags): { readonly dataDir: string; readonly shown: string } {
@@ -57,7 +55,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
   const count = readCount(countText) ?? saved?.servers ?? DEFAULT_SERVERS;
   const host = readHost(textFlag(flags, "host") ?? saved?.host ?? DEFAULT_HOST);
   const etcdPort = isSet(flags, "etcd") ? ETCD_PORT : undefined;
-  const port = readPort("--port", textFlag(flags, "port")) ?? etcdPort ?? saved?.port ?? DEFAULT_PORT;
+  const port = readPort("--port", textFlag(flags, "port")) ?? etcdPort ?? saved?.port ?? DEFAULT_CLIENT_PORT;
   const paxosPort = readPort("--paxos-port", textFlag(flags, "paxosPort")) ?? saved?.paxosPort ?? DEFAULT_PAXOS_PORT;
   checkRanges(count, port, paxosPort);
   checkSaved({ servers: count, host, port, paxosPort }, saved, shown);
@@ -83,7 +81,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
     return {
       number: index + 1,
       clientListen,
-      clientAddress: canonical(clientListen),
+      clientAddress: canonicalOf(clientListen),
       paxosAddress,
       dataDir: serverDir,
       logFile: join(serverDir, "server.log"),
@@ -120,11 +118,6 @@ function paxosHostOf(host: string): string {
   return host;
 }
 
-function canonical(address: string): string {
-  const parsed = parseAddress(address);
-  return "canonical" in parsed ? parsed.canonical : address;
-}
-
 function readCount(text: string | undefined): number | undefined {
   if (text === undefined) {
     return undefined;
@@ -148,11 +141,11 @@ function readPort(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) {
     return undefined;
   }
-  const port = /^[1-9][0-9]{0,4}$/.test(text) ? Number(text) : 0;
-  if (port < 1 || port > PORT_MAX) {
+  const port = parsePort(text);
+  if (port === undefined) {
     throw badArgument(
       `${flag} is '${text}'; expected a port from 1 to ${PORT_MAX}`,
-      `${flag} ${flag === "--port" ? DEFAULT_PORT : DEFAULT_PAXOS_PORT}`,
+      `${flag} ${flag === "--port" ? DEFAULT_CLIENT_PORT : DEFAULT_PAXOS_PORT}`,
     );
   }
   return port;

@@ -1,6 +1,7 @@
 /** The bytes of changes, as commands have them, and of users, roles and tokens, as snapshots and the state hash have them. */
 import { unreachable } from "../../base/assert.js";
-import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
+import type { ByteReader, ByteWriter } from "../../base/bytes.js";
+import { pick } from "../operations/operation-codec.js";
 import type { AuthChange, Caller, Permission, Role, Token, User } from "./model.js";
 
 /** Position is the number in the codec: only add at the end. */
@@ -23,14 +24,6 @@ const CHANGES: readonly AuthChange["kind"][] = [
 
 /** In the order of etcd's numbers. */
 export const PERMISSION_TYPES: readonly Permission["type"][] = ["read", "write", "readwrite"];
-
-function pick<T>(values: readonly T[], number: number, what: string): T {
-  const value = values[number];
-  if (value === undefined) {
-    throw new MalformedBytes(`${what} ${number}`);
-  }
-  return value;
-}
 
 function writeList<T>(writer: ByteWriter, items: readonly T[], write: (item: T) => void): void {
   writer.varint(items.length);

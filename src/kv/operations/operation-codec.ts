@@ -36,7 +36,7 @@ const DELETE_FLAG = { prevKv: 1, rangeEnd: 2 } as const;
 const PUT_FLAGS_KNOWN = 15;
 const DELETE_FLAGS_KNOWN = 3;
 
-function pick<T>(table: readonly T[], index: number, what: string): T {
+export function pick<T>(table: readonly T[], index: number, what: string): T {
   const found = table[index];
   if (found === undefined) {
     throw new MalformedBytes(`${what} ${index}`);

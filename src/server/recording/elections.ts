@@ -2,6 +2,8 @@
  * The last elections as this server saw them, and the sentence about who took over. Elections are few, so they are always kept. A new
  * ballot of the same coordinator, which each change of the voters brings, is not an election. Nothing is decided by what is kept here.
  */
+
+import { timeText } from "../../base/quantities.js";
 import { type Ballot, equalBallots, formatBallot } from "../../paxos/terms/ballot.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import type { Effect, Event } from "../../paxos/terms/effect.js";
@@ -9,7 +11,6 @@ import { type Address, type Micros, type ReplicaId, SLOT_ZERO, type Slot, UNASSI
 import type { Message, Prepare, Propose } from "../../paxos/terms/message.js";
 import type { ReplicaState } from "../../paxos/terms/state.js";
 import type { ElectionTrace, Moment, SlotTrace } from "./moment.js";
-import { timeText } from "./quantities.js";
 
 export const ELECTIONS_MAX = 8;
 /** Limits the moments of one election, however often a server repeats a message. */

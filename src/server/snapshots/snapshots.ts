@@ -9,6 +9,7 @@ import { MalformedBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { rulesOf } from "../../base/levels.js";
 import { crc32 } from "../../base/native.js";
+import { formatBytes, timeText } from "../../base/quantities.js";
 import { LONG_SLICE_UNITS } from "../../base/slices.js";
 import type { KvStore, ReadView, Restore } from "../../kv/kv-store.js";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
@@ -27,7 +28,6 @@ import type { Logger } from "../logger.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
 import type { MemoryMonitor } from "../monitors/memory-monitor.js";
-import { sizeText, timeText } from "../recording/quantities.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import type { ServerStorage } from "../storage-port.js";
 import { type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
@@ -225,7 +225,7 @@ export class Snapshots {
   private onTaken(meta: SnapshotMeta): void {
     const { index, bytes, chunks } = meta;
     const took = timeText(this.options.clock.nowMicros() - this.begunAt);
-    const text = `This server wrote a snapshot of slot ${index}: ${sizeText(bytes)} in ${took}.`;
+    const text = `This server wrote a snapshot of slot ${index}: ${formatBytes(bytes)} in ${took}.`;
     this.options.log.log("info", "snapshot-taken", text, { slot: index, bytes, chunks });
     this.options.life.guard(() => this.options.driver.deliver({ kind: "snapshotTaken", meta }));
   }

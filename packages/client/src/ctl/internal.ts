@@ -51,7 +51,7 @@ export { checkNoOtherAlarm, fenceWarning, liftFence, raiseFence, readFence } fro
 export { knock } from "./move/ports.js";
 export { fieldLines, framedTable } from "./output/go.js";
 export { type Pipe, pipeFor } from "./output/pipe.js";
-export { bytesFor, keyCount, type Line, note, print, show, warn } from "./output/print.js";
+export { bytesFor, type Line, note, print, show, warn } from "./output/print.js";
 export { clearProgress, progressLine } from "./output/progress.js";
 export { type Paint, painter, renderTable, renderTextTable, width } from "./output/table.js";
 export { bytesOf, harmless, printable, strayAt, textOf } from "./output/text.js";

@@ -2,6 +2,7 @@
  * The cost of each fault: the gap between answered writes that began with it, and whether another server took over. It sees only the
  * writing client's answers, so it must never call a fault harmless while nobody wrote.
  */
+import { millisText } from "../../../base/quantities.js";
 
 /** A gap is a fault's own if it begins within this time: a few answers may still be on their way. Milliseconds. */
 const OWN_MS = 300;
@@ -11,8 +12,6 @@ export const COST_MS = 10_000;
 export const COSTS_MAX = 30;
 /** The shortest gap that is reported. Below it, the slowest write is reported instead. Milliseconds. */
 const GAP_MS_MIN = 20;
-
-const SECOND_MS = 1000;
 
 /** A fault as a person sees it. Times are milliseconds since 1970. */
 export type Cost = {
@@ -156,12 +155,4 @@ function resultOf({ successor, isWatched, slowestMs }: Entry, gap: Cost["gap"], 
   }
   const isTold = successor !== "" || gap.ms >= GAP_MS_MIN || slowestMs === 0;
   return `${takeover}${isTold ? `No write for ${millisText(gap.ms)}.` : `No write took longer than ${millisText(slowestMs)}.`}`;
-}
-
-/** `4.6 ms`, `38 ms`, `12.3 s`. */
-export function millisText(ms: number): string {
-  if (ms >= SECOND_MS) {
-    return `${(ms / SECOND_MS).toFixed(1)} s`;
-  }
-  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`;
 }

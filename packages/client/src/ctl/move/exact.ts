@@ -2,10 +2,11 @@
  * The exact mirror. A store that is restored from a snapshot, and then gets each later revision as one transaction, has the source's
  * revisions. This file has the steps of a move in their order, and what runs beside them.
  */
+
+import { counted } from "../../../../../src/base/quantities.js";
 import { hasCode } from "../../checks.js";
 import { linkedTo, NEVER, within } from "../../waiting.js";
 import { KV, Maintenance } from "../../wire/etcd.js";
-import { keyCount } from "../output/print.js";
 import { revisionOf } from "../tools/inventory.js";
 import { checkAlarms, checkApart, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.js";
 import { Feed } from "./feed.js";
@@ -130,7 +131,7 @@ async function compareAtStart(mirror: Mirror): Promise<string> {
     throw stop("compacted", `the target is at revision ${revision}, which the source no longer has`);
   }
   [status.revision, status.sourceRevision] = [revision, now.revision];
-  say(`Both stores have the same ${keyCount(keys)} at revision ${revision}`);
+  say(`Both stores have the same ${counted(keys, "key")} at revision ${revision}`);
   return now.clusterId;
 }
 
@@ -182,7 +183,7 @@ function compareAgain(mirror: Mirror): Promise<never> {
       say(
         keys === undefined
           ? `Warning: revision ${revision} was compacted before all its keys were compared`
-          : `Both stores have the same ${keyCount(keys)} at revision ${revision}`,
+          : `Both stores have the same ${counted(keys, "key")} at revision ${revision}`,
       );
     }
   });

@@ -1,5 +1,7 @@
 /** The change of one key as one readable line, for watch, diff and every --dry-run. It must never print a control character of the data. */
-import { keyCount, note, print } from "./print.js";
+
+import { counted } from "../../../../../src/base/quantities.js";
+import { note, print } from "./print.js";
 import { painter } from "./table.js";
 import { printable } from "./text.js";
 
@@ -20,5 +22,5 @@ export function changeLine({ key, before, after }: Change): string {
 /** Prints the result of a --dry-run. */
 export async function showDryRun(changes: readonly Change[]): Promise<void> {
   await print(changes.map(changeLine));
-  note(`Dry run: ${keyCount(changes.length)} would change.`);
+  note(`Dry run: ${counted(changes.length, "key")} would change.`);
 }

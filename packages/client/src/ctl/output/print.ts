@@ -53,11 +53,6 @@ export function warn(sentence: string): void {
   note(`Warning: ${sentence}`);
 }
 
-/** `1 key` or `2 keys`. */
-export function keyCount(count: number): string {
-  return `${count} ${count === 1 ? "key" : "keys"}`;
-}
-
 function write(bytes: Uint8Array): Promise<void> {
   return new Promise((resolve) => process.stdout.write(bytes, () => resolve()));
 }

@@ -1,4 +1,6 @@
 /** `ls` and `tree`: keys as folders, split at slashes. Each listing must show one revision. */
+
+import { counted } from "../../../../../src/base/quantities.js";
 import type { Caller } from "../../calls/caller.js";
 import { readPages } from "../../store/reads.js";
 import { KV, type RangeResponse } from "../../wire/etcd.js";
@@ -6,7 +8,7 @@ import { FIRST_KEY, prefixSpan } from "../../wire/keys.js";
 import type { Values } from "../changes.js";
 import { isSet, numberFlag } from "../frame/flags.js";
 import { storeCommand } from "../job.js";
-import { keyCount, note, print } from "../output/print.js";
+import { note, print } from "../output/print.js";
 import { renderTextTable } from "../output/table.js";
 import { bytesOf, printable, textOf } from "../output/text.js";
 import { partsOf, type Spans, withinRights } from "../readable.js";
@@ -37,7 +39,7 @@ export const ls = storeCommand({
 export async function levelLines(level: ReadonlyMap<string, number>, prefix: string): Promise<readonly string[]> {
   const [first, ...rest] = Array.from(level, ([path, count]) => [
     printable(path.slice(folderOf(prefix).length) || "."),
-    isFolder(path, prefix) ? keyCount(count) : "",
+    isFolder(path, prefix) ? counted(count, "key") : "",
   ]);
   return first === undefined ? [] : [(await renderTextTable(first, rest)).trimEnd()];
 }
@@ -52,7 +54,7 @@ export const tree = storeCommand({
     const keysOnly = isSet(flags, "keysOnly");
     const read = (spans: Spans): Promise<Values> => readValuesIn(caller, spans, keysOnly, numberFlag(flags, "rev", 1));
     const values = await withinRights(caller, prefixSpan(bytesOf(prefix)), read, noteNarrowed);
-    await print([...treeLines(treeOf(values, folderOf(prefix)), !keysOnly), keyCount(values.size)]);
+    await print([...treeLines(treeOf(values, folderOf(prefix)), !keysOnly), counted(values.size, "key")]);
   },
 });
 

@@ -1,9 +1,11 @@
 /** `compare`: whether two stores hold the same. It reads page by page, so the size of a store does not matter. It must never write to one. */
+
+import { counted } from "../../../../../src/base/quantities.js";
 import { DESTINATION_FLAGS, destinationOf } from "../connect/destination.js";
 import { badArgument, EXIT } from "../frame/errors.js";
 import { isSet, textFlag } from "../frame/flags.js";
 import { type Job, storeCommand } from "../job.js";
-import { keyCount, note, print } from "../output/print.js";
+import { note, print } from "../output/print.js";
 import { printable, textOf } from "../output/text.js";
 import { contrast, differenceOf, paired } from "./differences.js";
 import { type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./inventory.js";
@@ -93,17 +95,13 @@ export async function compareWith({ caller, flags }: Pick<Job, "caller" | "flags
     note(`Not compared: ${counted(newest - here.revision, "later revision")}, and ${counted(ignored, "lease")} that began or ended.`);
   }
   const shown = differences > DIFFERENCES_SHOWN ? `; the first ${DIFFERENCES_SHOWN} are shown` : "";
-  const same = isValuesOnly ? `the values of ${keyCount(keys)}` : summaryOf(there, keys);
+  const same = isValuesOnly ? `the values of ${counted(keys, "key")}` : summaryOf(there, keys);
   await print([
-    differences === 0 ? `Identical: ${same}` : `NOT identical: ${counted(differences, "difference")} in ${keyCount(keys)}${shown}`,
+    differences === 0 ? `Identical: ${same}` : `NOT identical: ${counted(differences, "difference")} in ${counted(keys, "key")}${shown}`,
   ]);
   return differences === 0 ? EXIT.ok : EXIT.error;
 }
 
 function summaryOf({ prefix, leases, revision }: Inventory, keys: number): string {
-  return `${keyCount(keys)}${prefix === "" ? ` and ${counted(Object.keys(leases).length, "lease")}` : ""} at revision ${revision}`;
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+  return `${counted(keys, "key")}${prefix === "" ? ` and ${counted(Object.keys(leases).length, "lease")}` : ""} at revision ${revision}`;
 }

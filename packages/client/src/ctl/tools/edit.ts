@@ -1,5 +1,6 @@
 /** `edit`: keys in the user's editor. It must never overwrite another client's change, and never throw the user's text away. */
 import { join } from "node:path";
+import { counted } from "../../../../../src/base/quantities.js";
 import { writtenAt } from "../../wire/compares.js";
 import { KV } from "../../wire/etcd.js";
 import { changesBetween, type Pairs, readPairs, requestFor, type Values, valuesOf } from "../changes.js";
@@ -9,7 +10,7 @@ import { isSet, variable } from "../frame/flags.js";
 import { runChild } from "../frame/processes.js";
 import { type Job, storeCommand } from "../job.js";
 import { changeLine, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
-import { keyCount, note, print, warn } from "../output/print.js";
+import { note, print, warn } from "../output/print.js";
 import { bytesOf, textOf } from "../output/text.js";
 import { documentLine, readDocument } from "./document.js";
 
@@ -63,7 +64,7 @@ export async function replaceIfUnchanged({ caller, flags }: Job, pairs: Pairs, w
     const hint = "the same command again, which starts from the new values";
     throw refusal("another client has changed one of these keys meanwhile; nothing was written", hint);
   }
-  note(`${keyCount(changes.length)} changed.`);
+  note(`${counted(changes.length, "key")} changed.`);
 }
 
 function folderDraft(prefix: string, values: Values): Draft {

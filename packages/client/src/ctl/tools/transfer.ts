@@ -1,4 +1,6 @@
 /** `export` and `import`. An import must never delete a key, and never write before all of its input was understood. */
+
+import { counted } from "../../../../../src/base/quantities.js";
 import { readPages } from "../../store/reads.js";
 import { prefixSpan } from "../../wire/keys.js";
 import { changesBetween, readPairs, writeInBatches } from "../changes.js";
@@ -6,7 +8,7 @@ import { isSet, numberFlag, oneOf, textFlag } from "../frame/flags.js";
 import { readAll, readStdin } from "../frame/stdin.js";
 import { storeCommand } from "../job.js";
 import { changeLine, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
-import { keyCount, note, print, warn } from "../output/print.js";
+import { note, print, warn } from "../output/print.js";
 import { bytesOf, textOf } from "../output/text.js";
 import { REV_FLAG } from "./browse.js";
 import { documentLine, readDocument } from "./document.js";
@@ -64,6 +66,6 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
       return await showDryRun(changes);
     }
     await writeInBatches(caller, changes, (batch) => print(batch.map(changeLine)));
-    note(`${keyCount(changes.length)} written, ${wanted.size - changes.length} unchanged.`);
+    note(`${counted(changes.length, "key")} written, ${wanted.size - changes.length} unchanged.`);
   },
 });
