@@ -222,13 +222,13 @@ const member: Group = {
       ...ONE_MEMBER,
       name: "remove",
       summary: "remove a server for good; its process ends",
-      run: async ({ args: [name = ""], flags }) => (await tools()).runMemberRemove(name, flags),
+      run: async ({ args: [name = ""], flags }) => (await tools()).runMemberChange("remove", name, flags),
     },
     {
       ...ONE_MEMBER,
       name: "promote",
       summary: "give an observer a vote",
-      run: async ({ args: [name = ""], flags }) => (await tools()).runMemberPromote(name, flags),
+      run: async ({ args: [name = ""], flags }) => (await tools()).runMemberChange("promote", name, flags),
     },
     {
       ...CHANGE,

@@ -3,7 +3,20 @@
  * must never print a verdict on a history that it did not read to the end.
  */
 import { createReadStream, writeFileSync } from "node:fs";
-import { badArgument, badInput, CliError, decodeLines, EXIT, type Flags, harmless, renderTable, strayAt, textFlag } from "#ctl";
+import {
+  badArgument,
+  badInput,
+  CliError,
+  clearProgress,
+  decodeLines,
+  EXIT,
+  type Flags,
+  harmless,
+  renderTable,
+  showProgress,
+  strayAt,
+  textFlag,
+} from "#ctl";
 import { codeOf, messageOf } from "../../base/errors.js";
 import { counted } from "../../base/quantities.js";
 import { byKey, checkHistory } from "../../linearizability/check.js";
@@ -28,17 +41,16 @@ const LINE_BYTES_MAX = 3 * LINE_CHARS_MAX;
 export async function runCheckHistory(file: string, flags: Flags): Promise<number> {
   const name = file === STDIN ? "stdin" : file;
   const stepsMax = readSteps(textFlag(flags, "steps"));
-  const progress = new Progress();
-  const history = await readHistory(file, name, progress);
+  const history = await readHistory(file, name);
   const { operations } = history;
   if (operations.length === 0) {
     throw badInput(`${name} holds no operation`, "a file with one JSON object per line: docs/internals/histories.md");
   }
   const result = checkHistory(operations, {
     limits: { stepsMax },
-    onProgress: (checked) => progress.note(`${name}: ${checked} of ${operations.length} operations checked`),
+    onProgress: (checked) => showProgress(`${name}: ${checked} of ${operations.length} operations checked`),
   });
-  progress.end();
+  clearProgress();
   switch (result.kind) {
     case "linearizable":
       process.stdout.write(`${name}: linearizable: ${summary(operations)}\n`);
@@ -110,7 +122,7 @@ function summary(operations: readonly Operation[]): string {
   return `${counted(operations.length, "operation")} on ${counted(keys, "key")} by ${counted(clients, "client")}, ${count("unknown")} without an answer, ${count("fail")} failed`;
 }
 
-async function readHistory(file: string, name: string, progress: Progress): Promise<History> {
+async function readHistory(file: string, name: string): Promise<History> {
   const reader = new HistoryReader();
   let [last, number] = [0, 0];
   try {
@@ -122,12 +134,12 @@ async function readHistory(file: string, name: string, progress: Progress): Prom
       reader.add(line);
       if (reader.count >= last + NOTE_EVERY) {
         last = reader.count;
-        progress.note(`${name}: ${last} operations read`);
+        showProgress(`${name}: ${last} operations read`);
       }
     }
     return reader.finish();
   } catch (error) {
-    progress.end();
+    clearProgress();
     if (error instanceof CliError) {
       throw error;
     }
@@ -140,24 +152,5 @@ async function readHistory(file: string, name: string, progress: Progress): Prom
       hint: "synod check-history FILE, or - for stdin",
       cause: error,
     });
-  }
-}
-
-/** A progress line that is overwritten in place. It is shown on a terminal only. */
-class Progress {
-  private isShown = false;
-
-  note(text: string): void {
-    if (process.stderr.isTTY) {
-      process.stderr.write(`\r${text}\u001b[K`);
-      this.isShown = true;
-    }
-  }
-
-  end(): void {
-    if (this.isShown) {
-      process.stderr.write("\r\u001b[K");
-      this.isShown = false;
-    }
   }
 }

@@ -2,7 +2,6 @@
 
 import { badArgument, EXIT, type Flags, readLine } from "#ctl";
 import { clientOptions } from "../client-options.js";
-import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { runPiped } from "../repl/piped.js";
 import { Prompt } from "../repl/prompt.js";
@@ -37,12 +36,7 @@ export async function runClient(address: string | undefined, tour: string | unde
     return exitCode === EXIT.ok ? piped.exitCode : exitCode;
   }
   process.stdout.write(`Synod at ${options.endpoints.join(", ")}. HELP lists the commands, EXIT ends the prompt.\n`);
-  const prompt = new Prompt(interpreter, {
-    prompt: "synod> ",
-    history: historyPath(process.env),
-    input: process.stdin,
-    output: process.stdout,
-  });
+  const prompt = new Prompt(interpreter);
   await prompt.done;
   return exitCode;
 }

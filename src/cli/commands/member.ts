@@ -10,7 +10,7 @@ import { joinCommand } from "../../operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../../operator/members.js";
 import { operatorOptions } from "../client-options.js";
 import { arrive, newAddress } from "../members/arrive.js";
-import { findMember, idOf, isIdentity, isNobody } from "../members/names.js";
+import { findMember, idOf, isIdentity, isNobody, noMember } from "../members/names.js";
 import { Operator } from "../members/operator.js";
 import { type MembersFormat, renderChange, renderMembers } from "../views/members.js";
 
@@ -26,24 +26,15 @@ export async function runMemberList(flags: Flags): Promise<number> {
   return view.blocked === "" ? EXIT.ok : EXIT.unhealthy;
 }
 
-export async function runMemberRemove(name: string, flags: Flags): Promise<number> {
+export async function runMemberChange(kind: "remove" | "promote", name: string, flags: Flags): Promise<number> {
   const waitMs = waitOf(flags, SETTLE_MS);
   using operator = await operatorOf(flags);
   const view = await operator.view();
   const replica = idOf(view, name, await operator.self());
   const member = membersOf(view).find(({ replicaId }) => replicaId === BigInt(replica));
   const who = member === undefined ? String(replica) : describeMember(member);
-  return change(operator, flags, { change: { kind: "remove", replica }, done: `removed ${who}`, wasSo: `${who} is not a member`, waitMs });
-}
-
-export async function runMemberPromote(name: string, flags: Flags): Promise<number> {
-  const waitMs = waitOf(flags, SETTLE_MS);
-  using operator = await operatorOf(flags);
-  const view = await operator.view();
-  const replica = idOf(view, name, await operator.self());
-  const member = membersOf(view).find(({ replicaId }) => replicaId === BigInt(replica));
-  const who = member === undefined ? String(replica) : describeMember(member);
-  return change(operator, flags, { change: { kind: "promote", replica }, done: `${who} votes`, wasSo: `${who} votes already`, waitMs });
+  const [done, wasSo] = kind === "remove" ? [`removed ${who}`, `${who} is not a member`] : [`${who} votes`, `${who} votes already`];
+  return change(operator, flags, { change: { kind, replica }, done, wasSo, waitMs });
 }
 
 /** Waits for a new server and makes it a voter; without an address it says how to start one. */
@@ -79,10 +70,7 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
   }
   const old = findMember(view, oldName, self);
   if (old === undefined) {
-    throw badInput(
-      `'${oldName}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`,
-      "synod member list; synod member add, if the old one is gone already",
-    );
+    throw noMember(view, oldName, "synod member list; synod member add, if the old one is gone already");
   }
   if (old.replicaId === newestAt(view, address)?.replicaId) {
     throw badInput(
@@ -124,7 +112,7 @@ function priorityNote(before: StatusResponse, chosen: string): string {
 async function addressOf(operator: Operator, view: StatusResponse, name: string): Promise<string> {
   const member = findMember(view, name, await operator.self());
   if (member === undefined) {
-    throw badInput(`'${name}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`, "synod member list");
+    throw noMember(view, name, "synod member list");
   }
   return member.paxosAddress;
 }

@@ -9,7 +9,6 @@ import { AdminClient, type AdminOptions } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";
 import { dataDirFlag } from "../local-cluster.js";
-import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { runPiped } from "../repl/piped.js";
 import { Prompt } from "../repl/prompt.js";
@@ -115,12 +114,7 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
   process.stdout.write(
     "Try PUT city Paris, then KILL 1 and GET city. HELP lists all commands. EXIT stops the servers and keeps their data.\n",
   );
-  const prompt = new Prompt(interpreter, {
-    prompt: "synod> ",
-    history: historyPath(process.env),
-    input: process.stdin,
-    output: process.stdout,
-  });
+  const prompt = new Prompt(interpreter);
   const announce = (text: string): void => prompt.announce(text);
   Object.assign(context.reports, { announce, warn: announce });
   stop.addEventListener("abort", () => prompt.close(), { once: true });

@@ -168,7 +168,7 @@ test("a server that never comes is told after the wait, with what to do", async 
   const operator = new Operator({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
   cleanups.push(
     () => fake.kill(),
-    () => operator.close(),
+    () => operator[Symbol.dispose](),
   );
   const said: string[] = [];
   const waiting = arrive(operator, { address: "10.0.0.4:9000", waitMs: 500, staysObserver: false, say: (line) => said.push(line) });
@@ -196,7 +196,7 @@ test("a new server is promoted again and again until it has caught up", async ()
   const operator = new Operator({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
   cleanups.push(
     () => fake.kill(),
-    () => operator.close(),
+    () => operator[Symbol.dispose](),
   );
   const said: string[] = [];
   const { member: arrived, slot } = await arrive(operator, {
@@ -218,7 +218,7 @@ test("a change that is not settled in time is told so, not taken for settled", a
   const operator = new Operator({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
   cleanups.push(
     () => fake.kill(),
-    () => operator.close(),
+    () => operator[Symbol.dispose](),
   );
   assert.equal((await operator.settled(20, 300)).isSettled, false);
   isSettled = true;

@@ -3,7 +3,7 @@
  * for the server that is asked. It must never guess between two members.
  */
 
-import { badInput } from "#ctl";
+import { badInput, type CliError } from "#ctl";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { canonicalOf, parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
@@ -28,11 +28,7 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
   const found = members.filter((member) => isAt(member, canonicalOf(name)) || (name !== "" && member.name === name));
   const [first, second] = found;
   if (first === undefined) {
-    const list = members.map(describeMember).join(", ");
-    throw badInput(
-      `'${name}' is not a member; the members are ${list}`,
-      "synod member list; a removed member can be named by its id alone, as that list showed it",
-    );
+    throw noMember(view, name, "synod member list; a removed member can be named by its id alone, as that list showed it");
   }
   if (second !== undefined && second.paxosAddress !== first.paxosAddress) {
     throw badInput(`'${name}' is several members: ${found.map(describeMember).join(", ")}`, "the id of one of them");
@@ -44,6 +40,10 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
     );
   }
   return first;
+}
+
+export function noMember(view: StatusResponse, name: string, hint: string): CliError {
+  return badInput(`'${name}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`, hint);
 }
 
 /** Whether `name` is an id or address that no member has, for example after a removal. */

@@ -73,12 +73,8 @@ export class Operator {
 
   /** Waits until the configuration of `slot`, or a newer one, is settled. `isSettled` is false after a timeout. */
   async settled(slot: number, waitMs: number): Promise<{ readonly isSettled: boolean; readonly view: StatusResponse }> {
-    return this.until(waitMs, (view) => view.decidedSlot >= BigInt(slot) && view.configuration?.settled === true).then(
-      ({ isReached, view }) => ({
-        isSettled: isReached,
-        view,
-      }),
-    );
+    const { isReached, view } = await this.until(waitMs, (now) => now.decidedSlot >= BigInt(slot) && now.configuration?.settled === true);
+    return { isSettled: isReached, view };
   }
 
   /** Polls until `reached` holds or the time is up. Failed calls are repeated. */
@@ -104,12 +100,8 @@ export class Operator {
     }
   }
 
-  close(): void {
-    this.client.close();
-  }
-
   [Symbol.dispose](): void {
-    this.close();
+    this.client.close();
   }
 
   private get basis(): OperatorRequestOptions {

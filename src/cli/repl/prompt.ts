@@ -4,7 +4,7 @@
  */
 import { clearScreenDown, createInterface, cursorTo, type Interface, moveCursor } from "node:readline";
 import { bytesFor, renderError } from "#ctl";
-import { HISTORY_MAX, loadHistory, saveHistory } from "./history.js";
+import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
 import type { Interpreter } from "./interpreter.js";
 
 export type PromptOptions = {
@@ -26,7 +26,10 @@ export class Prompt {
   private running: AbortController | undefined;
   private isClosed = false;
 
-  constructor(interpreter: Interpreter, options: PromptOptions) {
+  constructor(
+    interpreter: Interpreter,
+    options: PromptOptions = { prompt: "synod> ", history: historyPath(process.env), input: process.stdin, output: process.stdout },
+  ) {
     this.interpreter = interpreter;
     this.options = options;
     interpreter.announce = (line) => this.announce(line);

@@ -1,4 +1,4 @@
-/** Polls servers until they agree on a coordinator, or until one answers. It must never wait without a timeout. */
+/** Polls servers until they agree on a coordinator. It must never wait without a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { AdminClient } from "../../client/admin-client.js";
 import { gatherStatus, type ServerRow } from "../../operator/gather.js";
@@ -28,22 +28,6 @@ export async function waitForAgreement(
     }
     await delay(POLL_MS);
   }
-}
-
-/** Whether the server at `endpoint` answers in time. */
-export async function waitForAnswer(client: AdminClient, endpoint: string, options: WaitOptions): Promise<boolean> {
-  const endsAt = performance.now() + options.timeoutMs;
-  while (!options.signal.aborted && performance.now() < endsAt) {
-    const isUp = await client.status({ endpoint }).then(
-      () => true,
-      () => false,
-    );
-    if (isUp) {
-      return true;
-    }
-    await delay(POLL_MS);
-  }
-  return false;
 }
 
 function agreedCoordinator(rows: readonly ServerRow[], expected: number): string | undefined {

@@ -1,12 +1,12 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
+import { insist } from "#client";
 import { painter, refusal } from "#ctl";
 import type { AdminClient } from "../../client/admin-client.js";
 import { type Asker, gatherStatus, probing, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
 import type { ReplCommand } from "../repl/interpreter.js";
 import { renderStatus } from "../views/status.js";
-import { waitForAnswer } from "./agreement.js";
 import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.js";
 import { describeNumbers, findServer } from "./naming.js";
 import { paxosOf } from "./plan.js";
@@ -64,9 +64,9 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
 
 async function startedText(server: ServerProcess, client: AdminClient, signal: AbortSignal): Promise<string> {
   const { number } = server.planned;
-  const ended = server.ended.then((ending) => ending);
-  const answered = waitForAnswer(client, server.planned.clientAddress, { timeoutMs: START_MS_MAX, signal });
-  const first = await Promise.race([answered, ended]);
+  const ask = () => client.status({ endpoint: server.planned.clientAddress }).then(() => true);
+  const answered = insist(ask, { endsAt: performance.now() + START_MS_MAX, signal }, () => true).catch(() => false);
+  const first = await Promise.race([answered, server.ended]);
   if (typeof first === "object") {
     throw refusal(`${describeServerEnding(server, first)} when it started:\n${server.tail()}`, describeFailedStart(server.planned, first));
   }

@@ -1,7 +1,7 @@
 /** Checks that the ports are free before any server starts. It must never keep a port open. */
 import { createServer } from "node:net";
 import { refusal } from "#ctl";
-import { parseAddress } from "../../base/address.js";
+import { splitAddress } from "../../base/address.js";
 import type { UpPlan } from "./plan.js";
 
 /** Throws `CliError` that names every address in use. */
@@ -29,14 +29,10 @@ export async function checkPortsFree(plan: UpPlan): Promise<void> {
 }
 
 /** The error code of listening on the address; undefined if it is free. */
-async function listenProblem(text: string): Promise<string | undefined> {
-  const address = parseAddress(text);
-  if ("problem" in address) {
-    return address.problem;
-  }
+function listenProblem(address: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", (error) => resolve("code" in error ? String(error.code) : error.message));
-    server.listen({ host: address.host, port: address.port, exclusive: true }, () => server.close(() => resolve(undefined)));
+    server.listen({ ...splitAddress(address), exclusive: true }, () => server.close(() => resolve(undefined)));
   });
 }

@@ -17,7 +17,7 @@ export type StatusView = {
   readonly paint: Paint;
 };
 
-type Cell = { readonly heading: string; readonly text: string; readonly isNumber?: boolean };
+type Cell = { readonly heading: string; readonly text: string };
 
 const NOTHING = "-";
 const WHO: ReadonlySet<string> = new Set(["ID", "ENDPOINT", "PAXOS", "ROLE", "BALLOT", "COORDINATOR"]);

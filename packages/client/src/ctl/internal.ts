@@ -52,7 +52,7 @@ export { knock } from "./move/ports.js";
 export { fieldLines, framedTable } from "./output/go.js";
 export { type Pipe, pipeFor } from "./output/pipe.js";
 export { bytesFor, type Line, note, print, show, warn } from "./output/print.js";
-export { clearProgress, progressLine } from "./output/progress.js";
+export { clearProgress, progressLine, showProgress } from "./output/progress.js";
 export { type Paint, painter, renderTable, renderTextTable, width } from "./output/table.js";
 export { bytesOf, harmless, printable, strayAt, textOf } from "./output/text.js";
 export { syncPath, writeWhole, writeWholeSync } from "./output/whole-file.js";

@@ -1,5 +1,6 @@
 /** The progress of a long job, on stderr. */
 import { formatBytes } from "../../../../../src/base/quantities.js";
+import { note } from "./print.js";
 
 /** A job that ends sooner shows nothing. */
 const INTERVAL_MS = 1000;
@@ -22,12 +23,18 @@ export function progressLine(label: string): (done: number, all?: number) => voi
       clearProgress();
     } else if (performance.now() >= dueMs) {
       dueMs = performance.now() + intervalMs;
-      isShown = stderr.isTTY;
       const amount = all === undefined ? formatBytes(done) : `${Math.floor((100 * done) / all)} %`;
-      // The cursor goes back, so that an error overwrites the line.
-      stderr.write(`${label}: ${amount}${stderr.isTTY ? `${CLEAR_REST}\r` : "\n"}`);
+      (stderr.isTTY ? showProgress : note)(`${label}: ${amount}`);
     }
   };
+}
+
+/** Overwrites the line on a terminal. The cursor goes back, so that an error overwrites it too. */
+export function showProgress(text: string): void {
+  if (process.stderr.isTTY) {
+    isShown = true;
+    process.stderr.write(`${text}${CLEAR_REST}\r`);
+  }
 }
 
 /** For a job that has failed, or whose size was not known. */
