@@ -1,6 +1,6 @@
 /**
- * Work that Node does in machine code, several times as fast as JavaScript. Without it the results are the same, only slower: that is why
- * pure layers may use it, and why this is the one file below the I/O line that looks for Node.
+ * Work that Node does in machine code, several times as fast as JavaScript. The results do not depend on the runtime, so pure layers may
+ * use it. This is the one file below the I/O line that looks for Node. In a browser, all but the two checksums works too.
  */
 import { present } from "./assert.js";
 import { utf8Decode } from "./utf8.js";
@@ -8,7 +8,7 @@ import { utf8Decode } from "./utf8.js";
 declare const Buffer: { allocUnsafeSlow(length: number): Uint8Array } | undefined;
 type Builtins = {
   readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
-  readonly "node:zlib": { readonly crc32?: (bytes: Uint8Array) => number };
+  readonly "node:zlib": { readonly crc32: (bytes: Uint8Array) => number };
   readonly "node:crypto": { createHash(name: "sha256"): Digest; randomFill(bytes: Uint8Array, done: () => void): void };
 };
 declare const process: { getBuiltinModule?<Name extends keyof Builtins>(name: Name): Builtins[Name] } | undefined;
@@ -56,25 +56,6 @@ export function promptCollection(): void {
   uncleared(COLLECTION_BYTES);
 }
 
-const POLYNOMIAL = 0xedb88320;
-
-const table = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) {
-    crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
-  }
-  return crc;
-});
-
-/** Without machine code; exported for the test that compares the two. */
-export function crc32Portable(bytes: Uint8Array): number {
-  let crc = -1;
-  for (const byte of bytes) {
-    crc = (crc >>> 8) ^ (table[(crc ^ byte) & 0xff] as number);
-  }
-  return ~crc >>> 0;
-}
-
 export const isUtf8: (bytes: Uint8Array) => boolean =
   host?.getBuiltinModule?.("node:buffer").isUtf8 ?? ((bytes) => utf8Decode(bytes) !== undefined);
 
@@ -82,9 +63,10 @@ export const isUtf8: (bytes: Uint8Array) => boolean =
  * The CRC-32 of zlib, as an unsigned number: the checksum of what may be large. It detects damage and is not an identity: see hash64. Short
  * headers have CRC-32C.
  */
-export const crc32: (bytes: Uint8Array) => number = host?.getBuiltinModule?.("node:zlib").crc32 ?? crc32Portable;
+export const crc32: (bytes: Uint8Array) => number =
+  host?.getBuiltinModule?.("node:zlib").crc32 ?? (() => present<number>(undefined, "CRC-32 is there"));
 
-/** The checksum of etcd's snapshots. It alone has no form without Node: no server state depends on it. */
+/** The checksum of etcd's snapshots. */
 export function sha256(): Digest {
   return present(process?.getBuiltinModule?.("node:crypto"), "SHA-256 is there").createHash("sha256");
 }

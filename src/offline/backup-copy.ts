@@ -4,8 +4,7 @@ import { sha256 } from "../base/native.js";
 import type { FileSystem } from "../ports/file.js";
 import { removeIfThere, writeAt } from "../storage/directory/layout.js";
 import { SNAPSHOT_CHUNK_MAX } from "../storage/limits.js";
-import { guard } from "../storage/snapshots/snapshot-writing.js";
-import { StorageFailure } from "../storage/storage-failure.js";
+import { guard, StorageFailure } from "../storage/storage-failure.js";
 
 export type Copy = {
   push(bytes: Uint8Array): Promise<void>;

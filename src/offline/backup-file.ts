@@ -279,14 +279,9 @@ export function notABackup(path: string, cause?: unknown): StorageFailure {
 }
 
 /** Writes the backup's store, as it is now, as the snapshot that a new directory begins with. The store must have applied a slot. */
-export async function storeSnapshot(
-  disk: NewDisk,
-  backup: OpenedBackup,
-  configuration: Configuration,
-  chain = backup.meta?.chain ?? backup.hash,
-): Promise<SnapshotMeta> {
+async function storeSnapshot(disk: NewDisk, backup: OpenedBackup, configuration: Configuration): Promise<SnapshotMeta> {
   const { store } = backup;
-  const base = { index: slot(store.appliedSlot), chain, stateHash: store.stateHash(), configuration };
+  const base = { index: slot(store.appliedSlot), chain: backup.meta?.chain ?? backup.hash, stateHash: store.stateHash(), configuration };
   return await copySnapshot(disk, base, chunksOfStore(store));
 }
 
@@ -328,7 +323,7 @@ export async function restoreBackup(
   await refuseOccupied(fileSystem, to);
   const backup = await openBackup(fileSystem, path, options);
   const { store } = backup;
-  const skip = await revisionSkip(options.clock.wallMillis(), async () => store.revision);
+  const skip = revisionSkip(options.clock.wallMillis(), store.revision);
   const id = clusterId(draw64(random) | 1n);
   await createDirectory({ ...options, directory: to }, async (disk) => {
     const isEmpty = store.appliedSlot === SLOT_ZERO; // the backup of a store without writes needs no snapshot, only its origin

@@ -99,8 +99,7 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
   const { merged, source, store, isTorn, warnings } = await mergeDirectories(read);
   refuseOneTooMany(merged, options.address);
   const own = merged.survivor.durable;
-  const { revision } = store;
-  const skip = await revisionSkip(options.clock.wallMillis(), async () => revision);
+  const skip = revisionSkip(options.clock.wallMillis(), store.revision);
   return {
     merged,
     skip,

@@ -20,10 +20,10 @@ export const REVISIONS_SKIPPED = 1_000_000_000;
 /** `warning`: for the operator, if the clock was of no use. */
 export type RevisionSkip = { readonly by: number; readonly warning: string | null };
 
-/** How far to move the revision that `revisionOf` finds. A least step would put a cluster ahead of the clock, so there is none. */
-export async function revisionSkip(wallMillis: number, revisionOf: () => Promise<number>): Promise<RevisionSkip> {
+/** How far to move `revision`. A least step would put a cluster ahead of the clock, so there is none. */
+export function revisionSkip(wallMillis: number, revision: number): RevisionSkip {
   const shown = (wallMillis - ORIGIN_MS) * REVISIONS_A_MILLI;
-  const by = shown > 0 && shown <= CLOCK_REVISION_MAX ? shown - (await revisionOf()) : 0;
+  const by = shown > 0 && shown <= CLOCK_REVISION_MAX ? shown - revision : 0;
   const warning =
     "This machine's clock is wrong, or that of an earlier restore was. If these data were restored or recovered before, revisions " +
     "may repeat: set the clock and run the command again, or restart the clients that watch.";

@@ -6,9 +6,6 @@
  * that another process holds. Paths use "/"; a file is durable under its name only after its directory was synced.
  */
 
-/** `code` of the error that `FileSystem.lock` rejects with when another process holds the directory; the message names it. */
-export type LockedCode = "ELOCKED";
-
 /**
  * read: an existing file, reading only. update: an existing file, reading and writing. create: a new file, reading and writing;
  * fails with EEXIST where there is one.

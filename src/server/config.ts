@@ -258,7 +258,6 @@ export const LIMITS = Object.fromEntries(
 
 /** How much the log says; each level includes those before it in the table. */
 export type LogLevel = ScalarSettings["logLevel"];
-export type LogFormat = ScalarSettings["logFormat"];
 
 /** Files for TLS, in PEM form; absolute paths. */
 export type CertificateFiles = {

@@ -153,9 +153,8 @@ test("a damaged body before later data names the slots that could be fetched aga
     inode.rot(at + 110, 1);
     assert.ok(failure instanceof StorageFailure);
     assert.match(failure.message, new RegExp(`byte ${at}`));
-    const repairable = header.holdsState ? [] : [{ offset: at, first: header.first, last: header.last, promised: header.promised }];
-    assert.deepEqual(failure.damaged, repairable);
-    checked += repairable.length;
+    assert.match(failure.message, header.holdsState ? /nobody can tell/ : new RegExp(`slots ${header.first} to ${header.last} are lost`));
+    checked += header.holdsState ? 0 : 1;
   }
   assert.ok(checked > 0);
 });

@@ -5,8 +5,6 @@
 
 import { AssertionFailure } from "../base/assert.js";
 import { codeOf, isError, messageOf } from "../base/errors.js";
-import type { Ballot } from "../paxos/terms/ballot.js";
-import type { Slot } from "../paxos/terms/ids.js";
 
 /**
  * The kinds of failure.
@@ -19,24 +17,11 @@ import type { Slot } from "../paxos/terms/ids.js";
  */
 export type StorageFailureKind = "io" | "corrupt" | "full" | "newer-format" | "foreign" | "locked";
 
-/**
- * A batch of the log whose body is damaged while its header is good: what was promised is known, and every slot from `first`
- * to `last` would have to be fetched again as decided before this replica may vote (PROTOCOL §6).
- */
-export type DamagedRange = {
-  readonly offset: number;
-  readonly first: Slot;
-  readonly last: Slot;
-  readonly promised: Ballot;
-};
-
 export type StorageFailureOptions = {
   /** The file or directory it is about. */
   readonly path: string;
   /** The remedy, as a sentence for the operator. */
   readonly remedy: string;
-  /** Not empty only where the damage could be repaired from other replicas: every damaged batch has a good header. */
-  readonly damaged?: readonly DamagedRange[];
   readonly cause?: unknown;
 };
 
@@ -45,7 +30,6 @@ export class StorageFailure extends Error {
   readonly kind: StorageFailureKind;
   readonly path: string;
   readonly remedy: string;
-  readonly damaged: readonly DamagedRange[];
   /** The problem alone, without the path and the remedy. */
   readonly finding: string;
 
@@ -55,7 +39,6 @@ export class StorageFailure extends Error {
     this.finding = message;
     this.path = options.path;
     this.remedy = options.remedy;
-    this.damaged = options.damaged ?? [];
   }
 }
 
@@ -119,4 +102,18 @@ export function failureOf(error: unknown, path: string, action: string): Storage
     remedy: full ? REMEDY_FULL : REMEDY_IO,
     cause: error,
   });
+}
+
+/** The failure of a file that differs from what was written. */
+export function corrupt(path: string, message: string): StorageFailure {
+  return new StorageFailure("corrupt", message, { path, remedy: REMEDY_CORRUPT });
+}
+
+/** Runs `work`; an error of the disk becomes a StorageFailure about `path`. */
+export async function guard<T>(path: string, action: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    throw failureOf(error, path, action);
+  }
 }

@@ -16,7 +16,7 @@ import type { Random } from "../ports/random.js";
 import type { SnapshotStore } from "../ports/snapshot-store.js";
 import type { Wal } from "../ports/wal.js";
 import { isDeleted, lockWarnings, whileHeld } from "./directory/held-directory.js";
-import { type Inventory, missingFormat, pathIn, snapshotName, takeInventory, writeAt, writeFormat } from "./directory/layout.js";
+import { type Inventory, missingFormat, pathIn, snapshotName, takeInventory, takePlace, writeAt, writeFormat } from "./directory/layout.js";
 import { PinningWal } from "./directory/pinning-wal.js";
 import { SpaceKeeper } from "./directory/space.js";
 import {
@@ -29,7 +29,7 @@ import {
 } from "./limits.js";
 import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.js";
 import { chooseSnapshot } from "./snapshots/snapshot-choice.js";
-import { failureOf, failureOfPlace, isForbidden, REMEDY_CORRUPT, StorageFailure } from "./storage-failure.js";
+import { corrupt, failureOf, failureOfPlace, isForbidden, StorageFailure } from "./storage-failure.js";
 import { detach } from "./wal/detach.js";
 import { inBatches, liveTail } from "./wal/live-tail.js";
 import { type RecoveredLog, recoverLog } from "./wal/recovery.js";
@@ -97,7 +97,7 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     follower: options.follower ?? null,
     reserveBytes: options.reserveBytes ?? SPACE_RESERVE_DEFAULT,
   };
-  const lock = await lockDirectory(settings);
+  const lock = await takePlace(settings.fileSystem, settings.directory, "lock the data directory");
   let isOpen = false;
   // A server whose files were deleted has no successor to harm, and goes on so that its store can be saved.
   const fileSystem = whileHeld({ ...settings, lock, isExcused: async () => isOpen && (await isDeleted(options)) });
@@ -112,15 +112,6 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     throw isForbidden(cause)
       ? failureOfPlace(cause, settings.directory, "open the data directory")
       : failureOf(error, settings.directory, "open the data directory");
-  }
-}
-
-async function lockDirectory({ fileSystem, directory }: Settings): Promise<DirectoryLock> {
-  try {
-    await fileSystem.makeDirectory(directory);
-    return await fileSystem.lock(directory);
-  } catch (error) {
-    throw failureOfPlace(error, directory, "lock the data directory");
   }
 }
 
@@ -223,7 +214,7 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
   }
   const log = await recoverLog(fileSystem, directory, inventory.segments, settings);
   if (log === null) {
-    throw new StorageFailure("corrupt", "the log is gone: no segment of it is left", { path: directory, remedy: REMEDY_CORRUPT });
+    throw corrupt(directory, "the log is gone: no segment of it is left");
   }
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
   if (settings.isLean && chosen?.meta.index !== log.durable.snapshot?.index) {

@@ -51,8 +51,6 @@ function withTools<T>(options: CommandFilesOptions, work: (tools: Tools) => Prom
 export type PreparedRecovery = Pick<Recovery, "carryOut" | "release"> & {
   readonly report: readonly string[];
   readonly replica: number;
-  /** The number of the lineage that it begins. */
-  readonly lineage: number;
 };
 
 /** Paths are absolute. Rejects with a StorageFailure or RecoveryRefused. */
@@ -64,7 +62,6 @@ export async function prepare(from: readonly string[], to: string, address: stri
   return {
     report: recoveryReport(recovery, to, address),
     replica: recovery.replica,
-    lineage: recovery.lineage.number + 1,
     carryOut: () => tools.fileSystem.run(() => recovery.carryOut()).then(() => guardNew(to, store)),
     release: () => recovery.release(),
   };

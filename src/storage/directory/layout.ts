@@ -6,9 +6,9 @@
 import { codeOf } from "../../base/errors.js";
 import { LEVEL_MAX, LEVEL_MIN, lowestLevel, rulesOf } from "../../base/levels.js";
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
-import type { File, FileSystem } from "../../ports/file.js";
+import type { DirectoryLock, File, FileSystem } from "../../ports/file.js";
 import { FORMAT_VERSION } from "../limits.js";
-import { failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { corrupt, failureOfPlace, guard, StorageFailure } from "../storage-failure.js";
 
 export const FORMAT_FILE = "synod-format";
 export const FORMAT_TEMP = "synod-format.tmp";
@@ -55,6 +55,16 @@ export type Inventory =
       readonly ballast: boolean;
     };
 
+/** Makes the directory if it is missing, and locks it. `action` completes "cannot" in a failure. */
+export async function takePlace(fileSystem: FileSystem, directory: string, action: string): Promise<DirectoryLock> {
+  try {
+    await fileSystem.makeDirectory(directory);
+    return await fileSystem.lock(directory);
+  } catch (error) {
+    throw failureOfPlace(error, directory, action);
+  }
+}
+
 /** Looks at a directory that exists and is locked. Throws a StorageFailure of kind foreign, newer-format, corrupt or io. */
 export async function takeInventory(fileSystem: FileSystem, directory: string): Promise<Inventory> {
   const names = (await listContent(fileSystem, directory)).slice().sort();
@@ -79,10 +89,7 @@ export async function takeInventory(fileSystem: FileSystem, directory: string): 
 }
 
 export function missingFormat(directory: string): StorageFailure {
-  return new StorageFailure("corrupt", `the file ${FORMAT_FILE} is missing although there is a log`, {
-    path: directory,
-    remedy: REMEDY_CORRUPT,
-  });
+  return corrupt(directory, `the file ${FORMAT_FILE} is missing although there is a log`);
 }
 
 /** Makes the directory ours and pins it at `level`, durably and at once. */
@@ -94,24 +101,20 @@ export async function writeFormat(fileSystem: FileSystem, directory: string, lev
 /** Writes and syncs the format file under a temporary name. The directory is not synced. */
 export async function writeFormatAs(fileSystem: FileSystem, directory: string, name: string, level: number): Promise<void> {
   const path = pathIn(directory, name);
-  try {
+  await guard(path, "write the format of the data directory", async () => {
     const file = await fileSystem.open(path, { mode: "create", durable: false });
     await writeAt(file, 0, utf8Encode(`synod data directory\nformat ${rulesOf(level).format}\n`));
     await file.sync();
     await file.close();
-  } catch (error) {
-    throw failureOf(error, path, "write the format of the data directory");
-  }
+  });
 }
 
 /** Gives the format file its name: from then on the directory is ours. */
 export async function placeFormat(fileSystem: FileSystem, directory: string, name: string): Promise<void> {
-  try {
+  await guard(directory, "write the format of the data directory", async () => {
     await fileSystem.rename(pathIn(directory, name), pathIn(directory, FORMAT_FILE));
     await fileSystem.syncDirectory(directory);
-  } catch (error) {
-    throw failureOf(error, directory, "write the format of the data directory");
-  }
+  });
 }
 
 /** The write of the File port as a promise, for everything that is not the log's hot path. */
@@ -123,11 +126,8 @@ export function writeAt(file: File, position: number, bytes: Uint8Array): Promis
 
 /** The names in a directory, except those that are no sign of other data. */
 export async function listContent(fileSystem: FileSystem, directory: string): Promise<readonly string[]> {
-  try {
-    return (await fileSystem.list(directory)).filter((name) => !IGNORED_NAME.test(name));
-  } catch (error) {
-    throw failureOf(error, directory, "read the data directory");
-  }
+  const names = await guard(directory, "read the data directory", () => fileSystem.list(directory));
+  return names.filter((name) => !IGNORED_NAME.test(name));
 }
 
 /** Returns the level that the file pins. */
@@ -135,7 +135,7 @@ async function checkFormat(fileSystem: FileSystem, path: string): Promise<number
   const bytes = await readSmall(fileSystem, path);
   const version = FORMAT_LINES.exec(utf8Decode(bytes) ?? "")?.[1];
   if (version === undefined || Number(version) === 0) {
-    throw new StorageFailure("corrupt", "does not say which format the directory has", { path, remedy: REMEDY_CORRUPT });
+    throw corrupt(path, "does not say which format the directory has");
   }
   if (Number(version) > FORMAT_VERSION) {
     throw newerFormat(path, Number(version));
@@ -163,14 +163,12 @@ export function newerFormat(path: string, version: number): StorageFailure {
 }
 
 async function readSmall(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
-  try {
+  return await guard(path, "read the format of the data directory", async () => {
     const file = await fileSystem.open(path, { mode: "read", durable: false });
     const bytes = await file.read(0, FORMAT_BYTES_MAX);
     await file.close();
     return bytes;
-  } catch (error) {
-    throw failureOf(error, path, "read the format of the data directory");
-  }
+  });
 }
 
 function isOurs(name: string): boolean {

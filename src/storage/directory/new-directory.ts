@@ -8,7 +8,7 @@ import { LEVEL_MIN } from "../../base/levels.js";
 import { type DiskId, diskId } from "../../paxos/terms/ids.js";
 import { emptyDurable, levelOfRecords, type WalRecord } from "../../paxos/terms/record.js";
 import type { Clock } from "../../ports/clock.js";
-import type { DirectoryLock, FileSystem } from "../../ports/file.js";
+import type { FileSystem } from "../../ports/file.js";
 import type { Random } from "../../ports/random.js";
 import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { SEGMENT_BYTES_DEFAULT, TAIL_BATCH_BYTES } from "../limits.js";
@@ -25,6 +25,7 @@ import {
   placeFormat,
   SNAPSHOT_WRITE_TEMP,
   snapshotName,
+  takePlace,
   UNFINISHED_FILE,
   writeFormatAs,
 } from "./layout.js";
@@ -53,7 +54,7 @@ export type NewDisk = {
 export async function createDirectory(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promise<readonly WalRecord[]>): Promise<void> {
   const { fileSystem, directory } = options;
   await refuseOccupied(fileSystem, directory);
-  const lock = await takePlace(fileSystem, directory);
+  const lock = await takePlace(fileSystem, directory, "make the data directory");
   try {
     try {
       await refuseOccupied(fileSystem, directory);
@@ -79,15 +80,6 @@ async function removeUnfinished(fileSystem: FileSystem, directory: string): Prom
     }
     await fileSystem.syncDirectory(directory);
     await fileSystem.remove(pathIn(directory, UNFINISHED_FILE));
-  }
-}
-
-async function takePlace(fileSystem: FileSystem, directory: string): Promise<DirectoryLock> {
-  try {
-    await fileSystem.makeDirectory(directory);
-    return await fileSystem.lock(directory);
-  } catch (error) {
-    throw failureOfPlace(error, directory, "make the data directory");
   }
 }
 

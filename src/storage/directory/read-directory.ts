@@ -9,7 +9,7 @@ import type { DirectoryLock, FileSystem } from "../../ports/file.js";
 import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
 import { chunksOf } from "../snapshots/snapshot-file.js";
 import { verifySnapshot } from "../snapshots/snapshot-writing.js";
-import { failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { corrupt, failureOf, StorageFailure } from "../storage-failure.js";
 import { recoverLog } from "../wal/recovery.js";
 import { FORMAT_FILE, pathIn, snapshotName, takeInventory } from "./layout.js";
 
@@ -113,7 +113,7 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Pic
   }
   const log = await recoverLog(fileSystem, directory, inventory.segments);
   if (log === null) {
-    throw new StorageFailure("corrupt", "the log is gone: no segment of it is left", { path: directory, remedy: REMEDY_CORRUPT });
+    throw corrupt(directory, "the log is gone: no segment of it is left");
   }
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
   // If an older snapshot replaces a damaged one, the slots that the damaged one covered are still known to be decided.

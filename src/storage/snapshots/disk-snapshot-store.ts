@@ -11,9 +11,9 @@ import type { File, FileSystem } from "../../ports/file.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotStore, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { pathIn, SNAPSHOT_RECEIVE_TEMP, SNAPSHOT_WRITE_TEMP, snapshotName } from "../directory/layout.js";
 import { SNAPSHOT_SERVED_KEEP_MS } from "../limits.js";
-import { failureOf, type StorageFailure } from "../storage-failure.js";
-import { damaged, readContent, readPlace, type SnapshotContent } from "./snapshot-file.js";
-import { DiskSnapshotReceiver, DiskSnapshotWriter, guard, type SnapshotSite } from "./snapshot-writing.js";
+import { corrupt, failureOf, guard, type StorageFailure } from "../storage-failure.js";
+import { readContent, readPlace, type SnapshotContent } from "./snapshot-file.js";
+import { DiskSnapshotReceiver, DiskSnapshotWriter, type SnapshotSite } from "./snapshot-writing.js";
 
 export type DiskSnapshotStoreOptions = {
   readonly fileSystem: FileSystem;
@@ -89,7 +89,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     const placed = this.placed.get(index);
     const path = pathIn(this.options.directory, snapshotName(index));
     if (placed === undefined) {
-      throw damaged(path, "no snapshot exists at this slot");
+      throw corrupt(path, "no snapshot exists at this slot");
     }
     placed.readers += 1;
     try {

@@ -9,8 +9,8 @@ import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Durable } from "../../paxos/terms/record.js";
 import type { FileSystem } from "../../ports/file.js";
 import { pathIn, snapshotName } from "../directory/layout.js";
-import { failureOf, type StorageFailure } from "../storage-failure.js";
-import { damaged, readContent } from "./snapshot-file.js";
+import { corrupt, failureOf, type StorageFailure } from "../storage-failure.js";
+import { readContent } from "./snapshot-file.js";
 import { verifySnapshot } from "./snapshot-writing.js";
 
 export type SnapshotChoice = {
@@ -42,7 +42,7 @@ export async function chooseSnapshot(
       return { chosen, warnings };
     } catch (error) {
       const gone = codeOf(error) === "ENOENT";
-      const failure = gone ? damaged(path, "is gone although the log names it") : failureOf(error, path, "read a snapshot");
+      const failure = gone ? corrupt(path, "is gone although the log names it") : failureOf(error, path, "read a snapshot");
       first ??= failure;
       if (failure.kind !== "corrupt") {
         throw failure;
@@ -65,7 +65,7 @@ async function examine(
   try {
     const { meta } = await readContent(file, path);
     if (expected !== null && !equalBytes(encoded(meta), encoded(expected))) {
-      throw damaged(path, "is not the snapshot that the log names");
+      throw corrupt(path, "is not the snapshot that the log names");
     }
     if (whole) {
       await verifySnapshot(fileSystem, path, meta);

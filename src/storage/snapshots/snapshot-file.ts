@@ -14,7 +14,7 @@ import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { newerFormat } from "../directory/layout.js";
 import { FORMAT_VERSION, LAYOUT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.js";
-import { failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { corrupt, failureOf } from "../storage-failure.js";
 import { setU64, viewOf } from "../wal/block.js";
 
 /** Where a chunk lies in the file. `hash` identifies it; `crc` is much faster to check, and null in earlier formats. */
@@ -99,7 +99,7 @@ export function encodeEnd(content: SnapshotContent, offset: number): Uint8Array 
 export async function readContent(file: File, path: string): Promise<SnapshotContent> {
   const { tailBytes, size } = await findTail(file);
   if (tailBytes.length < TAIL_BYTES) {
-    throw damaged(path, "too short for a snapshot");
+    throw corrupt(path, "too short for a snapshot");
   }
   const tail = new ByteReader(tailBytes);
   const footerAt = viewOf(tailBytes).getUint32(4, true) * 2 ** 32 + tail.u32();
@@ -109,17 +109,17 @@ export async function readContent(file: File, path: string): Promise<SnapshotCon
   tail.u32();
   const version = tail.u32();
   if (!isTail(tailBytes)) {
-    throw damaged(path, `the tail is damaged (at byte ${size - TAIL_BYTES})`);
+    throw corrupt(path, `the tail is damaged (at byte ${size - TAIL_BYTES})`);
   }
   if (version > FORMAT_VERSION) {
     throw newerFormat(path, version);
   }
   if (footerAt + footerBytes + TAIL_BYTES !== size) {
-    throw damaged(path, "cut off or grown");
+    throw corrupt(path, "cut off or grown");
   }
   const footer = await file.read(footerAt, footerBytes);
   if (footer.length !== footerBytes || crc32c(footer) !== footerCrc) {
-    throw damaged(path, `the footer is damaged (at byte ${footerAt})`);
+    throw corrupt(path, `the footer is damaged (at byte ${footerAt})`);
   }
   return decodeFooter(footer, path, version);
 }
@@ -145,7 +145,7 @@ export async function readPlace(file: File, path: string, place: ChunkPlace, roo
   const chunk = await file.read(place.offset, place.bytes, room);
   const isIntact = place.crc === null ? hashChunk(chunk) === place.hash : crc32(chunk) === place.crc;
   if (chunk.length !== place.bytes || !isIntact) {
-    throw damaged(path, `the chunk at byte ${place.offset} is damaged`);
+    throw corrupt(path, `the chunk at byte ${place.offset} is damaged`);
   }
   return chunk;
 }
@@ -168,11 +168,6 @@ export async function* chunksOf(fileSystem: FileSystem, path: string, roomFor?: 
 export function isWhole({ meta, chunks }: SnapshotContent): boolean {
   const bytes = chunks.reduce((sum, place) => sum + place.bytes, 0);
   return chunks.length === meta.chunks && bytes === meta.bytes && hashChunks(chunks.map((place) => place.hash)) === meta.hash;
-}
-
-/** The failure of a snapshot that is not what was written. */
-export function damaged(path: string, message: string): StorageFailure {
-  return new StorageFailure("corrupt", message, { path, remedy: REMEDY_CORRUPT });
 }
 
 function decodeFooter(footer: Uint8Array, path: string, version: number): SnapshotContent {
@@ -200,7 +195,7 @@ function decodeFooter(footer: Uint8Array, path: string, version: number): Snapsh
     return content;
   } catch (error) {
     if (error instanceof MalformedBytes) {
-      throw damaged(path, `the footer cannot be read: ${error.message}`);
+      throw corrupt(path, `the footer cannot be read: ${error.message}`);
     }
     throw error;
   }

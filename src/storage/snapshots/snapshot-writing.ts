@@ -10,10 +10,9 @@ import type { File, FileSystem } from "../../ports/file.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { pathIn, removeIfThere, writeAt } from "../directory/layout.js";
 import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX, SNAPSHOT_SYNC_BYTES } from "../limits.js";
-import { failureOf } from "../storage-failure.js";
+import { corrupt, guard } from "../storage-failure.js";
 import {
   type ChunkPlace,
-  damaged,
   encodeEnd,
   encodeHead,
   hashChunks,
@@ -147,7 +146,7 @@ export async function verifySnapshot(fileSystem: FileSystem, path: string, meta:
   try {
     const content = await readContent(file, path);
     if (content.meta.index !== meta.index || content.meta.hash !== meta.hash || content.meta.chain !== meta.chain) {
-      throw damaged(path, "does not hold the snapshot that its name and the log state");
+      throw corrupt(path, "does not hold the snapshot that its name and the log state");
     }
     const room = new Uint8Array(Math.min(content.meta.bytes, SNAPSHOT_CHUNK_MAX));
     for (const place of content.chunks) {
@@ -243,14 +242,5 @@ export class DiskSnapshotReceiver implements SnapshotReceiver {
   async abort(): Promise<void> {
     this.open = false;
     await this.temporary.discard();
-  }
-}
-
-/** Runs `work`; an error of the disk becomes a StorageFailure about `path`. */
-export async function guard<T>(path: string, action: string, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    throw failureOf(error, path, action);
   }
 }

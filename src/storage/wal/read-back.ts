@@ -8,10 +8,9 @@ import type { Hash64 } from "../../base/hash64.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import type { FileSystem } from "../../ports/file.js";
-import { failureOf } from "../storage-failure.js";
+import { corrupt, failureOf } from "../storage-failure.js";
 import { BATCH_HEADER_BYTES } from "./batch-header.js";
 import type { LiveSegment, ValuePlace } from "./live-segment.js";
-import { corrupt } from "./recovery.js";
 import { WindowReader } from "./segment-scan.js";
 
 /** The values that are looked for: one digest for each slot from `from` on. */

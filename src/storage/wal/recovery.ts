@@ -13,7 +13,7 @@ import type { LogFollower } from "../../ports/log-follower.js";
 import { newerFormat, pathIn, segmentName, snapshotName } from "../directory/layout.js";
 import { LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
 import { chunksOf } from "../snapshots/snapshot-file.js";
-import { type DamagedRange, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { corrupt, failureOf } from "../storage-failure.js";
 import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
 import { decodeSegmentHeader, type SegmentHeader } from "./segment-header.js";
 import { greatestGeneration, type ScannedBatch, type SegmentScan, scanSegment } from "./segment-scan.js";
@@ -158,18 +158,11 @@ function refuseDamage({ at }: OpenedSegment, scan: SegmentScan): void {
   if (first === undefined) {
     return;
   }
-  const damaged = scan.damage.flatMap(({ position, header }): DamagedRange[] =>
-    header === null || header.holdsState ? [] : [{ offset: position, first: header.first, last: header.last, promised: header.promised }],
-  );
-  const lost = damaged.length === scan.damage.length ? damaged : [];
-  const slots = lost.map((range) => `${range.first} to ${range.last}`).join(", ");
-  const what = lost.length > 0 ? `the values of slots ${slots} are lost` : "nobody can tell what was promised or accepted there";
-  throw corrupt(at.path, `damaged at byte ${first.position}, before later valid data: ${what}`, lost);
-}
-
-/** The failure of a log that differs from what was written. */
-export function corrupt(path: string, message: string, damaged: readonly DamagedRange[] = []): StorageFailure {
-  return new StorageFailure("corrupt", message, { path, remedy: REMEDY_CORRUPT, damaged });
+  const lost = scan.damage.flatMap(({ header }) => (header === null || header.holdsState ? [] : `${header.first} to ${header.last}`));
+  const slots = lost.join(", ");
+  const what =
+    lost.length === scan.damage.length ? `the values of slots ${slots} are lost` : "nobody can tell what was promised or accepted there";
+  throw corrupt(at.path, `damaged at byte ${first.position}, before later valid data: ${what}`);
 }
 
 /** The segments from generation `oldestLive` to the newest, all of them. */
