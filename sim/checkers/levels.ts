@@ -15,7 +15,7 @@ import type { Inode } from "../disk/inode.js";
 import { type Observer, Violation } from "../observer.js";
 
 /** The newest format that each old build opens. */
-const FORMATS: Readonly<Record<number, number>> = { 9: 7, 10: 8, 11: 9 };
+const FORMATS: Readonly<Record<number, number>> = { 9: 7, 10: 8, 11: 9, 12: 10 };
 const FORMAT_FILE = "synod-format";
 /** A snapshot file names its format this many bytes before its end (docs/internals/storage.md). */
 const SNAPSHOT_FORMAT_BACK = 12;
@@ -48,6 +48,9 @@ export class OldBuild {
     }
     if ("kind" in value && value.kind === "priority") {
       return this.level < 11;
+    }
+    if ("kind" in value && (value.kind === "linkReport" || value.kind === "padding")) {
+      return this.level < 13;
     }
     return Object.entries(value).some(([name, field]) =>
       name === "level" || name === "peerVersion" ? field > this.level : this.isNew(field),

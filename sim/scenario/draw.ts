@@ -104,8 +104,9 @@ function drawByLastDigit(seed: number, options: DrawOptions): Scenario {
 
 function withUpgrade(scenario: Scenario): Scenario {
   const { seed } = scenario;
-  const [first, second, third] = OLD_BUILDS;
-  const oldBuild = [first, third, second][Math.floor(seed / UPGRADE_EVERY) % OLD_BUILDS.length] ?? first;
+  const [first, second, third, fourth] = OLD_BUILDS;
+  const turns = [first, third, second, first, fourth, second];
+  const oldBuild = turns[Math.floor(seed / UPGRADE_EVERY) % turns.length] ?? first;
   const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario, oldBuild);
   return seed % (4 * UPGRADE_EVERY) === 36 ? addUsers(seedPrng(seed ^ 0x05e5), upgraded) : upgraded;
 }

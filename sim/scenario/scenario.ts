@@ -102,9 +102,9 @@ export type Slowness = {
 };
 
 /** The newest cluster level that each release with levels knows. */
-export const OLD_BUILDS = [9, 10, 11] as const;
+export const OLD_BUILDS = [9, 10, 11, 12] as const;
 /** The same for this build. */
-export const NEW_BUILD = 12;
+export const NEW_BUILD = 13;
 
 /** A rolling upgrade. The healing upgrades every server. */
 export type Upgrade = {

@@ -49,12 +49,14 @@ export type LevelRules = {
    * after a move to etcd, the client would hang and never log in again.
    */
   readonly marksTokens: boolean;
+  /** Whether servers report the speed of full links, and probe their own. */
+  readonly hasLinkReports: boolean;
 };
 
 /** The level of a configuration that names none. */
 export const LEVEL_MIN = 9;
 /** The newest level that this build knows. */
-export const LEVEL_MAX = 12;
+export const LEVEL_MAX = 13;
 /** The lowest level of a cluster with an origin, or with restored founders. */
 export const ORIGIN_LEVEL = 10;
 /** The lowest level at which a member may change its address. */
@@ -83,6 +85,7 @@ const LEVEL_9: LevelRules = {
   hasReceipts: false,
   hasFence: false,
   marksTokens: false,
+  hasLinkReports: false,
 };
 
 const LEVEL_10: LevelRules = {
@@ -121,7 +124,9 @@ const LEVEL_12: LevelRules = {
   marksTokens: true,
 };
 
-const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11, LEVEL_12];
+const LEVEL_13: LevelRules = { ...LEVEL_12, release: "0.5.0", format: 11, hasLinkReports: true };
+
+const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11, LEVEL_12, LEVEL_13];
 
 export function rulesOf(level: number): LevelRules {
   return present(LEVELS[level - LEVEL_MIN], "the level is one that this build knows");

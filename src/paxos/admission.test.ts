@@ -50,6 +50,8 @@ const KINDS: Readonly<Record<Message["kind"], boolean>> = {
   forwardReply: false,
   leaseAsk: false,
   leaseAnswer: false,
+  linkReport: false,
+  padding: false,
   catchUp: false,
   catchUpReply: false,
   snapshotOffer: false,

@@ -41,6 +41,8 @@ const SENDERS: Readonly<Record<Message["kind"], Sender>> = {
   forwardReply: "kin",
   leaseAsk: "kin",
   leaseAnswer: "kin",
+  linkReport: "kin",
+  padding: "kin",
   readIndex: "kin",
   supportedRead: "kin",
   readIndexReply: "kin",

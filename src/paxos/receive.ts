@@ -146,6 +146,8 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
     case "forwardReply":
     case "leaseAsk":
     case "leaseAnswer":
+    case "linkReport":
+    case "padding":
       return; // a SnapshotAck says nothing that Pongs do not; the others belong to the server layer
     default:
       unreachable(message);

@@ -28,7 +28,7 @@ const FIRST = { version: "0.1.0", level: 9, format: "7", ...(await buildOf(RELEA
 const SECOND = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(RELEASES[2])) };
 const THIRD = { version: "0.3.0", level: 11, format: "9", ...(await buildOf(RELEASES[3])) };
 const FOURTH = { version: "0.4.0", level: 12, format: "10", ...(await buildOf(RELEASES[4])) };
-const OURS = { version: readVersion(), level: 12, format: "10" };
+const OURS = { version: readVersion(), level: 13, format: "11" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
 

@@ -128,7 +128,7 @@ test("0.2.0 and this build found a cluster with a root password, and take each o
     cluster.start(1);
     await cluster.awaitCoordinator();
     const finish = () => synod(["upgrade", "finish", "--endpoints", cluster.endpoints.join(",")]);
-    await until("the upgrade", async () => /at level 12/.test((await finish()).stdout) || null);
+    await until("the upgrade", async () => /at level 13/.test((await finish()).stdout) || null);
     await demandTokens();
     await cluster.awaitEqual();
   });

@@ -88,6 +88,8 @@ export const MESSAGE_KIND = {
   pinAck: 32,
   supportedRead: 33,
   priority: 34,
+  linkReport: 35,
+  padding: 36,
 } as const satisfies Record<Message["kind"], number>;
 
 /** Largest snapshot chunk, in bytes. */
@@ -160,6 +162,7 @@ export function payloadBytes(message: Message): number {
     case "forwardReply":
     case "leaseAsk":
     case "leaseAnswer":
+    case "padding":
       return message.payload.length;
     case "promise":
       return message.entries.reduce((sum, entry) => sum + entry.batch.payload.length + 32, 0);
@@ -214,6 +217,9 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case "settleAck":
       writer.varint(message.epoch).varint(message.slot);
       return;
+    case "linkReport":
+      writer.varint(message.bytesASecond).varint(message.waitingBytes);
+      return;
     default:
       writeOther(writer, message);
       return;
@@ -236,6 +242,7 @@ type OtherMessage = Exclude<
       | "hello"
       | "handover"
       | "settleAck"
+      | "linkReport"
       | "pin"
       | "pinAck";
   }
@@ -266,6 +273,7 @@ function writeOther(writer: ByteWriter, message: OtherMessage): void {
       writer.varint(message.index);
       return;
     case "forward":
+    case "padding":
       assert(message.payload.length <= FORWARD_BYTES_MAX, "a forwarded request is within FORWARD_BYTES_MAX");
       writer.varint(message.id).bytes(message.payload);
       return;
@@ -389,6 +397,10 @@ function readOther(reader: ByteReader, kind: number): Message {
       return { kind: "leaseAsk", payload: readBoundedBytes(reader, FORWARD_BYTES_MAX, "questions about leases") };
     case MESSAGE_KIND.leaseAnswer:
       return { kind: "leaseAnswer", payload: readBoundedBytes(reader, FORWARD_BYTES_MAX, "answers about leases") };
+    case MESSAGE_KIND.linkReport:
+      return { kind: "linkReport", bytesASecond: reader.varint(), waitingBytes: reader.varint() };
+    case MESSAGE_KIND.padding:
+      return { kind: "padding", id: reader.varint(), payload: readBoundedBytes(reader, FORWARD_BYTES_MAX, "padding") };
     case MESSAGE_KIND.readIndex:
       return { kind: "readIndex", life: reader.varint(), id: reader.varint() };
     case MESSAGE_KIND.supportedRead:

@@ -243,6 +243,14 @@ export type LeaseAsk = { readonly kind: "leaseAsk"; readonly payload: Uint8Array
 /** The coordinator's answers to some of them. */
 export type LeaseAnswer = { readonly kind: "leaseAnswer"; readonly payload: Uint8Array };
 
+/**
+ * The speed of the sender's links to a quorum. Level 13. From a coordinator: they are full, and a new write of the receiver would come
+ * after `waitingBytes`. To a coordinator: the result of a probe.
+ */
+export type LinkReport = { readonly kind: "linkReport"; readonly bytesASecond: number; readonly waitingBytes: number };
+/** Fills a link so that its speed shows. The receiver ignores it. Level 13. */
+export type Padding = { readonly kind: "padding"; readonly id: number; readonly payload: Uint8Array };
+
 /** Asks the coordinator for the slot that a read must wait for. Ids are unique in one life of the asker, so `life` goes with them. */
 export type ReadIndex = { readonly kind: "readIndex"; readonly life: number; readonly id: number };
 
@@ -338,6 +346,8 @@ export type Notice =
   | ForwardReply
   | LeaseAsk
   | LeaseAnswer
+  | LinkReport
+  | Padding
   | ReadIndex
   | SupportedRead
   | ReadIndexReply

@@ -285,6 +285,9 @@ function randomOther(prng: Prng, kind: OtherKind): Message {
       return { kind, index, chunk: nextInt(prng, 0, 1000), bytes: randomBytes(prng, 500), crc: nextU32(prng) };
     case "snapshotAck":
       return { kind, index };
+    case "linkReport":
+      return { kind, bytesASecond: randomNumber(prng), waitingBytes: randomNumber(prng) };
+    case "padding":
     case "forward":
       return { kind, id, payload: randomBytes(prng, 200) };
     case "forwardReply":

@@ -221,6 +221,9 @@ function describeOtherMessage(message: OtherMessage, naming: Naming): string {
       return `forward ${message.id} of ${naming.payload?.(message.payload) ?? `${message.payload.length} bytes`}`;
     case "forwardReply":
       return message.refused ? `forwardReply ${message.id} refused` : `forwardReply ${message.id} of ${message.payload.length} bytes`;
+    case "linkReport":
+      return `linkReport speed=${message.bytesASecond} waiting=${message.waitingBytes}`;
+    case "padding":
     case "leaseAsk":
     case "leaseAnswer":
       return `${message.kind} of ${message.payload.length} bytes`;
