@@ -7,9 +7,9 @@ import type { KvStore } from "../kv/kv-store.js";
 import { awaitsVote, isListedAt, type ReplicaState, unconnectedVoters } from "../paxos/replica.js";
 import type { Logger } from "./logger.js";
 import type { Applier } from "./loop/applier.js";
-import { ETCD_ELECTION_MS, failureCodeOf, givesUp, type Outage } from "./requests/cut-off.js";
 import type { ReadWaiter } from "./requests/reads.js";
 import { StoreError } from "./requests/store-error.js";
+import { ETCD_ELECTION_MS, failureCodeOf, givesUp, type Outage } from "./requests/wait-policy.js";
 
 /**
  * In rising order. A server keeps a stage once it has reached it, except while it has dropped its state to load another.

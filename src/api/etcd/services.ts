@@ -2,7 +2,7 @@
 
 import type { Random } from "../../ports/random.js";
 import type { ServerConfig } from "../../server/config.js";
-import { ETCD_ELECTION_MS } from "../../server/requests/cut-off.js";
+import { ETCD_ELECTION_MS } from "../../server/requests/wait-policy.js";
 import type { Server } from "../../server/server.js";
 import type { Users } from "../rpc/auth/users.js";
 import { fail } from "../rpc/handlers.js";

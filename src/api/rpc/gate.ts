@@ -12,15 +12,15 @@ import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../../
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { NOBODY } from "../../kv/auth/model.js";
 import type { ServerConfig } from "../../server/config.js";
-import { REQUIRES_LEADER } from "../../server/requests/cut-off.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import { StoreError } from "../../server/requests/store-error.js";
+import { REQUIRES_LEADER } from "../../server/requests/wait-policy.js";
 import { aboutRequest } from "./about-request.js";
 import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
 import { deadlines } from "./calls.js";
+import { type Redirect, redirectOf } from "./client-policy.js";
 import { fail } from "./handlers.js";
 import { isPatient } from "./patience.js";
-import { type Redirect, redirectOf } from "./redirect.js";
 import { lacksLeader, needsLeader } from "./require-leader.js";
 import { OWN_SERVICES, type Rpc } from "./rpc.js";
 import { NO_LEADER, ofStoreError } from "./terms/etcd-errors.js";

@@ -3,7 +3,7 @@
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { EMPTY_METADATA, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { ServerConfig } from "../../server/config.js";
-import { type Patience, REQUIRES_LEADER } from "../../server/requests/cut-off.js";
+import { type Patience, REQUIRES_LEADER } from "../../server/requests/wait-policy.js";
 import type { Server } from "../../server/server.js";
 import { needsLeader } from "./require-leader.js";
 

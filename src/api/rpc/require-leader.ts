@@ -1,7 +1,7 @@
 /** Calls that want to be served only by a server that follows a coordinator: Go's `clientv3.WithRequireLeader` marks them. */
 
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import { ETCD_ELECTION_MS } from "../../server/requests/cut-off.js";
+import { ETCD_ELECTION_MS } from "../../server/requests/wait-policy.js";
 import type { Server } from "../../server/server.js";
 import { NO_LEADER } from "./terms/etcd-errors.js";
 import type { RawHandler } from "./who.js";

@@ -3,8 +3,8 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { slot } from "../../paxos/terms/ids.js";
 import type { TimelessEvent } from "../loop/replica-driver.js";
-import { SCAN_INTERVAL_MS, SCAN_WAITING_MIN } from "./abandoned-scan.js";
 import { ANSWER_BYTES_A_TURN, Reads } from "./reads.js";
+import { SCAN_INTERVAL_MS, SCAN_WAITING_MIN } from "./waiters.js";
 
 const late = (): string => "The read was not answered in time: no server coordinates.";
 

@@ -7,9 +7,9 @@ import type { Micros, Slot } from "../../paxos/terms/ids.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
-import { AbandonedRequestScan } from "./abandoned-scan.js";
-import { type CutOffWaiter, failureCodeOf, givesUp, type Outage } from "./cut-off.js";
 import { StoreError } from "./store-error.js";
+import { type CutOffWaiter, failureCodeOf, givesUp, type Outage } from "./wait-policy.js";
+import { AbandonedRequestScan } from "./waiters.js";
 
 /** One request that waits to read. Exactly one of the two methods is called, once. */
 export interface ReadWaiter extends CutOffWaiter {
@@ -132,7 +132,7 @@ export class Reads {
   }
 
   /**
-   * Fails reads past their deadline, and those that give up in this `outage` (cut-off.ts). Occasionally drops abandoned ones.
+   * Fails reads past their deadline, and those that give up in this `outage` (wait-policy.ts). Occasionally drops abandoned ones.
    * `reason` gives the error text. Free until any of that is due.
    */
   expire(now: Micros, reason: () => string, outage: Outage = "none"): void {

@@ -18,10 +18,10 @@ import { address } from "../../paxos/terms/ids.js";
 import { BUFFERS, buffersWithin } from "../memory.js";
 import { RequestMeter } from "../meters/request-meter.js";
 import { isKept } from "../testing/is-kept.js";
-import { SCAN_WAITING_MIN } from "./abandoned-scan.js";
 import { Arena } from "./arena.js";
 import { readForward } from "./forwards.js";
 import { WRITES_UNDER_WAY_BYTES_MAX, WRITES_UNDER_WAY_MAX } from "./held-writes.js";
+import { SCAN_WAITING_MIN } from "./waiters.js";
 import { type BatchCaps, WRITES_WAITING_MAX, WriteQueue } from "./write-queue.js";
 
 const CAPS = { bytes: 1 << 20, commands: 1000 };

@@ -17,14 +17,14 @@ import type { Micros } from "../../paxos/terms/ids.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Buffers } from "../memory.js";
 import type { RequestMeter } from "../meters/request-meter.js";
-import { AbandonedRequestScan } from "./abandoned-scan.js";
 import { ARENA_BYTES } from "./arena.js";
-import { failureCodeOf, givesUp, type Outage } from "./cut-off.js";
 import type { ForwardedCommand, ForwardedReply, ForwardReplies } from "./forwards.js";
 import { HeldWrites } from "./held-writes.js";
 import { OwnSession } from "./own-session.js";
 import { isReplyTo, isSameSort } from "./reply-fit.js";
 import { numberTaken, StoreError, type StoreErrorCode } from "./store-error.js";
+import { failureCodeOf, givesUp, type Outage } from "./wait-policy.js";
+import { AbandonedRequestScan } from "./waiters.js";
 import { Witnesses } from "./witnesses.js";
 import { type ForwardedCall, isWaiting, type Load, type Sent, type Write, type WriteNumber, type WriteWaiter } from "./write.js";
 
@@ -284,7 +284,7 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Fails calls past their deadline, and those that give up in `outage` (cut-off.ts). Drops abandoned ones: occasionally if their write
+   * Fails calls past their deadline, and those that give up in `outage` (wait-policy.ts). Drops abandoned ones: occasionally if their write
    * was never sent, and at once if cut off. `reason` gives the error text. Free until any of that is due.
    */
   expire(now: Micros, reason: () => string, outage: Outage = "none"): void {

@@ -4,8 +4,8 @@ import type { SessionId } from "../../kv/model.js";
 import type { Execution, Reply } from "../../kv/operations/reply.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { Arrival } from "../meters/request-meter.js";
-import type { CutOffWaiter } from "./cut-off.js";
 import type { StoreError } from "./store-error.js";
+import type { CutOffWaiter } from "./wait-policy.js";
 
 /** One client's call. Exactly one of `done` and `fail` is called, once. */
 export interface WriteWaiter extends CutOffWaiter {

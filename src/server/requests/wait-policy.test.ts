@@ -5,8 +5,8 @@ import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { utf8Encode } from "../../base/utf8.js";
 import type { Server } from "../server.js";
-import { REQUIRES_LEADER } from "./cut-off.js";
 import type { StoreError } from "./store-error.js";
+import { REQUIRES_LEADER } from "./wait-policy.js";
 import type { WriteWaiter } from "./write.js";
 
 const SETTINGS = { requestTimeoutMs: 1000, removeAfterMs: 0 };
