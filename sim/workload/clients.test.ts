@@ -109,8 +109,8 @@ class Fake implements World {
       clock,
       identity: { clusterId: clusterId(1n), lineage: { number: 0, random: 0n }, replica: replicaId(1), round: 1 },
       nowMicros: () => engine.now,
-      ...{ coordinator: null, withoutCoordinatorMs: 0, rights: { onRightsChanged: () => () => {} } },
-      knowledge: { has: () => true, await: () => {}, isCutOff: false },
+      ...{ coordinator: null, rights: { onRightsChanged: () => () => {} } },
+      knowledge: { has: () => true, await: () => {}, isCutOff: false, outage: undefined },
       submit: (command: Command, waiter: WriteWaiter, number?: WriteNumber) => write(encodeCommand(command), waiter, number),
       readStale: (waiter: ReadWaiter) => void waiter.answer(),
       read: (waiter: ReadWaiter) => {
@@ -127,7 +127,7 @@ class Fake implements World {
       { server, logins, audit: { isOn: false, wantsWrites: false, record: () => {} } },
       { ...config, openBudget: (used) => buffersWithin(2 ** 40).open("client_calls", used) },
     );
-    const services = gate.handlersOf([...kvService({ server, config }), ...sessionService(server, { ...config, random })]);
+    const services = gate.handlersOf([...kvService({ server, config }), ...sessionService(server, random)]);
     return new ClientPort({ engine, host, clock, services, fail: monitor.fail });
   }
 

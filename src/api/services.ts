@@ -143,7 +143,7 @@ export function clientRpcs({
     raw(method.putPair, { access: "writer", needs: "caught-up" }, put),
     raw(method.deletePair, { access: "writer", needs: "caught-up" }, del),
     raw(method.compareAndSet, { access: "writer", needs: "caught-up" }, compareAndSet),
-    ...sessionService(server, { random, requestTimeoutMs: config.requestTimeoutMs }),
+    ...sessionService(server, random),
     ...statusService(server, { memoryBytes, isBreakable: trial !== null, isInMember, proofs }),
     ...memberService({ server, call, waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),

@@ -9,7 +9,7 @@ import type { Logger } from "./logger.js";
 import type { Applier } from "./loop/applier.js";
 import type { ReadWaiter } from "./requests/reads.js";
 import { StoreError } from "./requests/store-error.js";
-import { ETCD_ELECTION_MS, failureCodeOf, givesUp, type Outage } from "./requests/wait-policy.js";
+import { type Outage, verdictOf } from "./requests/wait-policy.js";
 
 /**
  * In rising order. A server keeps a stage once it has reached it, except while it has dropped its state to load another.
@@ -53,7 +53,7 @@ export class Knowledge {
   /** The last slot that the own log shows as decided. */
   private ownLogLast = Number.POSITIVE_INFINITY;
   private round: "due" | "asked" | "answered" = "due";
-  private waiting: Waiting[] = [];
+  private readonly waiting: Waiting[] = [];
   private isConnecting = true;
 
   constructor(options: KnowledgeOptions) {
@@ -76,8 +76,10 @@ export class Knowledge {
     return Math.min(server.withoutCoordinatorMs, (server.nowMicros() - this.startedAt) / MICROS_A_MILLI) >= cutOffMs;
   }
 
-  get outage(): Outage {
-    return this.isCutOff ? "cut-off" : this.options.server.withoutCoordinatorMs >= ETCD_ELECTION_MS ? "no-leader" : "none";
+  get outage(): Outage | undefined {
+    const { server, cutOffMs } = this.options;
+    const ms = server.withoutCoordinatorMs;
+    return ms === 0 ? undefined : { ms, isCutOff: this.isCutOff, cutOffMs };
   }
 
   /** Whether this member does not vote, and will get its vote without an operator. */
@@ -105,11 +107,13 @@ export class Knowledge {
   /** Answers `waiter` once this server has `need`. The caller bounds how many wait. */
   await(need: Stage, waiter: ReadWaiter): void {
     const { server } = this.options;
-    if (this.has(need) || !server.serves || waiter.deadline <= server.nowMicros()) {
-      this.end({ need, waiter });
-    } else {
+    const verdict = verdictOf(waiter, { now: server.nowMicros(), outage: this.outage }, "read");
+    if (verdict === "wait" && !this.has(need) && server.serves && waiter.isGone?.() !== true) {
       this.waiting.push({ need, waiter });
+      return;
     }
+    const lack = this.lackOf(need);
+    lack === null ? waiter.answer() : waiter.fail(new StoreError(verdict === "wait" ? "unavailable" : verdict, "not-applied", lack));
   }
 
   /** The replica has recovered its log. */
@@ -141,7 +145,7 @@ export class Knowledge {
         this.round = round;
         this.onApplied();
       };
-      server.read({ deadline: Number.POSITIVE_INFINITY, needsCoordinator: true, answer: () => end("answered"), fail: () => end("due") });
+      server.read({ deadline: Number.POSITIVE_INFINITY, policy: "fail-fast", answer: () => end("answered"), fail: () => end("due") });
     }
     this.onApplied();
     this.review();
@@ -152,26 +156,9 @@ export class Knowledge {
 
   /** Answers or fails the calls that need not wait any longer. A server that no longer serves fails all. */
   review(): void {
-    if (this.waiting.length === 0) {
-      return;
+    for (const { need, waiter } of this.waiting.splice(0)) {
+      this.await(need, waiter);
     }
-    const { server } = this.options;
-    const [now, outage, waiting] = [server.nowMicros(), this.outage, this.waiting];
-    this.waiting = [];
-    for (const one of waiting) {
-      const { deadline } = one.waiter;
-      if (this.has(one.need) || !server.serves || deadline <= now || givesUp(one.waiter, outage, now) || one.waiter.isGone?.() === true) {
-        this.end(one);
-      } else {
-        this.waiting.push(one);
-      }
-    }
-  }
-
-  private end({ need, waiter }: Waiting): void {
-    const lack = this.lackOf(need);
-    const code = failureCodeOf(waiter, this.outage);
-    lack === null ? waiter.answer() : waiter.fail(new StoreError(code, "not-applied", lack));
   }
 
   private reached(): Stage {

@@ -564,7 +564,7 @@ export class Server {
       this.writes.refuseUnsent(this.disk.refusal);
     }
     this.writes.expire(now, () => `The write was not confirmed in time: ${this.disk.refusal ?? missing()}`, outage);
-    this.leases.tick(now, () => `The lease's coordinator did not answer in time: ${missing()}`);
+    this.leases.tick({ now, outage }, () => `The lease's coordinator did not answer in time: ${missing()}`);
     this.proposals.tick(now);
     this.notices.tick(now);
     this.quota.tick(now);

@@ -18,7 +18,7 @@ function overtaken<T>(read: (client: LocalClient) => Promise<T>): Promise<T> {
   const options = { server } as unknown as LocalOptions;
   let slices = 0;
   turnsOf(options.server).start(() => ++slices > 1);
-  const result = read(new LocalClient(options, { check: () => undefined } as never));
+  const result = read(new LocalClient(options, { caller: {}, check: () => undefined } as never));
   put(store, "e/a", "proclaimed");
   put(store, "other", "");
   run(store, { kind: "compact", revision: store.revision });

@@ -1,5 +1,5 @@
 /**
- * The store as promises, for calls that take several steps, such as a lock. Each step has the server's request timeout, and rejects with a
+ * The store as promises, for calls that take several steps, such as a lock. Each step waits by its caller's policy, and rejects with a
  * Refusal. It must never be used on a hot path.
  */
 
@@ -16,10 +16,10 @@ import type { WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
 import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
-import { REQUEST_MS_MAX } from "../rpc/calls.js";
+import { type Call, REQUEST_MS_MAX } from "../rpc/calls.js";
 import type { CallOptions } from "../rpc/handlers.js";
 import { checkLapse } from "../rpc/lapse.js";
-import { type Call, type ColdOptions, cold, type Rpc } from "../rpc/rpc.js";
+import { type ColdOptions, cold, type Rpc } from "../rpc/rpc.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/terms/etcd-errors.js";
 import type { Failure } from "../rpc/terms/failure.js";
 import { turnsOf } from "../rpc/turns.js";
@@ -83,21 +83,22 @@ export class LocalClient {
   write(command: Command): Promise<Reply> {
     return new Promise((done, reject) => {
       if (this.mayGoOn(reject)) {
-        this.who.submit(this.options.server, command, this.waiterOf(done, reject));
+        this.who.submit(this.options.server, command, { ...this.waiterOf(reject), done });
       }
     });
   }
 
-  /** The same for a write that undoes one of this call. It needs no right. */
+  /** The same for a write that undoes one of this call. It needs no right, and outlasts an election whatever the caller asked for. */
   cleanUp(command: Command): Promise<Reply> {
-    return new Promise((done, reject) => this.who.cleanUp(this.options.server, command, this.waiterOf(done, reject)));
+    const { server } = this.options;
+    return new Promise((done, reject) => this.who.cleanUp(server, command, { ...this.waiterOf(reject), policy: "fail-fast", done }));
   }
 
   /** Waits until this server has applied everything that was decided before. */
   catchUp(): Promise<void> {
     return this.wait((resolve, reject) => {
       const answer = () => this.mayGoOn(reject) && resolve();
-      this.options.server.read({ ...this.patience(), answer, fail: (error) => reject(new Refusal(ofStoreError(error))) });
+      this.options.server.read({ ...this.waiterOf(reject), answer });
     });
   }
 
@@ -132,12 +133,7 @@ export class LocalClient {
           return true;
         });
       };
-      server[request.isStale === true ? "readStale" : "read"]({
-        ...this.patience(),
-        answer,
-        isGone: () => this.isCancelled,
-        fail: (error) => reject(new Refusal(ofStoreError(error))),
-      });
+      server[request.isStale === true ? "readStale" : "read"]({ ...this.waiterOf(reject), answer, isGone: () => this.isCancelled });
     });
   }
 
@@ -194,12 +190,10 @@ export class LocalClient {
     return refused === undefined;
   }
 
-  private waiterOf(done: (reply: Reply) => void, reject: (refusal: Refusal) => void): WriteWaiter {
-    return { ...this.patience(), connection: this.caller.address, done, fail: (error) => reject(new Refusal(ofStoreError(error))) };
-  }
-
   /** As for unary calls without a deadline. */
-  private patience(): { readonly deadline: number; readonly needsCoordinator: true } {
-    return { deadline: this.options.server.nowMicros() + REQUEST_MS_MAX * MICROS_A_MILLI, needsCoordinator: true };
+  private waiterOf(reject: (refusal: Refusal) => void): Omit<WriteWaiter, "done"> {
+    const deadline = this.options.server.nowMicros() + REQUEST_MS_MAX * MICROS_A_MILLI;
+    const fail = (error: StoreError): void => reject(new Refusal(ofStoreError(error)));
+    return { deadline, policy: this.who.policy, connection: this.caller.address, fail };
   }
 }

@@ -68,7 +68,7 @@ export async function tryRead(server: Probed, serializable: boolean): Promise<st
       };
       const fail = (error: StoreError): void => resolve(ofStoreError(error).text);
       const deadline = server.nowMicros() + PROBE_MS * MICROS_A_MILLI;
-      server[serializable ? "readStale" : "read"]({ deadline, needsCoordinator: true, answer, fail });
+      server[serializable ? "readStale" : "read"]({ deadline, policy: "fail-fast", answer, fail });
     }))
   );
 }

@@ -8,6 +8,7 @@ import { create, createFileRegistry, fromBinary, type MessageInitShape, toBinary
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { NodeClock } from "../../adapters/node-clock.js";
+import { present } from "../../base/assert.js";
 import {
   HealthCheckResponse_ServingStatus as Health,
   HealthCheckRequestSchema,
@@ -78,15 +79,8 @@ test("a request above max_request_bytes is refused in etcd's words", async () =>
 test("a call that wants a leader is refused once the server has known none for a second", async () => {
   const cluster = await TestCluster.started(3);
   const server = cluster.server(0);
-  const { unary } = handlersOf(
-    etcdServices({
-      server,
-      users: usersOf(server),
-      backups: new BackupStreams(server),
-      config: { ...config, grantMs: 600 } as ServerConfig,
-      random: randomOf(() => 1n),
-    }),
-  );
+  await cluster.until(() => server.knowledge.has("caught-up"));
+  const { unary } = present(cluster.machine(0).port, "the server listens").services;
   const list = (hasLeader: string) => {
     const messages = [wire.MemberListRequestSchema, wire.MemberListResponseSchema] as const;
     return callUnary(unary.get("/etcdserverpb.Cluster/MemberList"), messages, {}, [["hasleader", hasLeader]]);

@@ -7,7 +7,6 @@ import type { Server } from "../../server/server.js";
 import type { Users } from "../rpc/auth/users.js";
 import { fail } from "../rpc/handlers.js";
 import type { BackupStreams } from "../rpc/long/backup-streams.js";
-import { requiringLeader } from "../rpc/require-leader.js";
 import type { Rpc } from "../rpc/rpc.js";
 import { refusal } from "../rpc/terms/etcd-errors.js";
 import type { RawHandler } from "../rpc/who.js";
@@ -43,7 +42,7 @@ export function etcdServices(options: EtcdOptions): readonly Rpc[] {
   const rpcs = [
     kvService(options),
     watchService({ ...options, guard }),
-    leaseService(options).map((rpc) => guard.around(rpc)),
+    leaseService({ ...options, guard }),
     clusterService(options),
     maintenanceService(options),
     hashService(options),
@@ -54,14 +53,10 @@ export function etcdServices(options: EtcdOptions): readonly Rpc[] {
     healthService(options),
     reflectionService(),
   ].flat();
-  return rpcs.map((rpc) =>
-    rpc.kind === "unary" ? { ...rpc, handler: requiringLeader(server, bounded(config.maxRequestBytes, rpc.handler)) } : rpc,
-  );
+  return rpcs.map((rpc) => (rpc.kind === "unary" ? { ...rpc, handler: bounded(config.maxRequestBytes, rpc.handler) } : rpc));
 }
 
 function bounded(bytesMax: number, handler: RawHandler): RawHandler {
-  return (message, responder, stream, who) =>
-    message.length > bytesMax
-      ? fail({ responder, stream }, refusal("value-too-large", bytesMax, message.length).failure)
-      : handler(message, responder, stream, who);
+  return (message, call) =>
+    message.length > bytesMax ? fail(call, refusal("value-too-large", bytesMax, message.length).failure) : handler(message, call);
 }

@@ -1,14 +1,27 @@
-/**
- * Sends calls on to other servers while this one has not caught up (PROTOCOL §5.6). It must only refuse calls that their client repeats
- * by itself, and never those that rescue the data of a lone server.
- */
+/** Tells the kind of a client from its headers, and so whether its calls wait, fail, or are sent to another server (PROTOCOL §5.6). */
 import { MalformedBytes } from "../../base/bytes.js";
 import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { Knowledge } from "../../server/knowledge.js";
 import type { StoreErrorCode } from "../../server/requests/store-error.js";
-import { needsLeader } from "./require-leader.js";
+import type { WaitPolicy } from "../../server/requests/wait-policy.js";
 import type { Rpc } from "./rpc.js";
 import { Refusal } from "./terms/etcd-errors.js";
+
+/** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */
+const OWN_AGENT = "synod";
+
+/** Calls with the same headers share their metadata, and come in runs. */
+const last: { metadata?: Metadata; policy: WaitPolicy } = { policy: "patient" };
+
+/** Go's `clientv3.WithRequireLeader` sets `hasleader`. A call by JSON names no agent. */
+export function policyOf(metadata: Metadata): WaitPolicy {
+  if (metadata !== last.metadata) {
+    const failsFast = (metadataGet(metadata, "user-agent") ?? OWN_AGENT) === OWN_AGENT;
+    last.metadata = metadata;
+    last.policy = metadataGet(metadata, "hasleader") === "true" ? "needs-leader" : failsFast ? "fail-fast" : "patient";
+  }
+  return last.policy;
+}
 
 export type Redirect = {
   /** How long the call waits for this server to catch up. */
@@ -29,7 +42,10 @@ const GO_HEADER = "client-api-version";
 
 type Door = Pick<Rpc, "needs" | "needsQuorum" | "method">;
 
-/** Undefined if the call stays here. `message` is that of a unary call. */
+/**
+ * Sends a call on while this server has not caught up; undefined if it stays here. It must only refuse calls that their client repeats by
+ * itself, and never those that rescue the data of a lone server. `message` is that of a unary call.
+ */
 export function redirectOf(knowledge: Pick<Knowledge, "has">, door: Door, metadata: Metadata, message?: Uint8Array): Redirect | undefined {
   // Snapshots and `synod status` are asked of one particular server.
   if (knowledge.has("caught-up") || door.needs === "nothing" || door.needs === "own-log" || door.method.methodKind === "server_streaming") {
@@ -38,7 +54,8 @@ export function redirectOf(knowledge: Pick<Knowledge, "has">, door: Door, metada
   const ofGo = message === undefined ? GO_STREAM : GO_CALL;
   const has = (header: string): boolean => metadataGet(metadata, header) !== undefined;
   const redirect = has(GO_HEADER) ? ofGo : has(HAS_OTHER_SERVERS) ? OWN_CALL : undefined;
-  return redirect && (!knowledge.has(door.needs) || needsLeader(metadata) || needsQuorum(door, message)) ? redirect : undefined;
+  const needsLeader = policyOf(metadata) === "needs-leader";
+  return redirect && (!knowledge.has(door.needs) || needsLeader || needsQuorum(door, message)) ? redirect : undefined;
 }
 
 function needsQuorum(door: Door, message: Uint8Array | undefined): boolean {

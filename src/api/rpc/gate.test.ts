@@ -30,7 +30,12 @@ function gated(store: Store, identify: AuthContext["logins"]["identify"] = () =>
   const rounds: ReadWaiter[] = [];
   const waits: ReadWaiter[] = [];
   const heard: string[] = [];
-  const knowledge = { has: () => true, await: (_need: unknown, one: ReadWaiter) => void waits.push(one), isCutOff: false };
+  const knowledge = {
+    has: () => true,
+    await: (_need: unknown, one: ReadWaiter) => void waits.push(one),
+    isCutOff: false,
+    outage: undefined,
+  };
   const server = {
     store,
     knowledge,
@@ -39,7 +44,6 @@ function gated(store: Store, identify: AuthContext["logins"]["identify"] = () =>
     clock: new NodeClock(),
     nowMicros: () => 0,
     coordinator: address("a:1"),
-    withoutCoordinatorMs: 0,
   };
   const logins = { identify, lapseOf: () => undefined, hold: () => nothing };
   const lines: AuditEntry[] = [];

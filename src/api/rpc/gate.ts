@@ -14,15 +14,13 @@ import { NOBODY } from "../../kv/auth/model.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import { StoreError } from "../../server/requests/store-error.js";
-import { REQUIRES_LEADER } from "../../server/requests/wait-policy.js";
+import { lacksLeader } from "../../server/requests/wait-policy.js";
 import { aboutRequest } from "./about-request.js";
 import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
-import { deadlines } from "./calls.js";
-import { type Redirect, redirectOf } from "./client-policy.js";
-import { fail } from "./handlers.js";
-import { isPatient } from "./patience.js";
-import { lacksLeader, needsLeader } from "./require-leader.js";
-import { OWN_SERVICES, type Rpc } from "./rpc.js";
+import { deadlineOf } from "./calls.js";
+import { policyOf, type Redirect, redirectOf } from "./client-policy.js";
+import { fail, failStream, unaryStarter } from "./handlers.js";
+import type { Rpc } from "./rpc.js";
 import { NO_LEADER, ofStoreError } from "./terms/etcd-errors.js";
 import type { Failure } from "./terms/failure.js";
 import { ANONYMOUS, type Identity, SECRET_HOLDER } from "./terms/identity.js";
@@ -42,7 +40,7 @@ const NOT_READY = "this server has not caught up";
 const SWEEP_MS = 1000;
 
 type Verdict = Identity | Failure;
-type GatedMethod = MethodContext & Pick<Rpc, "checksEachRequest" | "needs" | "needsQuorum" | "method" | "about">;
+type GatedMethod = MethodContext & Pick<Rpc, "checksEachRequest" | "needs" | "needsQuorum" | "method" | "about" | "isOwn">;
 type GateConfig = Pick<ServerConfig, "adminFrom" | "requestTimeoutMs"> & {
   readonly openBudget: (usedBytes: () => number) => Budget;
 };
@@ -62,7 +60,7 @@ type Held = {
 export class Gate {
   private readonly guard: AuthContext;
   private readonly adminFrom: AdminFrom;
-  private readonly deadlineOf: ReturnType<typeof deadlines>;
+  private readonly requestTimeoutMs: number;
   /** Requests that wait for their verdict are copies, and anybody can send them. One more may always wait, whatever its size. */
   private waitingBytes = 0;
   private readonly budget: Budget;
@@ -76,7 +74,7 @@ export class Gate {
     this.guard = guard;
     this.adminFrom = adminFrom;
     this.holders = new Poller(guard.server.clock, SWEEP_MS);
-    this.deadlineOf = deadlines(guard.server, requestTimeoutMs);
+    this.requestTimeoutMs = requestTimeoutMs;
   }
 
   /** What is held for calls; all of it returns to zero when they have ended. */
@@ -94,7 +92,7 @@ export class Gate {
 
   private unary(rpc: Rpc & { readonly kind: "unary" }): UnaryHandler {
     const door = { ...rpc, guard: this.guard };
-    const { handler } = rpc;
+    const handler = unaryStarter(rpc, this.guard.server, this.requestTimeoutMs);
     const count = this.traffic?.counterOf(kindOfMethod(rpc.method));
     return (message, responder, stream) => {
       const { caller } = responder;
@@ -127,7 +125,8 @@ export class Gate {
           }
         };
         this.waitingBytes += kept.length + CALL_BYTES;
-        const call = { door, caller, metadata, message: kept, deadline: this.deadlineOf(responder, stream), isGone, then };
+        const deadline = deadlineOf(this.guard.server, responder.deadlineMs(stream), this.requestTimeoutMs);
+        const call = { door, caller, metadata, message: kept, deadline, isGone, then };
         redirect ? this.redirect(call, redirect) : this.decide(call, found);
       }
     };
@@ -154,7 +153,7 @@ export class Gate {
       const then = (verdict: Who | Failure): void => {
         if (!(verdict instanceof Who)) {
           account?.refuse();
-          stream.end(verdict.status, verdict.text, verdict.trailers);
+          failStream(stream, verdict);
         } else if (!stream.closed) {
           this.traffic?.rename(stream, userOf(verdict));
           serve(stream, verdict);
@@ -162,17 +161,19 @@ export class Gate {
         }
       };
       stream.pause();
-      const call = { door, caller, metadata, deadline: this.deadlineOf(stream, 0), isGone: () => stream.closed, then };
+      const deadline = deadlineOf(this.guard.server, stream.deadlineMs(), this.requestTimeoutMs);
+      const call = { door, caller, metadata, deadline, isGone: () => stream.closed, then };
       redirect ? this.redirect(call, redirect) : this.decide(call, found);
     };
   }
 
   /**
-   * Undefined while the server lacks what the call needs: it would judge by users that it no longer has, or not yet.
+   * Undefined while the server lacks what the call needs: a leader, or the stage below which it would judge by outdated users.
    * Calls that are open to everybody ignore tokens, so that a client with an ended one can log in again.
    */
   private identify(door: GatedMethod, caller: Caller, metadata: Metadata): Who | Promise<Who> | undefined {
-    if (!this.guard.server.knowledge.has(door.needs)) {
+    const { knowledge } = this.guard.server;
+    if (!knowledge.has(door.needs) || (!door.isOwn && lacksLeader(policyOf(metadata), knowledge.outage))) {
       const isOwner = door.needs === "own-log" && caller.proof?.kind === "secret";
       return isOwner ? new Who(door, caller, metadata, SECRET_HOLDER) : undefined;
     }
@@ -224,9 +225,9 @@ export class Gate {
   /** Identifies the caller once the server knows what the call needs. */
   private wait(call: Held): void {
     const { door, caller, metadata, then } = call;
-    const { server } = this.guard;
+    const { knowledge } = this.guard.server;
     const answer = (): void => this.decide(call, this.identify(door, caller, metadata));
-    lacksLeader(server, metadata) ? then(NO_LEADER) : server.knowledge.await(door.needs, waiterOf(call, answer));
+    lacksLeader(policyOf(metadata), knowledge.outage) ? then(NO_LEADER) : knowledge.await(door.needs, waiterOf(call, answer));
   }
 
   /** Waits for a read round if the verdict rests on rights that may have changed. */
@@ -248,7 +249,7 @@ export class Gate {
       const waiter = waiterOf(call, () => then(this.authorize(call, who)));
       server.read({
         ...waiter,
-        needsCoordinator: waiter.needsCoordinator || door.needs === "data",
+        policy: waiter.policy ?? (door.needs === "data" ? "fail-fast" : undefined),
         fail: (error) => (this.isClear(door, who) ? then(who) : waiter.fail(error)),
       });
     }
@@ -287,10 +288,10 @@ export class Gate {
   }
 }
 
-/** If the wait fails, so does the call. */
+/** If the wait fails, so does the call. A patient one waits until its deadline, as it does for an etcd that starts. */
 function waiterOf({ door, metadata, deadline, isGone, then }: Held, answer: () => void): ReadWaiter {
-  const patience = needsLeader(metadata) ? REQUIRES_LEADER : undefined;
-  return { deadline, isGone, patience, needsCoordinator: !isPatient(metadata), answer, fail: (error) => then(worded(door, error)) };
+  const policy = policyOf(metadata);
+  return { deadline, isGone, policy: policy === "patient" ? undefined : policy, answer, fail: (error) => then(worded(door, error)) };
 }
 
 /** Empty also while the caller's proof cannot be checked yet. */
@@ -299,9 +300,9 @@ function userOf(found: Who | Promise<Who> | undefined): string {
 }
 
 /** etcd's clients compare texts, and Synod's own show them. */
-function worded({ path }: GatedMethod, error: StoreError): Failure {
+function worded({ isOwn }: GatedMethod, error: StoreError): Failure {
   const failure = ofStoreError(error);
-  return OWN_SERVICES.test(path) ? { ...failure, text: error.message } : failure;
+  return isOwn ? { ...failure, text: error.message } : failure;
 }
 
 async function later(found: Promise<Verdict>, door: GatedMethod, caller: Caller, metadata: Metadata): Promise<Who> {

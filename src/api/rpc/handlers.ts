@@ -1,39 +1,37 @@
-/** How calls of etcd's services begin and end, whatever they ask for. */
+/** How calls begin and end, whatever they ask for. */
 
 import { MalformedBytes } from "../../base/bytes.js";
-import type { ServerStream } from "../../grpc/terms/service.js";
+import type { Responder, ServerStream } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { ServerConfig } from "../../server/config.js";
-import type { ReadWaiter } from "../../server/requests/reads.js";
-import type { StoreError } from "../../server/requests/store-error.js";
-import type { Patience } from "../../server/requests/wait-policy.js";
 import type { Server } from "../../server/server.js";
-import { type CallOf, deadlines, REQUEST_MS_MAX } from "./calls.js";
+import { type Call, deadlineOf, OWN_WORDING, REQUEST_MS_MAX } from "./calls.js";
 import { checkLapse, isProved } from "./lapse.js";
-import { patienceOf } from "./patience.js";
 import { ETCD_WORDING, Refusal } from "./terms/etcd-errors.js";
-import type { Failure, Wording } from "./terms/failure.js";
-import type { CallBy, RawHandler, RawStreamHandler, Who } from "./who.js";
+import type { Failure } from "./terms/failure.js";
+import type { RawHandler, RawStreamHandler, Who } from "./who.js";
 
 export type CallOptions = {
   readonly server: Pick<Server, "nowMicros">;
   readonly config: Pick<ServerConfig, "maxRequestBytes" | "requestTimeoutMs">;
 };
 
-/** Serves one request, or throws a Refusal, which becomes the answer. */
-export type Serve = (message: Uint8Array, call: CallBy) => void;
-
 /**
- * Makes handlers of unary calls. Without a coordinator a call waits about requestTimeoutMs (patience.ts), since clients then try again.
- * Under a coordinator it waits as long as its client does: slow disks are no reason to give up.
+ * Makes the function that hands a unary call to its handler. A call of Synod's own API waits until its deadline, or for the request timeout.
+ * One of etcd's waits by its policy, and under a coordinator as long as its client does: slow disks are no reason to give up.
  */
-export function unaryHandlers(options: CallOptions): (serve: Serve) => RawHandler {
-  const deadlineOf = deadlines(options.server, REQUEST_MS_MAX);
-  return (serve) => (message, responder, stream, who) => {
-    const patience = patienceOf(options, responder.metadata(stream), responder.deadlineMs(stream));
-    const call = { responder, stream, who, deadline: deadlineOf(responder, stream), needsCoordinator: true, patience };
+export function unaryStarter(
+  { handler, isOwn }: { readonly handler: RawHandler; readonly isOwn: boolean },
+  server: CallOptions["server"],
+  requestTimeoutMs: number,
+) {
+  const [defaultMs, wording] = isOwn ? [requestTimeoutMs, OWN_WORDING] : [REQUEST_MS_MAX, ETCD_WORDING];
+  return (message: Uint8Array, responder: Responder, stream: number, who: Who): void => {
+    const givenMs = responder.deadlineMs(stream);
+    const policy = isOwn ? undefined : who.policy === "patient" && givenMs !== undefined ? "awaits-outcome" : who.policy;
+    const call: Call = { responder, stream, who, wording, policy, deadline: deadlineOf(server, givenMs, defaultMs) };
     try {
-      serve(message, call);
+      handler(message, call);
     } catch (error) {
       fail(call, failureOf(error));
     }
@@ -52,7 +50,7 @@ export function serverStream(serve: (message: Uint8Array, stream: ServerStream, 
       if (!isServed) {
         isServed = true;
         const lapse = wasProved ? checkLapse(who, "start") : undefined;
-        lapse === undefined ? answering(stream, () => serve(message, stream, who)) : stream.end(lapse.status, lapse.text, lapse.trailers);
+        lapse === undefined ? answering(stream, () => serve(message, stream, who)) : failStream(stream, lapse);
       }
     });
   };
@@ -63,8 +61,7 @@ export function answering(stream: ServerStream, serve: () => void): void {
   try {
     serve();
   } catch (error) {
-    const { status, text, trailers } = failureOf(error);
-    stream.end(status, text, trailers);
+    failStream(stream, failureOf(error));
   }
 }
 
@@ -79,34 +76,10 @@ export function failureOf(error: unknown): Failure {
   throw error;
 }
 
-export function fail({ responder, stream }: Pick<CallOf, "responder" | "stream">, { status, text, trailers }: Failure): void {
+export function fail({ responder, stream }: Pick<Call, "responder" | "stream">, { status, text, trailers }: Failure): void {
   responder.fail(stream, status, text, trailers);
 }
 
-/** A unary call that waits to read. */
-export class ReadCall implements ReadWaiter {
-  readonly deadline: number;
-  readonly needsCoordinator: boolean;
-  readonly patience: Patience | undefined;
-  readonly answer: () => number;
-  private readonly call: CallOf;
-  private readonly wording: Wording;
-
-  /** `answer`: see ReadWaiter; it must end the call. */
-  constructor(call: CallOf, answer: () => number, wording: Wording = ETCD_WORDING) {
-    this.deadline = call.deadline;
-    this.needsCoordinator = call.needsCoordinator === true;
-    this.wording = wording;
-    this.patience = call.patience;
-    this.call = call;
-    this.answer = answer;
-  }
-
-  isGone(): boolean {
-    return !this.call.responder.isOpen(this.call.stream);
-  }
-
-  fail(error: StoreError): void {
-    fail(this.call, this.wording.ofFailure(error));
-  }
+export function failStream(stream: ServerStream, { status, text, trailers }: Failure): void {
+  stream.end(status, text, trailers);
 }

@@ -1,10 +1,10 @@
 import type { DescMessage, DescMethod, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { pathOf } from "../../grpc/terms/path.js";
-import type { Responder } from "../../grpc/terms/service.js";
 import type { GrpcStatus } from "../../grpc/terms/status.js";
 import type { Stage } from "../../server/knowledge.js";
 import type { Rule } from "./access.js";
 import type { About } from "./audit/writes.js";
+import type { Call } from "./calls.js";
 import { fail, failureOf } from "./handlers.js";
 import { decode, encode } from "./messages.js";
 import type { RawHandler, RawStreamHandler, Who } from "./who.js";
@@ -35,12 +35,11 @@ export type Rpc = Omit<RpcOptions, "http"> & {
   readonly method: DescMethod;
   /** In gRPC. */
   readonly path: string;
+  /** Whether it belongs to Synod's own API. */
+  readonly isOwn: boolean;
   /** In the JSON gateway. */
   readonly routes: readonly string[];
 } & ({ readonly kind: "unary"; readonly handler: RawHandler } | { readonly kind: "streaming"; readonly handler: RawStreamHandler });
-
-/** A unary call that has not ended yet. */
-export type Call = { readonly responder: Responder; readonly stream: number; readonly who: Who };
 
 /** A unary call whose handler reads and writes the bytes itself: for hot paths, and for answers in parts. */
 export function raw(method: DescMethod & { readonly methodKind: "unary" }, options: RpcOptions, handler: RawHandler): Rpc {
@@ -61,8 +60,8 @@ export function cold<In extends DescMessage, Out extends DescMessage>(
   serve: (request: MessageShape<In>, call: Call) => NoInfer<MessageInitShape<Out> | Promise<MessageInitShape<Out>>>,
 ): Rpc {
   const named = audit && { about: (message: Uint8Array) => ({ target: audit(decode(method.input, message)) }) };
-  return raw(method, { ...options, ...named }, (message, responder, stream, who) => {
-    const answer = new ColdAnswer(method.output, { responder, stream, who });
+  return raw(method, { ...options, ...named }, (message, call) => {
+    const answer = new ColdAnswer(method.output, call);
     try {
       const request = decode(method.input, new Uint8Array(message));
       answer.target = audit?.(request);
@@ -109,7 +108,13 @@ export const OWN_SERVICES = /^\/(synod|keyvaluestore)\./;
 
 function entryOf(method: DescMethod, { http = [], ...options }: RpcOptions) {
   const path = pathOf(method);
-  return { ...options, method, path, routes: path.startsWith("/synod.") ? [path.replace(".", "/")] : [http].flat() };
+  return {
+    ...options,
+    method,
+    path,
+    isOwn: OWN_SERVICES.test(path),
+    routes: path.startsWith("/synod.") ? [path.replace(".", "/")] : [http].flat(),
+  };
 }
 
 /** The calls of the JSON gateway, by path. */

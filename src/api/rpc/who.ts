@@ -6,7 +6,7 @@
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { Responder, ServerStream } from "../../grpc/terms/service.js";
+import type { ServerStream } from "../../grpc/terms/service.js";
 import type { GrpcStatus } from "../../grpc/terms/status.js";
 import type { Auth } from "../../kv/auth/auth-table.js";
 import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../kv/auth/model.js";
@@ -15,13 +15,15 @@ import { checkRange, checkUser } from "../../kv/auth/rights.js";
 import { type KvError, kvError } from "../../kv/error.js";
 import type { RangeEnd } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
+import type { WaitPolicy } from "../../server/requests/wait-policy.js";
 import type { WriteNumber, WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
 import { type Rule, rightOf } from "./access.js";
 import type { Audit } from "./audit/audit.js";
 import { type About, audited } from "./audit/writes.js";
 import type { Logins } from "./auth/logins.js";
-import type { CallOf } from "./calls.js";
+import type { Call } from "./calls.js";
+import { policyOf } from "./client-policy.js";
 import { ofKvError } from "./terms/etcd-errors.js";
 import type { Failure } from "./terms/failure.js";
 import { ANONYMOUS, hasExpired, type Identity } from "./terms/identity.js";
@@ -34,8 +36,8 @@ const NO_USER = kvError("permission-denied");
 
 /** What all calls of a port share. */
 export type AuthContext = {
-  readonly server: Pick<Server, "read" | "clock" | "nowMicros" | "coordinator" | "withoutCoordinatorMs"> & {
-    readonly knowledge: Pick<Server["knowledge"], "has" | "await" | "isCutOff">;
+  readonly server: Pick<Server, "read" | "clock" | "nowMicros" | "coordinator"> & {
+    readonly knowledge: Pick<Server["knowledge"], "has" | "await" | "isCutOff" | "outage">;
     readonly store: Pick<Server["store"], "auth">;
     readonly rights: Pick<Server["rights"], "onRightsChanged">;
   };
@@ -56,13 +58,13 @@ export type MethodContext = {
 export type Right = (auth: Auth, id: UserId) => KvError | undefined;
 export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
 
-/** The handlers behind the gate. */
-export type RawHandler = (message: Uint8Array, responder: Responder, stream: number, who: Who) => void;
+/** The handlers behind the gate. A unary one may throw a Refusal, which becomes the answer. */
+export type RawHandler = (message: Uint8Array, call: Call) => void;
 export type RawStreamHandler = (stream: ServerStream, who: Who) => void;
-export type CallBy = CallOf & { readonly who: Who };
 
 export class Who {
   readonly caller: Caller;
+  readonly policy: WaitPolicy;
   private readonly context: MethodContext;
   private readonly metadata: Metadata;
   private verdict: Identity | Failure;
@@ -73,6 +75,7 @@ export class Who {
     const { auth } = context.guard.server.store;
     this.context = context;
     this.caller = caller;
+    this.policy = policyOf(metadata);
     this.metadata = metadata;
     this.verdict = verdict;
     this.foundAt = auth.isEnabled ? auth.revision : 0;

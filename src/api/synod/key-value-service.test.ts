@@ -20,8 +20,8 @@ import type { ReadWaiter } from "../../server/requests/reads.js";
 import { StoreError } from "../../server/requests/store-error.js";
 import type { WriteWaiter } from "../../server/requests/write.js";
 import { REQUEST_MS_MAX } from "../rpc/calls.js";
+import { unaryStarter } from "../rpc/handlers.js";
 import { SessionTokens } from "../rpc/session-token.js";
-import type { RawHandler } from "../rpc/who.js";
 import { anybody } from "../testing/handlers.js";
 import { type KeyValueBackend, type KeyValueLimits, keyValueHandlers } from "./key-value-service.js";
 
@@ -29,7 +29,7 @@ const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 const request = (key: string, value = "", more: MessageInitShape<typeof PutRequestSchema> = {}): Uint8Array =>
   toBinary(PutRequestSchema, create(PutRequestSchema, { key, value, ...more }));
-const limits: KeyValueLimits = { maxKeyBytes: 16, maxRequestBytes: 64, requestTimeoutMs: 5000 };
+const limits: KeyValueLimits = { maxKeyBytes: 16, maxRequestBytes: 64 };
 const done: Reply = { kind: "put", revision: revision(2) };
 /** The secret of session 1 of the played server's store; session 2 is a server's own. */
 const SECRET = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
@@ -74,7 +74,6 @@ function call(kind: "get" | "put" | "del" | "compareAndSet", message: Uint8Array
   const backend: KeyValueBackend = {
     store,
     clock: new NodeClock(),
-    nowMicros: () => 1_000_000,
     identity: { clusterId: clusterId(0x0102030405060708n), lineage: { number: 0, random: 0n }, replica: replicaId(1), round: 1 },
     submit: (command, waiter, number) => {
       const under = number === undefined ? "" : ` as ${number.session}.${number.seq}/${number.firstUnacked}`;
@@ -100,8 +99,8 @@ function call(kind: "get" | "put" | "del" | "compareAndSet", message: Uint8Array
     closed: false,
     caller: callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 }),
   };
-  const handlers: Record<string, RawHandler> = keyValueHandlers(backend, bounds);
-  handlers[kind]?.(message, responder, 3, anybody(responder.caller));
+  const start = unaryStarter({ handler: keyValueHandlers(backend, bounds)[kind], isOwn: true }, { nowMicros: () => 1_000_000 }, 5000);
+  start(message, responder, 3, anybody(responder.caller));
   equal(answers.length, 1);
   return { answer: answers[0]?.slice(2) ?? "", seen, outcome: outcomes[0] ?? "", reply: replies[0] ?? new Uint8Array(0) };
 }

@@ -10,26 +10,23 @@ import { newFound } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import type { Server } from "../../server/server.js";
-import { deadlines, OWN_WORDING, refuseWrite, WriteCall } from "../rpc/calls.js";
-import { ReadCall } from "../rpc/handlers.js";
+import { type Call, ReadCall, refuseWrite, WriteCall } from "../rpc/calls.js";
 import { valuesIn } from "../rpc/long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../rpc/long/long-answer.js";
 import { items, message } from "../rpc/long/parts.js";
 import { readWriteNumber, SessionTokens } from "../rpc/session-token.js";
 import { type ApiError, tooLargeRequest } from "../rpc/terms/synod-errors.js";
-import type { CallBy, RawHandler } from "../rpc/who.js";
+import type { RawHandler } from "../rpc/who.js";
 import { compareAndSetTxn, encodeCompareAndSet } from "./compare-and-set.js";
 import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.js";
 
 export type KeyValueLimits = {
   readonly maxKeyBytes: number;
   readonly maxRequestBytes: number;
-  /** For calls without a deadline of their own. Milliseconds. */
-  readonly requestTimeoutMs: number;
 };
 
 /** The part of a server that the handlers use. */
-export type KeyValueBackend = Pick<Server, "submit" | "read" | "store" | "nowMicros" | "identity" | "clock">;
+export type KeyValueBackend = Pick<Server, "submit" | "read" | "store" | "identity" | "clock">;
 
 /** The text for an absent key; clients built elsewhere compare it. */
 export const KEY_NOT_FOUND = "Key not found.";
@@ -43,36 +40,34 @@ export type KeyValueHandlers = {
 };
 
 export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits): KeyValueHandlers {
-  const deadlineOf = deadlines(server, limits.requestTimeoutMs);
   const tokens = new SessionTokens(server);
   /** Submits the command of a valid write, and refuses any other. */
   const write =
     (hasValue: boolean, commandOf: (request: KeyValue) => Command | ApiError, encode: (reply: Reply) => Uint8Array): RawHandler =>
-    (message, responder, stream, who) => {
+    (message, call) => {
       const request = parse(message, { limits, hasValue });
       if ("status" in request) {
-        return refuseWrite(request, responder, stream);
+        return refuseWrite(request, call);
       }
       const number = request.session.length === 0 && request.seq === 0 ? undefined : readWriteNumber(request, tokens);
       if (number !== undefined && "status" in number) {
-        return refuseWrite(number, responder, stream);
+        return refuseWrite(number, call);
       }
       const command = commandOf(request);
       if ("status" in command) {
-        return refuseWrite(command, responder, stream);
+        return refuseWrite(command, call);
       }
-      who.submit(server, command, new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, encode), number);
+      call.who.submit(server, command, new WriteCall(call, encode), number);
     };
   return {
-    get: (message, responder, stream, who) => {
+    get: (message, call) => {
       const request = parse(message, { limits, hasValue: false });
       if ("status" in request) {
-        responder.fail(stream, request.status, request.text);
+        call.responder.fail(call.stream, request.status, request.text);
         return;
       }
       const key = request.key.slice();
-      const call = { responder, stream, who, deadline: deadlineOf(responder, stream) };
-      server.read(new ReadCall(call, () => answerGet(server, key, call), OWN_WORDING));
+      server.read(new ReadCall(call, () => answerGet(server, key, call)));
     },
     put: write(true, ({ key, value }) => ({ kind: "put", key, value }), encodeNothing),
     del: write(false, ({ key }) => ({ kind: "deleteRange", key }), encodeNothing),
@@ -96,7 +91,7 @@ const found = newFound();
 const VALUE = valuesIn(1);
 
 /** Returns the bytes that were queued. */
-function answerGet(server: KeyValueBackend, key: Uint8Array, { responder, stream, who }: CallBy): number {
+function answerGet(server: KeyValueBackend, key: Uint8Array, { responder, stream, who }: Call): number {
   const refused = who.checkRead({ key });
   if (refused !== undefined || !server.store.find(key, found)) {
     responder.fail(stream, refused?.status ?? GRPC_STATUS.NOT_FOUND, refused?.text ?? KEY_NOT_FOUND);

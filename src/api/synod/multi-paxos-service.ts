@@ -13,7 +13,7 @@ export function multiPaxosService(options: ElectOptions): readonly Rpc[] {
   const { server } = options;
   const { method } = MultiPaxos;
   return [
-    raw(method.ping, { access: "everybody", needs: "nothing" }, (_message, responder, stream) => responder.reply(stream, EMPTY_BYTES)),
+    raw(method.ping, { access: "everybody", needs: "nothing" }, (_message, { responder, stream }) => responder.reply(stream, EMPTY_BYTES)),
     cold(method.getCoordinator, { access: "everybody", needs: "nothing" }, () => {
       const { coordinator } = server;
       if (coordinator === null) {

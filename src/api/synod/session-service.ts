@@ -9,43 +9,34 @@ import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../kv/limits.j
 import type { Reply } from "../../kv/operations/reply.js";
 import type { Random } from "../../ports/random.js";
 import type { Server } from "../../server/server.js";
-import { type CallOf, deadlines, refuseWrite, WriteCall } from "../rpc/calls.js";
+import { type Call, refuseWrite, WriteCall } from "../rpc/calls.js";
 import { decodeOr, encode } from "../rpc/messages.js";
 import { type Rpc, raw } from "../rpc/rpc.js";
 import { problemOf, SESSION_TOKEN_BYTES, SessionTokens } from "../rpc/session-token.js";
 import type { RawHandler } from "../rpc/who.js";
 
 /** The part of a server that the handlers use. */
-export type SessionBackend = Pick<Server, "submit" | "read" | "store" | "nowMicros" | "identity">;
+export type SessionBackend = Pick<Server, "submit" | "read" | "store" | "identity">;
 
-export type SessionOptions = {
-  /** For calls without a deadline of their own. Milliseconds. */
-  readonly requestTimeoutMs: number;
-  /** Unpredictable: sessions are as safe as this. */
-  readonly random: Random;
-};
-
-export function sessionService(server: SessionBackend, { requestTimeoutMs, random }: SessionOptions): readonly Rpc[] {
-  const deadlineOf = deadlines(server, requestTimeoutMs);
+/** `random` must be unpredictable: sessions are as safe as it is. */
+export function sessionService(server: SessionBackend, random: Random): readonly Rpc[] {
   const tokens = new SessionTokens(server);
-  const register: RawHandler = (_message, responder, stream, who) => {
+  const register: RawHandler = (_message, call) => {
     const secret = random.bytes(SESSION_SECRET_BYTES);
     const encodeReply = (reply: Reply): Uint8Array => {
       const session = reply.kind === "registered" ? tokens.encode(reply.session, secret) : EMPTY_BYTES;
       return encode(RegisterSessionResponseSchema, { session, outstandingMax: SESSION_OUTSTANDING_MAX });
     };
-    const call = new RegisterCall(server, { responder, stream, deadline: deadlineOf(responder, stream) }, encodeReply);
-    who.submit(server, { kind: "registerSession", nonce: 0n, secret }, call);
+    call.who.submit(server, { kind: "registerSession", nonce: 0n, secret }, new RegisterCall(server, call, encodeReply));
   };
-  const close: RawHandler = (message, responder, stream, who) => {
+  const close: RawHandler = (message, call) => {
     const session = tokens.decode(decodeOr(CloseSessionRequestSchema, message, null)?.session ?? EMPTY_BYTES);
     if (session === "foreign") {
-      responder.reply(stream, EMPTY_BYTES); // the session is already gone
+      call.responder.reply(call.stream, EMPTY_BYTES); // the session is already gone
     } else if (typeof session === "string") {
-      refuseWrite(problemOf(session), responder, stream);
+      refuseWrite(problemOf(session), call);
     } else {
-      const call = new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, () => EMPTY_BYTES);
-      who.submit(server, { kind: "closeSession", session }, call);
+      call.who.submit(server, { kind: "closeSession", session }, new WriteCall(call, () => EMPTY_BYTES));
     }
   };
   const { registerSession, closeSession } = KeyValueStore.method;
@@ -62,7 +53,7 @@ export function sessionService(server: SessionBackend, { requestTimeoutMs, rando
 class RegisterCall extends WriteCall {
   private readonly server: SessionBackend;
 
-  constructor(server: SessionBackend, call: CallOf, encode: (reply: Reply) => Uint8Array) {
+  constructor(server: SessionBackend, call: Call, encode: (reply: Reply) => Uint8Array) {
     super(call, encode);
     this.server = server;
   }

@@ -17,7 +17,7 @@ const FROM_ELSEWHERE = "Only programs on the machine of the cluster may break it
 /** `call` is null where `synod up` did not start this server. */
 export function trialService(call: TrialCall | null): readonly Rpc[] {
   return Object.values(Trial.method).map((method) =>
-    raw(method, { access: "owner", needs: "nothing" }, (message, responder, stream) => {
+    raw(method, { access: "owner", needs: "nothing" }, (message, { responder, stream }) => {
       if (call === null) {
         responder.fail(stream, GRPC_STATUS.UNIMPLEMENTED, `no method ${pathOf(method)}`);
       } else if (!responder.caller.isLoopback) {

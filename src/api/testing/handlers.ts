@@ -2,8 +2,10 @@
 
 import { NodeClock } from "../../adapters/node-clock.js";
 import type { Caller } from "../../grpc/terms/caller.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { Handlers, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
 import { AuthTable } from "../../kv/auth/auth-table.js";
+import { unaryStarter } from "../rpc/handlers.js";
 import type { Rpc } from "../rpc/rpc.js";
 import { ANONYMOUS } from "../rpc/terms/identity.js";
 import { type AuthContext, Who } from "../rpc/who.js";
@@ -17,24 +19,24 @@ const guard: AuthContext = {
     clock: new NodeClock(),
     nowMicros: () => 0,
     coordinator: null,
-    withoutCoordinatorMs: 0,
-    knowledge: { has: () => true, await: nothing, isCutOff: false },
+    knowledge: { has: () => true, await: nothing, isCutOff: false, outage: undefined },
   },
   logins: { identify: () => ANONYMOUS, lapseOf: () => undefined, hold: () => nothing },
   audit: { isOn: false, wantsWrites: false, record: nothing },
 };
 
-export function anybody(caller: Caller): Who {
-  return new Who({ guard, path: "", access: "everybody" }, caller, [], ANONYMOUS);
+export function anybody(caller: Caller, metadata: Metadata = []): Who {
+  return new Who({ guard, path: "", access: "everybody" }, caller, metadata, ANONYMOUS);
 }
 
 export function handlersOf(rpcs: readonly Rpc[]): Handlers {
   const handlers = { unary: new Map<string, UnaryHandler>(), streaming: new Map<string, StreamHandler>() };
   for (const rpc of rpcs) {
     if (rpc.kind === "unary") {
-      handlers.unary.set(rpc.path, (message, responder, stream) => rpc.handler(message, responder, stream, anybody(responder.caller)));
+      const start = unaryStarter(rpc, guard.server, 5000);
+      handlers.unary.set(rpc.path, (message, responder, stream) => start(message, responder, stream, anybody(responder.caller)));
     } else {
-      handlers.streaming.set(rpc.path, (stream) => rpc.handler(stream, anybody(stream.caller)));
+      handlers.streaming.set(rpc.path, (stream) => rpc.handler(stream, anybody(stream.caller, stream.metadata)));
     }
   }
   return handlers;

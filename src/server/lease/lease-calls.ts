@@ -9,16 +9,14 @@ import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import { StoreError } from "../requests/store-error.js";
+import type { Situation } from "../requests/wait-policy.js";
+import { type Waiter, Waiters } from "../requests/waiters.js";
 import { type LeaseAnswer, type LeaseQuestion, QUESTIONS_MAX } from "./lease-messages.js";
 import { ASK_AGAIN_MS } from "./lease-office.js";
 
-/** One client's call. Exactly one of the two methods is called, once. */
-export interface LeaseWaiter {
-  /** On the server's own clock: at or after this the call fails. */
-  readonly deadline: Micros;
+export interface LeaseWaiter extends Waiter {
   /** Null: there is no such lease. After a renewal, the full time to live, which the holder counts from when it sent the request. */
   done(seconds: number | null): void;
-  fail(error: StoreError): void;
 }
 
 /** The most calls that wait at a time; further ones are refused. */
@@ -41,6 +39,7 @@ export type LeaseCallsOptions = {
 export class LeaseCalls {
   private readonly options: LeaseCallsOptions;
   private readonly calls = new Map<number, Call>();
+  private readonly waiting = new Waiters(LEASE_CALLS_MAX);
   private unsent: Call[] = [];
   /** Undefined while none is known. */
   private coordinator: Address | null | undefined;
@@ -53,15 +52,16 @@ export class LeaseCalls {
   }
 
   get count(): number {
-    return this.calls.size;
+    return this.waiting.count;
   }
 
   add(lease: LeaseId, renews: boolean, waiter: LeaseWaiter): void {
-    if (this.calls.size >= LEASE_CALLS_MAX) {
+    if (this.waiting.isFull) {
       waiter.fail(new StoreError("overloaded", "not-applied", `${LEASE_CALLS_MAX} calls about leases wait already, which is the limit`));
       return;
     }
     const call: Call = { number: this.nextNumber++, lease, renews, waiter, sentAt: null };
+    this.waiting.add(waiter);
     this.calls.set(call.number, call);
     this.unsent.push(call);
     this.options.driver.wantTurn();
@@ -85,6 +85,7 @@ export class LeaseCalls {
       const call = this.calls.get(number);
       if (call !== undefined) {
         this.calls.delete(number);
+        this.waiting.count--;
         call.waiter.done(seconds);
       }
     }
@@ -106,27 +107,28 @@ export class LeaseCalls {
     }
   }
 
-  /** Fails calls that are past their deadline; `reason` says what is missing. */
-  tick(now: Micros, reason: () => string): void {
+  /** Fails calls that wait in vain; `reason` says what is missing. */
+  tick(situation: Situation, reason: () => string): void {
+    const { now } = situation;
     if (now < this.nextCheck || this.calls.size === 0) {
       return;
     }
     this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
-    const late = [...this.calls.values()].filter(({ waiter }) => waiter.deadline <= now);
-    if (late.length > 0) {
-      this.fail(late, new StoreError("unavailable", "not-applied", reason()));
+    if (this.waiting.beginScan(situation)) {
+      for (const { number, waiter } of this.calls.values()) {
+        if (!this.waiting.keeps(waiter, situation, reason)) {
+          this.calls.delete(number);
+        }
+      }
+      this.unsent = this.unsent.filter(({ number }) => this.calls.has(number));
     }
     this.askAgain((sentAt) => now - sentAt >= ASK_AGAIN_MS * MICROS_A_MILLI);
   }
 
   failAll(error: StoreError): void {
-    this.fail([...this.calls.values()], error);
-  }
-
-  private fail(calls: readonly Call[], error: StoreError): void {
-    for (const { number } of calls) {
-      this.calls.delete(number);
-    }
+    const calls = [...this.calls.values()];
+    this.calls.clear();
+    this.waiting.count = 0;
     for (const { waiter } of calls) {
       waiter.fail(error);
     }

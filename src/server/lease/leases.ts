@@ -4,13 +4,14 @@
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import type { LeaseId } from "../../kv/model.js";
-import type { Address, Micros } from "../../paxos/terms/ids.js";
+import type { Address } from "../../paxos/terms/ids.js";
 import type { LeaseAnswer as AnswerMessage, LeaseAsk } from "../../paxos/terms/message.js";
 import { drawSeed } from "../draws.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Notices } from "../monitors/notices.js";
 import type { StoreError } from "../requests/store-error.js";
+import type { Situation } from "../requests/wait-policy.js";
 import type { ExpiryListener, Witnesses } from "../requests/witnesses.js";
 import { LeaseCalls, type LeaseWaiter } from "./lease-calls.js";
 import { readAnswers, readQuestions, writeAnswers, writeQuestions } from "./lease-messages.js";
@@ -121,9 +122,9 @@ export class Leases {
     return this.calls.count;
   }
 
-  tick(now: Micros, reason: () => string): void {
-    this.office.tick(now);
-    this.calls.tick(now, reason);
+  tick(situation: Situation, reason: () => string): void {
+    this.office.tick(situation.now);
+    this.calls.tick(situation, reason);
   }
 
   failAll(error: StoreError): void {

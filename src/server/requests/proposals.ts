@@ -187,7 +187,7 @@ export class Proposals {
       this.options.meter.mark(this.writes.waiting);
       return 0;
     };
-    this.options.read({ deadline: Number.POSITIVE_INFINITY, needsCoordinator: true, answer, fail: () => {} });
+    this.options.read({ deadline: Number.POSITIVE_INFINITY, policy: "fail-fast", answer, fail: () => {} });
   }
 
   /** Sends Forwards again that were not answered in time, drops those that nobody asks for any more, and ends a pause that is over. Called several times a second. */

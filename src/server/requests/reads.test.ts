@@ -134,3 +134,12 @@ test("where many wait, reads that nobody waits for lose their places long before
   reads.expire(2 + SCAN_INTERVAL_MS * 1000, late);
   equal(reads.count, 0);
 });
+
+test("a read that begins while another one fails is answered", () => {
+  const { seen, reads, read } = harness();
+  reads.read({ deadline: 10, answer: () => {}, fail: () => read("again") });
+  reads.expire(10, late);
+  reads.flush();
+  reads.onReady([1], slot(0));
+  deepEqual([seen.at(-1), reads.count], ["answer again", 0]);
+});

@@ -62,7 +62,7 @@ export class SecondLooks {
       waiter.fail(error);
     };
     this.bytes += encoded.length;
-    const { deadline, needsCoordinator = false, patience } = waiter;
-    this.server.read({ deadline, needsCoordinator, patience, isGone: () => waiter.isGone?.() === true, answer, fail });
+    const { deadline, policy } = waiter;
+    this.server.read({ deadline, policy, isGone: () => waiter.isGone?.() === true, answer, fail });
   }
 }

@@ -6,17 +6,16 @@ import { present } from "../../base/assert.js";
 import { utf8Encode } from "../../base/utf8.js";
 import type { Server } from "../server.js";
 import type { StoreError } from "./store-error.js";
-import { REQUIRES_LEADER } from "./wait-policy.js";
 import type { WriteWaiter } from "./write.js";
 
 const SETTINGS = { requestTimeoutMs: 1000, removeAfterMs: 0 };
 
 /** A write and a read with a deadline of a minute. Returns their outcomes, as they come. */
-function ask(server: Server, more: Pick<WriteWaiter, "patience" | "isGone"> = {}): string[] {
+function ask(server: Server, more: Pick<WriteWaiter, "policy" | "isGone"> = {}): string[] {
   const told: string[] = [];
   const waiter = (what: string) => ({
     deadline: server.nowMicros() + 60_000_000,
-    needsCoordinator: true,
+    policy: "fail-fast" as const,
     ...more,
     done: () => void told.push(`${what} ok`),
     answer: () => told.push(`${what} ok`),
@@ -53,7 +52,7 @@ test("each patient request waits for a time of its own, a sent write for its out
   const left = (at + 1) % 3;
   const server = cluster.server(left);
   const patiently = (awaitsOutcome: boolean, isGone = () => false) =>
-    ask(server, { patience: { until: server.nowMicros() + 1_000_000, awaitsOutcome }, isGone });
+    ask(server, { policy: awaitsOutcome ? "awaits-outcome" : "patient", isGone });
   await cluster.outcomeOf(cluster.put(left, "k", "v"));
   cluster.kill(at);
   cluster.kill((at + 2) % 3);
@@ -79,9 +78,9 @@ test("requests that require a leader give up after a second without one, except 
   await cluster.outcomeOf(cluster.put((at + 1) % 3, "k", "v"));
   cluster.kill(at);
   cluster.kill((at + 2) % 3);
-  const sent = ask(server, { patience: REQUIRES_LEADER });
+  const sent = ask(server, { policy: "needs-leader" });
   await cluster.until(() => server.withoutCoordinatorMs > 0);
-  const [unsent, others] = [ask(server, { patience: REQUIRES_LEADER }), ask(server)];
+  const [unsent, others] = [ask(server, { policy: "needs-leader" }), ask(server)];
   await cluster.run(800);
   deepEqual([sent, unsent], [[], []]);
   await cluster.run(400);

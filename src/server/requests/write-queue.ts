@@ -23,8 +23,8 @@ import { HeldWrites } from "./held-writes.js";
 import { OwnSession } from "./own-session.js";
 import { isReplyTo, isSameSort } from "./reply-fit.js";
 import { numberTaken, StoreError, type StoreErrorCode } from "./store-error.js";
-import { failureCodeOf, givesUp, type Outage } from "./wait-policy.js";
-import { AbandonedRequestScan } from "./waiters.js";
+import type { Outage } from "./wait-policy.js";
+import { Waiters } from "./waiters.js";
 import { Witnesses } from "./witnesses.js";
 import { type ForwardedCall, isWaiting, type Load, type Sent, type Write, type WriteNumber, type WriteWaiter } from "./write.js";
 
@@ -69,12 +69,10 @@ export class WriteQueue implements ReplySink {
   private registration: Write;
   /** Unanswered writes under all other sessions. */
   private readonly others = new Map<SessionId, Map<number, Write>>();
-  private calls = 0;
+  private readonly calls = new Waiters(CALLS_MAX);
   /** Writes for this server's clients and for other servers have separate limits, so that neither can keep the other out. */
   private readonly ofClients: Load = { writes: 0, bytes: 0 };
   private readonly ofServers: Load = { writes: 0, bytes: 0 };
-  private readonly abandonedScan = new AbandonedRequestScan();
-  private earliest = Number.POSITIVE_INFINITY;
   /** The arrival time of the earliest request in the last `fill`; infinite if that took no client's write. */
   filledSince: Micros = Number.POSITIVE_INFINITY;
 
@@ -95,13 +93,13 @@ export class WriteQueue implements ReplySink {
 
   /** Calls of clients that wait for an answer. */
   get waiting(): number {
-    return this.calls;
+    return this.calls.count;
   }
 
   inUse(): Readonly<Record<string, number>> {
     const { held, ofClients, ofServers } = this;
     return {
-      ...{ writeCalls: this.calls, heldWrites: held.size },
+      ...{ writeCalls: this.calls.count, heldWrites: held.size },
       ...{ clientWrites: ofClients.writes, serverWrites: ofServers.writes },
       ...{ queuedWrites: this.queue.length + this.unnumbered.length, writingSessions: this.others.size },
     };
@@ -118,7 +116,7 @@ export class WriteQueue implements ReplySink {
     // A held write may outlast its neighbours in the arena, and would keep all their memory.
     const command = mustWait && encoded.length <= ARENA_BYTES / 4 ? new Uint8Array(encoded) : encoded;
     const known = number === undefined ? undefined : this.others.get(number.session)?.get(number.seq);
-    if (known !== undefined && this.calls >= CALLS_MAX) {
+    if (known !== undefined && this.calls.isFull) {
       waiter.fail(new StoreError("overloaded", "not-applied", `${CALLS_MAX} calls wait for writes already. Nothing was written.`));
       return;
     }
@@ -126,10 +124,7 @@ export class WriteQueue implements ReplySink {
       waiter.fail(numberTaken());
       return;
     }
-    this.calls++;
-    if (waiter.deadline < this.earliest) {
-      this.earliest = waiter.deadline;
-    }
+    this.calls.add(waiter);
     if (waiter.witness !== undefined) {
       this.witnesses.note(waiter, command);
     }
@@ -283,37 +278,25 @@ export class WriteQueue implements ReplySink {
     this.queue = abandoned.length > 0 ? this.queue.filter(isWaiting) : this.queue;
   }
 
-  /**
-   * Fails calls past their deadline, and those that give up in `outage` (wait-policy.ts). Drops abandoned ones: occasionally if their write
-   * was never sent, and at once if cut off. `reason` gives the error text. Free until any of that is due.
-   */
-  expire(now: Micros, reason: () => string, outage: Outage = "none"): void {
-    const isCutOff = outage === "cut-off";
-    const isScanDue = this.abandonedScan.due(now, this.waiting);
-    if (now < this.earliest && !isScanDue && !(outage !== "none" && this.calls > 0)) {
+  /** Fails the calls that wait in vain, with the text of `reason`. */
+  expire(now: Micros, reason: () => string, outage?: Outage): void {
+    const situation = { now, outage };
+    if (!this.calls.beginScan(situation)) {
       return;
     }
     const why = reason();
-    this.earliest = Number.POSITIVE_INFINITY;
-    const isOver = (waiter: WriteWaiter, { wasSent }: Write): boolean =>
-      waiter.deadline <= now || givesUp(waiter, outage, now, wasSent) || ((isCutOff || (isScanDue && !wasSent)) && isGone(waiter));
     for (const write of this.unanswered()) {
-      if (write.waiters.some((waiter) => isOver(waiter, write))) {
-        const over = write.waiters.filter((waiter) => isOver(waiter, write));
-        const mayRetry = over.every(({ patience, deadline }) => patience !== undefined && deadline > now);
-        const lacksLeader = over.every((waiter) => failureCodeOf(waiter, outage) === "no-leader");
-        this.fail(write, over, why, lacksLeader ? "no-leader" : mayRetry ? "cut-off" : "unavailable");
-      }
-      for (const { deadline } of write.waiters) {
-        this.earliest = Math.min(this.earliest, deadline);
-      }
+      const verdicts = write.waiters.map((waiter) => this.calls.judge(waiter, situation, write.wasSent ? "sent-write" : "unsent-write"));
+      const over = write.waiters.filter((_, at) => verdicts[at] !== "wait");
+      const code = verdicts.findLast((verdict) => verdict !== "wait"); // earlier calls were given up for the last
+      this.fail(write, over, why, code);
     }
     this.dropSettled();
   }
 
   /** No write can be stored: fails the calls whose write was never sent anywhere. */
   refuseUnsent(why: string): void {
-    if (this.calls === 0) {
+    if (this.calls.count === 0) {
       return;
     }
     for (const write of this.unanswered()) {
@@ -470,7 +453,7 @@ export class WriteQueue implements ReplySink {
     const [outcome, consequence] = goesOn
       ? (["unknown", "The write may still be applied."] as const)
       : (["not-applied", "Nothing was written."] as const);
-    this.calls -= over.length;
+    this.calls.count -= over.length;
     this.options.meter.fail(over.length);
     write.waiters = write.waiters.filter((waiter) => !over.includes(waiter));
     if (write.waiters.length === 0 && write.forwardedBy === null) {
@@ -491,7 +474,7 @@ export class WriteQueue implements ReplySink {
     }
     const { session, seq, load } = write;
     write.state = "settled";
-    this.calls -= write.waiters.length;
+    this.calls.count -= write.waiters.length;
     if (load !== null) {
       load.writes--;
       load.bytes -= write.command.length;

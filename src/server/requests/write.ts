@@ -4,20 +4,13 @@ import type { SessionId } from "../../kv/model.js";
 import type { Execution, Reply } from "../../kv/operations/reply.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { Arrival } from "../meters/request-meter.js";
-import type { StoreError } from "./store-error.js";
-import type { CutOffWaiter } from "./wait-policy.js";
+import type { Waiter } from "./waiters.js";
 
-/** One client's call. Exactly one of `done` and `fail` is called, once. */
-export interface WriteWaiter extends CutOffWaiter {
-  /** On the server's own clock: at or after this the request fails. */
-  readonly deadline: Micros;
+export interface WriteWaiter extends Waiter {
   /** The client's address and port. Writes without one take turns as one caller. */
   readonly connection?: string | undefined;
-  /** Whether the client has stopped waiting; omitted if that cannot be known. Called before a write is sent, and rarely after. */
-  isGone?(): boolean;
   /** `reply` may be a refusal by the state machine. If `isDoubtful`, a session error does not prove that the write was not applied. */
   done(reply: Reply, isDoubtful?: boolean): void;
-  fail(error: StoreError): void;
   /** Called at most once, if this server applies the write's number: before `done`, or after `fail` if the call's own command runs late. */
   readonly witness?: ((reply: Reply, execution: Execution | "repeat") => void) | undefined;
 }

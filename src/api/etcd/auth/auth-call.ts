@@ -11,9 +11,7 @@ import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
 import type { Sender } from "../../rpc/auth/passwords.js";
 import type { Users } from "../../rpc/auth/users.js";
-import { deadlines, REQUEST_MS_MAX } from "../../rpc/calls.js";
-import { patienceOf } from "../../rpc/patience.js";
-import type { Call } from "../../rpc/rpc.js";
+import type { Call } from "../../rpc/calls.js";
 import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
 
 export type AuthOptions = { readonly server: Server; readonly config: ServerConfig; readonly users: Users; readonly random: Random };
@@ -21,30 +19,29 @@ export type AuthOptions = { readonly server: Server; readonly config: ServerConf
 export class AuthCall {
   readonly options: AuthOptions;
   readonly sender: Sender;
-  private readonly patience: Omit<ReadWaiter, "answer" | "fail">;
+  private readonly wait: Omit<ReadWaiter, "answer" | "fail">;
   private readonly isLogin: boolean;
 
-  constructor(options: AuthOptions, { responder, stream }: Call, { isLogin = false } = {}) {
+  constructor(options: AuthOptions, { responder, stream, deadline, policy }: Call, { isLogin = false } = {}) {
     const isGone = (): boolean => !responder.isOpen(stream);
     this.options = options;
     this.isLogin = isLogin;
     const connection = responder.caller.address;
     this.sender = { origin: originOf({ remoteAddress: connection.replace(/:\d+$/, "") }), connection, isGone };
-    const patience = patienceOf(options, responder.metadata(stream), responder.deadlineMs(stream));
-    this.patience = { deadline: deadlines(options.server, REQUEST_MS_MAX)(responder, stream), needsCoordinator: true, patience, isGone };
+    this.wait = { deadline, policy, isGone };
   }
 
   /** Waits until this server has applied everything that was decided before. */
   catchUp(): Promise<void> {
     return new Promise((answer, reject) =>
-      this.options.server.read({ ...this.patience, answer, fail: (error) => reject(this.refusalOf(error)) }),
+      this.options.server.read({ ...this.wait, answer, fail: (error) => reject(this.refusalOf(error)) }),
     );
   }
 
   async submit(change: AuthChange, caller: UserId = NOBODY): Promise<Extract<Reply, { readonly kind: "auth" }>> {
     const reply = await new Promise<Reply>((done, reject) => {
       const fail = (error: StoreError): void => reject(this.refusalOf(error));
-      this.options.server.submit({ kind: "auth", change }, { ...this.patience, done, fail }, undefined, caller);
+      this.options.server.submit({ kind: "auth", change }, { ...this.wait, done, fail }, undefined, caller);
     });
     if (reply.kind === "error") {
       throw new Refusal(ofKvError(reply.error));

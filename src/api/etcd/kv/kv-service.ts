@@ -17,19 +17,17 @@ import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn
 import type { ServerConfig } from "../../../server/config.js";
 import { Arena } from "../../../server/requests/arena.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
-import { REQUIRES_LEADER } from "../../../server/requests/wait-policy.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
 import { type About, aboutOperation } from "../../rpc/audit/writes.js";
-import { deadlines, REQUEST_MS_MAX, WriteCall } from "../../rpc/calls.js";
-import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../../rpc/handlers.js";
+import { type Call, deadlineOf, REQUEST_MS_MAX, ReadCall, WriteCall } from "../../rpc/calls.js";
+import { type CallOptions, fail, failStream, serverStream } from "../../rpc/handlers.js";
 import { type LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
 import { decode, encode } from "../../rpc/messages.js";
-import { needsLeader } from "../../rpc/require-leader.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
-import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
-import type { CallBy, Who } from "../../rpc/who.js";
+import { ofKvError, ofStoreError, Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
+import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest, type Writable } from "./kv-requests.js";
 import { answerOf, encodeGet } from "./kv-responses.js";
@@ -56,29 +54,19 @@ function txnNeedsQuorum(message: Uint8Array): boolean {
 
 export function kvService(options: KvOptions): readonly Rpc[] {
   const { server } = options;
-  const handler = unaryHandlers(options);
-  const deadlineOf = deadlines(server, REQUEST_MS_MAX);
   const service = new KvService(server, options.config.maxTxnOps ?? TXN_OPERATIONS_MAX);
   const { range, rangeStream, put, deleteRange, txn, compact } = KV.method;
   return [
-    raw(
-      range,
-      { access: "reader", needs: "data", needsQuorum: rangeNeedsQuorum, http: "/v3/kv/range" },
-      handler(service.range.bind(service)),
-    ),
-    raw(put, { access: "writer", needs: "caught-up", http: "/v3/kv/put" }, handler(service.put.bind(service))),
-    raw(deleteRange, { access: "writer", needs: "caught-up", http: "/v3/kv/deleterange" }, handler(service.deleteRange.bind(service))),
+    raw(range, { access: "reader", needs: "data", needsQuorum: rangeNeedsQuorum, http: "/v3/kv/range" }, service.range.bind(service)),
+    raw(put, { access: "writer", needs: "caught-up", http: "/v3/kv/put" }, service.put.bind(service)),
+    raw(deleteRange, { access: "writer", needs: "caught-up", http: "/v3/kv/deleterange" }, service.deleteRange.bind(service)),
     raw(
       txn,
       { access: "writer", needs: "data", needsQuorum: txnNeedsQuorum, http: "/v3/kv/txn", about: aboutTxn },
-      handler(service.txn.bind(service)),
+      service.txn.bind(service),
     ),
-    raw(compact, { access: "root", needs: "caught-up", http: "/v3/kv/compaction" }, handler(service.compact.bind(service))),
-    streaming(
-      rangeStream,
-      { access: "reader", needs: "data" },
-      serverStream((message, stream, who) => service.rangeStream(message, stream, who, deadlineOf(stream, 0))),
-    ),
+    raw(compact, { access: "root", needs: "caught-up", http: "/v3/kv/compaction" }, service.compact.bind(service)),
+    streaming(rangeStream, { access: "reader", needs: "data" }, serverStream(service.rangeStream.bind(service))),
   ];
 }
 
@@ -122,7 +110,7 @@ class KvService {
     this.tokens = new SessionTokens(server);
   }
 
-  range(message: Uint8Array, call: CallBy): void {
+  range(message: Uint8Array, call: Call): void {
     const range = copyKeys(checkRange(readRange(fields.begin(message))), this.arena.copy);
     const answer = (): number => {
       const { store } = this.server;
@@ -146,23 +134,21 @@ class KvService {
     this.read(new ReadCall(call, answer), range.isStale);
   }
 
-  rangeStream(message: Uint8Array, stream: ServerStream, who: Who, deadline: number): void {
+  rangeStream(message: Uint8Array, stream: ServerStream, who: Who): void {
     const range = copyKeys(checkRange(readRange(fields.begin(message))));
     checkStreamable(range);
     const waiter: ReadWaiter = {
-      deadline,
-      needsCoordinator: true,
-      patience: needsLeader(stream.metadata) ? REQUIRES_LEADER : undefined,
+      deadline: deadlineOf(this.server, stream.deadlineMs(), REQUEST_MS_MAX),
+      policy: who.policy,
       answer: () => {
         const refused = who.checkRead(range);
         if (refused !== undefined) {
-          stream.end(refused.status, refused.text, refused.trailers);
+          failStream(stream, refused);
           return 0;
         }
         const pinned = this.server.store.pinRange(range);
         if ("kind" in pinned) {
-          const { status, text, trailers } = ofKvError(pinned);
-          stream.end(status, text, trailers);
+          failStream(stream, ofKvError(pinned));
         } else {
           const parts = streamedRange(pinned, this.server);
           stream.sendLong(parts) ? stream.end() : parts.close();
@@ -170,28 +156,25 @@ class KvService {
         return 0;
       },
       isGone: () => stream.closed,
-      fail: (error) => {
-        const { status, text, trailers } = ofStoreError(error);
-        stream.end(status, text, trailers);
-      },
+      fail: (error) => failStream(stream, ofStoreError(error)),
     };
     this.read(waiter, range.isStale);
   }
 
-  put(message: Uint8Array, call: CallBy): void {
+  put(message: Uint8Array, call: Call): void {
     const put = readPut(fields.begin(message));
     check(checkPut(put));
     this.submit(put, call);
   }
 
-  deleteRange(message: Uint8Array, call: CallBy): void {
+  deleteRange(message: Uint8Array, call: Call): void {
     const request = readDeleteRange(fields.begin(message));
     check(checkDeleteRange(request));
     this.submit(request, call);
   }
 
   /** A transaction that only reads single keys runs as a read. One with ranges goes through the log, where long work runs in slices. */
-  txn(message: Uint8Array, call: CallBy): void {
+  txn(message: Uint8Array, call: Call): void {
     const { txn, flaws } = readTxnRequest(fields.begin(message), this.txnOperationsMax);
     check(checkTxn(txn, flaws, this.txnOperationsMax));
     if (!readsKeys(txn)) {
@@ -215,7 +198,7 @@ class KvService {
   }
 
   /** etcd keeps the events at `revision`, while our command drops them, so the command gets the previous revision. */
-  compact(message: Uint8Array, call: CallBy): void {
+  compact(message: Uint8Array, call: Call): void {
     const revision = Number(decode(CompactionRequestSchema, message).revision);
     if (revision < 0) {
       throw refusal("compacted");
@@ -233,7 +216,7 @@ class KvService {
     this.server.read(new ReadCall(call, answer));
   }
 
-  private answer({ responder, stream }: CallBy, result: OperationResult | KvError): number {
+  private answer({ responder, stream }: Call, result: OperationResult | KvError): number {
     if (isKvError(result)) {
       fail({ responder, stream }, ofKvError(result));
       return 0;
@@ -255,11 +238,11 @@ class KvService {
     }
   }
 
-  private submit(command: Command, call: CallBy, number = this.numberOf(call)): void {
-    call.who.submit(this.server, command, new WriteCall(call, this.encodeReply, ETCD_WORDING), number);
+  private submit(command: Command, call: Call, number = this.numberOf(call)): void {
+    call.who.submit(this.server, command, new WriteCall(call, this.encodeReply), number);
   }
 
-  private numberOf({ responder, stream }: CallBy): WriteNumber | undefined {
+  private numberOf({ responder, stream }: Call): WriteNumber | undefined {
     return writeNumberOf(responder.metadata(stream), this.tokens);
   }
 

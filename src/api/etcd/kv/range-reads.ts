@@ -1,7 +1,7 @@
 /** Ranges as long answers: whole, or as a stream of parts. */
 import type { PinnedRange } from "../../../kv/kv-store.js";
 import type { Server } from "../../../server/server.js";
-import type { CallOf } from "../../rpc/calls.js";
+import type { Call } from "../../rpc/calls.js";
 import { pairsIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, inRuns, items, message, nested, type Run } from "../../rpc/long/parts.js";
@@ -18,7 +18,7 @@ const AIM_BYTES = 1.5 * 1024 * 1024;
 const PAIRS_BYTES_MAX = 4 * 1024 * 1024 - 1024;
 
 /** Answers with a RangeResponse: at once if the range is short, as most are. Returns the bytes that were queued. */
-export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">, { responder, stream }: CallOf): number {
+export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">, { responder, stream }: Call): number {
   const few = responder.isBehind === true ? undefined : range.few();
   const short = few === undefined ? undefined : encodeShortRange(range.result(), few, server);
   if (short === undefined) {

@@ -6,11 +6,9 @@
 import type { Reply } from "../../../kv/operations/reply.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
-import { WriteCall } from "../../rpc/calls.js";
+import { type Call, WriteCall } from "../../rpc/calls.js";
 import { fail } from "../../rpc/handlers.js";
-import { ETCD_WORDING } from "../../rpc/terms/etcd-errors.js";
 import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
-import type { CallBy } from "../../rpc/who.js";
 import { checkLeaseKeys } from "./lease-rights.js";
 import { isLate, secondsToName } from "./time-left.js";
 
@@ -21,12 +19,12 @@ type GrantOptions = { readonly mayRepeat: boolean; readonly askBy: () => number 
 
 export class GrantCall extends WriteCall {
   private readonly server: GrantBackend;
-  private readonly call: CallBy;
+  private readonly call: Call;
   private readonly arrivedAt: number;
   private readonly askBy: () => number;
 
-  constructor(server: GrantBackend, call: CallBy, encode: (reply: Reply) => Uint8Array, { mayRepeat, askBy }: GrantOptions) {
-    super(call, encode, ETCD_WORDING);
+  constructor(server: GrantBackend, call: Call, encode: (reply: Reply) => Uint8Array, { mayRepeat, askBy }: GrantOptions) {
+    super(call, encode);
     this.server = server;
     this.call = call;
     this.askBy = askBy;

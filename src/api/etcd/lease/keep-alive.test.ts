@@ -40,7 +40,7 @@ async function renewLate(key: string): Promise<readonly string[]> {
   };
   const ada = { ...ANONYMOUS, id: idOf(store, "ada"), proof: "token" };
   const who = new Who({ guard, path: "", access: "writer" } as never, stream.caller as never, [], ada as never);
-  keepAliveHandler({ server, config: { requestTimeoutMs: 1000 } } as never)(stream as never, who);
+  keepAliveHandler({ server, guard: { add: () => {} }, config: { requestTimeoutMs: 1000 } } as never)(stream as never, who);
   await new Promise(setImmediate);
   runAs(store, OPERATOR, { kind: "grantLease", lease: leaseId(7n), ttlSeconds: 60 });
   runAs(store, OPERATOR, { kind: "put", key: bytes(key), value: bytes(""), lease: leaseId(7n) });

@@ -13,14 +13,15 @@ import type { Micros } from "../../../paxos/terms/ids.js";
 import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
-import { deadlines } from "../../rpc/calls.js";
-import { answering, type CallOptions } from "../../rpc/handlers.js";
+import { deadlineOf } from "../../rpc/calls.js";
+import { answering, type CallOptions, failStream } from "../../rpc/handlers.js";
 import { checkLapse } from "../../rpc/lapse.js";
 import { noteLeaseUser } from "../../rpc/lease-users.js";
 import { ofStoreError } from "../../rpc/terms/etcd-errors.js";
 import type { Failure } from "../../rpc/terms/failure.js";
 import type { RawStreamHandler, Who } from "../../rpc/who.js";
 import { HEADER_BYTES_MAX, writeHeader } from "../header.js";
+import type { StreamGuard } from "../stream-guard.js";
 import { checkLeaseKeys } from "./lease-rights.js";
 import { secondsToName } from "./time-left.js";
 
@@ -32,13 +33,15 @@ const TOO_LATE = ofStoreError(
 );
 
 export type KeepAliveOptions = CallOptions & {
+  readonly guard: Pick<StreamGuard, "add">;
   readonly server: Pick<Server, "store" | "nowMicros" | "identity" | "clock"> & { readonly leases: Pick<Server["leases"], "renew"> };
 };
 
-export function keepAliveHandler(options: KeepAliveOptions): RawStreamHandler {
-  const deadlineOf = deadlines(options.server, options.config.requestTimeoutMs);
+/** Renewals carry no policy: the guard ends their stream after an outage as long as etcd's, and Go's client may then give its leases up. */
+export function keepAliveHandler({ server, config, guard }: KeepAliveOptions): RawStreamHandler {
   return (stream, who) => {
-    const renewals = new Renewals(options.server, stream, who, () => deadlineOf(stream, 0));
+    const renewals = new Renewals(server, stream, who, () => deadlineOf(server, stream.deadlineMs(), config.requestTimeoutMs));
+    guard.add(stream, who.policy, (why) => failStream(stream, why));
     stream.onMessage((message) => answering(stream, () => renewals.take(message)));
     stream.onHalfClose(() => renewals.close());
     stream.onDrain(() => renewals.send());
@@ -148,7 +151,7 @@ class Renewals {
     for (let next = queue[0]; next?.outcome !== undefined; next = queue[0]) {
       const response = this.responseTo(next, next.outcome);
       if (!(response instanceof Uint8Array)) {
-        stream.end(response.status, response.text, response.trailers);
+        failStream(stream, response);
         return;
       }
       if (!stream.send(response)) {

@@ -49,7 +49,9 @@ class Asked extends StoreBackend {
 function newService(grantMs = config.grantMs) {
   const backend = new Asked();
   const random = { bytes: (count: number) => new Uint8Array(count).fill(0xff) };
-  const { unary, streaming } = handlersOf(leaseService({ server: backend, config: { ...config, grantMs }, random }));
+  const { unary, streaming } = handlersOf(
+    leaseService({ server: backend, config: { ...config, grantMs }, random, guard: { add: () => {} } }),
+  );
   const call = async <M extends Method>(
     method: M,
     init: MessageInitShape<(typeof METHODS)[M][1]>,

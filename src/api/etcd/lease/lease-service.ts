@@ -13,19 +13,18 @@ import type { ServerConfig } from "../../../server/config.js";
 import { drawNonce } from "../../../server/draws.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
-import { WriteCall } from "../../rpc/calls.js";
-import { type CallOptions, fail, ReadCall, unaryHandlers } from "../../rpc/handlers.js";
+import { type Call, ReadCall, WriteCall } from "../../rpc/calls.js";
+import { fail } from "../../rpc/handlers.js";
 import { noteLeaseUser } from "../../rpc/lease-users.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
-import { ETCD_WORDING, ofStoreError, refusal } from "../../rpc/terms/etcd-errors.js";
+import { ofStoreError, refusal } from "../../rpc/terms/etcd-errors.js";
 import type { Failure } from "../../rpc/terms/failure.js";
-import type { CallBy } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { writeNumberOf } from "../kv/write-number.js";
 import { GrantCall } from "./grant-call.js";
-import { keepAliveHandler } from "./keep-alive.js";
+import { type KeepAliveOptions, keepAliveHandler } from "./keep-alive.js";
 import { withKeys, withLeases } from "./lease-list.js";
 import { checkLeaseKeys } from "./lease-rights.js";
 
@@ -40,27 +39,22 @@ const GONE = -1n;
 export type LeaseBackend = Pick<Server, "submit" | "read" | "store" | "nowMicros" | "identity" | "clock"> & {
   readonly leases: Pick<Server["leases"], "renew" | "secondsLeft">;
 };
-export type LeaseOptions = CallOptions & {
+export type LeaseOptions = KeepAliveOptions & {
   readonly server: LeaseBackend;
   readonly config: Pick<ServerConfig, "grantMs">;
   readonly random: Random;
 };
 
 export function leaseService(options: LeaseOptions): readonly Rpc[] {
-  const handler = unaryHandlers(options);
   const service = new LeaseService(options);
   const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseLeases, leaseKeepAlive } = wire.Lease.method;
   // Older clients know three of the calls under kv.
   const twice = (name: string): readonly string[] => [`/v3/lease/${name}`, `/v3/kv/lease/${name}`];
   return [
-    raw(leaseGrant, { access: "writer", needs: "caught-up", http: "/v3/lease/grant" }, handler(service.grant.bind(service))),
-    raw(leaseRevoke, { access: "writer", needs: "caught-up", http: twice("revoke") }, handler(service.revoke.bind(service))),
-    raw(leaseTimeToLive, { access: "reader", needs: "caught-up", http: twice("timetolive") }, handler(service.timeToLive.bind(service))),
-    raw(
-      leaseLeases,
-      { access: "reader", needs: "caught-up", http: twice("leases") },
-      handler((_, call) => service.list(call)),
-    ),
+    raw(leaseGrant, { access: "writer", needs: "caught-up", http: "/v3/lease/grant" }, service.grant.bind(service)),
+    raw(leaseRevoke, { access: "writer", needs: "caught-up", http: twice("revoke") }, service.revoke.bind(service)),
+    raw(leaseTimeToLive, { access: "reader", needs: "caught-up", http: twice("timetolive") }, service.timeToLive.bind(service)),
+    raw(leaseLeases, { access: "reader", needs: "caught-up", http: twice("leases") }, (_, call) => service.list(call)),
     streaming(leaseKeepAlive, { access: "writer", needs: "caught-up", http: "/v3/lease/keepalive" }, keepAliveHandler(options)),
   ];
 }
@@ -80,7 +74,7 @@ class LeaseService {
     this.tokens = new SessionTokens(server);
   }
 
-  grant(message: Uint8Array, call: CallBy): void {
+  grant(message: Uint8Array, call: Call): void {
     const { ID, TTL } = decode(wire.LeaseGrantRequestSchema, message);
     if (TTL > LEASE_TTL_SECONDS_MAX) {
       throw refusal("lease-ttl-too-large", LEASE_TTL_SECONDS_MAX);
@@ -96,18 +90,20 @@ class LeaseService {
     call.who.submit(this.server, { kind: "grantLease", lease, ttlSeconds: Math.max(Number(TTL), this.ttlSecondsMin) }, waiter, number);
   }
 
-  revoke(message: Uint8Array, call: CallBy): void {
+  revoke(message: Uint8Array, call: Call): void {
     const lease = leaseId(decode(wire.LeaseRevokeRequestSchema, message).ID);
     const encodeReply = ({ revision }: Reply): Uint8Array =>
       encode(wire.LeaseRevokeResponseSchema, { header: headerOf(this.server, revision) });
-    call.who.submit(this.server, { kind: "revokeLease", lease }, new WriteCall(call, encodeReply, ETCD_WORDING), this.numberOf(call));
+    call.who.submit(this.server, { kind: "revokeLease", lease }, new WriteCall(call, encodeReply), this.numberOf(call));
   }
 
-  timeToLive(message: Uint8Array, call: CallBy): void {
+  timeToLive(message: Uint8Array, call: Call): void {
     const { ID, keys } = decode(wire.LeaseTimeToLiveRequestSchema, message);
     const lease = leaseId(ID);
     this.server.leases.secondsLeft(lease, {
       deadline: this.askBy(call),
+      policy: call.policy,
+      isGone: () => !call.responder.isOpen(call.stream),
       // The coordinator has the time; the keys are read here, by a read that began after its answer.
       done: (seconds) => this.server.read(new ReadCall(call, () => this.answerTimeToLive(call, { lease, keys, seconds }))),
       fail: (error) => fail(call, ofStoreError(error)),
@@ -115,11 +111,11 @@ class LeaseService {
   }
 
   /** The deadline of a question to the coordinator, which answers from memory. */
-  private askBy({ deadline }: CallBy): number {
+  private askBy({ deadline }: Call): number {
     return Math.min(deadline, this.server.nowMicros() + this.requestTimeoutMs * MICROS_A_MILLI);
   }
 
-  list(call: CallBy): void {
+  list(call: Call): void {
     this.server.read(
       new ReadCall(call, () => {
         const { store } = this.server;
@@ -133,7 +129,7 @@ class LeaseService {
   }
 
   private answerTimeToLive(
-    call: CallBy,
+    call: Call,
     { lease: id, keys, seconds }: { readonly lease: LeaseId; readonly keys: boolean; readonly seconds: number | null },
   ): number {
     const { store } = this.server;
@@ -162,11 +158,11 @@ class LeaseService {
     return response.length;
   }
 
-  private checkKeys({ responder, stream, who }: CallBy, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
+  private checkKeys({ responder, stream, who }: Call, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
     checkLeaseKeys({ server: this.server, who, access: "read", isGone: () => !responder.isOpen(stream) }, lease, done);
   }
 
-  private numberOf({ responder, stream }: CallBy): WriteNumber | undefined {
+  private numberOf({ responder, stream }: Call): WriteNumber | undefined {
     return writeNumberOf(responder.metadata(stream), this.tokens);
   }
 }

@@ -105,11 +105,10 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
       seen = await next(seen);
     }
   };
-  if (options.guard.admit(stream, end)) {
-    stream.onCancel(() => client.cancel());
-    stream.sendHeaders();
-    follow().catch((error: unknown) => end(failureOf(error)));
-  }
+  options.guard.add(stream, who.policy, end);
+  stream.onCancel(() => client.cancel());
+  stream.sendHeaders();
+  follow().catch((error: unknown) => end(failureOf(error)));
 }
 
 function keyValueOf({ createRevision, modRevision, version, ...rest }: Pair) {

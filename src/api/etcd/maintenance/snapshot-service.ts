@@ -13,13 +13,12 @@ import { SNAPSHOT_CHUNK_BYTES } from "../../../kv/limits.js";
 import type { Revision } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
 import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.js";
-import { deadlines } from "../../rpc/calls.js";
+import { deadlineOf } from "../../rpc/calls.js";
 import { type CallOptions, serverStream } from "../../rpc/handlers.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages, type OpenBackup } from "../../rpc/long/backup-streams.js";
 import { encode } from "../../rpc/messages.js";
-import { lacksLeader } from "../../rpc/require-leader.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";
-import { NO_LEADER, ofStoreError } from "../../rpc/terms/etcd-errors.js";
+import { ofStoreError } from "../../rpc/terms/etcd-errors.js";
 import type { Failure } from "../../rpc/terms/failure.js";
 import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
@@ -30,7 +29,7 @@ const SECTOR_BYTES = 512;
 /** While the file is measured, an empty blob after this many slices tells the client that the server is alive. */
 const SILENT_STEPS_MAX = 64;
 
-type SnapshotBackend = Pick<Server, "identity" | "replicaStatus" | "store" | "withoutCoordinatorMs">;
+type SnapshotBackend = Pick<Server, "identity" | "replicaStatus" | "store">;
 
 /** A server without a coordinator sends its own state, as etcd's do: operators take snapshots to rescue a cluster that lost its quorum. */
 export function snapshotService(
@@ -41,7 +40,6 @@ export function snapshotService(
   },
 ): readonly Rpc[] {
   const { server, config, backups } = options;
-  const deadlineOf = deadlines(server, config.requestTimeoutMs);
   const open = (): OpenBackup => {
     if (!rulesOf(server.replicaStatus().level).hasEtcdSnapshots) {
       return backups.open((backup) => responsesOf(inSynodFormat(backup), backup.revision, server));
@@ -50,13 +48,10 @@ export function snapshotService(
     return { view, messages: responsesOf(inEtcdFormat(view), view.revision, server) };
   };
   const snapshot = serverStream((_message, stream, who) => {
-    if (lacksLeader(server, stream.metadata)) {
-      stream.end(NO_LEADER.status, NO_LEADER.text, NO_LEADER.trailers);
-      return;
-    }
     backups.begin(stream, {
       who: { check: () => refusalOf(who, server, config.adminFrom), record: who.record.bind(who) },
-      deadline: deadlineOf(stream, 0),
+      deadline: deadlineOf(server, stream.deadlineMs(), config.requestTimeoutMs),
+      policy: who.policy,
       mayBeStale: server.replicaStatus().coordinator === null,
       open,
       ofFailure: ofStoreError,

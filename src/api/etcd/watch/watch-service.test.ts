@@ -334,17 +334,15 @@ test("a quiet watcher that asked for it hears how far the server is", async (con
   deepEqual(await watch.hear(4), ["@1 0 created", "@1 1 created", "@1 1", "@1 1"]);
 });
 
-test("without a leader a call that wants one is refused, and an open one ends after a while", async (context) => {
+test("without a leader an open watch ends after a while", async (context) => {
   const world = await World.start(context);
   const [wants, plain] = [world.watch({ hasleader: "true" }).begin("a"), world.watch().begin("a")];
   await Promise.all([wants.hear(1), plain.hear(1)]);
   world.withoutCoordinatorMs = 1000;
-  const refused = world.watch({ hasleader: "true" });
-  const statuses = await Promise.all([refused, wants, plain].map(({ status }) => status));
+  const statuses = await Promise.all([wants, plain].map(({ status }) => status));
   deepEqual(
     statuses.map(({ code, details }) => `${code} ${details}`),
     [
-      `${GRPC_STATUS.UNAVAILABLE} etcdserver: no leader`,
       `${GRPC_STATUS.UNAVAILABLE} etcdserver: no leader`,
       `${GRPC_STATUS.UNAVAILABLE} etcdserver: request timed out, possibly due to connection lost`,
     ],

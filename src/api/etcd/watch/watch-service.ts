@@ -33,9 +33,8 @@ export function watchService({ server, config, guard, random, fragmentBytesMax }
         fragmentBytesMax: fragmentBytesMax ?? config.maxRequestBytes + OVERHEAD_BYTES,
         progressMs: config.watchProgressMs * (1 + (JITTER * (random.bytes(1)[0] ?? 0)) / 256),
       });
-      if (guard.admit(stream, (why) => call.end(why))) {
-        stream.sendHeaders();
-      }
+      guard.add(stream, who.policy, (why) => call.end(why));
+      stream.sendHeaders();
     }),
   ];
 }

@@ -68,8 +68,7 @@ export function audited(
   return {
     deadline: waiter.deadline,
     connection: waiter.connection,
-    needsCoordinator: waiter.needsCoordinator === true,
-    patience: waiter.patience,
+    policy: waiter.policy,
     isGone: () => waiter.isGone?.() === true,
     witness: isWanted ? conclude : undefined,
     done: (reply, isDoubtful) => {

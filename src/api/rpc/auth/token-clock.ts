@@ -88,7 +88,12 @@ export class TokenClock {
           this.use(digest);
         }
       };
-      const waiter = { deadline: server.nowMicros() + LIMITS.requestTimeoutMs.max * MICROS_A_MILLI, needsCoordinator: true, done, fail };
+      const waiter = {
+        deadline: server.nowMicros() + LIMITS.requestTimeoutMs.max * MICROS_A_MILLI,
+        policy: "fail-fast" as const,
+        done,
+        fail,
+      };
       this.commandsOut++;
       server.submit({ kind: "auth", change: { kind, digests } }, waiter, undefined, SERVER);
     }

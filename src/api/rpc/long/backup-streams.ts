@@ -12,6 +12,7 @@ import type { Micros } from "../../../paxos/terms/ids.js";
 import type { TimerHandle } from "../../../ports/clock.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { StoreError } from "../../../server/requests/store-error.js";
+import type { Wait, WaitPolicy } from "../../../server/requests/wait-policy.js";
 import type { Server } from "../../../server/server.js";
 import type { Backup } from "../../../server/snapshots/backup.js";
 import type { ApiError } from "../terms/synod-errors.js";
@@ -35,11 +36,9 @@ export type Messages = Generator<Uint8Array | undefined, void>;
 
 export type OpenBackup = { readonly view: Pick<Backup, "revision" | "close">; readonly messages: Messages };
 
-/** One client's request, and how its API answers. */
-export type BackupOrder = {
+/** One client's request, and how its API answers. The wait is that of the read that precedes the backup. */
+export type BackupOrder = Wait & {
   readonly who: Pick<Who, "check" | "record">;
-  /** For the read that precedes the backup. */
-  readonly deadline: Micros;
   /** Whether the backup may lack acknowledged writes. It then needs no quorum. */
   readonly mayBeStale: boolean;
   /** Takes a view of the state, which is between two batches. */
@@ -92,6 +91,7 @@ export class BackupStreams {
 
 class BackupCall implements ReadWaiter {
   readonly deadline: Micros;
+  readonly policy: WaitPolicy | undefined;
   private readonly streams: BackupStreams;
   private readonly stream: ServerStream;
   private readonly order: BackupOrder;
@@ -106,6 +106,7 @@ class BackupCall implements ReadWaiter {
     this.stream = stream;
     this.order = order;
     this.deadline = order.deadline;
+    this.policy = order.policy;
     stream.onCancel(() => this.finish());
     stream.onDrain(() => this.step());
   }

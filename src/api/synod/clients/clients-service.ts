@@ -18,7 +18,7 @@ import { type WatchBackend, watchList } from "./watch-list.js";
 
 export function clientsService(server: LeaseBackend & WatchBackend & Clocked): readonly Rpc[] {
   const { list } = Clients.method;
-  const handler: RawHandler = (message, responder, stream, who) => {
+  const handler: RawHandler = (message, { responder, stream, who }) => {
     const request = decodeOr(list.input, message, undefined);
     if (request === undefined) {
       responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, `The request is not a valid ${list.input.name}.`);
