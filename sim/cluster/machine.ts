@@ -283,6 +283,7 @@ export class Machine {
         forget: (peer) => port.forget(peer),
         start: (peers, events) => port.start(peers, this.filtered(host, events)),
         batchBytes: (peer) => port.batchBytes(peer),
+        flow: (peer) => port.flow(peer),
         stop: () => port.stop(),
         send: (to, header, message) => {
           if (host.alive) {

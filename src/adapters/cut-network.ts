@@ -4,7 +4,7 @@
  */
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
-import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
+import type { LinkFlow, PeerEvents, PeerNetwork } from "../ports/peer-network.js";
 
 export class CutNetwork implements PeerNetwork {
   private readonly inner: PeerNetwork;
@@ -63,6 +63,10 @@ export class CutNetwork implements PeerNetwork {
 
   send(to: readonly Address[], header: Header, message: Message): void {
     this.inner.send(to, header, message); // peers that are cut off have no stream, so they get nothing
+  }
+
+  flow(peer: Address): LinkFlow {
+    return this.inner.flow(peer);
   }
 
   batchBytes(peer: Address): number {

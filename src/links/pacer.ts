@@ -9,6 +9,7 @@ import { payloadBytes } from "../paxos/codec/message-codec.js";
 import type { Micros } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { Clock } from "../ports/clock.js";
+import type { LinkFlow } from "../ports/peer-network.js";
 import { LinkWindow } from "./link-window.js";
 
 /** Only a batch that level 9 does not allow makes a message larger than this. Its servers know no pieces, so they never get one. */
@@ -22,6 +23,9 @@ const PROPOSE_WAIT_MAX: Micros = 3_000_000;
 const SHORT_REPLY_BYTES = 1024;
 /** The bytes that hold the session and number of a Forward's first write. */
 const FORWARD_HEAD_BYTES = 32;
+/** The speed of a full link is sampled over this time, and smoothed: streams that share a cable take turns, and peers stall. */
+const SAMPLE_TIME: Micros = 300_000;
+const SAMPLE_WEIGHT = 1 / 6;
 
 /** An encoded message. `send` writes the bytes from `from` to `end` as a piece. */
 export type Pieces = { readonly length: number; readonly send: (from: number, end: number) => void };
@@ -42,7 +46,7 @@ export type PacerOptions = {
 
 type Waiting = { readonly header: Header; readonly message: Message; readonly bytes: number; readonly since: Micros };
 
-export class Pacer {
+export class Pacer implements LinkFlow {
   private readonly options: PacerOptions;
   private readonly window: LinkWindow;
   private hasReceipts = false;
@@ -54,6 +58,9 @@ export class Pacer {
   private leaving: { readonly pieces: Pieces; from: number } | null = null;
   /** Messages that have left the queue and have no receipt yet, with their ends in the stream. */
   private readonly underWay = new Map<string, number>();
+  /** Where the running sample began, and the speed in the one before it. Null while the link is not full. */
+  private sample: { readonly since: Micros; readonly from: number; readonly before: number } | null = null;
+  bytesASecond = Number.POSITIVE_INFINITY;
 
   constructor(options: PacerOptions) {
     this.options = options;
@@ -64,6 +71,14 @@ export class Pacer {
   get batchBytes(): number {
     const { window } = this;
     return !this.hasReceipts ? Number.POSITIVE_INFINITY : this.waitingBytes < window.bytes ? window.quarter : 0;
+  }
+
+  get pendingBytes(): number {
+    return Math.max(0, this.waitingBytes - (this.leaving?.from ?? 0)) + this.window.sent - this.window.received;
+  }
+
+  get carriedBytes(): number {
+    return this.window.received;
   }
 
   /** Must see every message of the stream. False: the caller sends it now. */
@@ -79,7 +94,7 @@ export class Pacer {
     if (this.waiting.size + this.underWay.size > 0 && this.holds(nameOf(message))) {
       return true;
     }
-    if (this.waiting.size === 0 && bytes <= WHOLE_BYTES_MAX && (!this.hasReceipts || this.passes(bytes, now))) {
+    if (this.waiting.size === 0 && bytes <= WHOLE_BYTES_MAX && (!this.hasReceipts || this.passes(message, bytes, now))) {
       return false;
     }
     if (this.isFullFor(message, now)) {
@@ -94,15 +109,34 @@ export class Pacer {
 
   onReceipt(): void {
     const wasBusy = this.waiting.size + this.underWay.size > 0;
-    this.window.onReceipt(this.options.clock.nowMicros());
+    const now = this.options.clock.nowMicros();
+    this.window.onReceipt(now);
     for (const [name, end] of this.underWay) {
       if (end <= this.window.received) {
         this.underWay.delete(name);
       }
     }
     if (wasBusy) {
+      this.measure(now);
       this.pump();
       this.options.onTransfer();
+    }
+  }
+
+  /** The first samples of a full link do not count while the speed still doubles or halves. */
+  private measure(now: Micros): void {
+    const { sample, carriedBytes } = this;
+    if (this.waiting.size + this.underWay.size === 0) {
+      this.sample = null;
+      this.bytesASecond = Number.POSITIVE_INFINITY;
+    } else if (sample === null || now - sample.since >= SAMPLE_TIME) {
+      const speed = sample === null ? 0 : Math.ceil((1e6 * (carriedBytes - sample.from)) / (now - sample.since));
+      if (Number.isFinite(this.bytesASecond)) {
+        this.bytesASecond += Math.ceil(SAMPLE_WEIGHT * (speed - this.bytesASecond));
+      } else if (sample !== null && speed < 2 * sample.before && sample.before < 2 * speed) {
+        this.bytesASecond = Math.ceil((speed + sample.before) / 2);
+      }
+      this.sample = { since: now, from: carriedBytes, before: speed };
     }
   }
 
@@ -110,11 +144,11 @@ export class Pacer {
     return this.waiting.has(name) || this.underWay.has(name);
   }
 
-  /** Counts a message as sent if it fits the window, and is too small to need pieces. */
-  private passes(bytes: number, now: Micros): boolean {
+  /** Counts a message as sent if it fits the window, and is too small to need pieces. Padding needs a receipt for its last byte. */
+  private passes({ kind }: Message, bytes: number, now: Micros): boolean {
     const { window } = this;
     window.prepare(now);
-    const fits = bytes <= Math.min(window.room, window.bytes / 2);
+    const fits = kind !== "padding" && bytes <= Math.min(window.room, window.bytes / 2);
     window.sent += fits ? bytes : 0;
     return fits;
   }
@@ -193,6 +227,8 @@ function nameOf(message: Message): string {
       return `entries ${message.from}`;
     case "snapshotChunk":
       return `chunk ${message.index} ${message.chunk}`;
+    case "padding":
+      return `padding ${message.id}`;
     case "forward":
     case "forwardReply":
       return `${message.kind} ${message.payload.length} ${message.payload.subarray(0, FORWARD_HEAD_BYTES).join()}`;

@@ -12,6 +12,7 @@
  */
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
+import type { LinkFlow } from "../ports/peer-network.js";
 import type { OutboundStream, PeerFrame, PeerTransport, StreamEnd } from "../ports/peer-transport.js";
 import { Pacer, PIECE_BYTES_MAX } from "./pacer.js";
 import { PeerName, type PeerNameOptions } from "./peer-name.js";
@@ -110,8 +111,8 @@ export class PeerLink {
     return this.answeredRun !== undefined && this.answeredRun === this.heardRun;
   }
 
-  get waitingBytes(): number {
-    return this.pacer?.waitingBytes ?? 0;
+  get flow(): LinkFlow | null {
+    return this.pacer;
   }
 
   get connected(): boolean {

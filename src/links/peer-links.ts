@@ -8,12 +8,13 @@ import type { Build } from "../base/levels.js";
 import { decodeEnvelope } from "../paxos/codec/message-codec.js";
 import { type Address, type ClusterId, NO_CLUSTER } from "../paxos/terms/ids.js";
 import type { Header, Hello, Message } from "../paxos/terms/message.js";
-import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
+import type { LinkFlow, PeerEvents, PeerNetwork } from "../ports/peer-network.js";
 import type { PeerFrame, Refusal } from "../ports/peer-transport.js";
 import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
 
 /** How long `stop` lets queued messages leave. */
 export const FLUSH_MS = 50;
+const NO_FLOW: LinkFlow = { waitingBytes: 0, pendingBytes: 0, carriedBytes: 0, bytesASecond: Number.POSITIVE_INFINITY };
 
 export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "suspectMs" | "log" | "run"> & {
   /** The address that this server was started with. */
@@ -61,7 +62,9 @@ export class PeerLinks implements PeerNetwork {
   constructor(options: PeerLinksOptions) {
     this.options = options;
     this.spellings = new Set([options.self]);
-    this.budget = options.buffers?.open("peer_queues", () => [...this.links.values()].reduce((sum, link) => sum + link.waitingBytes, 0));
+    this.budget = options.buffers?.open("peer_queues", () =>
+      [...this.links.keys()].reduce((sum, to) => sum + this.flow(to).waitingBytes, 0),
+    );
   }
 
   /** Dials every peer. It does not listen: its owner passes the streams of peers to `accept`. */
@@ -113,6 +116,10 @@ export class PeerLinks implements PeerNetwork {
 
   batchBytes(peer: Address): number {
     return this.links.get(peer)?.batchBytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  flow(peer: Address): LinkFlow {
+    return this.links.get(peer)?.flow ?? NO_FLOW;
   }
 
   /** Reports that `caller` failed to authenticate as one of our servers. */

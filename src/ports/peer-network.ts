@@ -20,6 +20,18 @@ export interface PeerEvents {
   onRefused(peer: Address | null, reason: string): void;
 }
 
+/** The data on our stream to one peer. */
+export type LinkFlow = {
+  /** Bytes that wait for room on the link. */
+  readonly waitingBytes: number;
+  /** Those, and the bytes that are under way. */
+  readonly pendingBytes: number;
+  /** Bytes that the peer has confirmed since the stream was opened. */
+  readonly carriedBytes: number;
+  /** Infinite unless the link is full now, and has been for long enough to measure it. */
+  readonly bytesASecond: number;
+};
+
 export interface PeerNetwork {
   /** Listens, dials every peer and keeps dialling. */
   start(peers: readonly Address[], events: PeerEvents): Promise<void>;
@@ -31,6 +43,7 @@ export interface PeerNetwork {
   send(to: readonly Address[], header: Header, message: Message): void;
   /** The size of a batch that suits the link to `peer`: 0 while enough data waits for it, and infinite if its speed is not measured. */
   batchBytes(peer: Address): number;
+  flow(peer: Address): LinkFlow;
   /** Closes all streams after what is queued was written. */
   stop(): Promise<void>;
 }
