@@ -37,6 +37,7 @@ export const LOG_CODES = {
   joining: "This server has found a cluster, and asks to join. If it holds a restored snapshot, reset it.",
   "large-command": "One command reads or changes very many keys. Writes and linearizable reads wait for its end.",
   "last-steps": "The protocol's last steps before a bug. Add them to the report.",
+  link: "The links between servers limit the writes, or the coordinator moves to faster ones. Add bandwidth, or write less.",
   listening: "The ports are open.",
   locked: "Another process has the data directory, and this server waits; or the wait is over. Stop that process.",
   "log-damaged": "Damage in the log, which a new snapshot replaces. Check the disk.",

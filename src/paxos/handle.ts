@@ -79,7 +79,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "handover":
       return handOverAsAsked(state, out, event.successor);
     case "withdraw":
-      return withdraw(state, out);
+      return withdraw(state, out, event.forMs);
     case "nominate":
       return onNominate(state, out);
     case "change":

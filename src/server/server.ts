@@ -20,7 +20,7 @@ import {
   configurationAt,
   createReplica,
   longestDelay,
-  quorumBatchBytes,
+  ofBestQuorum,
   type ReplicaState,
   type ReplicaStatus,
   riskSentence,
@@ -31,6 +31,8 @@ import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId,
 import type { MembershipChange } from "../paxos/terms/message.js";
 import { durableDecided } from "../paxos/terms/record.js";
 import type { Clock } from "../ports/clock.js";
+import { Backlog } from "./bandwidth/backlog.js";
+import { LinkHandover } from "./bandwidth/link-handover.js";
 import { drawSeed } from "./draws.js";
 import { Knowledge } from "./knowledge.js";
 import { Leases } from "./lease/leases.js";
@@ -100,6 +102,8 @@ export class Server {
   private readonly work: WorkMeter;
   private readonly proposals: Proposals;
   private readonly writes: WriteQueue;
+  private readonly backlog: Backlog;
+  private readonly linkHandover: LinkHandover;
   private readonly applier: Applier;
   private readonly reads: Reads;
   /** Everything that this server applies, for those who watch it. */
@@ -163,7 +167,7 @@ export class Server {
     this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
     this.memberNews = new MemberNews({ ...loop, replica });
     const batchBytes = (to: Address | null): number =>
-      to === null ? quorumBatchBytes(replica, given.network) : given.network.batchBytes(to);
+      to === null ? (ofBestQuorum(replica, batchBytes) ?? Number.POSITIVE_INFINITY) : given.network.batchBytes(to);
     const delay = (): number => longestDelay(replica);
     this.proposals = new Proposals({
       delay,
@@ -204,7 +208,10 @@ export class Server {
     const parts = { ...loop, proposals: this.proposals, writes: this.writes, applier: this.applier, reads: this.reads };
     this.leases = new Leases({ ...parts, pingMs: config.pingMs, notices: this.notices });
     this.failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
-    this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate: this.failRate, messageLog });
+    this.backlog = new Backlog(parts);
+    this.linkHandover = new LinkHandover(parts, this.backlog);
+    const bandwidth = { backlog: this.backlog, linkHandover: this.linkHandover };
+    this.intake = new Intake({ ...parts, ...bandwidth, leases: this.leases, notices: this.notices, failRate: this.failRate, messageLog });
     this.memory = new MemoryMonitor({ ...parts, takeSnapshot: () => this.serves && this.snapshots.takeNow() });
     this.snapshots = new Snapshots({ ...parts, memory: this.memory, failAll: (why) => this.failAll(why) });
     this.logSender = new LogSender(parts);
@@ -251,7 +258,9 @@ export class Server {
   private onTurnEnd(mayCut: boolean): boolean {
     this.options.memoryLimit?.watch();
     this.applier.endTurn();
+    this.backlog.beforeForward();
     this.proposals.cut(mayCut && !this.memory.holdsWrites);
+    this.linkHandover.feedProbe();
     this.leases.flush();
     const hasAnswered = this.reads.flush();
     this.meter.mark(this.writes.waiting);
@@ -440,6 +449,7 @@ export class Server {
       this.work.onCoordinator(coordinator);
     }
     this.proposals.onCoordination(coordinator, active);
+    this.backlog.onCoordination();
     this.housekeeping.onCoordination(active);
     this.leases.onCoordination(coordinator, active);
     this.knowledge.tick();
@@ -507,7 +517,9 @@ export class Server {
         ...config.warnings,
         ...storage.warnings,
         ...replica.warnings,
-        ...[disk, storage.logDamage()?.text, this.largeCommand.progress].filter((text) => text != null),
+        ...[disk, storage.logDamage()?.text, this.largeCommand.progress, this.backlog.warning, this.linkHandover.warning].filter(
+          (text) => text != null,
+        ),
         ...this.quota.warnings,
         ...this.memory.warnings,
         ...this.retention.warningsAt(this.nowMicros()),
@@ -565,6 +577,8 @@ export class Server {
     }
     this.writes.expire(now, () => `The write was not confirmed in time: ${this.disk.refusal ?? missing()}`, outage);
     this.leases.tick({ now, outage }, () => `The lease's coordinator did not answer in time: ${missing()}`);
+    this.backlog.tick(now);
+    this.linkHandover.tick(now);
     this.proposals.tick(now);
     this.notices.tick(now);
     this.quota.tick(now);

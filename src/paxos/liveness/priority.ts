@@ -6,8 +6,8 @@
 import { doubledWait, STABLE_MS_MAX } from "../membership/autopilot.js";
 import { isCaughtUp } from "../membership/fitness.js";
 import { isSettled } from "../membership/settling.js";
-import { isTooOld } from "../membership/upgrade.js";
-import { isCounted, otherVoters } from "../safety/peers.js";
+import { peersAtLevel } from "../membership/upgrade.js";
+import { otherVoters } from "../safety/peers.js";
 import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
 import type { Address } from "../terms/ids.js";
 import type { Priority } from "../terms/message.js";
@@ -28,16 +28,16 @@ export function onPriority(peer: Peer, claim: Priority): void {
   }
 }
 
-/** This server is about to stop, and must not be handed the office for its priority. */
-export function withdraw(state: ReplicaState, out: Outbox): void {
-  state.preference.isWithdrawn = true;
+/** This server is about to stop, or its links are too slow. It must not be handed the office for its priority. */
+export function withdraw(state: ReplicaState, out: Outbox, forMs = Number.POSITIVE_INFINITY): void {
+  state.preference.withdrawnUntil = Math.max(state.preference.withdrawnUntil, state.now + micros(forMs));
   announce(state, out);
 }
 
 /** Hands over on request: to `named`, or else to the voter that priorities would choose next. */
 export function handOverAsAsked(state: ReplicaState, out: Outbox, named: Address | null): void {
   const peer = named === null ? undefined : state.peers.get(named);
-  if (state.coordinator !== null && peer !== undefined && priorityOf(peer) < ownPriority(state) && hasPriorities(state)) {
+  if (state.coordinator !== null && peer !== undefined && priorityOf(peer) < claimedPriority(state) && hasPriorities(state)) {
     state.preference.pausedUntil = state.now + micros(PAUSE_MS);
     announce(state, out);
     const text = `An operator chose ${named}, which has a lower coordinator_priority. Priorities are ignored for ${PAUSE_MS / 60_000} minutes, or until this server stops.`;
@@ -64,6 +64,10 @@ export function tickPriority(state: ReplicaState, out: Outbox): void {
   }
 }
 
+function claimedPriority(state: ReplicaState): number {
+  return state.now < state.preference.withdrawnUntil ? 0 : ownPriority(state);
+}
+
 /** A server with the default priority sends nothing. */
 function announce(state: ReplicaState, out: Outbox): void {
   const { preference, now } = state;
@@ -72,8 +76,7 @@ function announce(state: ReplicaState, out: Outbox): void {
   if (warning !== null) {
     notice(state, out, "warn", "priority", warning);
   } else if (ownPriority(state) > 0) {
-    const to = [...state.peers.values()].filter((peer) => isCounted(state, peer) && !isTooOld(state, peer)).map(({ address }) => address);
-    const priority = preference.isWithdrawn ? 0 : ownPriority(state);
+    const [to, priority] = [peersAtLevel(state), claimedPriority(state)];
     send(state, out, to, { kind: "priority", boot: state.durable.boot, priority, isPaused: now < preference.pausedUntil });
   }
 }
@@ -94,7 +97,11 @@ function noteHolder({ preference, peers, now }: ReplicaState, address: Address |
 /** Timeouts grow for a slow follower, but not for a slow coordinator. So its round trips must fit the timeout as it is set. */
 function keepsUp(state: ReplicaState, peer: Peer): boolean {
   const isPrompt = peer.delay <= micros(state.options.suspectMs) && !hasStoppedAccepting(state, peer);
-  return isPrompt && !hasStalledLately(state, peer) && isAbler(state, peer, ({ disk }) => disk === "ok");
+  return isPrompt && isFit(state, peer);
+}
+
+function isFit(state: ReplicaState, peer: Peer): boolean {
+  return !hasStalledLately(state, peer) && isAbler(state, peer, ({ disk }) => disk === "ok");
 }
 
 /** The voters with a priority that keep up now, the highest first. */
@@ -105,11 +112,11 @@ function readyVoters(state: ReplicaState): Peer[] {
 }
 
 function giveWay(state: ReplicaState, out: Outbox): void {
-  const { coordinator, membership, options, now } = state;
+  const { options, now } = state;
   const keptUp = (peer: Peer): number => now - (peer.readySince ?? now);
   const isDue = (peer: Peer): boolean => keptUp(peer) >= doubledWait(Math.max(options.stableMs, options.suspectMs), peer.losses);
-  const successor = readyVoters(state).find((peer) => priorityOf(peer) > ownPriority(state) && isDue(peer) && reachesAll(state, peer));
-  if (successor === undefined || isPaused(state) || coordinator?.isClosed || membership.requests.length > 0 || !isSettled(state)) {
+  const successor = readyVoters(state).find((peer) => priorityOf(peer) > ownPriority(state) && isDue(peer) && mayTakeOver(state, peer));
+  if (successor === undefined || isPaused(state)) {
     return;
   }
   const { address } = successor;
@@ -117,6 +124,13 @@ function giveWay(state: ReplicaState, out: Outbox): void {
   out.push({ kind: "notice", level: "info", code: "priority", text });
   noteHolder(state, address); // if it never takes office, that is a loss too
   beginHandover(state, out, { successor: address, asked: false });
+}
+
+/** Whether the office may move to this voter now, although nobody has asked for that. */
+export function mayTakeOver(state: ReplicaState, peer: Peer): boolean {
+  const { coordinator, membership } = state;
+  const isCalm = coordinator?.handover === null && !coordinator.isClosed && membership.requests.length === 0 && isSettled(state);
+  return isCalm && isFit(state, peer) && reachesAll(state, peer);
 }
 
 /** A member that serves clients under us must not be cut off from its next coordinator. */

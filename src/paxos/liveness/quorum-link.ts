@@ -4,15 +4,15 @@ import { isFarBehind, isHeard } from "../safety/suspicion.js";
 import type { Address } from "../terms/ids.js";
 import type { ReplicaState } from "../terms/state.js";
 
-/** The largest batch that suits the links to a quorum. Infinite if no quorum keeps up: then the links are not what holds writes back. */
-export function quorumBatchBytes(state: ReplicaState, links: { batchBytes(peer: Address): number }): number {
+/** The highest `measure` that all links to some quorum reach. Undefined if no quorum keeps up: then the links do not hold writes back. */
+export function ofBestQuorum(state: ReplicaState, measure: (peer: Address) => number): number | undefined {
   const able = otherVoters(state).filter((peer) => isHeard(state, peer) && peer.disk === "ok" && !isFarBehind(state, peer));
-  let best = -1;
+  let best: number | undefined;
   for (const { address } of able) {
-    const bytes = links.batchBytes(address);
-    if (bytes > best && quorumWithMe(state, (peer) => able.includes(peer) && links.batchBytes(peer.address) >= bytes)) {
-      best = bytes;
+    const value = measure(address);
+    if ((best === undefined || value > best) && quorumWithMe(state, (peer) => able.includes(peer) && measure(peer.address) >= value)) {
+      best = value;
     }
   }
-  return best < 0 ? Number.POSITIVE_INFINITY : best;
+  return best;
 }

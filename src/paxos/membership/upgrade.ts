@@ -5,9 +5,10 @@
  */
 import { type Build, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
 import { currentConfiguration } from "../safety/log.js";
-import { currentLevel, peerOf } from "../safety/peers.js";
+import { currentLevel, isCounted, peerOf } from "../safety/peers.js";
 import { answers } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
+import type { Address } from "../terms/ids.js";
 import type { Hello, Pin, PinAck } from "../terms/message.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
@@ -21,6 +22,11 @@ export function buildOf({ build = UNANNOUNCED_BUILD, peerVersion }: Hello): Buil
 /** Whether the peer's build does not know the cluster's level. It can neither join nor be counted. */
 export function isTooOld(state: ReplicaState, { hello }: Peer): boolean {
   return hello !== null && buildOf(hello).levelMax < currentLevel(state);
+}
+
+/** The peers that count, and can read the messages of the cluster's level. */
+export function peersAtLevel(state: ReplicaState): Address[] {
+  return [...state.peers.values()].filter((peer) => isCounted(state, peer) && !isTooOld(state, peer)).map(({ address }) => address);
 }
 
 /** The build that this member announced last; null if it has not been heard in this life. */

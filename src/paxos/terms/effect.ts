@@ -51,8 +51,8 @@ export type Event =
   | { readonly kind: "clockGap"; readonly now: Micros }
   /** Give coordination up in favour of `successor` (an address), or of the best voter. No effect where this is not the coordinator. */
   | { readonly kind: "handover"; readonly successor: Address | null; readonly now: Micros }
-  /** This server is stopping, so its priority no longer counts. */
-  | { readonly kind: "withdraw"; readonly now: Micros }
+  /** This server's priority does not count for this time. Without a time the server is stopping. */
+  | { readonly kind: "withdraw"; readonly forMs?: number; readonly now: Micros }
   /** Stand for election at once (at an operator's request), unless a coordinator holds our grant. */
   | { readonly kind: "nominate"; readonly now: Micros }
   /** Change the membership (PROTOCOL §4.7). `changeDone` reports the outcome by `deadline`. Ids are never reused in a life. */

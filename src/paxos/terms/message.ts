@@ -245,7 +245,7 @@ export type LeaseAnswer = { readonly kind: "leaseAnswer"; readonly payload: Uint
 
 /**
  * The speed of the sender's links to a quorum. Level 13. From a coordinator: they are full, and a new write of the receiver would come
- * after `waitingBytes`. To a coordinator: the result of a probe.
+ * after `waitingBytes`; a speed of 0 ends that. To a coordinator: the result of a probe.
  */
 export type LinkReport = { readonly kind: "linkReport"; readonly bytesASecond: number; readonly waitingBytes: number };
 /** Fills a link so that its speed shows. The receiver ignores it. Level 13. */
@@ -270,7 +270,7 @@ export type ReadIndexReply = {
 export type Handover = { readonly kind: "handover"; readonly ballot: Ballot };
 
 /**
- * The sender's `coordinator_priority` in its life `boot`; 0 once it is stopping. Level 11.
+ * The sender's `coordinator_priority` in its life `boot`; 0 once it is stopping, and while its links are too slow. Level 11.
  * `isPaused`: an operator lately moved the office from the sender to a lower priority, so no priority counts for now.
  */
 export type Priority = { readonly kind: "priority"; readonly boot: number; readonly priority: number; readonly isPaused: boolean };

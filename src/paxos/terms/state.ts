@@ -375,7 +375,7 @@ export type ReplicaState = {
     holder: { readonly address: Address; readonly since: Micros } | null;
     announceAt: Micros;
     pausedUntil: Micros;
-    isWithdrawn: boolean;
+    withdrawnUntil: Micros;
   };
   /** The content of the last `coordination` effect. */
   announced: { coordinator: Address | null; ballot: Ballot; active: boolean };
@@ -544,7 +544,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     election: { waitUntil: NOT_DUE, attempts: 0, coordinatorGone: false, preVote: null, rival: null },
     candidate: null,
     coordinator: null,
-    preference: { holder: null, announceAt: 0, pausedUntil: NEVER, isWithdrawn: false },
+    preference: { holder: null, announceAt: 0, pausedUntil: NEVER, withdrawnUntil: NEVER },
     announced: { coordinator: null, ballot: BALLOT_ZERO, active: false },
     wakeAt: NOT_DUE,
     remembered: null,

@@ -70,7 +70,7 @@ export function describeEvent(event: Event, naming: Naming): string {
     case "handover":
       return event.successor === null ? "is asked to hand over" : `is asked to hand over to ${naming.address(event.successor)}`;
     case "withdraw":
-      return "is stopping";
+      return event.forMs === undefined ? "is stopping" : "withdraws its priority";
     case "nominate":
       return "is asked to nominate itself";
     case "change":

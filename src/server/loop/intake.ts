@@ -11,6 +11,8 @@ import type { Address } from "../../paxos/terms/ids.js";
 import type { Header, Message } from "../../paxos/terms/message.js";
 import type { Clock } from "../../ports/clock.js";
 import type { PeerEvents } from "../../ports/peer-network.js";
+import type { Backlog } from "../bandwidth/backlog.js";
+import type { LinkHandover } from "../bandwidth/link-handover.js";
 import type { Leases } from "../lease/leases.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Notices } from "../monitors/notices.js";
@@ -23,19 +25,21 @@ export type IntakeOptions = {
   readonly clock: Pick<Clock, "nowMicros">;
   readonly life: Pick<Lifecycle, "guard">;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver" | "send">;
-  readonly proposals: Pick<Proposals, "onConnected" | "onForward" | "onForwardReply">;
+  readonly proposals: Pick<Proposals, "coordinates" | "onConnected" | "onForward" | "onForwardReply">;
   readonly leases: Pick<Leases, "onConnected" | "onMessage">;
+  readonly backlog: Pick<Backlog, "onReport">;
+  readonly linkHandover: Pick<LinkHandover, "onReport">;
   readonly notices: Pick<Notices, "peerRefused" | "unreadable">;
   readonly failRate: FailRate;
   readonly messageLog: MessageLog | null;
 };
 
 /** Messages that this layer handles itself: the protocol knows nothing of them. */
-type ServerMessage = Extract<Message, { readonly kind: "forward" | "forwardReply" | "leaseAsk" | "leaseAnswer" }>;
+type ServerMessage = Extract<Message, { readonly kind: "forward" | "forwardReply" | "leaseAsk" | "leaseAnswer" | "linkReport" }>;
 
 function isOfServer(message: Message): message is ServerMessage {
   const { kind } = message;
-  return kind === "forward" || kind === "forwardReply" || kind === "leaseAsk" || kind === "leaseAnswer";
+  return kind === "forward" || kind === "forwardReply" || kind === "leaseAsk" || kind === "leaseAnswer" || kind === "linkReport";
 }
 
 const NONE: readonly Batch[] = [];
@@ -95,8 +99,10 @@ export class Intake implements PeerEvents {
   }
 
   private serve(peer: Address, message: ServerMessage): void {
-    const { proposals, leases } = this.options;
+    const { proposals, leases, backlog, linkHandover } = this.options;
     switch (message.kind) {
+      case "linkReport":
+        return (proposals.coordinates ? linkHandover : backlog).onReport(peer, message);
       case "forward":
         return proposals.onForward(peer, message);
       case "forwardReply":

@@ -89,6 +89,18 @@ export class CallerQueue<T> {
     return items;
   }
 
+  /** The items, in about the order in which they will leave. */
+  inOrder(): readonly T[] {
+    const places: { readonly item: T; readonly cost: number }[] = [];
+    for (const lane of this.lanes.values()) {
+      for (let entry = lane.entries.first, cost = 0; entry !== undefined; entry = entry.after) {
+        cost += entry.cost;
+        places.push({ item: entry.item, cost });
+      }
+    }
+    return places.sort((a, b) => a.cost - b.cost).map(({ item }) => item);
+  }
+
   private remove(lane: Lane<T>, entry: Entry<T>): T {
     lane.entries.remove(entry);
     lane.cost -= entry.cost;

@@ -75,6 +75,10 @@ export class HeldWrites {
     return undefined;
   }
 
+  inOrder(): readonly Write[] {
+    return this.queue.inOrder();
+  }
+
   /** Forgets the settled writes, and returns the others. */
   prune(): readonly Write[] {
     return this.queue.keep(isWaiting);

@@ -67,6 +67,8 @@ export type ProposalsOptions = {
 
 export class Proposals {
   readonly writes: WriteQueue;
+  /** Since the start. */
+  forwardedBytes = 0;
   private readonly options: ProposalsOptions;
   private readonly replies: ForwardReplies;
   private readonly queries: ForwardQueries;
@@ -196,9 +198,6 @@ export class Proposals {
       this.nextCheck = now + RETRY_CHECK_MS * MICROS_A_MILLI;
       this.queries.reset();
       const linkTime = now - this.fullAt <= FULL_LINK_MS * MICROS_A_MILLI ? FULL_LINK_TRIPS * this.options.delay() : 0;
-      if (now - this.fullAt <= RETRY_CHECK_MS * MICROS_A_MILLI) {
-        this.writes.refuseHopeless(now, linkTime);
-      }
       if (this.active) {
         this.writes.dropAbandoned(now - ABANDONED_MS * MICROS_A_MILLI);
       } else {
@@ -266,6 +265,7 @@ export class Proposals {
       }
       this.newest = sent;
       this.nextForward++;
+      this.forwardedBytes += builder.byteLength;
       options.driver.send(coordinator, { kind: "forward", id, payload: builder.finish() });
     }
   }

@@ -307,18 +307,31 @@ export class WriteQueue implements ReplySink {
     this.dropSettled();
   }
 
+  /** The bytes that leave before a write that another server forwards now. */
+  get queuedBytes(): number {
+    return this.queue.reduce((sum, { state, command }) => sum + (state === "queued" ? command.length : 0), 0);
+  }
+
   /**
-   * A link is full: fails the unsent writes that have less than `needed` left, and have waited for most of their time.
-   * Otherwise it would carry only writes that expire on the way.
+   * Refuses the unsent writes whose deadline is before `neededUntil` of their bytes and those ahead of them, and returns whether it did.
+   * Otherwise a full link would carry only writes that expire on the way. Held writes can be very many, so they count only `withHeld`.
    */
-  refuseHopeless(now: Micros, needed: Micros): void {
-    for (const write of this.unanswered()) {
-      const least = Math.min(needed, (now - (write.arrival?.at ?? now)) / 3);
-      if (!write.wasSent && write.waiters.every(({ deadline }) => deadline - now < least)) {
-        this.fail(write, write.waiters, "More is written than the links between the servers carry.", "overloaded");
+  refuseLate(neededUntil: (bytes: number, arrivedAt: Micros) => Micros, withHeld: boolean): boolean {
+    const before = this.waiting;
+    let bytes = 0;
+    for (const write of this.queue.concat(this.unnumbered, withHeld ? this.held.inOrder() : [])) {
+      const { state, wasSent, forwardedBy, waiters, command } = write;
+      const end = neededUntil(bytes + command.length, write.arrival?.at ?? 0);
+      if (state === "queued" && !wasSent && forwardedBy === null && waiters.every(({ deadline }) => deadline < end)) {
+        this.fail(write, waiters, "More is written than the links between the servers carry.", "overloaded");
       }
+      bytes += write.state === "queued" ? command.length : 0;
     }
-    this.dropSettled();
+    const hasRefused = this.waiting < before;
+    if (hasRefused) {
+      this.dropSettled();
+    }
+    return hasRefused;
   }
 
   /** Fails every call: the server stops. */

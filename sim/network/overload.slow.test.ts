@@ -1,0 +1,122 @@
+/** More writes than the coordinator's links carry, from clients that wait for no answer. Default settings, and virtual time. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { TestCluster } from "../testing/test-cluster.js";
+
+/** Bytes a second: ten puts. */
+const THIN = 100_000;
+const FAST = 100 * THIN;
+const VALUE = "v".repeat(10_000);
+
+/** Server 0 coordinates, by its priority. */
+async function started(size = 3) {
+  const cluster = new TestCluster(size);
+  const all = [...cluster.addresses.keys()];
+  cluster.reconfigure(0, { coordinatorPriority: 5 });
+  for (const i of all) {
+    await cluster.start(i);
+  }
+  await cluster.until(() => cluster.coordinator() === 0);
+  await cluster.run(1000);
+  /** Sets the links that leave `servers`. */
+  const shape = (bytesASecond: number, servers = all): void => {
+    for (const link of servers.flatMap((from) => all.map((to) => cluster.link(from, to)))) {
+      Object.assign(link, { lagMicros: 5000, bytesASecond });
+    }
+  };
+  shape(FAST);
+  const before = cluster.sent.of("handover");
+  const warnings = (i: number) =>
+    cluster
+      .server(i)
+      .status()
+      .warnings.filter((text) => text.includes("link"));
+  return { cluster, shape, warnings, handovers: () => cluster.sent.of("handover") - before };
+}
+
+/** Offers puts in turn to the servers `at`. Counts those that end meanwhile, and the longest time to a refusal. */
+function client(cluster: TestCluster, at: readonly number[]) {
+  let open: { box: ReturnType<TestCluster["put"]>; since: number }[] = [];
+  let turn = 0;
+  return async (seconds: number, perSecond: number, burst = 1) => {
+    const seen = { ok: 0, refused: 0, other: 0, refusalMs: 0 };
+    for (let step = 0; step < (seconds * perSecond) / burst; step++) {
+      for (let i = 0; i < burst; i++) {
+        open.push({ box: cluster.put(at[turn++ % at.length] ?? 0, "k", VALUE), since: cluster.engine.now });
+      }
+      await cluster.run((1000 * burst) / perSecond);
+      for (const { box, since } of open.filter(({ box }) => box.outcome !== null)) {
+        const isRefused = box.outcome?.error?.code === "overloaded" && box.outcome.error.outcome === "not-applied";
+        seen[box.outcome?.text === "ok" ? "ok" : isRefused ? "refused" : "other"]++;
+        seen.refusalMs = Math.max(seen.refusalMs, isRefused ? (cluster.engine.now - since) / 1000 : 0);
+      }
+      open = open.filter(({ box }) => box.outcome === null);
+    }
+    return seen;
+  };
+}
+
+for (const at of [[0], [1], [1, 2], [0, 1, 2]]) {
+  test(`twice the load of equal links, at servers ${at}: only the excess fails, at once, and the office stays`, async () => {
+    const { cluster, shape, handovers } = await started();
+    shape(THIN);
+    const seen = await client(cluster, at)(30, 20);
+    ok(seen.ok > 0.9 * 300 && seen.other === 0 && seen.refusalMs < 1000, JSON.stringify(seen));
+    equal(handovers(), 0);
+  });
+}
+
+test("bursts that fit their deadline are not refused", async () => {
+  const { cluster, shape } = await started();
+  shape(2 * THIN); // on a slower link, Pings would wait behind its first window until an election
+  deepEqual(await client(cluster, [0, 1, 2])(20, 15, 60), { ok: 300, refused: 0, other: 0, refusalMs: 0 });
+});
+
+test("status names a full link, and a healed link refuses nothing", async () => {
+  const { cluster, shape, warnings } = await started();
+  const offer = client(cluster, [1, 2]);
+  shape(THIN);
+  ok((await offer(10, 20)).refused > 0);
+  const [own, second, third] = cluster.addresses;
+  match(
+    warnings(0).join(),
+    new RegExp(`^The link from ${own} to ${second} and ${third} is full, and limits writes to \\d+.* KiB a second`),
+  );
+  shape(FAST);
+  await offer(1, 20);
+  deepEqual([await offer(1, 200, 200), warnings(0)], [{ ok: 200, refused: 0, other: 0, refusalMs: 0 }, []]);
+});
+
+for (const size of [3, 5]) {
+  test(`a preferred coordinator of ${size} on a thin link hands over once, and returns when the link has healed`, async () => {
+    const { cluster, shape, warnings, handovers } = await started(size);
+    const offer = client(cluster, [1, 2]);
+    shape(THIN, [0]);
+    equal((await offer(12, 20)).other, 0);
+    equal(handovers(), 1);
+    const seen = await offer(size === 3 ? 330 : 20, 6, 3);
+    deepEqual([seen.refused, seen.other, handovers()], [0, 0, 1]);
+    match(warnings(0).join(), /carried only .* KiB a second, so it handed over/);
+    shape(FAST);
+    await offer(80, 6, 3);
+    deepEqual([cluster.coordinator(), handovers(), warnings(0)], [0, 2, []]);
+  });
+}
+
+test("a preferred coordinator on a thin link returns once the load has ended", async () => {
+  const { cluster, shape, handovers } = await started();
+  shape(THIN, [0]);
+  await client(cluster, [1, 2])(12, 20);
+  await cluster.run(330_000);
+  deepEqual([cluster.coordinator(), handovers()], [0, 2]);
+});
+
+test("links that are only twice as fast do not get the office, and their probe ends", async () => {
+  const { cluster, shape, handovers } = await started();
+  shape(2 * THIN);
+  shape(THIN, [0]);
+  await client(cluster, [0])(20, 20);
+  const { carriedBytes } = cluster.link(1, 2);
+  ok(carriedBytes > 2 * THIN && carriedBytes < 3.5 * THIN, `${carriedBytes} bytes`);
+  equal(handovers(), 0);
+});

@@ -1,0 +1,139 @@
+/**
+ * Estimates how long a write waits for full links, and refuses it at once if that is too long (PROTOCOL §1.11). A write waits at its own
+ * server, and then at the coordinator, which reports its queue. Only the speed of a link that is full now may refuse a write.
+ */
+import { rulesOf } from "../../base/levels.js";
+import { formatBytes } from "../../base/quantities.js";
+import { currentLevel, ofBestQuorum, otherVoters, peersAtLevel } from "../../paxos/replica.js";
+import type { Address, Micros } from "../../paxos/terms/ids.js";
+import type { LinkReport } from "../../paxos/terms/message.js";
+import type { ReplicaDriver } from "../loop/replica-driver.js";
+import type { Proposals } from "../requests/proposals.js";
+import type { ServerOptions } from "../server-options.js";
+
+export const SECOND: Micros = 1_000_000;
+const CHECK_INTERVAL: Micros = SECOND / 10;
+/** A report, and the overload that a refusal shows, count for this long. */
+const MEMORY: Micros = 2 * SECOND;
+/** A write may plan to wait for this share of its time. The rest is for disks, round trips and changes of the speed. */
+const WAIT_SHARE = 0.8;
+/** Under overload a longer queue serves no more writes, so a new one needs more time to spare. */
+const OVERLOAD_WAIT_SHARE = 0.5;
+/** Links that are full for less time have only met a burst. */
+const LASTING: Micros = 3 * SECOND;
+
+export type BandwidthParts = Pick<ServerOptions, "clock" | "log" | "network"> & {
+  readonly driver: Pick<ReplicaDriver, "replica" | "deliver" | "send">;
+  readonly proposals: Pick<Proposals, "coordinates" | "writes" | "forwardedBytes">;
+};
+
+export class Backlog {
+  /** The speed of the links that have been holding back the writes here for more than a burst; infinite if none do. */
+  lastingSpeed = Number.POSITIVE_INFINITY;
+  /** Names those links, if they are this server's. */
+  warning: string | null = null;
+  private readonly parts: BandwidthParts;
+  /** The coordinator's last report, and what this server had forwarded by then. */
+  private report: (LinkReport & { readonly from: Address; readonly at: Micros; readonly forwardedBytes: number }) | null = null;
+  private fullSince: Micros | null = null;
+  private nextCheck: Micros = 0;
+  private refusedAt: Micros = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: BandwidthParts) {
+    this.parts = parts;
+  }
+
+  /** Whether the coordinator says that its links are full. */
+  get isReported(): boolean {
+    return this.report !== null;
+  }
+
+  onCoordination(): void {
+    this.report = null;
+    this.fullSince = null;
+    this.lastingSpeed = Number.POSITIVE_INFINITY;
+  }
+
+  onReport(from: Address, report: LinkReport): void {
+    const { driver, clock, proposals } = this.parts;
+    if (from === driver.replica.announced.coordinator) {
+      this.report = report.bytesASecond === 0 ? null : { ...report, from, at: clock.nowMicros(), forwardedBytes: proposals.forwardedBytes };
+    }
+  }
+
+  /** A write that was forwarded can no longer be refused, so it cannot wait for the next tick. */
+  beforeForward(): void {
+    const { report, parts } = this;
+    if (report !== null && parts.proposals.writes.hasWork && parts.network.batchBytes(report.from) > 0) {
+      this.refuseLate(parts.clock.nowMicros(), false);
+    }
+  }
+
+  tick(now: Micros): void {
+    if (now < this.nextCheck) {
+      return;
+    }
+    this.nextCheck = now + CHECK_INTERVAL;
+    this.report = this.report !== null && now - this.report.at <= MEMORY ? this.report : null;
+    const speed = this.report?.bytesASecond ?? this.ownSpeed();
+    if (Number.isFinite(speed)) {
+      this.refuseLate(now, true);
+      this.sendReports(speed);
+    } else if (this.fullSince !== null) {
+      this.sendReports(0);
+    }
+    this.fullSince = Number.isFinite(speed) ? (this.fullSince ?? now) : null;
+    this.lastingSpeed = now - (this.fullSince ?? now) >= LASTING ? speed : Number.POSITIVE_INFINITY;
+    const warning = this.report === null && Number.isFinite(this.lastingSpeed) ? this.describe(speed) : null;
+    if (warning !== null && this.warning === null) {
+      this.parts.log.log("warn", "link", warning);
+    }
+    this.warning = warning;
+  }
+
+  /** A `measure` of the links that writes take from here: to the coordinator, or from it to its best quorum. */
+  private ofOwnLinks(measure: (peer: Address) => number): number | undefined {
+    const { replica } = this.parts.driver;
+    const { coordinator, active } = replica.announced;
+    return active ? ofBestQuorum(replica, measure) : coordinator === null ? undefined : measure(coordinator);
+  }
+
+  private ownSpeed(): number {
+    return this.ofOwnLinks((peer) => this.parts.network.flow(peer).bytesASecond) ?? Number.POSITIVE_INFINITY;
+  }
+
+  private refuseLate(now: Micros, withHeld: boolean): void {
+    const { report, parts } = this;
+    let speed = this.ownSpeed();
+    let seconds = -(this.ofOwnLinks((peer) => -parts.network.flow(peer).pendingBytes) ?? 0) / speed;
+    if (report !== null) {
+      const waitingBytes = report.waitingBytes + parts.proposals.forwardedBytes - report.forwardedBytes;
+      seconds += Math.max(0, waitingBytes / report.bytesASecond - (now - report.at) / SECOND);
+      speed = Math.min(speed, report.bytesASecond);
+    }
+    const isOverloaded = now - this.refusedAt <= MEMORY;
+    const neededUntil = (bytes: number, arrivedAt: Micros): Micros => {
+      const share = isOverloaded && now - arrivedAt <= 2 * CHECK_INTERVAL ? OVERLOAD_WAIT_SHARE : WAIT_SHARE;
+      return now + ((seconds + bytes / speed) * SECOND) / share;
+    };
+    this.refusedAt = parts.proposals.writes.refuseLate(neededUntil, withHeld) ? now : this.refusedAt;
+  }
+
+  /** A server answers a write only once it has the slot itself, so its own link counts, even if a quorum is faster. */
+  private sendReports(bytesASecond: number): void {
+    const { driver, network, proposals } = this.parts;
+    if (proposals.coordinates && rulesOf(currentLevel(driver.replica)).hasLinkReports) {
+      const { queuedBytes } = proposals.writes;
+      for (const peer of peersAtLevel(driver.replica)) {
+        driver.send(peer, { kind: "linkReport", bytesASecond, waitingBytes: queuedBytes + network.flow(peer).pendingBytes });
+      }
+    }
+  }
+
+  private describe(speed: number): string {
+    const { driver, network } = this.parts;
+    const full = otherVoters(driver.replica).flatMap(({ address }) => (Number.isFinite(network.flow(address).bytesASecond) ? address : []));
+    const link = `The link from ${driver.replica.options.address} to ${full.join(" and ")}`;
+    return `${link} is full, and limits writes to ${formatBytes(speed)} a second. Add bandwidth, or write less.`;
+  }
+}
