@@ -8,6 +8,7 @@ import type { ReplicaState } from "../src/paxos/replica.js";
 import { demandNoLeak } from "./checkers/leaks.js";
 import { levelIn } from "./checkers/levels.js";
 import { KinshipChecker } from "./checkers/paxos/kinship-checker.js";
+import { LinkHandoverChecker } from "./checkers/paxos/link-handovers.js";
 import { RefusalChecker } from "./checkers/paxos/refusal-checker.js";
 import { StateChecker } from "./checkers/store/states.js";
 import { WitnessChecker } from "./checkers/store/witness.js";
@@ -69,6 +70,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
       ...(upgrade?.observers ?? []),
       ...(tenants ? [tenants] : []),
       ...sickness,
+      new LinkHandoverChecker(() => cluster),
       ...observers,
     ],
   });

@@ -87,6 +87,8 @@ export function casesOfMessage(message: Message): readonly string[] {
     case "catchUpReply":
     case "snapshotAck":
     case "readIndexReply":
+    case "linkReport":
+    case "padding":
     case "genesis":
       return [message.kind];
     default:

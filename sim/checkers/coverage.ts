@@ -19,9 +19,12 @@ const OPERATOR_RARE: readonly string[] = [
   ...["second store while cut off", "second store reset", "second store rejoins by itself"],
 ].map((name) => `operator: ${name}`);
 
+const FULL_LINKS: readonly string[] = ["linkReport", "padding", "write refused for a full link", "handover for a faster link"];
+
 /** Seen in fewer than one seed in a hundred: each comes from some runs of one schedule, or takes several accidents at once. */
 const RARE: ReadonlySet<string> = new Set([
   ...OPERATOR_RARE,
+  ...FULL_LINKS,
   "decidedInPromise",
   "promiseInParts",
   "stale entry",
@@ -241,6 +244,7 @@ export const COVERAGE_GATES: readonly string[] = [
   ...RECOVERY,
   ...OPERATOR,
   ...OPERATOR_RARE,
+  ...FULL_LINKS,
   ...WATCHES,
   ...ANSWERS,
   ...KUBERNETES,

@@ -113,6 +113,31 @@ function thinly(base: Scenario, prng: Prng, servers: number): Plan {
   };
 }
 
+/** In most runs a thin server coordinates, and a crowd writes more than its links carry in time. */
+function overload(base: Scenario, prng: Prng, plan: Plan): Plan {
+  const { workload, faults, durationMs, slowness = [] } = { ...base, ...plan };
+  if (durationMs > 60_000 || nextInt(prng, 0, 3) === 0) {
+    return plan;
+  }
+  const successor = slowness[0]?.servers[0] ?? 0;
+  const isAlone = nextInt(prng, 0, 2) === 0;
+  return {
+    ...plan,
+    durationMs: Math.max(durationMs, SECOND_FAULT_MS),
+    slowness: slowness.map((slow) => ({ ...slow, ms: 250, servers: isAlone ? [successor] : slow.servers })),
+    workload: {
+      ...workload,
+      clients: 30,
+      keys: 30,
+      valueBytes: 80_000,
+      pauseMs: 1500,
+      timeoutMs: 5000,
+      weights: { ...workload.weights, put: 20 },
+    },
+    faults: [{ kind: "handover", at: FIRST_FAULT_MS - 1000, forMs: 0, successor }, ...faults],
+  };
+}
+
 function drawSlowness(prng: Prng, servers: readonly number[]): Omit<Slowness, "at"> {
   return pick(prng, [
     { kind: "sync", ms: 1000, servers },
@@ -213,9 +238,9 @@ export const BAD_DAYS: Readonly<Record<string, Schedule>> = {
     const slow = shuffled(prng, range(servers + spares)).slice(pick(prng, [0, nextInt(prng, 0, servers)]));
     return { ...slowly(base, prng, drawSlowness(prng, slow), servers), spares, durationMs, faults, core, left };
   },
-  "thin links": (base, prng) => thinly(base, prng, pick(prng, [2, 3, 3, 5])),
+  "thin links": (base, prng) => overload(base, prng, thinly(base, prng, pick(prng, [2, 3, 3, 5]))),
   "thin and faulty": (base, prng) => {
     const { servers, spares, durationMs, faults, core, left } = base;
-    return { ...thinly(base, prng, servers), spares, durationMs, faults, core, left };
+    return overload(base, prng, { ...thinly(base, prng, servers), spares, durationMs, faults, core, left });
   },
 };
