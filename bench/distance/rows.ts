@@ -1,6 +1,8 @@
 /** The rows of `npm run bench -- distance`. Each gets a new cluster. */
 import { rmSync } from "node:fs";
 import { KV } from "../../src/gen/etcd/rpc_pb.js";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
+import { ApiClient } from "../../test/support/api-client.js";
 import { BalancingClient } from "../../test/support/balancing-client.js";
 import { PERFECT } from "../../test/support/links/links.js";
 import { addMember, awaitProbe, removeMember } from "../../test/support/runbook.js";
@@ -14,6 +16,8 @@ const [NEAR_MS, FAR_MS] = [30, 100];
 const WRITERS = 128;
 /** The writers' open puts then take 2 s to cross a link of any speed. */
 const VALUE_BYTES_PER_MEGABIT = 2000;
+/** The link carries 62.5 such puts a second. Puts count only once the queues have had time to fill. */
+const OVERLOAD = { megabits: 5, valueBytes: 10_000, perSecond: 125, timeoutMs: 5000, warmUpMs: 15_000 };
 
 /** `size` scales the stored data, and a load lasts for `seconds`. */
 export type Scale = { readonly size: number; readonly seconds: number };
@@ -103,6 +107,41 @@ function flood(at: "coordinator" | "follower", megabits: number, followerMegabit
   };
 }
 
+/** The followers get twice the puts that the coordinator's links carry. The link between them is fast, or as thin. */
+function overload(thin: "coordinator" | "all"): Row["measure"] {
+  return async (trio, { seconds }) => {
+    const { servers } = trio;
+    const { megabits, valueBytes, perSecond, timeoutMs, warmUpMs } = OVERLOAD;
+    const { coordinator } = await trio.roles();
+    const term = await servers.term();
+    trio.reshape({ roundTripMs: NEAR_MS, megabits }, thin === "all" ? undefined : coordinator);
+    const clients = servers.endpoints.toSpliced(coordinator, 1).map((endpoint) => servers.cluster.own(new ApiClient(endpoint)));
+    const request = { key: Buffer.from("overload"), value: Buffer.alloc(valueBytes, 1) };
+    const put = async (turn: number) => {
+      const from = performance.now();
+      const code = await clients[turn % clients.length]?.call(KV.method.put, request, timeoutMs).then(
+        () => GRPC_STATUS.OK,
+        (error) => error.code,
+      );
+      return { code, ms: performance.now() - from };
+    };
+    const puts = [];
+    for (const start = performance.now(); puts.length < (warmUpMs / 1000 + seconds) * perSecond; puts.push(put(puts.length))) {
+      await pause(Math.max(0, start + (puts.length * 1000) / perSecond - performance.now()));
+    }
+    const ends = (await Promise.all(puts)).slice((warmUpMs / 1000) * perSecond);
+    const done = ends.filter(({ code }) => code === GRPC_STATUS.OK).length;
+    const refusalsMs = ends.flatMap(({ code, ms }) => (code === GRPC_STATUS.RESOURCE_EXHAUSTED ? ms : []));
+    return {
+      "puts that succeed, % of the link's rate": (200 * done) / ends.length,
+      "refused puts": refusalsMs.length,
+      "the slowest refusal, ms": Math.max(0, ...refusalsMs),
+      "other failed puts": ends.length - done - refusalsMs.length,
+      elections: (await servers.term()) - term,
+    };
+  };
+}
+
 /** A follower has missed much, and starts 150 ms away. */
 async function catchUp(trio: Trio, { size }: Scale): Promise<Figures> {
   const { coordinator, follower } = await trio.roles();
@@ -141,6 +180,8 @@ export const ROWS: readonly Row[] = [
   { name: "full-100", roundTripMs: NEAR_MS, measure: flood("coordinator", 100) },
   { name: "full-100-follower", roundTripMs: NEAR_MS, measure: flood("follower", 100) },
   { name: "thin-follower", roundTripMs: NEAR_MS, measure: flood("coordinator", 100, 10) },
+  { name: "overload", roundTripMs: NEAR_MS, measure: overload("all") },
+  { name: "thin-coordinator", roundTripMs: NEAR_MS, measure: overload("coordinator") },
   { name: "catch-up", roundTripMs: 0, measure: catchUp },
   { name: "round-trips", roundTripMs: FAR_MS, measure: roundTrips },
 ];
