@@ -24,6 +24,12 @@ type Flood = { at: readonly number[]; writers: number; bytes: number; ms: number
 /** Writers that put without a pause, and one reader at the coordinator. No call may fail, and no election begin. */
 async function flood(cluster: TestCluster, { at, writers, bytes, ms }: Flood) {
   const [leader = 0, prepares, from] = [cluster.coordinator(), cluster.sent.of("prepare"), cluster.engine.now];
+  const padded = [0, 0, 0]; // the padding of probes is no copy of a write; overload.slow.test.ts bounds it
+  cluster.delay = (_from, to, message) => {
+    const server = cluster.addresses.indexOf(to);
+    padded[server] = (padded[server] ?? 0) + (message.kind === "padding" ? message.payload.length : 0);
+    return 0;
+  };
   const value = "v".repeat(bytes);
   const put = (i: number) => cluster.put(at[i % at.length] ?? 0, `k${i}`, value, 10_000);
   const read = () => ({ since: cluster.engine.now, box: cluster.get(leader, "none") });
@@ -42,7 +48,7 @@ async function flood(cluster: TestCluster, { at, writers, bytes, ms }: Flood) {
     get = get.box.outcome?.text === "absent" ? read() : get;
   }
   equal(cluster.sent.of("prepare"), prepares, "no election");
-  const carried = [0, 1, 2].map((to) => [0, 1, 2].reduce((sum, server) => sum + cluster.link(server, to).carriedBytes, 0));
+  const carried = padded.map((padding, to) => [0, 1, 2].reduce((sum, server) => sum + cluster.link(server, to).carriedBytes, -padding));
   return { rate: (written * 1e6) / (cluster.engine.now - from), copies: Math.max(...carried) / written, getMs };
 }
 
