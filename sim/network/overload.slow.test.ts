@@ -120,3 +120,35 @@ test("links that are only twice as fast do not get the office, and their probe e
   ok(carriedBytes > 2 * THIN && carriedBytes < 3.5 * THIN, `${carriedBytes} bytes`);
   equal(handovers(), 0);
 });
+
+test("a burst beyond the writes that may be under way is refused too, and not forwarded", async () => {
+  const { cluster, shape } = await started();
+  shape(2 * THIN);
+  shape(THIN, [0]);
+  await client(cluster, [0])(2, 20);
+  shape(FAST, [1]);
+  const puts = Array.from({ length: 2000 }, () => cluster.put(1, "k", VALUE));
+  await cluster.run(1);
+  const taken = puts.filter(({ outcome }) => outcome === null).length;
+  ok(taken > 0 && taken < 40, `${taken} puts were taken`);
+});
+
+test("the refusals of a client with a short deadline cost other clients nothing", async () => {
+  const { cluster, shape } = await started();
+  const offer = client(cluster, [0]);
+  shape(THIN);
+  await offer(3, 20);
+  const hasty = cluster.put(0, "k", "v", 500);
+  const { refused } = await offer(2, 9);
+  deepEqual([hasty.outcome?.error?.code, refused], ["overloaded", 0]);
+});
+
+test("a coordinator that gets the office back waits before it hands over again", async () => {
+  const { cluster, shape, handovers } = await started();
+  const offer = client(cluster, [1, 2]);
+  shape(THIN, [0]);
+  await offer(10, 20);
+  cluster.server(cluster.coordinator() ?? 0).elect(cluster.server(0).address);
+  await offer(20, 20);
+  deepEqual([cluster.coordinator(), handovers()], [0, 2]);
+});

@@ -116,7 +116,7 @@ function giveWay(state: ReplicaState, out: Outbox): void {
   const keptUp = (peer: Peer): number => now - (peer.readySince ?? now);
   const isDue = (peer: Peer): boolean => keptUp(peer) >= doubledWait(Math.max(options.stableMs, options.suspectMs), peer.losses);
   const successor = readyVoters(state).find((peer) => priorityOf(peer) > ownPriority(state) && isDue(peer) && mayTakeOver(state, peer));
-  if (successor === undefined || isPaused(state)) {
+  if (successor === undefined) {
     return;
   }
   const { address } = successor;
@@ -130,7 +130,7 @@ function giveWay(state: ReplicaState, out: Outbox): void {
 export function mayTakeOver(state: ReplicaState, peer: Peer): boolean {
   const { coordinator, membership } = state;
   const isCalm = coordinator?.handover === null && !coordinator.isClosed && membership.requests.length === 0 && isSettled(state);
-  return isCalm && isFit(state, peer) && reachesAll(state, peer);
+  return isCalm && !isPaused(state) && isFit(state, peer) && reachesAll(state, peer);
 }
 
 /** A member that serves clients under us must not be cut off from its next coordinator. */

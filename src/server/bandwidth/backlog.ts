@@ -7,6 +7,7 @@ import { formatBytes } from "../../base/quantities.js";
 import { currentLevel, ofBestQuorum, otherVoters, peersAtLevel } from "../../paxos/replica.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { LinkReport } from "../../paxos/terms/message.js";
+import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Proposals } from "../requests/proposals.js";
 import type { ServerOptions } from "../server-options.js";
@@ -23,6 +24,7 @@ const OVERLOAD_WAIT_SHARE = 0.5;
 const LASTING: Micros = 3 * SECOND;
 
 export type BandwidthParts = Pick<ServerOptions, "clock" | "log" | "network"> & {
+  readonly life: Pick<Lifecycle, "takesStreams">;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver" | "send">;
   readonly proposals: Pick<Proposals, "coordinates" | "writes" | "forwardedBytes">;
 };
@@ -102,7 +104,7 @@ export class Backlog {
     return this.ofOwnLinks((peer) => this.parts.network.flow(peer).bytesASecond) ?? Number.POSITIVE_INFINITY;
   }
 
-  private refuseLate(now: Micros, withHeld: boolean): void {
+  private refuseLate(now: Micros, withAllHeld: boolean): void {
     const { report, parts } = this;
     let speed = this.ownSpeed();
     let seconds = -(this.ofOwnLinks((peer) => -parts.network.flow(peer).pendingBytes) ?? 0) / speed;
@@ -112,11 +114,15 @@ export class Backlog {
       speed = Math.min(speed, report.bytesASecond);
     }
     const isOverloaded = now - this.refusedAt <= MEMORY;
-    const neededUntil = (bytes: number, arrivedAt: Micros): Micros => {
-      const share = isOverloaded && now - arrivedAt <= 2 * CHECK_INTERVAL ? OVERLOAD_WAIT_SHARE : WAIT_SHARE;
-      return now + ((seconds + bytes / speed) * SECOND) / share;
-    };
-    this.refusedAt = parts.proposals.writes.refuseLate(neededUntil, withHeld) ? now : this.refusedAt;
+    parts.proposals.writes.refuseLate(({ waiters, arrival }, bytes) => {
+      const wait = (seconds + bytes / speed) * SECOND;
+      const left = waiters.reduce((most, { deadline }) => Math.max(most, deadline - now), 0);
+      const isNew = now - (arrival?.at ?? 0) <= 2 * CHECK_INTERVAL;
+      const isLate = wait > left * (isOverloaded && isNew ? OVERLOAD_WAIT_SHARE : WAIT_SHARE);
+      // A client whose deadline is far too short says nothing about the load.
+      this.refusedAt = isLate && wait < 2 * left ? now : this.refusedAt;
+      return isLate;
+    }, withAllHeld);
   }
 
   /** A server answers a write only once it has the slot itself, so its own link counts, even if a quorum is faster. */
@@ -125,7 +131,9 @@ export class Backlog {
     if (proposals.coordinates && rulesOf(currentLevel(driver.replica)).hasLinkReports) {
       const { queuedBytes } = proposals.writes;
       for (const peer of peersAtLevel(driver.replica)) {
-        driver.send(peer, { kind: "linkReport", bytesASecond, waitingBytes: queuedBytes + network.flow(peer).pendingBytes });
+        const flow = network.flow(peer);
+        const waitingBytes = queuedBytes + Math.ceil(flow.pendingBytes * Math.max(1, bytesASecond / flow.bytesASecond));
+        driver.send(peer, { kind: "linkReport", bytesASecond, waitingBytes });
       }
     }
   }

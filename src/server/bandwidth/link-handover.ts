@@ -14,7 +14,7 @@ const FASTER_BY = 4;
 const PROBE_BYTES_MIN = 256 * 1024;
 const PROBE_BYTES_MAX = 64 * 1024 * 1024;
 const PROBE_INTERVAL: Micros = 30 * SECOND;
-/** Each handover doubles the pause before this server probes again, in case probes promise more than writes get. */
+/** Each handover doubles the pause before this server probes or hands over again, in case probes promise more than writes get. */
 const PAUSE_MAX: Micros = 3600 * SECOND;
 const PADDING = new Uint8Array(32 * 1024);
 /** After a handover, our links count as too slow until the writes have needed less than half of them for this long. */
@@ -35,6 +35,7 @@ export class LinkHandover {
   private probe: Probe | null = null;
   private nextProbe: Micros = 0;
   private pause = PROBE_INTERVAL;
+  private nextHandover: Micros = 0;
   private paddings = 0;
   /** The speed that the last probe has shown; 0 if it failed. */
   private provenSpeed = 0;
@@ -57,12 +58,14 @@ export class LinkHandover {
     const { driver, clock, log } = this.parts;
     const speed = this.backlog.lastingSpeed;
     const voter = otherVoters(driver.replica).find(({ address }) => address === from);
-    if (voter !== undefined && bytesASecond >= (speed * FASTER_BY) / 2 && mayTakeOver(driver.replica, voter)) {
+    const now = clock.nowMicros();
+    if (voter !== undefined && now >= this.nextHandover && bytesASecond >= (speed * FASTER_BY) / 2 && mayTakeOver(driver.replica, voter)) {
       const speeds = `at least ${formatBytes(bytesASecond)} a second, and this server's are full at ${formatBytes(speed)}`;
       log.log("warn", "link", `Handing over to ${from}: its links carry ${speeds}.`);
-      this.slow = { speed, until: clock.nowMicros() + CALM_TIME };
+      this.slow = { speed, until: now + CALM_TIME };
       this.pause = Math.min(2 * this.pause, PAUSE_MAX);
-      this.nextProbe = clock.nowMicros() + this.pause;
+      this.nextHandover = now + this.pause;
+      this.nextProbe = this.nextHandover;
       this.provenSpeed = 0;
       driver.deliver({ kind: "withdraw", forMs: WITHDRAWN_MS });
       driver.deliver({ kind: "handover", successor: from });
@@ -71,8 +74,8 @@ export class LinkHandover {
 
   tick(now: Micros): void {
     const { backlog, slow, checked } = this;
-    const { driver, proposals } = this.parts;
-    if (now - checked.at < SECOND) {
+    const { driver, proposals, life } = this.parts;
+    if (now - checked.at < SECOND || !life.takesStreams) {
       return;
     }
     const { decidedBytes, announced } = driver.replica;
@@ -80,7 +83,8 @@ export class LinkHandover {
     if (slow !== null) {
       const load = ((decidedBytes - checked.decidedBytes) * SECOND) / (now - checked.at);
       slow.until = 2 * load > slow.speed ? now + CALM_TIME : slow.until;
-      this.slow = now < slow.until ? slow : null;
+      const isDisproved = proposals.coordinates && load > FASTER_BY * slow.speed;
+      this.slow = now < slow.until && !isDisproved ? slow : null;
       driver.deliver({ kind: "withdraw", forMs: WITHDRAWN_MS });
     }
     if (now >= this.nextProbe) {

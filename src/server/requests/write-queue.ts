@@ -313,25 +313,25 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Refuses the unsent writes whose deadline is before `neededUntil` of their bytes and those ahead of them, and returns whether it did.
-   * Otherwise a full link would carry only writes that expire on the way. Held writes can be very many, so they count only `withHeld`.
+   * Refuses each unsent write that `isLate`, given its bytes and those ahead of it. Otherwise a full link would carry only writes that
+   * expire on the way. Held writes can be very many, so those that `fill` cannot reach are judged only `withAllHeld`.
    */
-  refuseLate(neededUntil: (bytes: number, arrivedAt: Micros) => Micros, withHeld: boolean): boolean {
-    const before = this.waiting;
+  refuseLate(isLate: (write: Write, bytes: number) => boolean, withAllHeld: boolean): void {
     let bytes = 0;
-    for (const write of this.queue.concat(this.unnumbered, withHeld ? this.held.inOrder() : [])) {
+    const stays = (write: Write): boolean => {
       const { state, wasSent, forwardedBy, waiters, command } = write;
-      const end = neededUntil(bytes + command.length, write.arrival?.at ?? 0);
-      if (state === "queued" && !wasSent && forwardedBy === null && waiters.every(({ deadline }) => deadline < end)) {
+      if (state === "queued" && !wasSent && forwardedBy === null && isLate(write, bytes + command.length)) {
         this.fail(write, waiters, "More is written than the links between the servers carry.", "overloaded");
       }
       bytes += write.state === "queued" ? command.length : 0;
-    }
-    const hasRefused = this.waiting < before;
-    if (hasRefused) {
+      return isWaiting(write);
+    };
+    this.queue.concat(this.unnumbered).forEach(stays);
+    this.giveTurns(stays);
+    if (withAllHeld) {
+      this.held.inOrder().forEach(stays);
       this.dropSettled();
     }
-    return hasRefused;
   }
 
   /** Fails every call: the server stops. */
@@ -376,7 +376,7 @@ export class WriteQueue implements ReplySink {
   private giveNumbers(): void {
     let given = 0;
     for (const write of this.unnumbered) {
-      if (isTakenBack(write)) {
+      if (!isWaiting(write) || isTakenBack(write)) {
         this.release(write);
       } else if (this.own.hasRoom) {
         this.own.add(write);
@@ -398,9 +398,9 @@ export class WriteQueue implements ReplySink {
   }
 
   /** Starts held writes while there is room, skipping cancelled ones. */
-  private giveTurns(): void {
+  private giveTurns(stays = isWaiting): void {
     for (let write = this.held.next(); write !== undefined; write = this.held.next()) {
-      isTakenBack(write) ? this.release(write) : this.start(write, this.ofClients);
+      isTakenBack(write) || !stays(write) ? this.release(write) : this.start(write, this.ofClients);
     }
   }
 
