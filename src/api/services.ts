@@ -16,7 +16,7 @@ import { BackupStreams } from "./rpc/long/backup-streams.js";
 import { fitLongAnswers } from "./rpc/long/long-answer.js";
 import { OWN_SERVICES, type Rpc, raw, streaming } from "./rpc/rpc.js";
 import { SECRET_HOLDER } from "./rpc/terms/identity.js";
-import { OUTCOME_TRAILERS, tooLargeRequest } from "./rpc/terms/synod-errors.js";
+import { OUTCOME_TRAILERS, tooLargeRequest, trailersOf } from "./rpc/terms/synod-errors.js";
 import { trafficOf } from "./rpc/traffic/traffic.js";
 import { type Proofs, statusService } from "./synod/admin-service.js";
 import { backupService } from "./synod/backup-service.js";
@@ -70,11 +70,16 @@ function unhandled({ maxRequestBytes }: ServerConfig): Unhandled {
   return {
     trailers: OUTCOME_TRAILERS["not-applied"],
     tooLarge: (bytes, bytesMax, path) => {
+      const trailers = trailersOf("not-applied", "too-large");
       if (!OWN_SERVICES.test(path)) {
-        return { status: GRPC_STATUS.RESOURCE_EXHAUSTED, message: `grpc: received message larger than max (${bytes} vs. ${bytesMax})` };
+        return {
+          status: GRPC_STATUS.RESOURCE_EXHAUSTED,
+          message: `grpc: received message larger than max (${bytes} vs. ${bytesMax})`,
+          trailers,
+        };
       }
       const { status, text } = tooLargeRequest(bytes, Math.min(bytesMax, maxRequestBytes));
-      return { status, message: text };
+      return { status, message: text, trailers };
     },
   };
 }

@@ -9,8 +9,11 @@ const SYNOD_HINTS: Hints = {
     [/fingerprint/, "--secret-file FILE\nwith a copy of the secret file of a server"],
     [/^no connection to (127\.|\[::1\])/, "synod up\nstarts a cluster on this machine; to use a running one, add --endpoints HOST:PORT"],
     [/\bthe others go on without it\b/, "another server: add --endpoints HOST:PORT"],
-    [/\bNo write can be stored\b/, "synod status\nshows how much is free; free space on the disks that are named, then repeat the command"],
-    [/quota_bytes/, "delete keys, or raise quota_bytes on every server"],
+  ],
+  byServerCode: [
+    ...HINTS.byServerCode,
+    ["disk-full", "synod status\nshows how much is free; free space on the disks that are named, then repeat the command"],
+    ["quota-exceeded", "delete keys, or raise quota_bytes on every server"],
   ],
   byCode: {
     ...HINTS.byCode,

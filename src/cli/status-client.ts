@@ -2,14 +2,11 @@
  * Asks servers for their status with whatever gets in: the caller's login or certificate, else the cluster's secret. A login needs a
  * quorum, and a status is needed most without one. It must never let the secret cover up a wrong password.
  */
-import { StoreError } from "#client";
+import { hasServerCode, StoreError } from "#client";
 import { AdminClient, type AdminOptions } from "../client/admin-client.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { NOT_PROVED } from "../grpc/tls/client.js";
 import type { Refusal } from "../operator/gather.js";
-
-const WRONG_LOGIN = /authentication failed/;
-const NO_LOGIN = /user name is empty/;
 
 export class StatusClient {
   private readonly options: AdminOptions;
@@ -77,7 +74,7 @@ export class StatusClient {
       await (this.options.login && client.status());
       return client;
     } catch (error) {
-      if (!(error instanceof StoreError) || WRONG_LOGIN.test(error.message)) {
+      if (!(error instanceof StoreError) || hasServerCode(error, "auth-failed")) {
         throw error;
       }
       if (this.refusalOf(error) === "refuses us") {
@@ -100,14 +97,14 @@ export class StatusClient {
   /** A server that asks for the login which we had to leave out does not refuse us. */
   private explained(error: unknown): unknown {
     const { loginFailure } = this;
-    if (loginFailure === undefined || !(error instanceof StoreError) || !NO_LOGIN.test(error.message)) {
+    if (loginFailure === undefined || !(error instanceof StoreError) || !hasServerCode(error, "user-empty")) {
       return error;
     }
-    const { endpoint, cause } = error;
+    const { endpoint } = error;
     return new StoreError(
       `${endpoint} answers, but a login needs a quorum (${loginFailure.message})`,
       { code: "unavailable", endpoint },
-      cause,
+      { ending: "answered" }, // without the server's code, whose hint would ask for a login
     );
   }
 

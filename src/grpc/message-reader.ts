@@ -5,20 +5,15 @@
 
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { Gather } from "../http2/gather.js";
-import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
+import type { Rejection } from "./terms/service.js";
+import { GRPC_STATUS } from "./terms/status.js";
 
 const COMPRESSED = 1;
 
 type Deliver = (message: Buffer, isCompressed: boolean) => boolean;
 
-/** Why a stream's bytes are refused, as the status that says so. */
-export interface ReadFault {
-  readonly status: GrpcStatus;
-  readonly message: string;
-}
-
 /** The fault of a message above the limit. */
-export function tooLarge(bytes: number, bytesMax: number): ReadFault {
+export function tooLarge(bytes: number, bytesMax: number): Rejection {
   return { status: GRPC_STATUS.RESOURCE_EXHAUSTED, message: `message of ${bytes} bytes is above the limit of ${bytesMax} bytes` };
 }
 
@@ -54,7 +49,7 @@ export class MessageReader {
   }
 
   /** Reads on. A fault ends the stream: the reader must not be used after it. */
-  push(data: Buffer): ReadFault | undefined {
+  push(data: Buffer): Rejection | undefined {
     let at = 0;
     while (at < data.length) {
       if (this.partial.length > 0) {
@@ -93,7 +88,7 @@ export class MessageReader {
   }
 
   /** Adds to the message under way from `data[at]`; where it stopped, or the fault. */
-  private resume(data: Buffer, at: number): number | ReadFault {
+  private resume(data: Buffer, at: number): number | Rejection {
     const end = Math.min(data.length, at + this.partial.missing);
     const prefixKnown = this.partial.length >= MESSAGE_PREFIX_BYTES;
     this.partial.append(data.subarray(at, end));
@@ -112,7 +107,7 @@ export class MessageReader {
     return end;
   }
 
-  private faultOf(flag: number, length: number): ReadFault | undefined {
+  private faultOf(flag: number, length: number): Rejection | undefined {
     if (flag === COMPRESSED && !this.takesCompressed) {
       return { status: GRPC_STATUS.UNIMPLEMENTED, message: "compressed messages are not supported without grpc-encoding gzip" };
     }

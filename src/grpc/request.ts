@@ -6,8 +6,8 @@ import type { HeaderFields } from "../http2/hpack-decoder.js";
 import { MethodCounts } from "./terms/call-counts.js";
 import type { Caller } from "./terms/caller.js";
 import { EMPTY_METADATA, fieldOf, type Metadata, metadataFromFields } from "./terms/metadata.js";
-import type { GrpcServices, StreamHandler, UnaryHandler } from "./terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
+import type { GrpcServices, Rejection, StreamHandler, UnaryHandler } from "./terms/service.js";
+import { GRPC_STATUS } from "./terms/status.js";
 import { parseTimeout } from "./timeout.js";
 
 export interface Origins {
@@ -19,10 +19,8 @@ export interface Origins {
 type Routes = GrpcServices & { readonly http?: Origins };
 
 /** An answer that needs no handler. */
-export interface Refusal {
+export interface Refusal extends Rejection {
   readonly httpStatus: string;
-  readonly status: GrpcStatus;
-  readonly message: string;
 }
 
 /** A request's header block, understood. Exactly one of `unary`, `streaming`, `isHttp`, `refusal`, `malformed` is set. */
@@ -110,11 +108,7 @@ export function readRequest(
   const streaming = unary === undefined ? services.streaming.get(path) : undefined;
   if (unary === undefined && streaming === undefined) {
     const message = services.noMethod?.(path) ?? `no method ${path}`;
-    return refused(fields, {
-      httpStatus: HTTP_OK,
-      status: services.isStarting ? GRPC_STATUS.UNAVAILABLE : GRPC_STATUS.UNIMPLEMENTED,
-      message,
-    });
+    return refused(fields, { httpStatus: HTTP_OK, ...(services.starting ?? { status: GRPC_STATUS.UNIMPLEMENTED, message }) });
   }
   const barred = services.bar?.(path, caller);
   if (barred !== undefined) {

@@ -12,12 +12,12 @@ import type { Backlog } from "./backlog.js";
 import type { Deadlines } from "./deadlines.js";
 import { Gzipped } from "./gzipped.js";
 import type { Intake } from "./intake.js";
-import { MessageReader, type ReadFault, tooLarge } from "./message-reader.js";
+import { MessageReader, tooLarge } from "./message-reader.js";
 import { type RequestHead, requestMetadata } from "./request.js";
 import { type End, headerFields, trailerFields, trailersOnlyFields } from "./response-fields.js";
 import type { Caller } from "./terms/caller.js";
 import { EMPTY_METADATA, fieldOf, type Metadata } from "./terms/metadata.js";
-import type { CancelReason, Outflow, ServerStream, Tally, Unhandled } from "./terms/service.js";
+import type { CancelReason, Outflow, Rejection, ServerStream, Tally, Unhandled } from "./terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 
 /** The memory charged for a call, besides its messages and headers. */
@@ -215,7 +215,7 @@ export class ServerCall implements ServerStream {
     this.drop();
     this.host.session.sender.forget(this.queue);
     // A unary handler runs only after this object is done, so it has not seen the request.
-    const trailers = this.head.streaming === undefined ? this.host.unhandled?.trailers : undefined;
+    const trailers = this.head.streaming === undefined && end.trailers.length === 0 ? this.host.unhandled?.trailers : undefined;
     this.writeEnd(trailers === undefined ? end : { ...end, trailers }, httpStatus);
     if (reason !== undefined) {
       callback?.(reason);
@@ -223,8 +223,8 @@ export class ServerCall implements ServerStream {
   }
 
   /** Ends the call because of a bad message. If the handler had already started, the wasted work counts as a reset. */
-  private refuse(status: GrpcStatus, message: string, reason?: CancelReason): void {
-    this.abort({ status, message, trailers: EMPTY_METADATA }, reason);
+  private refuse(status: GrpcStatus, message: string, reason?: CancelReason, trailers = EMPTY_METADATA): void {
+    this.abort({ status, message, trailers }, reason);
     if (this.head.streaming !== undefined) {
       this.host.session.spendReset();
     }
@@ -297,7 +297,7 @@ export class ServerCall implements ServerStream {
       this.heldBytes += data.length + EARLY_FRAME_OVERHEAD;
     }
     if (fault !== undefined) {
-      this.refuse(fault.status, fault.message, "cancelled");
+      this.refuse(fault.status, fault.message, "cancelled", fault.trailers);
     } else if (this.head.unary !== undefined && this.held.size > 1) {
       this.refuse(GRPC_STATUS.INTERNAL, ONE_MESSAGE);
     } else if (!this.ended && !this.count()) {
@@ -346,7 +346,7 @@ export class ServerCall implements ServerStream {
     }
   }
 
-  private tooLarge(bytes: number): ReadFault {
+  private tooLarge(bytes: number): Rejection {
     const { unhandled, messageBytesMax } = this.host;
     const isUnhandled = this.head.streaming === undefined && unhandled !== undefined;
     return isUnhandled
@@ -377,7 +377,7 @@ export class ServerCall implements ServerStream {
   private onCompressed(message: Gzipped): boolean {
     if (message.declaredBytes > this.host.messageBytesMax) {
       const fault = this.tooLarge(message.declaredBytes);
-      this.refuse(fault.status, fault.message, "cancelled");
+      this.refuse(fault.status, fault.message, "cancelled", fault.trailers);
     } else {
       this.head.counts.receive(message.declaredBytes);
       this.keep(message);

@@ -535,8 +535,8 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       call.onEndStream();
     }
     if (head.refusal !== undefined && this.streams.get(stream) === call) {
-      const { status, message, httpStatus } = head.refusal;
-      call.abort({ status, message, trailers: EMPTY_METADATA }, undefined, httpStatus);
+      const { status, message, trailers = EMPTY_METADATA, httpStatus } = head.refusal;
+      call.abort({ status, message, trailers }, undefined, httpStatus);
     }
   }
 

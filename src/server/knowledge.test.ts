@@ -38,6 +38,9 @@ test("a server knows nothing until it has applied its own log, and says how far 
   const { decided } = server.replicaState;
   knowledge.onStarted();
   deepEqual([stageOf({ knowledge }), knowledge.lackOf("data")], ["nothing", `This server replays its log: slot 1 of ${decided}.`]);
+  const obstacles: unknown[] = [];
+  knowledge.await("data", { deadline: 0, answer: () => {}, fail: ({ obstacle }) => obstacles.push(obstacle) });
+  deepEqual(obstacles, ["starting"]);
   applier.applied = decided;
   knowledge.onApplied();
   equal(stageOf({ knowledge }), "data");

@@ -113,7 +113,10 @@ export class Knowledge {
       return;
     }
     const lack = this.lackOf(need);
-    lack === null ? waiter.answer() : waiter.fail(new StoreError(verdict === "wait" ? "unavailable" : verdict, "not-applied", lack));
+    const obstacle = this.stage === "nothing" && server.serves ? "starting" : undefined;
+    lack === null
+      ? waiter.answer()
+      : waiter.fail(new StoreError(verdict === "wait" ? "unavailable" : verdict, "not-applied", lack, obstacle));
   }
 
   /** The replica has recovered its log. */

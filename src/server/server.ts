@@ -572,10 +572,11 @@ export class Server {
     this.knowledge.tick();
     const { outage } = this.knowledge;
     this.reads.expire(now, () => `The read was not answered in time: ${missing()}`, outage);
-    if (this.disk.refusal !== null) {
-      this.writes.refuseUnsent(this.disk.refusal);
+    const { refusal } = this.disk;
+    if (refusal !== null) {
+      this.writes.refuseUnsent(refusal);
     }
-    this.writes.expire(now, () => `The write was not confirmed in time: ${this.disk.refusal ?? missing()}`, outage);
+    this.writes.expire(now, () => `The write was not confirmed in time: ${refusal ?? missing()}`, outage, refusal !== null);
     this.leases.tick({ now, outage }, () => `The lease's coordinator did not answer in time: ${missing()}`);
     this.backlog.tick(now);
     this.linkHandover.tick(now);

@@ -3,7 +3,7 @@
  * It must hold nothing but named exports from other files, because scripts/build.js picks among them.
  */
 export type { RequestOptions } from "./api.js";
-export { codeOfText } from "./calls/call-error.js";
+export { codeOfText, hasServerCode } from "./calls/call-error.js";
 export { boundsOf, Caller } from "./calls/caller.js";
 export { Connection } from "./calls/connection.js";
 export { readStream, streamFromAny } from "./calls/read-stream.js";

@@ -168,8 +168,8 @@ export class Gateway implements HttpHandler {
       allowPage(response, headers.origin);
     }
     const method = page?.like ?? this.routes.get(path);
-    if (method === undefined && this.services.isStarting) {
-      sendFailure(response, { ...noMethod(path, this.services), status: GRPC_STATUS.UNAVAILABLE });
+    if (method === undefined && this.services.starting !== undefined) {
+      sendFailure(response, { ...this.services.starting, text: this.services.starting.message });
     } else if (method === undefined) {
       const unserved = unservedCall(path);
       unserved === undefined ? sendStatus(response, NOT_FOUND) : sendFailure(response, noMethod(unserved, this.services));

@@ -102,7 +102,7 @@ function placeOf(text: string, defaultPort = 0): string | undefined {
 export function allowPage(response: HttpResponse, origin: string): void {
   response.setHeader("access-control-allow-origin", origin);
   response.setHeader("access-control-allow-credentials", "true");
-  response.setHeader("access-control-expose-headers", "synod-detail, synod-outcome");
+  response.setHeader("access-control-expose-headers", "synod-code, synod-detail, synod-outcome");
   response.setHeader("vary", "origin");
 }
 

@@ -5,24 +5,23 @@ import { pathOf } from "../../grpc/terms/path.js";
 import type { GrpcServices, UnaryHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Admission, barAt } from "../rpc/access.js";
-import { OUTCOME_TRAILERS } from "../rpc/terms/synod-errors.js";
+import { trailersOf } from "../rpc/terms/synod-errors.js";
 import { SERVICE_UNAVAILABLE, sendJson } from "./answers.js";
 import type { Page } from "./pages.js";
 import { PROBE_PATHS, showProbe } from "./probes.js";
 
-/** Synod's client knows by this text that nothing was written. */
-const STARTING = "This server is starting.";
+/** Clients up to 0.4.0 know by this text that nothing was written. */
+const STARTING = { status: GRPC_STATUS.UNAVAILABLE, message: "This server is starting.", trailers: trailersOf("not-applied", "starting") };
 
 /** `progress` gives a sentence. */
 export function startupServices(admission: Admission, progress: () => string): GrpcServices {
-  const status: UnaryHandler = (_message, responder, stream) =>
-    responder.fail(stream, GRPC_STATUS.UNAVAILABLE, progress(), OUTCOME_TRAILERS["not-applied"]);
+  const status: UnaryHandler = (_message, responder, stream) => responder.fail(stream, STARTING.status, progress(), STARTING.trailers);
   const open = [KV.method.range, Admin.method.status];
   const bar = barAt(
     admission,
     open.map((method) => ({ path: pathOf(method), access: "everybody" })),
   );
-  return { unary: new Map([[pathOf(Admin.method.status), status]]), streaming: new Map(), bar, isStarting: true, noMethod: () => STARTING };
+  return { unary: new Map([[pathOf(Admin.method.status), status]]), streaming: new Map(), bar, starting: STARTING };
 }
 
 export function startupPages(progress: () => string): ReadonlyMap<string, Page> {

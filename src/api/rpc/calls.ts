@@ -11,7 +11,7 @@ import type { WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
 import type { LongAnswer } from "./long/long-answer.js";
 import type { Failure, Wording } from "./terms/failure.js";
-import { type ApiError, OUTCOME_TRAILERS, ofKvError, ofStoreError } from "./terms/synod-errors.js";
+import { type ApiError, ofKvError, ofStoreError, trailersOf } from "./terms/synod-errors.js";
 import type { Who } from "./who.js";
 
 /** We time out this share ahead of the client's deadline, up to the maximum below, so that the client still hears the reason. */
@@ -27,20 +27,14 @@ export function deadlineOf(server: Pick<Server, "nowMicros">, givenMs: number | 
 }
 
 /** Refuses a write before it reaches the server. */
-export function refuseWrite({ status, text }: ApiError, { responder, stream }: Call): void {
-  responder.fail(stream, status, text, OUTCOME_TRAILERS["not-applied"]);
+export function refuseWrite({ status, text, code }: ApiError, { responder, stream }: Call): void {
+  responder.fail(stream, status, text, trailersOf("not-applied", code));
 }
 
 /** A unary call that has not ended yet. */
 export type Call = Wait & { readonly responder: Responder; readonly stream: number; readonly who: Who; readonly wording: Wording };
 
-export const OWN_WORDING: Wording = {
-  ofRefusal: (error, isDoubtful) => {
-    const { status, text, outcome } = ofKvError(error, isDoubtful);
-    return { status, text, trailers: OUTCOME_TRAILERS[outcome] };
-  },
-  ofFailure: (error) => ({ ...ofStoreError(error), trailers: OUTCOME_TRAILERS[error.outcome] }),
-};
+export const OWN_WORDING: Wording = { ofRefusal: ofKvError, ofFailure: ofStoreError };
 
 class CallWaiter {
   readonly deadline: number;

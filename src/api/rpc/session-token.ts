@@ -95,6 +95,7 @@ export function problemOf(problem: TokenProblem): ApiError {
     case "foreign":
       return {
         status: GRPC_STATUS.FAILED_PRECONDITION,
+        code: "session-expired",
         text: `${SESSION_EXPIRED}: The session does not belong to this store. ${REGISTER_ANEW}`,
       };
     case "unseen":

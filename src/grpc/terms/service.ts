@@ -128,12 +128,15 @@ export interface ServerStream {
 /** Starts one streaming call. Must not throw. */
 export type StreamHandler = (stream: ServerStream) => void;
 
+/** The answer to a request that reaches no handler. */
+export type Rejection = { readonly status: GrpcStatus; readonly message: string; readonly trailers?: Metadata };
+
 /** The errors for requests that no handler has seen, and that therefore had no effect. */
 export interface Unhandled {
   /** Sent whenever a unary call ends before its request is complete, including at a deadline or a shutdown. */
   readonly trailers: Metadata;
   /** The status (not OK) and text for a unary request above `messageBytesMax`. */
-  tooLarge(bytes: number, bytesMax: number, path: string): { readonly status: GrpcStatus; readonly message: string };
+  tooLarge(bytes: number, bytesMax: number, path: string): Rejection;
 }
 
 /** Handlers by full path: `/package.Service/Method`. */
@@ -155,9 +158,9 @@ export interface GrpcServices extends Handlers {
    * Why `caller` may not make the calls of `path`, or undefined where it may. Asked once a connection and kind of request.
    * Default: everything is allowed.
    */
-  readonly bar?: (path: string, caller: Caller) => { readonly status: GrpcStatus; readonly message: string } | undefined;
+  readonly bar?: (path: string, caller: Caller) => Rejection | undefined;
   /** The error text for an unknown path. Default: `no method PATH`. */
   readonly noMethod?: (path: string) => string | undefined;
-  /** Whether more calls will be served soon. An unknown one then ends with UNAVAILABLE, so that its client tries again. */
-  readonly isStarting?: boolean;
+  /** If more calls will be served soon: the answer to an unknown one, which lets its client try again. */
+  readonly starting?: Required<Rejection>;
 }

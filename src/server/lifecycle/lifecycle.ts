@@ -78,7 +78,7 @@ export class Lifecycle {
   /** The error for a request that arrives while the server is not serving. */
   absence(): StoreError {
     const text = this.refusal ?? `This server is ${this.current === "starting" ? "starting" : "stopping"}.`;
-    return new StoreError("unavailable", "not-applied", text);
+    return new StoreError("unavailable", "not-applied", text, this.current === "starting" ? "starting" : undefined);
   }
 
   /** Ends at once: nothing is handed over or waited for, and what does not close in time is left behind. */

@@ -16,7 +16,7 @@ test("all disks full: a write is refused at once and for certain, and the error 
   for (const i of ALL) {
     const put = cluster.put(i, "key", "value");
     const { text, error } = put.outcome ?? { text: "still waits", error: null };
-    deepEqual([error?.code, error?.outcome], ["no-space", "not-applied"], text);
+    deepEqual([error?.code, error?.outcome, error?.obstacle], ["no-space", "not-applied", "disk-full"], text);
     match(
       text,
       /^No write can be stored\. The disks of 127\.0\.0\.1:9000, 127\.0\.0\.1:9001, 127\.0\.0\.1:9002 are full: free space there\./,
@@ -55,6 +55,7 @@ test("a write that was sent before its server had heard of the other full disks 
   const put = cluster.put(follower, "key", "value");
   match(await cluster.outcomeOf(put), /are full: free space there\. The disk of \/data has 0 MiB free, .* may still be applied\.$/);
   equal(put.outcome?.error?.outcome, "unknown");
+  equal(put.outcome?.error?.obstacle, "disk-full");
 });
 
 test("one disk full, another hangs: every server knows whose and why, and writes go on with the others", async () => {

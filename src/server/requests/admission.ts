@@ -80,7 +80,7 @@ export class Admission {
     const { refusal } = this.parts.disk;
     return refusal === null
       ? this.parts.memory.refusalOf(command)
-      : new StoreError("no-space", "not-applied", `${refusal} Nothing was written.`);
+      : new StoreError("no-space", "not-applied", `${refusal} Nothing was written.`, "disk-full");
   }
 
   /** A command above the cluster's level is refused with the remedy, unless a local cluster finishes its upgrade (PROTOCOL §4.10). */

@@ -19,6 +19,9 @@ export type StoreErrorCode =
   | "cut-off"
   | "no-leader";
 
+/** What stands in the way, where a client acts on that rather than on the code. */
+export type Obstacle = "starting" | "disk-full";
+
 /** `unknown`: the command may have been, or may still be, applied. */
 export type Outcome = "not-applied" | "unknown";
 
@@ -26,11 +29,13 @@ export class StoreError extends Error {
   override readonly name = "StoreError";
   readonly code: StoreErrorCode;
   readonly outcome: Outcome;
+  readonly obstacle: Obstacle | undefined;
 
-  constructor(code: StoreErrorCode, outcome: Outcome, message: string, options?: ErrorOptions) {
-    super(message, options);
+  constructor(code: StoreErrorCode, outcome: Outcome, message: string, obstacle?: Obstacle) {
+    super(message);
     this.code = code;
     this.outcome = outcome;
+    this.obstacle = obstacle;
   }
 }
 

@@ -279,7 +279,7 @@ export class WriteQueue implements ReplySink {
   }
 
   /** Fails the calls that wait in vain, with the text of `reason`. */
-  expire(now: Micros, reason: () => string, outage?: Outage): void {
+  expire(now: Micros, reason: () => string, outage?: Outage, areDisksFull = false): void {
     const situation = { now, outage };
     if (!this.calls.beginScan(situation)) {
       return;
@@ -289,7 +289,7 @@ export class WriteQueue implements ReplySink {
       const verdicts = write.waiters.map((waiter) => this.calls.judge(waiter, situation, write.wasSent ? "sent-write" : "unsent-write"));
       const over = write.waiters.filter((_, at) => verdicts[at] !== "wait");
       const code = verdicts.findLast((verdict) => verdict !== "wait"); // earlier calls were given up for the last
-      this.fail(write, over, why, code);
+      this.fail(write, over, why, areDisksFull ? "no-space" : code);
     }
     this.dropSettled();
   }
@@ -476,7 +476,9 @@ export class WriteQueue implements ReplySink {
       if (goesOn) {
         this.witnesses.follow(write, waiter);
       }
-      waiter.fail(new StoreError(goesOn ? "unavailable" : code, outcome, `${why} ${consequence}`));
+      waiter.fail(
+        new StoreError(goesOn ? "unavailable" : code, outcome, `${why} ${consequence}`, code === "no-space" ? "disk-full" : undefined),
+      );
     }
   }
 

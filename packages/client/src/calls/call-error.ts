@@ -1,6 +1,6 @@
 /** Turns the end of a failed call into a `StoreError`. It must never call an outcome "not-applied" without proof. */
 import type { CallStatus } from "../../../../src/grpc/channel.js";
-import { metadataGet } from "../../../../src/grpc/terms/metadata.js";
+import { type Metadata, metadataGet } from "../../../../src/grpc/terms/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../../../src/grpc/terms/status.js";
 import { type Outcome, StoreError, type StoreErrorCode } from "../error.js";
 
@@ -8,20 +8,54 @@ import { type Outcome, StoreError, type StoreErrorCode } from "../error.js";
 export const OUTCOME_TRAILER = "synod-outcome";
 /** The trailer with Synod's own sentence. The status has etcd's, because programs compare it. */
 const DETAIL_TRAILER = "synod-detail";
+/** The trailer in which Synod names the error, more exactly than `StoreError.code` does. */
+const CODE_TRAILER = "synod-code";
 
-/** Texts that say more than their status does. The first match counts. */
-const CODE_BY_TEXT: ReadonlyArray<readonly [RegExp, StoreErrorCode]> = [
-  [/^SESSION_EXPIRED\b/, "session-expired"],
-  [/required revision has been compacted/, "compacted"],
-  [/etcdserver: corrupt cluster/, "refused"],
-  [/requested lease not found/, "lost"],
-  [/database space exceeded|The store is full|No write can be stored/, "no-space"],
-  [/(is|would be) too large|too many operations|larger than max|is above the limit|max_request_bytes|fewer keys at a time/, "too-large"],
-  [/user name is empty|invalid auth token|revision (of auth store|in header) is old|authentication failed/, "unauthenticated"],
-  [/etcdserver: permission denied/, "permission-denied"],
-  [/not supported for learner|raft proposal dropped|not a primary lessor/, "unavailable"],
-  [/context deadline exceeded/, "timeout"],
-];
+type Meaning = { readonly code?: StoreErrorCode; readonly text?: RegExp };
+
+/**
+ * The servers' codes that a client acts on. Without `code`, the status gives the client's code.
+ * `text` recognizes an error that comes without the trailer, as from etcd and from Synod up to 0.4.0. The first match counts.
+ */
+const SERVER_CODES = {
+  "session-expired": { code: "session-expired", text: /^SESSION_EXPIRED\b/ },
+  compacted: { code: "compacted", text: /required revision has been compacted/ },
+  fenced: { code: "refused", text: /The store is fenced/ },
+  corrupt: { code: "refused", text: /etcdserver: corrupt cluster/ },
+  "lease-not-found": { code: "lost", text: /requested lease not found/ },
+  "disk-full": { code: "no-space", text: /No write can be stored/ },
+  "quota-exceeded": { code: "no-space", text: /The store is full/ },
+  "no-space": { code: "no-space", text: /database space exceeded/ },
+  "too-many-operations": { code: "too-large", text: /too many operations/ },
+  "too-large": { code: "too-large", text: /(is|would be) too large|larger than max|is above the limit|max_request_bytes|fewer keys at a/ },
+  "user-empty": { code: "unauthenticated", text: /user name is empty/ },
+  "invalid-auth-token": { code: "unauthenticated", text: /invalid auth token/ },
+  "auth-revision-old": { code: "unauthenticated", text: /revision (of auth store|in header) is old/ },
+  "auth-failed": { code: "unauthenticated", text: /authentication failed/ },
+  "permission-denied": { code: "permission-denied", text: /etcdserver: permission denied/ },
+  learner: { code: "unavailable", text: /not supported for learner/ },
+  unavailable: { code: "unavailable", text: /raft proposal dropped|not a primary lessor/ },
+  timeout: { code: "timeout", text: /context deadline exceeded/ },
+  starting: { text: /This server (is starting|reads its|replays its)/ },
+  "key-not-provided": { text: /key is not provided/ },
+  "key-not-found": { text: /key not found/ },
+  "duplicate-key": { text: /duplicate key given/ },
+  "future-revision": { text: /is a future revision/ },
+  "lease-exists": { text: /lease already exists/ },
+  "lease-ttl-too-large": { text: /too large lease TTL/ },
+  "auth-not-enabled": { text: /authentication is not enabled/ },
+  "user-exists": { text: /user name already exists/ },
+  "user-not-found": { text: /user name not found/ },
+  "role-exists": { text: /role name already exists/ },
+  "role-not-found": { text: /role name not found/ },
+  "root-user-missing": { text: /root user does not exist/ },
+  "root-role-missing": { text: /root user does not have root role/ },
+  "password-too-long": { text: /password length exceeds/ },
+  "invalid-auth-management": { text: /invalid auth management/ },
+} satisfies Record<string, Meaning>;
+
+export type ServerCode = keyof typeof SERVER_CODES;
+const MEANINGS = Object.entries(SERVER_CODES) as ReadonlyArray<readonly [ServerCode, Meaning]>;
 
 const CODE_BY_STATUS: ReadonlyMap<GrpcStatus, StoreErrorCode> = new Map([
   [GRPC_STATUS.UNAVAILABLE, "unavailable"],
@@ -56,7 +90,24 @@ export function fromCallStatus(end: CallStatus, endpoint: string): StoreError {
 
 /** The code for a server's text, if the text alone tells it. */
 export function codeOfText(text: string): StoreErrorCode | undefined {
-  return CODE_BY_TEXT.find(([pattern]) => pattern.test(text))?.[1];
+  return meaningOf(text)?.[1].code;
+}
+
+/** Whether a server has answered with one of these codes, or with a text that stands for one. */
+export function hasServerCode(error: unknown, ...codes: readonly ServerCode[]): boolean {
+  if (!(error instanceof StoreError)) {
+    return false;
+  }
+  const { statusMessage = error.message, trailers }: Partial<CallStatus> = Object(error.cause);
+  const found = meaningOf(statusMessage, trailers);
+  return found !== undefined && codes.includes(found[0]);
+}
+
+/** If the server states a code, its text is not read, even if the code is unknown here. */
+function meaningOf(statusMessage: string, trailers: Metadata = []): readonly [ServerCode, Meaning] | undefined {
+  const stated = metadataGet(trailers, CODE_TRAILER);
+  const words = `${statusMessage} ${metadataGet(trailers, DETAIL_TRAILER) ?? ""}`;
+  return MEANINGS.find(([name, { text }]) => (stated === undefined ? text?.test(words) : name === stated));
 }
 
 function codeOf({ ending, status, statusMessage, trailers }: CallStatus): StoreErrorCode {
@@ -71,7 +122,7 @@ function codeOf({ ending, status, statusMessage, trailers }: CallStatus): StoreE
     return ending === "reset" || ending === "answered" ? "unavailable" : "cancelled";
   }
   return (
-    codeOfText(`${statusMessage} ${metadataGet(trailers, DETAIL_TRAILER) ?? ""}`) ??
+    meaningOf(statusMessage, trailers)?.[1].code ??
     CODE_BY_STATUS.get(status) ??
     (ending === "answered" ? REFUSALS.get(status) : undefined) ??
     "internal"

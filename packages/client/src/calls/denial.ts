@@ -6,6 +6,7 @@ import { commonNameOf } from "../../../../src/grpc/tls/certificate.js";
 import { StoreError } from "../error.js";
 import { type DeleteRangeRequest, KV, Lease, type PutRequest, type TxnRequest, Watch } from "../wire/etcd.js";
 import { asBuffer, FIRST_KEY, prefixSpan, type Span } from "../wire/keys.js";
+import { hasServerCode } from "./call-error.js";
 import type { SecuritySource } from "./security.js";
 
 /** A right that a request needs. */
@@ -38,10 +39,10 @@ export function withDenial(error: unknown, { user, security }: Proofs, path: str
   if (!(error instanceof StoreError)) {
     return error;
   }
-  if (error.message.endsWith("etcdserver: user name is empty") && user === undefined) {
+  if (hasServerCode(error, "user-empty") && user === undefined) {
     return new StoreError(error.message + PASS_LOGIN, error, error.cause);
   }
-  return error.message.endsWith("etcdserver: permission denied") ? new Denial(error, user ?? commonName(security), path, request) : error;
+  return hasServerCode(error, "permission-denied") ? new Denial(error, user ?? commonName(security), path, request) : error;
 }
 
 /** How a span is given: as one key, a prefix, all keys from one on, or two ends. */

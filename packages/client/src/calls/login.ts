@@ -5,6 +5,7 @@ import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, within } from "../waiting.js";
 import { Auth } from "../wire/etcd.js";
+import { hasServerCode } from "./call-error.js";
 import type { Servers } from "./servers.js";
 import { type CallerOptions, isToken } from "./settings.js";
 import { Shared } from "./shared.js";
@@ -48,7 +49,7 @@ async function authenticate(servers: Servers, credentials: Credentials, bounds: 
     }
     return [["token", token]];
   } catch (error) {
-    if (messageOf(error).includes("authentication is not enabled")) {
+    if (hasServerCode(error, "auth-not-enabled")) {
       return EMPTY_METADATA;
     }
     if (error instanceof StoreError && error.code === "unavailable") {

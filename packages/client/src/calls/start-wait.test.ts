@@ -1,11 +1,14 @@
 /** Which failures the wait for a starting store outlasts, and what ends it. */
 import { equal, rejects, throws } from "node:assert/strict";
 import { test } from "node:test";
+import type { Metadata } from "../../../../src/grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../../../src/grpc/terms/status.js";
 import { NOT_PROVED } from "../../../../src/grpc/tls/client.js";
 import { connect } from "../connect.js";
 import { StoreError } from "../error.js";
 import { freePort } from "../testing/fake-server.js";
 import { NEVER } from "../waiting.js";
+import { fromCallStatus } from "./call-error.js";
 import { StartWait } from "./start-wait.js";
 
 const FOR_EVER = { waitForStartMs: NEVER };
@@ -28,6 +31,17 @@ for (const error of [
 ]) {
   test(`${error.message} is not tried again`, () => rejects(new StartWait(FOR_EVER).run(failing(error)), error));
 }
+
+test("a command waits for a server whose code says that it starts, and reads the text only without a code", async () => {
+  const run = (statusMessage: string, ...code: Metadata): Promise<string> => {
+    const trailers: Metadata = [["synod-outcome", "not-applied"], ...code];
+    const error = fromCallStatus({ ending: "answered", status: GRPC_STATUS.UNAVAILABLE, statusMessage, trailers }, "a:1");
+    return new StartWait({ ...FOR_EVER, failsFast: true }).run(failing(error));
+  };
+  equal(await run("This server loads its snapshot of slot 7.", ["synod-code", "starting"]), "done");
+  equal(await run("This server reads its log."), "done");
+  await rejects(run("This server reads its log.", ["synod-code", "of-a-later-release"]), { code: "unavailable" });
+});
 
 test("its limit, a call's timeout, a signal and close each end it", async () => {
   const nobody = `127.0.0.1:${await freePort()}`;

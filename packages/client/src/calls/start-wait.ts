@@ -3,7 +3,7 @@ import { NOT_PROVED } from "../../../../src/grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, backOff, keepAlive, NEVER } from "../waiting.js";
-import { failedBy } from "./call-error.js";
+import { failedBy, hasServerCode } from "./call-error.js";
 import type { CallerOptions } from "./settings.js";
 
 type Options = Pick<CallerOptions, "waitForStartMs" | "onWait" | "failsFast">;
@@ -49,7 +49,7 @@ export class StartWait {
 
   /** Waiting does not cure a refused certificate or secret. */
   private mayBeStarting(error: StoreError): boolean {
-    const isAbsent = error.code === "connection" || /This server (is starting|reads its|replays its)/.test(error.message);
+    const isAbsent = error.code === "connection" || hasServerCode(error, "starting");
     const isAway = this.options.failsFast === true ? isAbsent : isPassing(error);
     return isAway && error.outcome === "not-applied" && !failedBy(error, NOT_PROVED);
   }

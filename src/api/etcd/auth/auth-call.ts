@@ -53,6 +53,6 @@ export class AuthCall {
   /** A client logs in for another request, and would take the read or write of its login for that one. */
   private refusalOf(error: StoreError): Refusal {
     const text = this.isLogin ? error.message.replace(/^The (read|write)\b/, "The login") : error.message;
-    return new Refusal(ofStoreError(new StoreError(error.code, error.outcome, text)));
+    return new Refusal(ofStoreError(new StoreError(error.code, error.outcome, text, error.obstacle)));
   }
 }

@@ -16,7 +16,7 @@ import { isBcryptHash, PASSWORD_BYTES_MAX } from "../../rpc/auth/passwords.js";
 import type { Call } from "../../rpc/calls.js";
 import { cold, type Rpc, type RpcOptions } from "../../rpc/rpc.js";
 import { Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
-import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
+import { trailersOf } from "../../rpc/terms/synod-errors.js";
 import { headerOf } from "../header.js";
 import { AuthCall, type AuthOptions } from "./auth-call.js";
 import { authenticate } from "./authenticate.js";
@@ -180,7 +180,7 @@ async function manage(options: AuthOptions, call: Call, wanted: Management, pass
 
 async function hashOf({ options, sender }: AuthCall, { password, hashedPassword }: NewPassword, name = ""): Promise<string> {
   if (utf8Encode(password).length > PASSWORD_BYTES_MAX) {
-    throw badPassword(`bcrypt: password length exceeds ${PASSWORD_BYTES_MAX} bytes`);
+    throw badPassword(`bcrypt: password length exceeds ${PASSWORD_BYTES_MAX} bytes`, "password-too-long");
   }
   if (password !== "" || hashedPassword === "") {
     return await options.users.passwords.hash(password, sender, name.length + hashedPassword.length);
@@ -193,8 +193,8 @@ async function hashOf({ options, sender }: AuthCall, { password, hashedPassword 
 }
 
 /** etcd has no code for these. */
-function badPassword(text: string): Refusal {
-  return new Refusal({ status: GRPC_STATUS.UNKNOWN, text, trailers: OUTCOME_TRAILERS["not-applied"] });
+function badPassword(text: string, code?: "password-too-long"): Refusal {
+  return new Refusal({ status: GRPC_STATUS.UNKNOWN, text, trailers: trailersOf("not-applied", code) });
 }
 
 function found<T>(value: T | undefined, otherwise: KvErrorKind): T {

@@ -9,7 +9,7 @@ import type { WriteNumber } from "../../../server/requests/write.js";
 import type { SessionTokens } from "../../rpc/session-token.js";
 import { readWriteNumber } from "../../rpc/session-token.js";
 import { Refusal } from "../../rpc/terms/etcd-errors.js";
-import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
+import { trailersOf } from "../../rpc/terms/synod-errors.js";
 
 /** The session that RegisterSession gave, in base64: a text, since clients can send one anywhere. */
 const SESSION = "synod-session";
@@ -36,7 +36,7 @@ export function writeNumberOf(metadata: Metadata, tokens: SessionTokens): WriteN
   };
   const number = readWriteNumber(fields, tokens);
   if ("status" in number) {
-    throw new Refusal({ ...number, trailers: OUTCOME_TRAILERS["not-applied"] });
+    throw new Refusal({ ...number, trailers: trailersOf("not-applied", number.code) });
   }
   return number;
 }

@@ -7,7 +7,7 @@ import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
 import { errorText, type KvError, type KvErrorKind, kvError } from "../../../kv/error.js";
 import type { StoreError } from "../../../server/requests/store-error.js";
 import type { Failure, Wording } from "./failure.js";
-import { type ApiError, ofKvError as inOwnWords, OUTCOME_TRAILERS, STATUS_OF_AUTH } from "./synod-errors.js";
+import { type ApiError, codeOf, ofKvError as inOwnWords, STATUS_OF_AUTH, trailersOf } from "./synod-errors.js";
 
 /** Kinds that are not listed have INVALID_ARGUMENT. */
 const STATUS_OF: Partial<Readonly<Record<KvErrorKind, GrpcStatus>>> = {
@@ -46,17 +46,16 @@ const TEXT_OF: Readonly<Record<StoreError["code"], Pick<Failure, "status"> & { r
 export function ofKvError(error: KvError, isDoubtful = false): Failure {
   const { kind } = error;
   if (OF_SESSIONS.has(kind)) {
-    const { status, text, outcome } = inOwnWords(error, isDoubtful);
-    return { status, text, trailers: OUTCOME_TRAILERS[outcome] };
+    return inOwnWords(error, isDoubtful);
   }
   const more = WITH_DETAIL.has(kind) ? detail(inOwnWords(error, false).text) : [];
   const status = STATUS_OF[kind] ?? GRPC_STATUS.INVALID_ARGUMENT;
-  return { status, text: errorText(kind), trailers: [...OUTCOME_TRAILERS["not-applied"], ...more] };
+  return { status, text: errorText(kind), trailers: [...trailersOf("not-applied", codeOf(error)), ...more] };
 }
 
 /** A failure of the server, with what our own API says of it as detail. */
-export function ofStoreError(error: StoreError): Failure {
-  return { text: error.message, ...TEXT_OF[error.code], trailers: [...OUTCOME_TRAILERS[error.outcome], ...detail(error.message)] };
+export function ofStoreError({ code, outcome, message, obstacle }: StoreError): Failure {
+  return { text: message, ...TEXT_OF[code], trailers: [...trailersOf(outcome, obstacle ?? code), ...detail(message)] };
 }
 
 /** For long-lived streams. Go's client reopens them at another server. */

@@ -1,7 +1,7 @@
 import type { Metadata } from "../../../grpc/terms/metadata.js";
+import type { GrpcStatus } from "../../../grpc/terms/status.js";
 import type { KvError } from "../../../kv/error.js";
 import type { StoreError } from "../../../server/requests/store-error.js";
-import type { ApiError } from "./synod-errors.js";
 
 /** How an API words errors. */
 export type Wording = {
@@ -10,4 +10,4 @@ export type Wording = {
   /** The server has no answer to it. */
   readonly ofFailure: (error: StoreError) => Failure;
 };
-export type Failure = ApiError & { readonly trailers: Metadata };
+export type Failure = { readonly status: GrpcStatus; readonly text: string; readonly trailers: Metadata };

@@ -2,15 +2,19 @@
 import type { Metadata } from "../../../grpc/terms/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
 import { type AuthErrorKind, isAuthError } from "../../../kv/auth/errors.js";
-import { errorText, type KvError } from "../../../kv/error.js";
-import type { StoreError } from "../../../server/requests/store-error.js";
+import { errorText, type KvError, type KvErrorKind } from "../../../kv/error.js";
+import type { Obstacle, StoreError } from "../../../server/requests/store-error.js";
+import type { Failure } from "./failure.js";
 
 /** A quota of 0 in a refusal stands for this. */
 const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was written. `synod alarm disarm` ends it.";
-/** `synod fence` relies on the first four words. */
+/** `synod fence` of 0.4.0 relies on the first four words. */
 const FENCED = "The store is fenced: an operator has stopped all writes until `synod fence --lift`. Nothing was written.";
 
-export type ApiError = { readonly status: GrpcStatus; readonly text: string };
+/** Names an error to programs, whatever its text. Clients rely on these names. */
+type ErrorCode = KvErrorKind | StoreError["code"] | Obstacle | "password-too-long";
+
+export type ApiError = { readonly status: GrpcStatus; readonly text: string; readonly code?: ErrorCode };
 
 const STATUS_OF: Readonly<Record<StoreError["code"], GrpcStatus>> = {
   unavailable: GRPC_STATUS.UNAVAILABLE,
@@ -29,19 +33,38 @@ export const OUTCOME_TRAILERS: Readonly<Record<StoreError["outcome"], Metadata>>
   unknown: [["synod-outcome", "unknown"]],
 };
 
-export function ofStoreError(error: StoreError): ApiError {
-  return { status: STATUS_OF[error.code], text: error.message };
+/** The outcome, and the code if the error has one. */
+export function trailersOf(outcome: StoreError["outcome"], code: ErrorCode | undefined): Metadata {
+  return code === undefined ? OUTCOME_TRAILERS[outcome] : [...OUTCOME_TRAILERS[outcome], ["synod-code", code]];
+}
+
+/** Refusals that differ only in their texts share a code. */
+export function codeOf({ kind, limit }: KvError): ErrorCode {
+  if (kind === "key-too-large" || kind === "value-too-large" || kind === "reply-too-large") {
+    return "too-large";
+  }
+  return kind === "too-many-leases" || (kind === "quota-exceeded" && limit === 0) ? "no-space" : kind;
+}
+
+/** Programs rely on SynodClient to repeat a write while the alarm NOSPACE is raised or memory is short. It does so for `overloaded`. */
+function ownFailure({ status, text, outcome }: Refused, code: ErrorCode): Failure {
+  return { status, text, trailers: trailersOf(outcome, code === "no-space" ? "overloaded" : code) };
+}
+
+export function ofStoreError({ code, outcome, message, obstacle }: StoreError): Failure {
+  return ownFailure({ status: STATUS_OF[code], text: message, outcome }, obstacle ?? code);
 }
 
 /** A request above `max_request_bytes`. */
 export function tooLargeRequest(bytes: number, bytesMax: number): ApiError {
   return {
     status: GRPC_STATUS.INVALID_ARGUMENT,
+    code: "too-large",
     text: `The request has ${bytes} bytes, at most ${bytesMax} are allowed (max_request_bytes). Nothing was written.`,
   };
 }
 
-/** The prefixes of the error texts about sessions. Clients rely on them. */
+/** The prefixes of the error texts about sessions. Clients up to 0.4.0 rely on them. */
 export const SESSION_EXPIRED = "SESSION_EXPIRED";
 export const STALE_SEQ = "STALE_SEQ";
 
@@ -70,7 +93,11 @@ export const STATUS_OF_AUTH: Readonly<Record<AuthErrorKind, GrpcStatus>> = {
 };
 
 /** A refusal of the state machine, and what it says of the write. `isDoubtful`: see `WriteWaiter.done`. */
-export function ofKvError(error: KvError, isDoubtful: boolean): Refused {
+export function ofKvError(error: KvError, isDoubtful: boolean): Failure {
+  return ownFailure(wordsOf(error, isDoubtful), codeOf(error));
+}
+
+function wordsOf(error: KvError, isDoubtful: boolean): Refused {
   if (isAuthError(error.kind)) {
     return { status: STATUS_OF_AUTH[error.kind], text: errorText(error.kind), outcome: "not-applied" };
   }

@@ -1,5 +1,6 @@
 /** Words a failed request for the user, with a remedy that holds for Synod and for etcd. It must state the outcome of a write only once. */
 
+import { hasServerCode, type ServerCode } from "../../calls/call-error.js";
 import { Denial, formOf, PASS_LOGIN } from "../../calls/denial.js";
 import type { StoreError, StoreErrorCode } from "../../error.js";
 import { FIRST_KEY } from "../../wire/keys.js";
@@ -7,14 +8,35 @@ import { asTyped, shellWord } from "../frame/as-typed.js";
 import { CliError, EXIT } from "../frame/errors.js";
 import { printable, textOf } from "../output/text.js";
 
-/** Remedies by the text of an error, else by its code. The first match counts. */
+/** Remedies by the server's code, else by the text, else by the client's code. The first match counts. */
 export type Hints = {
+  readonly byServerCode: ReadonlyArray<readonly [code: ServerCode, hint: string | undefined]>;
+  /** For the client's own errors, refused connections, and messages that hold their remedy. */
   readonly byText: ReadonlyArray<readonly [text: RegExp, hint: string | undefined]>;
   readonly byCode: Readonly<Partial<Record<StoreErrorCode, string>>>;
 };
 
 /** The remedies of `synodctl`. */
 export const HINTS: Hints = {
+  byServerCode: [
+    ["fenced", undefined],
+    ["corrupt", "synod alarm list\nafter 'synod fence', 'synod fence --lift' lets writes in again"],
+    ["key-not-provided", "a key; --prefix with an empty one means all keys"],
+    ["key-not-found", "the same without --ignore-value and --ignore-lease, which need an existing key"],
+    ["lease-not-found", "synod lease list"],
+    ["lease-ttl-too-large", "a shorter time to live"],
+    ["future-revision", "a lower revision; synod get KEY -w fields shows the current one"],
+    ["duplicate-key", "one put for each key; a transaction cannot write a key twice"],
+    ["too-many-operations", "fewer keys at a time; by default a transaction holds 128"],
+    ["user-empty", "--user NAME\nbecause users are on; the command asks for the password"],
+    ["user-not-found", "synod user list"],
+    ["user-exists", "synod user list"],
+    ["role-not-found", "synod role list"],
+    ["role-exists", "synod role list"],
+    ["root-user-missing", "synod user add root"],
+    ["password-too-long", "a shorter password"],
+    ["invalid-auth-management", "a range that is not empty; root can be removed only while authentication is off"],
+  ],
   byText: [
     [/does not understand this server|the caller that this server refuses/, undefined], // about the certificates of servers, not ours
     [/Your certificate|certificate of ours|accept our certificate/, "--cert FILE --key FILE\nwith a certificate that the server trusts"],
@@ -30,24 +52,9 @@ export const HINTS: Hints = {
     [/this client's limit is/, "a higher --max-request-bytes"],
     [/: message of \d+ bytes is above the limit/, "a higher --max-recv-bytes, or fewer keys at a time"],
     [/RangeStream/, "the same without --stream"],
-    [/The store is fenced/, undefined],
-    [/corrupt cluster/, "synod alarm list\nafter 'synod fence', 'synod fence --lift' lets writes in again"],
-    [/key is not provided/, "a key; --prefix with an empty one means all keys"],
-    [/key not found/, "the same without --ignore-value and --ignore-lease, which need an existing key"],
-    [/requested lease not found/, "synod lease list"],
     [/would hold this lock/, "a name under a prefix of its own, such as locks/nightly"],
-    [/too large lease TTL/, "a shorter time to live"],
-    [/is a future revision/, "a lower revision; synod get KEY -w fields shows the current one"],
-    [/duplicate key given/, "one put for each key; a transaction cannot write a key twice"],
-    [/too many operations/, "fewer keys at a time; by default a transaction holds 128"],
-    [/user name is empty/, "--user NAME\nbecause users are on; the command asks for the password"],
-    [/user name (not found|already exists)/, "synod user list"],
-    [/role name (not found|already exists)/, "synod role list"],
-    [/root user does not exist/, "synod user add root"],
     [/etcdserverpb\.Auth/, "a newer server; this one has no users"],
     [/synod upgrade finish/, undefined],
-    [/password length exceeds/, "a shorter password"],
-    [/invalid auth management/, "a range that is not empty; root can be removed only while authentication is off"],
   ],
   byCode: {
     connection: "the address of a running server: --endpoints HOST:PORT",
@@ -68,7 +75,7 @@ export const HINTS: Hints = {
 };
 
 /** The failure with the exit status of `requestExitCode`. */
-export function explainRequest(error: StoreError, { byText, byCode }: Hints = HINTS): CliError {
+export function explainRequest(error: StoreError, { byServerCode, byText, byCode }: Hints = HINTS): CliError {
   const needsWarning = error.outcome === "unknown" && !/\bmay (have|still be)\b/.test(error.message);
   const message = needsWarning
     ? `${error.message.replace(/\.$/, "")}; the write may have been applied, or may be applied later`
@@ -76,7 +83,7 @@ export function explainRequest(error: StoreError, { byText, byCode }: Hints = HI
   if (error instanceof Denial) {
     return new CliError(message, { exitCode: EXIT.error, hint: remedyOf(error), cause: error }); // it quotes keys, which no pattern may judge
   }
-  const match = byText.find(([text]) => text.test(error.message));
+  const match = byServerCode.find(([code]) => hasServerCode(error, code)) ?? byText.find(([text]) => text.test(error.message));
   const hint = match === undefined ? byCode[error.code] : match[1];
   return new CliError(asTyped(message), { exitCode: requestExitCode(error), hint, cause: error });
 }
@@ -100,8 +107,6 @@ function remedyOf({ user = "USER", needs }: Denial): string {
 }
 
 /** As in etcdctl, a failed request gives status 1, and a failed login counts as a failed connection. */
-export function requestExitCode({ code, message }: StoreError): number {
-  return code === "connection" || (code !== "permission-denied" && message.includes("authentication failed"))
-    ? EXIT.badConnection
-    : EXIT.error;
+export function requestExitCode(error: StoreError): number {
+  return error.code === "connection" || hasServerCode(error, "auth-failed") ? EXIT.badConnection : EXIT.error;
 }

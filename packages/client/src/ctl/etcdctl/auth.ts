@@ -1,5 +1,4 @@
-/** `auth`, `user` and `role`, with etcdctl's output. It must never print a password. */
-import { messageOf } from "../../checks.js";
+import { hasServerCode, type ServerCode } from "../../calls/call-error.js";
 import type { ResponseHeader } from "../../wire/etcd.js";
 import { prefixSpan, type Span } from "../../wire/keys.js";
 import { splitUser } from "../connect/options.js";
@@ -31,8 +30,8 @@ export const auth: Group = {
       name: "enable",
       summary: "require a login; the user root must exist, and gets the role root",
       async run({ caller }) {
-        if (await failsWith(caller.writeOnce(Authentication.enable, {}), "root user does not have root role")) {
-          await failsWith(caller.writeOnce(Roles.add, { name: ROOT }), "role name already exists");
+        if (await failsWith(caller.writeOnce(Authentication.enable, {}), "root-role-missing")) {
+          await failsWith(caller.writeOnce(Roles.add, { name: ROOT }), "role-exists");
           await caller.writeOnce(Users.grantRole, { name: ROOT, role: ROOT });
           await caller.writeOnce(Authentication.enable, {});
         }
@@ -131,11 +130,11 @@ function resultOf(response: Response, simple: readonly string[], fields: readonl
   return { simple: () => simple, json: () => goMessage(response), fields: () => [...headerLines(response.header), ...fields] };
 }
 
-/** Whether the server refuses `call` with this text. Any other failure is thrown. */
-function failsWith(call: Promise<unknown>, text: string): Promise<boolean> {
+/** Whether the server refuses `call` with this code. Any other failure is thrown. */
+function failsWith(call: Promise<unknown>, code: ServerCode): Promise<boolean> {
   return call.then(
     () => false,
-    (error: unknown) => messageOf(error).includes(text) || Promise.reject(error),
+    (error: unknown) => hasServerCode(error, code) || Promise.reject(error),
   );
 }
 

@@ -1,6 +1,8 @@
 /** `endpoint`, with etcdctl's output. A command that is not built must say so, and never pretend to succeed. */
+
+import { hasServerCode } from "../../calls/call-error.js";
 import { StartWait } from "../../calls/start-wait.js";
-import { hasCode, messageOf } from "../../checks.js";
+import { messageOf } from "../../checks.js";
 import { Cluster, KV, Maintenance, type StatusResponse } from "../../wire/etcd.js";
 import type { Decoded, Method } from "../../wire/protobuf.js";
 import type { Command, Group } from "../frame/command.js";
@@ -132,7 +134,7 @@ async function healthOf(job: Job, endpoint: string): Promise<Health> {
   const askedAt = performance.now();
   const error = await askAt(job, endpoint, KV.range, { key: bytesOf("health") }).then(
     () => undefined,
-    (thrown: unknown) => (hasCode(thrown, "permission-denied") && messageOf(thrown).includes("etcdserver") ? undefined : messageOf(thrown)),
+    (thrown: unknown) => (hasServerCode(thrown, "permission-denied") ? undefined : messageOf(thrown)),
   );
   return { endpoint, health: error === undefined, took: `${(performance.now() - askedAt).toFixed(6)}ms`, error };
 }

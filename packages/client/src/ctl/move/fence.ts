@@ -1,7 +1,8 @@
 /** Raises, reads and lifts the fence of an etcd or a Synod. It prints nothing, and must never call a store fenced that takes writes. */
 import { FENCE_ID } from "../../../../../src/base/fence.js";
+import { hasServerCode } from "../../calls/call-error.js";
 import type { Caller } from "../../calls/caller.js";
-import { hasCode, messageOf } from "../../checks.js";
+import { hasCode } from "../../checks.js";
 import { KV, Lease, Maintenance } from "../../wire/etcd.js";
 import { FIRST_KEY } from "../../wire/keys.js";
 import { ALARM_TYPES, Authentication, DEACTIVATE, Upkeep } from "../etcdctl/wire.js";
@@ -10,8 +11,6 @@ import type { Calls } from "./ports.js";
 
 const FENCE = { memberID: FENCE_ID, alarm: ALARM_TYPES.indexOf("CORRUPT") };
 const ACTIVATE = 1;
-/** What etcd and Synod answer to a write behind the fence. */
-const FENCED = /etcdserver: corrupt cluster|The store is fenced/;
 
 /** Stops all writes, and gives the last revision. It may be repeated. `flags` follow each command in a hint: see `flagsAgain`. */
 export async function raiseFence(caller: Caller, flags = ""): Promise<number> {
@@ -77,8 +76,8 @@ async function refusesWrites(caller: Calls): Promise<boolean> {
   if (answers.some((answer) => hasCode(answer, "lost"))) {
     return false;
   }
-  const failures = answers.filter((answer) => !FENCED.test(messageOf(answer)));
-  const doubt = failures.find((error) => !(hasCode(error, "connection") || messageOf(error).includes("not supported for learner")));
+  const failures = answers.filter((answer) => !hasServerCode(answer, "fenced", "corrupt"));
+  const doubt = failures.find((error) => !(hasCode(error, "connection") || hasServerCode(error, "learner")));
   if (doubt !== undefined || failures.length === answers.length) {
     throw doubt ?? failures[0];
   }

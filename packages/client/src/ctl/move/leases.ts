@@ -1,5 +1,7 @@
 /** Gives the target the source's leases, which make no events, and renews them all: an expiry there would make a revision. */
-import { hasCode, messageOf } from "../../checks.js";
+
+import { hasServerCode } from "../../calls/call-error.js";
+import { hasCode } from "../../checks.js";
 import { Lease } from "../../wire/etcd.js";
 import { hexId } from "../tools/inventory.js";
 import type { Change } from "./feed.js";
@@ -136,7 +138,7 @@ export class Leases {
     const granted = await this.mirror.target.insist((caller) =>
       caller
         .write(Lease.grant, { id, ttl })
-        .catch((error: unknown) => (/already exists/.test(messageOf(error)) ? undefined : Promise.reject(error))),
+        .catch((error: unknown) => (hasServerCode(error, "lease-exists") ? undefined : Promise.reject(error))),
     );
     if (granted !== undefined && granted.ttl > ttl) {
       throw stop("lease-too-short", `the source has a lease of ${ttl} s, and the target grants none below ${granted.ttl} s`);

@@ -1,5 +1,5 @@
 /** The source or the target of an exact mirror. It waits out the failures that pass, and gives every other one the name of a stop. */
-import { failedBy } from "../../calls/call-error.js";
+import { failedBy, hasServerCode } from "../../calls/call-error.js";
 import { LOOKING_UP } from "../../calls/line.js";
 import { hasCode, isPassing, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
@@ -113,6 +113,6 @@ export class Side {
 
 /** A server that is stopping fails in many ways, and a token that has expired is replaced by the next call. */
 function mayPass(error: unknown): boolean {
-  const isOldToken = hasCode(error, "unauthenticated") && /token|is old/.test(messageOf(error));
+  const isOldToken = hasServerCode(error, "invalid-auth-token", "auth-revision-old");
   return isPassing(error) || isOldToken || hasCode(error, "cancelled", "internal", "session-expired");
 }
