@@ -48,7 +48,8 @@ test("a handler sees token and deadline, and hears when the client gives up", as
   await run();
   deepEqual(endOf(await ask({ cancelAfterMs: 10 })), [GRPC_STATUS.CANCELLED, "unknown"]);
   await run();
-  deepEqual(seen, [[["token", "t"]], 300, "deadline", false, [], undefined, "cancelled", false]);
+  const agent = ["user-agent", "synod"];
+  deepEqual(seen, [[agent, ["token", "t"]], 300, "deadline", false, [agent], undefined, "cancelled", false]);
 });
 
 test("a dead process answers nothing, and only a call that nobody heard is known to have failed", async () => {

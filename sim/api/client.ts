@@ -29,6 +29,8 @@ export const PLAIN_CALLER: Caller = { address: "127.0.0.1:50000", isLoopback: tr
 export const SECRET_CALLER: Caller = { ...PLAIN_CALLER, proof: { kind: "secret", fingerprint: "simulated" } };
 
 const WINDOW_BYTES = 64 * 1024;
+/** Counts unless a call names another agent before it. */
+const DEFAULT_AGENT = ["user-agent", "synod"] as const;
 
 /** The servers as clients see them, and the time they live in. */
 export interface Servers {
@@ -125,7 +127,7 @@ export class ApiClient {
     const port = machines[server]?.port ?? null;
     const call = port?.begin(pathOf(method), {
       caller: this.caller,
-      metadata: token === undefined ? metadata : [...metadata, ["token", token]],
+      metadata: token === undefined ? [...metadata, DEFAULT_AGENT] : [...metadata, DEFAULT_AGENT, ["token", token]],
       deadlineMs,
       windowBytes,
       onMessage: (message) => {

@@ -3,6 +3,7 @@ import type { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { Caller } from "../../grpc/terms/caller.js";
 import { type Metadata, metadataFromFields } from "../../grpc/terms/metadata.js";
+import { OWN_AGENT } from "../rpc/client-policy.js";
 import type { HttpConnection } from "./http-connection.js";
 
 /** Memory that a chunk takes besides its bytes: a client may send one byte in each. */
@@ -92,5 +93,6 @@ export function metadataOf(headers: IncomingHttpHeaders): Metadata {
   const fields = Object.entries(headers).flatMap(([name, value]) =>
     name.startsWith(METADATA_PREFIX) && typeof value === "string" ? [name.slice(METADATA_PREFIX.length), value] : [],
   );
+  fields.push("user-agent", OWN_AGENT); // a call by JSON is refused as promptly as one of Synod's client
   return metadataFromFields(headers.authorization === undefined ? fields : [...fields, "authorization", headers.authorization]);
 }

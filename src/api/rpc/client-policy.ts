@@ -8,15 +8,15 @@ import type { Rpc } from "./rpc.js";
 import { Refusal } from "./terms/etcd-errors.js";
 
 /** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */
-const OWN_AGENT = "synod";
+export const OWN_AGENT = "synod";
 
 /** Calls with the same headers share their metadata, and come in runs. */
 const last: { metadata?: Metadata; policy: WaitPolicy } = { policy: "patient" };
 
-/** Go's `clientv3.WithRequireLeader` sets `hasleader`. A call by JSON names no agent. */
+/** Go's `clientv3.WithRequireLeader` sets `hasleader`. */
 export function policyOf(metadata: Metadata): WaitPolicy {
   if (metadata !== last.metadata) {
-    const failsFast = (metadataGet(metadata, "user-agent") ?? OWN_AGENT) === OWN_AGENT;
+    const failsFast = metadataGet(metadata, "user-agent") === OWN_AGENT;
     last.metadata = metadata;
     last.policy = metadataGet(metadata, "hasleader") === "true" ? "needs-leader" : failsFast ? "fail-fast" : "patient";
   }
