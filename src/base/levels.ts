@@ -51,6 +51,8 @@ export type LevelRules = {
   readonly marksTokens: boolean;
   /** Whether servers report the speed of full links, and probe their own. */
   readonly hasLinkReports: boolean;
+  /** Whether a disk that is short of space still accepts the take-over of the leases. */
+  readonly hasVitalBatches: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -86,6 +88,7 @@ const LEVEL_9: LevelRules = {
   hasFence: false,
   marksTokens: false,
   hasLinkReports: false,
+  hasVitalBatches: false,
 };
 
 const LEVEL_10: LevelRules = {
@@ -124,7 +127,7 @@ const LEVEL_12: LevelRules = {
   marksTokens: true,
 };
 
-const LEVEL_13: LevelRules = { ...LEVEL_12, release: "0.5.0", format: 11, hasLinkReports: true };
+const LEVEL_13: LevelRules = { ...LEVEL_12, release: "0.5.0", format: 11, hasLinkReports: true, hasVitalBatches: true };
 
 const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11, LEVEL_12, LEVEL_13];
 

@@ -44,7 +44,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "persisted":
       return onPersisted(state, out, event.lsn);
     case "propose":
-      if (canPropose(state)) {
+      if (canPropose(state, event.batch)) {
         propose(state, out, event.batch);
       } else {
         out.push({ kind: "refused", batch: event.batch });

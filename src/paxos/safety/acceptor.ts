@@ -23,7 +23,7 @@ import { type Outbox, persist, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { onInform } from "./learner.js";
 import { decidedDigest, differsAt, knownEntries } from "./log.js";
-import { stepDownIfBelow } from "./proposer.js";
+import { passesFullDisks, stepDownIfBelow } from "./proposer.js";
 import { refuse } from "./refusals.js";
 import { isDiskFarBehind } from "./suspicion.js";
 
@@ -138,11 +138,11 @@ function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose
  * A slot that we accepted before is accepted again even on a full disk.
  * A new coordinator must decide that slot before it can answer reads, so refusing it would block reads too.
  */
-function lackOfRoom(state: ReplicaState, { slot }: Propose): NackReason | null {
+function lackOfRoom(state: ReplicaState, { slot, batch }: Propose): NackReason | null {
   if (slot > state.decided + 2 * state.options.windowSlots || (slot > state.decided && isDiskFarBehind(state))) {
     return "behind";
   }
-  return state.spaceLow && slot > state.decided && !state.durable.accepted.has(slot) ? "noSpace" : null;
+  return state.spaceLow && slot > state.decided && !state.durable.accepted.has(slot) && !passesFullDisks(state, batch) ? "noSpace" : null;
 }
 
 function accept(state: ReplicaState, out: Outbox, peer: Peer, { ballot, slot, batch }: Propose): void {

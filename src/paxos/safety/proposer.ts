@@ -4,6 +4,7 @@
  * It must never propose two batches for one slot in one ballot (invariant 6). Acceptances are counted in tally.ts.
  */
 import { assert, present } from "../../base/assert.js";
+import { rulesOf } from "../../base/levels.js";
 import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.js";
 import type { Batch } from "../terms/batch.js";
 import { isVoter } from "../terms/configuration.js";
@@ -11,14 +12,14 @@ import { type Slot, slotAfter } from "../terms/ids.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import { NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
 import { currentConfiguration, informPart, isLoading } from "./log.js";
-import { hasIdentity, otherVoters } from "./peers.js";
+import { currentLevel, hasIdentity, otherVoters } from "./peers.js";
 import { isDiskFarBehind, isFarBehind, isShortOfRoom } from "./suspicion.js";
 
 /**
  * Whether a new batch can be proposed now.
  * The values from phase 1 go first. No handover or configuration change may be under way, and the window and the disks must have room.
  */
-export function canPropose(state: ReplicaState): boolean {
+export function canPropose(state: ReplicaState, batch?: Batch): boolean {
   const { coordinator, options } = state;
   return (
     coordinator !== null &&
@@ -28,9 +29,14 @@ export function canPropose(state: ReplicaState): boolean {
     coordinator.proposals.size < options.windowSlots &&
     coordinator.proposedBytes < options.windowBytes &&
     !isDiskFarBehind(state) &&
-    !state.spaceLow &&
-    !isShortOfRoom(state, coordinator.configuration)
+    ((!state.spaceLow && !isShortOfRoom(state, coordinator.configuration)) ||
+      (coordinator.proposals.size === 0 && passesFullDisks(state, batch)))
   );
+}
+
+/** Whether the batch is proposed and accepted although space is short (PROTOCOL §6). */
+export function passesFullDisks(state: ReplicaState, batch: Batch | undefined): boolean {
+  return batch !== undefined && state.options.isVital?.(batch) === true && rulesOf(currentLevel(state)).hasVitalBatches;
 }
 
 /** Phase 2a for the next slot. The Propose is sent at once, and our own acceptance counts once it is synced. */

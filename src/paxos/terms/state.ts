@@ -49,6 +49,8 @@ export type ReplicaOptions = {
   readonly list: readonly Address[];
   /** What the state machine shall begin with, if this server is a founder. */
   readonly origin?: Uint8Array | undefined;
+  /** Whether a batch may use the disk space that is kept for promises. Such batches must be as small and as rare as those. */
+  readonly isVital?: (batch: Batch) => boolean;
   /** Seeds the replica's generator; from true randomness outside tests. */
   readonly seed: number;
   /** h: interval of Pings. Default 100. */

@@ -10,18 +10,21 @@ import { LEASE_TIMING, type LeaseTiming } from "../../kv/leases/beats.js";
 import type { Lease } from "../../kv/leases/lease-table.js";
 import type { LeaseId } from "../../kv/model.js";
 import { type Command, encodeCommand } from "../../kv/operations/command.js";
+import { canPropose } from "../../paxos/replica.js";
 import { type Address, type Micros, SLOT_ZERO, type Slot } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 import { drawNonce } from "../draws.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
+import type { Recorder } from "../recording/recorder.js";
 import type { Reads } from "../requests/reads.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import { BeatKeeper } from "./beat-keeper.js";
 import { endangeredBy } from "./endangered.js";
 import { LeaseClock } from "./lease-clock.js";
 import type { LeaseAnswer, LeaseQuestion } from "./lease-messages.js";
+import { takeOverBatch } from "./take-over.js";
 
 /** A question without an answer is asked again after this. Also how long a take-over may take. */
 export const ASK_AGAIN_MS = 1000;
@@ -36,8 +39,9 @@ export type LeaseOfficeOptions = {
   readonly pingMs: number;
   readonly leaseTiming?: LeaseTiming | undefined;
   /** Ends the turn with `flush`. */
-  readonly driver: Pick<ReplicaDriver, "wantTurn" | "replica">;
+  readonly driver: Pick<ReplicaDriver, "wantTurn" | "replica" | "deliver">;
   readonly applier: Pick<Applier, "store" | "unappliedUpTo">;
+  readonly recorder: Pick<Recorder, "proposing">;
   readonly reads: Pick<Reads, "read">;
   readonly writes: Pick<WriteQueue, "submitOwn">;
   /** Answers to `to`, null being this server's own clients. */
@@ -244,7 +248,14 @@ export class LeaseOffice {
     const now = this.options.clock.nowMicros();
     if (office.store.leases.size > 0 && !office.isInForce && now - office.claimedAt >= ASK_AGAIN_MS * MICROS_A_MILLI) {
       office.claimedAt = now;
-      this.propose({ kind: "takeOverLeases", office: office.id });
+      const { driver, recorder } = this.options;
+      const batch = takeOverBatch(office.id);
+      if (!canPropose(driver.replica) && canPropose(driver.replica, batch)) {
+        recorder.proposing(now, 1);
+        driver.deliver({ kind: "propose", batch }); // the queue of writes waits for disk space
+      } else {
+        this.propose({ kind: "takeOverLeases", office: office.id });
+      }
     }
   }
 

@@ -6,6 +6,7 @@ import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
+import { LEVEL_MAX } from "../../base/levels.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
@@ -179,6 +180,41 @@ test("a new coordinator answers no renewal before its take-over entry is decided
   equal(await answerTo(cluster, box), 2);
 });
 
+async function electedWithFullDisks(levelMax = LEVEL_MAX) {
+  const cluster = await withLongLease(3, levelMax, TTL_MS);
+  const at = cluster.coordinator() ?? 0;
+  const others = [(at + 1) % 3, (at + 2) % 3];
+  await cluster.run(200);
+  const mend = cluster.breakDisks("full", 0, 1, 2);
+  await cluster.run(1200);
+  cluster.kill(at);
+  await cluster.until(() => cluster.coordinator() !== undefined);
+  return { cluster, others, mend, next: cluster.coordinator() ?? 0 };
+}
+
+test("a coordinator that is elected while the disks are full logs its take-over and nothing else, and renews leases", async () => {
+  const { cluster, others, mend, next } = await electedWithFullDisks();
+  const { store } = cluster.server(next);
+  const slot = store.appliedSlot;
+  for (const i of [...others, ...others]) {
+    await cluster.run(TTL_MS / 2);
+    equal(await answerTo(cluster, ask(cluster, i, true)), TTL_MS / 1000);
+  }
+  equal(store.appliedSlot, slot + 1);
+  mend();
+  await cluster.run(TTL_MS);
+  ok(isHeld(cluster, next));
+  await cluster.until(() => !isHeld(cluster, next), 5000);
+});
+
+test("at level 12 a take-over waits for disk space: renewals fail until then, reads go on, and the lease stays", async () => {
+  const { cluster, mend, next } = await electedWithFullDisks(12);
+  equal(typeof (await answerTo(cluster, ask(cluster, next, true))), "string");
+  equal(await cluster.outcomeOf(cluster.get(next, "held")), "held");
+  mend();
+  equal(await answerTo(cluster, ask(cluster, next, true)), TTL_MS / 1000);
+});
+
 test("a coordinator that is cut off answers no renewal", async () => {
   const { cluster, at } = await withLease(3);
   equal(await answerTo(cluster, ask(cluster, at, true)), 2);
@@ -224,14 +260,14 @@ test("an End that a deposed coordinator alone accepted does nothing when the nex
 const BEAT_MS = 1000;
 const LONG_MS = 8000;
 
-async function withLongLease(size: number, levelMax = 11): Promise<TestCluster> {
+async function withLongLease(size: number, levelMax = 11, ttlMs = LONG_MS): Promise<TestCluster> {
   const cluster = new TestCluster(size, { quorum: "majority" }, { longSeconds: LONG_MS / 1000, beatSeconds: BEAT_MS / 1000 });
   for (let i = 0; i < size; i++) {
     cluster.reconfigure(i, { levelMax });
     await cluster.start(i);
   }
   await cluster.until(() => cluster.coordinator() !== undefined);
-  await submit(cluster, 0, { kind: "grantLease", lease: LEASE, ttlSeconds: LONG_MS / 1000 });
+  await submit(cluster, 0, { kind: "grantLease", lease: LEASE, ttlSeconds: ttlMs / 1000 });
   await submit(cluster, 0, { kind: "put", key: KEY, value: KEY, lease: LEASE });
   return cluster;
 }

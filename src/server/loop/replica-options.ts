@@ -5,6 +5,7 @@ import { type Build, LEVEL_MAX } from "../../base/levels.js";
 import type { ReplicaOptions } from "../../paxos/replica.js";
 import { address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
+import { isTakeOver } from "../lease/take-over.js";
 
 /** The build that a server announces. */
 export function buildOf({ version, levelMax = LEVEL_MAX, maxMemoryBytes }: ServerConfig): Build {
@@ -25,6 +26,7 @@ export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptio
     build: buildOf(config),
     list: config.replicas.map(address),
     seed,
+    isVital: isTakeOver,
     pingMs: config.pingMs,
     grantMs: config.grantMs,
     suspectMs: config.suspectMs,
