@@ -11,13 +11,13 @@ import {
 } from "../../gen/etcd/health_pb.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Server } from "../../server/server.js";
+import type { RawStreamHandler } from "../rpc/calls.js";
 import { SERVICE_NAMES } from "../rpc/catalog.js";
 import { type CallOptions, serverStream } from "../rpc/handlers.js";
 import { decode, encode } from "../rpc/messages.js";
 import { cold, type Rpc, streaming } from "../rpc/rpc.js";
 import { Refusal } from "../rpc/terms/etcd-errors.js";
 import { every } from "../rpc/terms/timers.js";
-import type { RawStreamHandler } from "../rpc/who.js";
 
 /** How often the status is checked for Watch calls. Milliseconds. */
 const CHECK_INTERVAL_MS = 250;

@@ -1,7 +1,7 @@
 /** A unary call behind the gate, and the waiters through which a read or a write answers it exactly once. */
 
 import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Responder } from "../../grpc/terms/service.js";
+import type { Responder, ServerStream } from "../../grpc/terms/service.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import { LIMITS } from "../../server/config.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
@@ -33,6 +33,10 @@ export function refuseWrite({ status, text, code }: ApiError, { responder, strea
 
 /** A unary call that has not ended yet. */
 export type Call = Wait & { readonly responder: Responder; readonly stream: number; readonly who: Who; readonly wording: Wording };
+
+/** The handlers behind the gate. A unary one may throw a Refusal, which becomes the answer. */
+export type RawHandler = (message: Uint8Array, call: Call) => void;
+export type RawStreamHandler = (stream: ServerStream, who: Who) => void;
 
 export const OWN_WORDING: Wording = { ofRefusal: ofKvError, ofFailure: ofStoreError };
 

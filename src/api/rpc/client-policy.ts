@@ -1,10 +1,11 @@
 /** Tells the kind of a client from its headers, and so whether its calls wait, fail, or are sent to another server (PROTOCOL §5.6). */
+
+import type { DescMethod } from "@bufbuild/protobuf";
 import { MalformedBytes } from "../../base/bytes.js";
 import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import type { Knowledge } from "../../server/knowledge.js";
+import type { Knowledge, Stage } from "../../server/knowledge.js";
 import type { StoreErrorCode } from "../../server/requests/store-error.js";
 import type { WaitPolicy } from "../../server/requests/wait-policy.js";
-import type { Rpc } from "./rpc.js";
 import { Refusal } from "./terms/etcd-errors.js";
 
 /** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */
@@ -40,7 +41,7 @@ const OWN_CALL: Redirect = { waitMs: 250, code: "unavailable", drains: false };
 /** Set by the interceptor of Go's etcd client that also repeats its calls. */
 const GO_HEADER = "client-api-version";
 
-type Door = Pick<Rpc, "needs" | "needsQuorum" | "method">;
+type Door = { readonly method: DescMethod; readonly needs: Stage; readonly needsQuorum?: (message: Uint8Array) => boolean };
 
 /**
  * Sends a call on while this server has not caught up; undefined if it stays here. It must only refuse calls that their client repeats by

@@ -5,11 +5,11 @@ import type { Responder, ServerStream } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
-import { type Call, deadlineOf, OWN_WORDING, REQUEST_MS_MAX } from "./calls.js";
+import { type Call, deadlineOf, OWN_WORDING, type RawHandler, type RawStreamHandler, REQUEST_MS_MAX } from "./calls.js";
 import { checkLapse, isProved } from "./lapse.js";
 import { ETCD_WORDING, Refusal } from "./terms/etcd-errors.js";
 import type { Failure } from "./terms/failure.js";
-import type { RawHandler, RawStreamHandler, Who } from "./who.js";
+import type { Who } from "./who.js";
 
 export type CallOptions = {
   readonly server: Pick<Server, "nowMicros">;

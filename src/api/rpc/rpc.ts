@@ -4,10 +4,10 @@ import type { GrpcStatus } from "../../grpc/terms/status.js";
 import type { Stage } from "../../server/knowledge.js";
 import type { Rule } from "./access.js";
 import type { About } from "./audit/writes.js";
-import type { Call } from "./calls.js";
+import type { Call, RawHandler, RawStreamHandler } from "./calls.js";
 import { fail, failureOf } from "./handlers.js";
 import { decode, encode } from "./messages.js";
-import type { RawHandler, RawStreamHandler, Who } from "./who.js";
+import type { Who } from "./who.js";
 
 /** How a call is reached. */
 export type RpcOptions = {

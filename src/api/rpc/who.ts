@@ -6,7 +6,6 @@
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { ServerStream } from "../../grpc/terms/service.js";
 import type { GrpcStatus } from "../../grpc/terms/status.js";
 import type { Auth } from "../../kv/auth/auth-table.js";
 import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../kv/auth/model.js";
@@ -22,7 +21,6 @@ import { type Rule, rightOf } from "./access.js";
 import type { Audit } from "./audit/audit.js";
 import { type About, audited } from "./audit/writes.js";
 import type { Logins } from "./auth/logins.js";
-import type { Call } from "./calls.js";
 import { policyOf } from "./client-policy.js";
 import { ofKvError } from "./terms/etcd-errors.js";
 import type { Failure } from "./terms/failure.js";
@@ -57,10 +55,6 @@ export type MethodContext = {
 /** One of the checks of `kv/auth/rights.ts`. */
 export type Right = (auth: Auth, id: UserId) => KvError | undefined;
 export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
-
-/** The handlers behind the gate. A unary one may throw a Refusal, which becomes the answer. */
-export type RawHandler = (message: Uint8Array, call: Call) => void;
-export type RawStreamHandler = (stream: ServerStream, who: Who) => void;
 
 export class Who {
   readonly caller: Caller;

@@ -10,13 +10,12 @@ import { newFound } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import type { Server } from "../../server/server.js";
-import { type Call, ReadCall, refuseWrite, WriteCall } from "../rpc/calls.js";
+import { type Call, type RawHandler, ReadCall, refuseWrite, WriteCall } from "../rpc/calls.js";
 import { valuesIn } from "../rpc/long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../rpc/long/long-answer.js";
 import { items, message } from "../rpc/long/parts.js";
 import { readWriteNumber, SessionTokens } from "../rpc/session-token.js";
 import { type ApiError, tooLargeRequest } from "../rpc/terms/synod-errors.js";
-import type { RawHandler } from "../rpc/who.js";
 import { compareAndSetTxn, encodeCompareAndSet } from "./compare-and-set.js";
 import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.js";
 

@@ -9,11 +9,10 @@ import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../kv/limits.j
 import type { Reply } from "../../kv/operations/reply.js";
 import type { Random } from "../../ports/random.js";
 import type { Server } from "../../server/server.js";
-import { type Call, refuseWrite, WriteCall } from "../rpc/calls.js";
+import { type Call, type RawHandler, refuseWrite, WriteCall } from "../rpc/calls.js";
 import { decodeOr, encode } from "../rpc/messages.js";
 import { type Rpc, raw } from "../rpc/rpc.js";
 import { problemOf, SESSION_TOKEN_BYTES, SessionTokens } from "../rpc/session-token.js";
-import type { RawHandler } from "../rpc/who.js";
 
 /** The part of a server that the handlers use. */
 export type SessionBackend = Pick<Server, "submit" | "read" | "store" | "identity">;

@@ -6,12 +6,12 @@
 import { concatBytes } from "../../../base/bytes.js";
 import { Clients } from "../../../gen/clients_pb.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import type { RawHandler } from "../../rpc/calls.js";
 import { leaseUsers } from "../../rpc/lease-users.js";
 import { decodeOr, encode } from "../../rpc/messages.js";
 import type { Clocked } from "../../rpc/per-server.js";
 import { type Rpc, raw } from "../../rpc/rpc.js";
 import { turnsOf } from "../../rpc/turns.js";
-import type { RawHandler } from "../../rpc/who.js";
 import { type LeaseBackend, LeaseList } from "./lease-list.js";
 import { trafficCall } from "./traffic-call.js";
 import { type WatchBackend, watchList } from "./watch-list.js";
