@@ -16,7 +16,7 @@ import { lie, pick } from "./testing/liar.js";
 import { randomHeader, randomMessage } from "./testing/random-message.js";
 import { Victim } from "./testing/victim.js";
 
-const SEEDS = sized({ short: 10, full: 100 });
+const SEEDS = sized({ short: 40, full: 100 });
 const STEPS = 400;
 const NAMES = ["n1:1", "n2:1", "n3:1"].map(address);
 const MEMBERS = NAMES.map((named, i) => ({ address: named, diskId: diskId(`${i + 1}`.repeat(32)) }));
