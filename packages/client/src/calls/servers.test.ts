@@ -7,9 +7,12 @@ import { createServer } from "node:net";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
 import { StoreClient } from "../client.js";
+import { StoreError } from "../error.js";
 import { failure } from "../testing/failure.js";
 import { type FakeBehaviour, FakeFailure, type FakeServer, freePort, startFakeServer } from "../testing/fake-server.js";
 import { Caller } from "./caller.js";
+import { Servers } from "./servers.js";
+import { settingsOf } from "./settings.js";
 
 const cleanups: Array<() => void> = [];
 after(() => {
@@ -249,4 +252,15 @@ test("a read waits for the end of an election", async () => {
   });
   await client([server.endpoint]).get("a");
   assert.equal(server.calls.length, 4);
+});
+
+test("a write that its server refuses just before the deadline is not sent again, so its outcome stays known", async (t) => {
+  const [start, real] = [performance.now(), performance.now.bind(performance)];
+  let attempts = 0;
+  t.mock.method(performance, "now", () => real() + (attempts > 0 ? 4900 : 0));
+  const attempt = () =>
+    Promise.reject(new StoreError("late", { code: "unavailable", outcome: attempts++ === 0 ? "not-applied" : "unknown" }));
+  const servers = new Servers(settingsOf((await fake()).endpoint, {}));
+  cleanups.push(() => servers.close());
+  await assert.rejects(servers.ask("once", attempt, { endsAt: start + 5000 }), { outcome: "not-applied" });
 });

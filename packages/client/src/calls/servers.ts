@@ -77,9 +77,12 @@ export class Servers {
   async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds, beforeRepeat?: Attempt<void>): Promise<T> {
     let failures: readonly StoreError[] = [];
     let outcome: Outcome = "not-applied";
+    const spareMs = Math.min(ATTEMPT_MS_MIN, (bounds.endsAt - performance.now()) / 4);
     for (let round = 0; ; round++) {
+      // A server answers just ahead of the deadline. In the time that is left then, a second refusal might not get back.
+      const lastMs = kind === "once" && round > 0 ? Math.max(LAST_MS, spareMs) : LAST_MS;
       for (const endpoint of this.order) {
-        if (failures.length > 0 && (performance.now() + LAST_MS >= bounds.endsAt || bounds.signal?.aborted === true)) {
+        if (failures.length > 0 && (performance.now() + lastMs >= bounds.endsAt || bounds.signal?.aborted === true)) {
           throw combine(failures, outcome);
         }
         try {
