@@ -255,7 +255,14 @@ test("without a quorum the calls show what this server has, and say so", async (
   equal((await kit.ask(history, { key: bytes("k") })).mayBeOld, true);
   kit.readStale = (waiter) => waiter.fail(new StoreError("unavailable", "not-applied", "The server is starting."));
   const refused = await callUnary(kit.handlers.get("/synod.Keyspace/FindKeys"), [findKeys.input, findKeys.output], {});
-  deepEqual(refused, { status: GRPC_STATUS.UNAVAILABLE, text: "The server is starting.", trailers: [] });
+  deepEqual(refused, {
+    status: GRPC_STATUS.UNAVAILABLE,
+    text: "The server is starting.",
+    trailers: [
+      ["synod-outcome", "not-applied"],
+      ["synod-code", "unavailable"],
+    ],
+  });
 });
 
 test("bytes that are not a request are refused", async () => {
