@@ -259,6 +259,9 @@ await volumeTest(
 await volumeTest(
   "an earlier release on another machine does not wait, so this one ends",
   async (volume) => {
+    const founder = await volume.start("a", { program: earlier.program ?? "" }); // it would not open a directory of a newer format
+    await volume.write(founder);
+    await founder.stop();
     const { old } = await busyServer(volume);
     const next = await volume.start("b", { program: earlier.program ?? "" });
     await volume.write(next);
