@@ -115,7 +115,7 @@ function giveWay(state: ReplicaState, out: Outbox): void {
   const { options, now } = state;
   const keptUp = (peer: Peer): number => now - (peer.readySince ?? now);
   const isDue = (peer: Peer): boolean => keptUp(peer) >= doubledWait(Math.max(options.stableMs, options.suspectMs), peer.losses);
-  const successor = readyVoters(state).find((peer) => priorityOf(peer) > ownPriority(state) && isDue(peer) && mayTakeOver(state, peer));
+  const successor = readyVoters(state).find((peer) => priorityOf(peer) > ownPriority(state) && isDue(peer) && mayMoveTo(state, peer));
   if (successor === undefined) {
     return;
   }
@@ -128,9 +128,13 @@ function giveWay(state: ReplicaState, out: Outbox): void {
 
 /** Whether the office may move to this voter now, although nobody has asked for that. */
 export function mayTakeOver(state: ReplicaState, peer: Peer): boolean {
+  return isFit(state, peer) && mayMoveTo(state, peer);
+}
+
+function mayMoveTo(state: ReplicaState, peer: Peer): boolean {
   const { coordinator, membership } = state;
   const isCalm = coordinator?.handover === null && !coordinator.isClosed && membership.requests.length === 0 && isSettled(state);
-  return isCalm && !isPaused(state) && isFit(state, peer) && reachesAll(state, peer);
+  return isCalm && !isPaused(state) && reachesAll(state, peer);
 }
 
 /** A member that serves clients under us must not be cut off from its next coordinator. */
