@@ -5,6 +5,7 @@
  */
 import { present } from "../base/assert.js";
 import { LEVEL_MIN, rulesOf } from "../base/levels.js";
+import { MICROS_A_SECOND } from "../base/time.js";
 import { payloadBytes } from "../paxos/codec/message-codec.js";
 import type { Micros } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
@@ -130,7 +131,7 @@ export class Pacer implements LinkFlow {
       this.sample = null;
       this.bytesASecond = Number.POSITIVE_INFINITY;
     } else if (sample === null || now - sample.since >= SAMPLE_TIME) {
-      const speed = sample === null ? 0 : Math.ceil((1e6 * (carriedBytes - sample.from)) / (now - sample.since));
+      const speed = sample === null ? 0 : Math.ceil((MICROS_A_SECOND * (carriedBytes - sample.from)) / (now - sample.since));
       if (Number.isFinite(this.bytesASecond)) {
         this.bytesASecond += Math.ceil(SAMPLE_WEIGHT * (speed - this.bytesASecond));
       } else if (sample !== null && speed < 2 * sample.before && sample.before < 2 * speed) {

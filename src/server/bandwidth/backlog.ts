@@ -4,6 +4,7 @@
  */
 import { rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
+import { MICROS_A_SECOND } from "../../base/time.js";
 import { currentLevel, ofBestQuorum, otherVoters, peersAtLevel } from "../../paxos/replica.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { LinkReport } from "../../paxos/terms/message.js";
@@ -12,16 +13,15 @@ import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Proposals } from "../requests/proposals.js";
 import type { ServerOptions } from "../server-options.js";
 
-export const SECOND: Micros = 1_000_000;
-const CHECK_INTERVAL: Micros = SECOND / 10;
+const CHECK_INTERVAL: Micros = MICROS_A_SECOND / 10;
 /** A report, and the overload that a refusal shows, count for this long. */
-const MEMORY: Micros = 2 * SECOND;
+const MEMORY: Micros = 2 * MICROS_A_SECOND;
 /** A write may plan to wait for this share of its time. The rest is for disks, round trips and changes of the speed. */
 const WAIT_SHARE = 0.8;
 /** Under overload a longer queue serves no more writes, so a new one needs more time to spare. */
 const OVERLOAD_WAIT_SHARE = 0.5;
 /** Links that are full for less time have only met a burst. */
-const LASTING: Micros = 3 * SECOND;
+const LASTING: Micros = 3 * MICROS_A_SECOND;
 
 export type BandwidthParts = Pick<ServerOptions, "clock" | "log" | "network"> & {
   readonly life: Pick<Lifecycle, "takesStreams">;
@@ -110,12 +110,12 @@ export class Backlog {
     let seconds = -(this.ofOwnLinks((peer) => -parts.network.flow(peer).pendingBytes) ?? 0) / speed;
     if (report !== null) {
       const waitingBytes = report.waitingBytes + parts.proposals.forwardedBytes - report.forwardedBytes;
-      seconds += Math.max(0, waitingBytes / report.bytesASecond - (now - report.at) / SECOND);
+      seconds += Math.max(0, waitingBytes / report.bytesASecond - (now - report.at) / MICROS_A_SECOND);
       speed = Math.min(speed, report.bytesASecond);
     }
     const isOverloaded = now - this.refusedAt <= MEMORY;
     parts.proposals.writes.refuseLate(({ waiters, arrival }, bytes) => {
-      const wait = (seconds + bytes / speed) * SECOND;
+      const wait = (seconds + bytes / speed) * MICROS_A_SECOND;
       const left = waiters.reduce((most, { deadline }) => Math.max(most, deadline - now), 0);
       const isNew = now - (arrival?.at ?? 0) <= 2 * CHECK_INTERVAL;
       const isLate = wait > left * (isOverloaded && isNew ? OVERLOAD_WAIT_SHARE : WAIT_SHARE);

@@ -3,22 +3,23 @@
  * voter measures its own with padding, and reports them if they are much faster. A wrong guess costs an election, never agreement.
  */
 import { formatBytes } from "../../base/quantities.js";
+import { MICROS_A_SECOND } from "../../base/time.js";
 import { mayTakeOver, ofBestQuorum, otherVoters, peersAtLevel, votes } from "../../paxos/replica.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { LinkReport } from "../../paxos/terms/message.js";
-import { type Backlog, type BandwidthParts, SECOND } from "./backlog.js";
+import type { Backlog, BandwidthParts } from "./backlog.js";
 
 /** A probe must show this multiple of the coordinator's speed, so that equal links do not pass the office around. */
 const FASTER_BY = 4;
 /** A probe takes a second at most. A traffic shaper lets a smaller one pass at any speed, and a larger one would measure processors. */
 const PROBE_BYTES_MIN = 256 * 1024;
 const PROBE_BYTES_MAX = 64 * 1024 * 1024;
-const PROBE_INTERVAL: Micros = 30 * SECOND;
+const PROBE_INTERVAL: Micros = 30 * MICROS_A_SECOND;
 /** Each handover doubles the pause before this server probes or hands over again, in case probes promise more than writes get. */
-const PAUSE_MAX: Micros = 3600 * SECOND;
+const PAUSE_MAX: Micros = 3600 * MICROS_A_SECOND;
 const PADDING = new Uint8Array(32 * 1024);
 /** After a handover, our links count as too slow until the writes have needed less than half of them for this long. */
-const CALM_TIME: Micros = 300 * SECOND;
+const CALM_TIME: Micros = 300 * MICROS_A_SECOND;
 /** Renewed each second while they do. */
 const WITHDRAWN_MS = 10_000;
 
@@ -75,13 +76,13 @@ export class LinkHandover {
   tick(now: Micros): void {
     const { backlog, slow, checked } = this;
     const { driver, proposals, life } = this.parts;
-    if (now - checked.at < SECOND || !life.takesStreams) {
+    if (now - checked.at < MICROS_A_SECOND || !life.takesStreams) {
       return;
     }
     const { decidedBytes, announced } = driver.replica;
     this.checked = { at: now, decidedBytes };
     if (slow !== null) {
-      const load = ((decidedBytes - checked.decidedBytes) * SECOND) / (now - checked.at);
+      const load = ((decidedBytes - checked.decidedBytes) * MICROS_A_SECOND) / (now - checked.at);
       slow.until = 2 * load > slow.speed ? now + CALM_TIME : slow.until;
       const isDisproved = proposals.coordinates && load > FASTER_BY * slow.speed;
       this.slow = now < slow.until && !isDisproved ? slow : null;
@@ -127,7 +128,7 @@ export class LinkHandover {
     const { driver, network } = this.parts;
     const voters = peersAtLevel(driver.replica).filter((peer) => otherVoters(driver.replica).some(({ address }) => address === peer));
     const links = new Map(voters.map((peer) => [peer, { carriedBefore: network.flow(peer).carriedBytes, sent: 0 }]));
-    this.probe = { bytes, end: now + SECOND, links };
+    this.probe = { bytes, end: now + MICROS_A_SECOND, links };
     this.nextProbe = now + PROBE_INTERVAL;
     this.feedProbe();
   }
