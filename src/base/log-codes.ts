@@ -77,6 +77,7 @@ export const LOG_CODES = {
   "secret-made": "A new secret was made. Copy it to the other machines.",
   "self-signed": "A certificate was made. Give it to the clients.",
   "shared-ca": "Clients' certificates can pass as servers'. Set `peer_names`, or use two CAs.",
+  "snapshot-abandoned": "The transfer of a peer's snapshot begins anew. If it recurs, check the link's speed and both disks.",
   "snapshot-damaged": "A snapshot failed its check, and is replaced. Check the disk that it came from.",
   "snapshot-failed": "The disk is too full for a snapshot. Free space.",
   "snapshot-loaded": "This server has caught up by a peer's snapshot.",

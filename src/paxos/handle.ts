@@ -85,7 +85,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "change":
       return onChangeRequest(state, out, event);
     case "snapshotTaken":
-      return onSnapshotTaken(state, out, event.meta);
+      return onSnapshotTaken(state, out, event.meta, event.roomSlots);
     case "logDamaged":
       return trimLog(state, out, 0);
     case "chunkStored":

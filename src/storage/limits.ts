@@ -56,8 +56,8 @@ export const SNAPSHOT_CHUNK_MAX = MIB;
 export const SNAPSHOT_CHUNKS_MAX = MIB;
 /** A snapshot is synced each time this much was written, so that no large backlog stands before a commit of the log. */
 export const SNAPSHOT_SYNC_BYTES = 4 * MIB;
-/** A superseded snapshot that was read by a peer is kept this long after the last read. */
-export const SNAPSHOT_SERVED_KEEP_MS = 30_000;
+/** A superseded snapshot that was read by a peer is kept this long after the last read, as is the log behind it. */
+export const SNAPSHOT_SERVED_KEEP_MS = 40_000;
 
 /** Less free space than this is low: no new values are accepted, promises still are. */
 export const SPACE_RESERVE_DEFAULT = 64 * MIB;

@@ -1,8 +1,7 @@
 /** Serves a peer that catches up (PROTOCOL §1.7): with decided entries, or with the chunks of a snapshot. */
 import { present } from "../../base/assert.js";
 import { bytesFrom, chainAt, decidedDigest, trimLog, valueAt } from "../safety/log.js";
-import { isHeard } from "../safety/suspicion.js";
-import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
+import { slot as asSlot, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { CatchUp, SnapshotMeta, SnapshotRequest } from "../terms/message.js";
 import { headerOf, type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
@@ -12,8 +11,8 @@ export const CATCH_UP_BYTES = 1024 * 1024;
 export const CATCH_UP_ENTRIES = 1000;
 /** The most replies or chunks that are under way to one peer. */
 export const PARTS_AHEAD_MAX = 32;
-/** A peer counts as fetching for this long after a request, which covers its loading of a snapshot. */
-const FETCHING_MS = 30_000;
+/** A peer counts as fetching for this long after a request. On the thinnest link it asks again after 30 s. */
+const FETCHING_MS = 40_000;
 
 /** Serves decided entries from memory or from the disk. Below the trim point, it offers the snapshot. */
 export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, maxBytes }: CatchUp): void {
@@ -82,12 +81,13 @@ function slotsOfReply(state: ReplicaState, from: Slot, maxBytes: number): readon
 }
 
 export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, { index, chunk }: SnapshotRequest): void {
-  const { snapshot } = state.durable;
+  const { snapshot, trimmed } = state.durable;
   if (snapshot === null || snapshot.index < index) {
     return;
   }
-  const asked = [snapshot, state.previousSnapshot].find((held) => held?.index === index);
-  if (asked != null && chunk < asked.chunks) {
+  const asked = [snapshot, peer.servedSnapshot].find((held) => held?.index === index);
+  if (asked != null && chunk < asked.chunks && index >= trimmed) {
+    peer.servedSnapshot = asked;
     peer.servedAt = state.now;
     out.push({ kind: "sendChunk", to: peer.address, header: headerOf(state), index, chunk });
   } else {
@@ -96,19 +96,30 @@ export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, 
 }
 
 /** A snapshot of our own state is on disk and verified: the log before it may go. */
-export function onSnapshotTaken(state: ReplicaState, out: Outbox, meta: SnapshotMeta): void {
+export function onSnapshotTaken(state: ReplicaState, out: Outbox, meta: SnapshotMeta, roomSlots = Number.POSITIVE_INFINITY): void {
   if (meta.index <= (state.durable.snapshot?.index ?? 0)) {
     return;
   }
-  state.previousSnapshot = state.durable.snapshot;
   persist(state, out, [{ kind: "snapshot", meta }], []);
   send(state, out, [...state.catchUp.waiting], { kind: "snapshotOffer", meta });
   state.catchUp.waiting.clear();
   if (state.catchUp.isTrimDue) {
-    trimLog(state, out); // a peer that is slower than the writes must not make the log grow without end
+    trimLog(state, out, state.options.keepSlots, lastUnwanted(state, meta, roomSlots));
   }
   state.catchUp.isTrimDue = true;
   trimUnlessFetched(state, out);
+}
+
+/**
+ * The last slot that no fetching peer needs. A peer that is slower than the writes must not make the log grow without end. So it does not
+ * count once its entries have no room, or are much larger than the new snapshot, which is then the shorter way.
+ */
+function lastUnwanted(state: ReplicaState, { index, bytes }: SnapshotMeta, roomSlots: number): number {
+  const reached = [...state.peers.values()]
+    .filter((peer) => isFetching(state, peer))
+    .map(reachedBy)
+    .filter((slot) => state.decided - slot <= roomSlots && bytesFrom(state, slotAfter(slot)) <= bytes + state.options.keepBytes);
+  return Math.min(index, ...reached);
 }
 
 /** A peer that lost the entries which it is fetching, or those after the snapshot that it receives, would have to begin anew. */
@@ -120,6 +131,12 @@ export function trimUnlessFetched(state: ReplicaState, out: Outbox): void {
   }
 }
 
-function isFetching(state: ReplicaState, peer: Peer): boolean {
-  return peer.decided < (state.durable.snapshot?.index ?? 0) && state.now - peer.servedAt <= micros(FETCHING_MS) && isHeard(state, peer);
+function isFetching({ durable, now }: ReplicaState, peer: Peer): boolean {
+  const needsLog = peer.decided < (durable.snapshot?.index ?? 0) && reachedBy(peer) >= durable.trimmed;
+  return needsLog && now - peer.servedAt <= micros(FETCHING_MS) && !peer.gone;
+}
+
+/** The slot after which the peer needs entries. */
+function reachedBy({ decided, servedSnapshot }: Peer): Slot {
+  return asSlot(Math.max(decided, servedSnapshot?.index ?? 0));
 }

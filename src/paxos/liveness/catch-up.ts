@@ -271,6 +271,7 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
     receiving.source = peer.address;
     receiving.stalled = false;
   } else {
+    abandon(state, out, `${peer.address} offers that of slot ${meta.index} instead`);
     catchUp.receiving = {
       meta,
       source: peer.address,
@@ -288,6 +289,17 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
     out.push({ kind: "receiveSnapshot", meta });
   }
   requestChunks(state, out, [...(catchUp.receiving?.owed ?? [])]);
+}
+
+/** Ends the transfer, if there is one. The operator is told if chunks are lost by that. */
+function abandon(state: ReplicaState, out: Outbox, why: string): void {
+  const { receiving } = state.catchUp;
+  state.catchUp.receiving = null;
+  if (receiving !== null && receiving.stored.size > 0) {
+    const { meta, source, stored } = receiving;
+    const text = `The snapshot of slot ${meta.index} from ${source} is given up after ${stored.size} of ${meta.chunks} chunks: ${why}.`;
+    notice(state, out, "warn", "snapshot-abandoned", text);
+  }
 }
 
 /**
@@ -323,20 +335,19 @@ function requestChunks(state: ReplicaState, out: Outbox, again: readonly number[
 
 /** Asks a silent source again. If the source is lost, asks another peer, which offers the same snapshot or its own. */
 function retryReceiving(state: ReplicaState, out: Outbox): void {
-  const { catchUp } = state;
-  const { receiving } = catchUp;
+  const { receiving } = state.catchUp;
   if (receiving === null) {
     return;
   }
   if (receiving.next > receiving.stored.size + receiving.owed.size) {
     if (state.now - receiving.at > micros(STORE_TIMEOUT_MS) + STORE_SYNCS * state.syncTime) {
-      catchUp.receiving = null; // our disk refused a chunk
+      abandon(state, out, "this server's disk did not store a chunk");
     }
     return;
   }
   if (isWorthLeaving(state, receiving)) {
     noteFailure(state, receiving.source);
-    catchUp.receiving = null;
+    abandon(state, out, "no more chunks come");
     return;
   }
   receiving.wait = Math.min(2 * receiving.wait, longestWait(state));
@@ -347,18 +358,20 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
   }
   // A live source that sends no chunk may have dropped the snapshot. Asked again, it offers its current one, and that offer counts.
   const another = receiving.stalled ? choosePeer(state) : state.peers.get(receiving.source);
-  if (another != null && (isLost(state, receiving.source) || receiving.wait >= micros(OFFER_AGAIN_MS))) {
+  if (another != null && (receiving.stalled || isOverdue(state, receiving))) {
     receiving.isAskedAnew = true;
     ask(state, out, another);
   }
 }
 
-/**
- * Whether the source was asked again, and has owed a chunk for longer than all earlier chunks took: leaving it then loses less than waiting
- * has. One that has failed before gets the longest wait, because every source may be that slow.
- */
-function isWorthLeaving({ catchUp, now }: ReplicaState, { begunAt, chunkAt, wait, source }: Receiving): boolean {
-  return now - chunkAt > chunkAt - begunAt && wait >= micros(OFFER_AGAIN_MS) && !catchUp.failed.includes(source);
+/** Whether the source was asked again, and has owed a chunk for longer than all earlier ones took: a new start loses less than waiting has. */
+function isOverdue({ now }: ReplicaState, { begunAt, chunkAt, wait }: Receiving): boolean {
+  return now - chunkAt > chunkAt - begunAt && wait >= micros(OFFER_AGAIN_MS);
+}
+
+/** A source that has failed before gets the longest wait, because every source may be that slow. */
+function isWorthLeaving(state: ReplicaState, receiving: Receiving): boolean {
+  return isOverdue(state, receiving) && !state.catchUp.failed.includes(receiving.source);
 }
 
 /** Stores the requested chunk, or asks again if its checksum is wrong. */

@@ -147,15 +147,15 @@ export function evictBatches(state: ReplicaState, synced: Slot): void {
 /**
  * Drops entries that a durable snapshot covers. The newest ones stay for lagging replicas, within the limits keepSlots and keepBytes.
  * If no peer lags, at most a window of bytes stays, because each start reads all that is kept.
- * It never waits for a dead voter: a replica that falls further behind gets the snapshot.
+ * It never waits for a dead voter: a replica that falls further behind gets the snapshot. The slots above `lastMax` stay in any case.
  */
-export function trimLog(state: ReplicaState, out: Outbox, keepSlots = state.options.keepSlots): void {
+export function trimLog(state: ReplicaState, out: Outbox, keepSlots = state.options.keepSlots, lastMax: number = state.decided): void {
   const { durable, options } = state;
   const index = durable.snapshot?.index ?? durable.trimmed;
   const someoneLags = [...state.peers.values()].some(({ decided }) => decided < index);
   const keepBytes = someoneLags ? options.keepBytes : Math.min(options.keepBytes, options.windowBytes);
   let last = durable.trimmed;
-  while (last < index && (state.decided - last > keepSlots || bytesFrom(state, slotAfter(last)) > keepBytes)) {
+  while (last < Math.min(index, lastMax) && (state.decided - last > keepSlots || bytesFrom(state, slotAfter(last)) > keepBytes)) {
     last = slotAfter(last);
   }
   if (last === durable.trimmed) {

@@ -57,8 +57,8 @@ export type Event =
   | { readonly kind: "nominate"; readonly now: Micros }
   /** Change the membership (PROTOCOL §4.7). `changeDone` reports the outcome by `deadline`. Ids are never reused in a life. */
   | { readonly kind: "change"; readonly id: number; readonly change: MembershipChange; readonly deadline: Micros; readonly now: Micros }
-  /** A snapshot of our own state is on disk and verified. */
-  | { readonly kind: "snapshotTaken"; readonly meta: SnapshotMeta; readonly now: Micros }
+  /** A snapshot of our own state is on disk and verified. Disk and memory have room for `roomSlots` of log; by default for any. */
+  | { readonly kind: "snapshotTaken"; readonly meta: SnapshotMeta; readonly roomSlots?: number; readonly now: Micros }
   /** The log on disk is damaged: drop all that the snapshot covers, whoever lags. */
   | { readonly kind: "logDamaged"; readonly now: Micros }
   /** Chunk `chunk` of the snapshot being received is written. */

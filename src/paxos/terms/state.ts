@@ -160,6 +160,8 @@ export type Peer = {
   servedAhead: Slot[];
   /** When it was last sent entries or a chunk. */
   servedAt: Micros;
+  /** The snapshot that it was last sent a chunk of. It may finish that one although there are newer ones. */
+  servedSnapshot: SnapshotMeta | null;
   /** How many slots it lacked at its last Pong, of those decided here one Ping interval earlier. */
   lag: number;
   /** Its last announcement of a priority. */
@@ -432,8 +434,6 @@ export type ReplicaState = {
   /** Codes and subjects of notices already given, so that each is given once. */
   readonly noticed: Set<string>;
   checkpoint: { readonly slot: Slot; readonly chain: Hash64; readonly stateHash: Hash64 } | null;
-  /** The snapshot before the newest one: a peer that is receiving it may finish. */
-  previousSnapshot: SnapshotMeta | null;
   /** Checkpoints of others at the same slot that differ from ours. */
   readonly disagreeing: Map<ReplicaId, NonNullable<ReplicaState["checkpoint"]>>;
   /** The newest log comparison: its slot, our chain there, and the peers' replies (log-comparison.ts). */
@@ -492,6 +492,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     asked: null,
     servedAhead: [],
     servedAt: NEVER,
+    servedSnapshot: null,
     lag: Number.POSITIVE_INFINITY,
     claim: null,
     readySince: null,
@@ -576,7 +577,6 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     refused: new Map(),
     noticed: new Set(),
     checkpoint: null,
-    previousSnapshot: null,
     disagreeing: new Map(),
     comparison: null,
   };

@@ -265,7 +265,7 @@ export class Runner {
         return true;
       case "snapshot": {
         const meta = present(cluster.server(name).takeSnapshot(), "there is a new state to take a snapshot of");
-        cluster.step(name, { kind: "snapshotTaken", meta, now });
+        cluster.step(name, { kind: "snapshotTaken", meta, roomSlots: Number(words.named.get("room") ?? Number.POSITIVE_INFINITY), now });
         return true;
       }
       case "checkpoint":

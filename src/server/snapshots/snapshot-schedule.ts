@@ -13,6 +13,13 @@ const GAIN_SHARE_MIN = 1 / 32;
 const TURN_PACE = 50;
 /** While the servers wait for their turns, the last one's log grows by at most this share. */
 const WAIT_SHARE = 0.5;
+/** The replica remembers about 200 bytes of each slot in the log. This much memory for each keeps them to a 20th of it. */
+const SLOT_MEMORY_BYTES = 4096;
+
+/** How many slots the log may keep for a peer that catches up. The disk must still have room for as many again, and for two snapshots. */
+export function roomSlotsOf(facts: Pick<ScheduleFacts, "freeBytes" | "stateBytes">, memoryBytes: number): number {
+  return Math.floor(Math.min((facts.freeBytes - 2 * facts.stateBytes) / SLOT_BYTES, memoryBytes / SLOT_MEMORY_BYTES));
+}
 
 /** The settings that give the least log between two snapshots. */
 export type ScheduleConfig = Pick<ServerConfig, "snapshotEverySlots" | "snapshotEveryBytes">;

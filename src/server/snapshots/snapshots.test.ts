@@ -71,7 +71,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
     keepBytes: 0,
   });
   const snapshots = new Snapshots({
-    config: { snapshotEverySlots: 1000, snapshotEveryBytes: 1 << 20 },
+    config: { snapshotEverySlots: 1000, snapshotEveryBytes: 1 << 20, maxMemoryBytes: 1 << 30 },
     clock,
     durable: replica.durable,
     life: { guard: (work) => work(), fatal: (error) => seen.push(String(error)), refuseRequests: () => {}, takeRequests: () => {} },

@@ -22,6 +22,7 @@ import type { MemoryLimit } from "../../ports/memory-limit.js";
 import type { PeerNetwork } from "../../ports/peer-network.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
+import type { ServerConfig } from "../config.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import { loadStore } from "../lifecycle/load-store.js";
 import type { Logger } from "../logger.js";
@@ -30,13 +31,13 @@ import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
 import type { MemoryMonitor } from "../monitors/memory-monitor.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import type { ServerStorage } from "../storage-port.js";
-import { type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
+import { roomSlotsOf, type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
 
 const PAUSE_MS = 1;
 const DROPPED = "This server loads the state of another one, and has no memory to keep its own meanwhile.";
 
 export type SnapshotsOptions = {
-  readonly config: ScheduleConfig;
+  readonly config: ScheduleConfig & Pick<ServerConfig, "maxMemoryBytes">;
   readonly clock: Clock;
   readonly life: Pick<Lifecycle, "guard" | "fatal" | "refuseRequests" | "takeRequests">;
   readonly log: Logger;
@@ -227,7 +228,8 @@ export class Snapshots {
     const took = timeText(this.options.clock.nowMicros() - this.begunAt);
     const text = `This server wrote a snapshot of slot ${index}: ${formatBytes(bytes)} in ${took}.`;
     this.options.log.log("info", "snapshot-taken", text, { slot: index, bytes, chunks });
-    this.options.life.guard(() => this.options.driver.deliver({ kind: "snapshotTaken", meta }));
+    const roomSlots = roomSlotsOf({ freeBytes: this.options.storage.freeBytes(), stateBytes: bytes }, this.options.config.maxMemoryBytes);
+    this.options.life.guard(() => this.options.driver.deliver({ kind: "snapshotTaken", meta, roomSlots }));
   }
 
   /** Null where it was given up meanwhile. */
