@@ -26,6 +26,11 @@ export interface SnapshotReceiver {
   readonly meta: SnapshotMeta;
   /** The chunk is written when this resolves, and synced by `finish`. Rejects with MalformedBytes on a chunk that cannot belong to `meta`. */
   storeChunk(chunk: number, bytes: Uint8Array): Promise<void>;
+  /**
+   * The chunks in order, each read back and checked as soon as it is stored. Only `finish` tells whether they are the right ones.
+   * The reading must begin before `finish`, runs beside the other calls, and ends early if the snapshot is deleted.
+   */
+  chunks(roomFor?: (bytes: number) => Uint8Array): AsyncIterable<Uint8Array>;
   /** Whether all chunks make up the snapshot that `meta` describes: if so it is renamed into place, durably; if not it is deleted. */
   finish(): Promise<boolean>;
   /** Abandons the snapshot and deletes the stored chunks. Does nothing if it is already finished or abandoned. */

@@ -168,6 +168,24 @@ test("received in any order, and installed without losing the entries above it",
   await checkSnapshot(again.storage);
 });
 
+for (const end of ["finish", "abort"] as const) {
+  test(`a reader follows the received chunks in their order, and ${end} ends its wait for a missing one`, async () => {
+    const { storage, clock } = await openWorld(new TestDisk(), 1);
+    const receiver = await storage.snapshots.receive(offered(10));
+    const reader = receiver.chunks()[Symbol.asyncIterator]();
+    const reads = [reader.next(), reader.next(), reader.next()];
+    for (const i of [1, 0]) {
+      await receiver.storeChunk(i, chunksAt(10)[i] ?? new Uint8Array(0));
+    }
+    await clock.run(1);
+    await receiver[end]();
+    assert.deepEqual(
+      (await Promise.all(reads)).map(({ value }) => value),
+      [...chunksAt(10).slice(0, 2), undefined],
+    );
+  });
+}
+
 test("chunks that do not make up the offered snapshot are refused", async () => {
   const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);

@@ -117,3 +117,10 @@ export async function guard<T>(path: string, action: string, work: () => Promise
     throw failureOf(error, path, action);
   }
 }
+
+/** Rethrows `error` unless the disk is full. That only ends a snapshot, because the log has its own reserve. */
+export function endUnlessFull(error: unknown): void {
+  if (!(error instanceof StorageFailure && error.kind === "full")) {
+    throw error;
+  }
+}

@@ -1,63 +1,40 @@
 /**
- * Writes our state to disk as a snapshot, sends its chunks to lagging peers, and loads a peer's snapshot into a fresh state machine that
- * replaces ours atomically. All of it runs in slices between requests. Nothing is reported to the replica before the storage has verified
- * it. A full disk only ends the snapshot, and what cannot be read back is replaced by a new one. Any other failure ends the server.
+ * Writes our state to disk as a snapshot, in slices between requests, and sends its chunks to lagging peers. Nothing is reported to the
+ * replica before the storage has verified it. A full disk only ends the snapshot, and what cannot be read back is replaced by a new one.
+ * Any other failure ends the server.
  */
 
 import { assert } from "../../base/assert.js";
-import { MalformedBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { rulesOf } from "../../base/levels.js";
 import { crc32 } from "../../base/native.js";
 import { formatBytes, timeText } from "../../base/quantities.js";
 import { LONG_SLICE_UNITS } from "../../base/slices.js";
-import type { KvStore, ReadView, Restore } from "../../kv/kv-store.js";
-import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
+import type { KvStore, ReadView } from "../../kv/kv-store.js";
 import { bytesFrom, configurationAt, currentLevel, snapshotBase } from "../../paxos/replica.js";
 import { type Micros, type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Durable } from "../../paxos/terms/record.js";
-import type { Clock } from "../../ports/clock.js";
-import type { MemoryLimit } from "../../ports/memory-limit.js";
 import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
+import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.js";
+import { endUnlessFull, StorageFailure } from "../../storage/storage-failure.js";
 import type { ServerConfig } from "../config.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import { loadStore } from "../lifecycle/load-store.js";
-import type { Logger } from "../logger.js";
-import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
-import type { MemoryMonitor } from "../monitors/memory-monitor.js";
-import type { WriteQueue } from "../requests/write-queue.js";
+import type { ServerEffect } from "../loop/replica-driver.js";
 import type { ServerStorage } from "../storage-port.js";
+import { type IntakeEffect, type IntakeOptions, SnapshotIntake } from "./snapshot-intake.js";
 import { roomSlotsOf, type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
 
 const PAUSE_MS = 1;
-const DROPPED = "This server loads the state of another one, and has no memory to keep its own meanwhile.";
 
-export type SnapshotsOptions = {
+export type SnapshotsOptions = IntakeOptions & {
   readonly config: ScheduleConfig & Pick<ServerConfig, "maxMemoryBytes">;
-  readonly clock: Clock;
-  readonly life: Pick<Lifecycle, "guard" | "fatal" | "refuseRequests" | "takeRequests">;
-  readonly log: Logger;
   readonly network: Pick<PeerNetwork, "send">;
-  readonly storage: Pick<ServerStorage, "snapshots" | "logDamage" | "freeBytes">;
+  readonly storage: Pick<ServerStorage, "logDamage" | "freeBytes">;
   /** As the start found it. */
   readonly durable: Pick<Durable, "snapshot">;
-  /** A fresh state machine to be filled from chunks; throws on bytes that are not a snapshot. */
-  readonly restore: () => Restore;
-  readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
-  readonly applier: Applier;
-  readonly memoryLimit?: MemoryLimit | undefined;
-  readonly memory: Pick<MemoryMonitor, "hasRoomBeside">;
-  /** Fails all requests and ends all watches. */
-  readonly failAll: (why: string) => void;
-  /** Must be told when the state is replaced, because it misses the replies of the skipped slots. */
-  readonly writes: Pick<WriteQueue, "onGap">;
 };
 
-type SnapshotEffect = Extract<ServerEffect, { kind: "sendChunk" | "receiveSnapshot" | "storeChunk" | "loadSnapshot" }>;
+type SnapshotEffect = IntakeEffect | Extract<ServerEffect, { kind: "sendChunk" }>;
 
 export class Snapshots {
   private readonly options: SnapshotsOptions;
@@ -65,7 +42,6 @@ export class Snapshots {
   private taking: ReadView | null = null;
   /** Whether a snapshot writer is open or being opened. The store allows only one at a time. */
   private writing = false;
-  private loading = false;
   private stopped = false;
   private begunAt: Micros = 0;
   /** The damage to the log that was reported last, and the snapshot of which a chunk could not be read. */
@@ -76,14 +52,13 @@ export class Snapshots {
   /** `writesOf` the store at that slot. A start counts from 0, and replays the log since then. */
   private lastWrites = 0;
   private readonly schedule: SnapshotSchedule;
-  private receiver: SnapshotReceiver | null = null;
-  /** The receiver takes one call at a time: each waits for the one before. */
-  private receiverCalls: Promise<void> = Promise.resolve();
+  private readonly intake: SnapshotIntake;
 
   constructor(options: SnapshotsOptions) {
     this.options = options;
     this.lastSlot = options.durable.snapshot?.index ?? 0;
     this.schedule = new SnapshotSchedule(options.config, options.durable.snapshot?.bytes ?? 0);
+    this.intake = new SnapshotIntake(options, { onReceived: () => this.giveUp(), onLoaded: (store) => this.countFrom(store) });
   }
 
   /** A batch was applied and the state machine is between two batches. */
@@ -94,6 +69,7 @@ export class Snapshots {
   }
 
   tick(now: Micros): void {
+    this.intake.tick();
     this.mend();
     this.takeIfDue(now);
   }
@@ -165,27 +141,20 @@ export class Snapshots {
 
   private get canBegin(): boolean {
     const { applier } = this.options;
-    return applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped;
+    return applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.intake.isInstalling && !this.stopped;
   }
 
   onEffect(effect: SnapshotEffect): void {
-    switch (effect.kind) {
-      case "sendChunk":
-        this.background(this.sendChunk(effect));
-        return;
-      case "receiveSnapshot":
-        this.queueCall(() => this.receive(effect.meta));
-        return;
-      case "storeChunk":
-        this.queueCall(() => this.storeChunk(effect));
-        return;
-      default:
-        this.queueCall(() => this.load(effect.meta));
+    if (effect.kind === "sendChunk") {
+      this.background(this.sendChunk(effect));
+    } else {
+      this.intake.onEffect(effect);
     }
   }
 
   stop(): void {
     this.stopped = true;
+    this.intake.stop();
     this.giveUp();
   }
 
@@ -279,122 +248,8 @@ export class Snapshots {
     return null;
   }
 
-  private async receive(meta: SnapshotMeta): Promise<void> {
-    this.receiver = null;
-    try {
-      this.receiver = await this.options.storage.snapshots.receive(meta);
-    } catch (error) {
-      endUnlessFull(error);
-      this.refuse(meta, error); // its chunks are dropped, and the replica retries as if they were lost
-    }
-  }
-
-  private async storeChunk({ index, chunk, bytes }: Extract<SnapshotEffect, { kind: "storeChunk" }>): Promise<void> {
-    if (this.receiver?.meta.index !== index) {
-      return;
-    }
-    try {
-      await this.receiver.storeChunk(chunk, bytes);
-      this.options.life.guard(() => this.options.driver.deliver({ kind: "chunkStored", index, chunk }));
-    } catch (error) {
-      if (!(error instanceof MalformedBytes)) {
-        endUnlessFull(error);
-      }
-      this.options.log.log("warn", "chunk-refused", `Chunk ${chunk} of the snapshot of slot ${index} was not stored: ${String(error)}`);
-    }
-  }
-
-  /** Verifies what was received, fills a fresh state machine from it, and lets that one take over. */
-  private async load(meta: SnapshotMeta): Promise<void> {
-    const { receiver } = this;
-    this.receiver = null;
-    this.loading = true;
-    this.giveUp();
-    const complete = receiver !== null && receiver.meta.index === meta.index && (await this.place(receiver));
-    if (complete && !this.options.memory.hasRoomBeside(meta.bytes)) {
-      this.options.life.guard(() => this.dropState());
-    }
-    const store = complete ? await this.restore(meta) : null;
-    this.loading = false;
-    this.options.life.guard(() => this.takeOver(meta, store));
-  }
-
-  /** Otherwise the kernel would kill this server while it loads, and again after each start. */
-  private dropState(): void {
-    const { life, log, failAll, applier } = this.options;
-    log.log("warn", "state-dropped", DROPPED);
-    life.refuseRequests(DROPPED);
-    failAll(DROPPED);
-    applier.dropStore();
-  }
-
-  /** Whether what was received verifies, and is in place. */
-  private async place(receiver: SnapshotReceiver): Promise<boolean> {
-    try {
-      const verified = await receiver.finish();
-      if (!verified) {
-        this.refuse(receiver.meta, "it does not verify");
-      }
-      return verified;
-    } catch (error) {
-      endUnlessFull(error);
-      await receiver.abort();
-      this.refuse(receiver.meta, error);
-      return false;
-    }
-  }
-
-  private refuse({ index }: SnapshotMeta, reason: unknown): void {
-    this.options.log.log("warn", "snapshot-rejected", `The snapshot of slot ${index} from another server is not taken: ${String(reason)}`);
-  }
-
-  /** Builds the received state. Null if its bytes are intact but do not form the state that the sender announced. */
-  private async restore(meta: SnapshotMeta): Promise<KvStore | null> {
-    try {
-      const { storage, restore, memoryLimit } = this.options;
-      const store = await loadStore(storage.snapshots, meta, restore(), { memoryLimit, pause: () => this.pause() });
-      if (store.appliedSlot === meta.index && store.stateHash() === meta.stateHash) {
-        return store;
-      }
-      this.refuse(meta, "its state differs from the one that its sender announced");
-    } catch (error) {
-      if (!(error instanceof SnapshotFailure)) {
-        throw error;
-      }
-      this.refuse(meta, error);
-    }
-    return null;
-  }
-
-  private takeOver(meta: SnapshotMeta, store: KvStore | null): void {
-    const { life, log, driver, applier, writes } = this.options;
-    if (store === null) {
-      assert(!applier.isDropped, "a snapshot with intact bytes loads; a restart brings back the state that made room for it");
-      driver.deliver({ kind: "snapshotLoaded", meta, ok: false });
-      return;
-    }
-    this.countFrom(store);
-    // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
-    writes.onGap();
-    applier.replaceStore(store);
-    life.takeRequests(DROPPED);
-    const text = `This server was too far behind, and took the state of slot ${meta.index} from another one.`;
-    log.log("info", "snapshot-loaded", text, { slot: meta.index });
-    driver.deliver({ kind: "snapshotLoaded", meta, ok: true });
-  }
-
-  private queueCall(call: () => Promise<void>): void {
-    this.receiverCalls = this.receiverCalls.then(() => (this.stopped ? undefined : call())).catch((error: unknown) => this.onError(error));
-  }
-
   private background(work: Promise<void>): void {
-    work.catch((error: unknown) => this.onError(error));
-  }
-
-  private onError(error: unknown): void {
-    if (!this.stopped) {
-      this.options.life.fatal(error);
-    }
+    work.catch((error: unknown) => this.stopped || this.options.life.fatal(error));
   }
 
   /** Yields to the rest of the server. */
@@ -407,11 +262,4 @@ export class Snapshots {
 
 function writesOf({ done }: KvStore): number {
   return done.puts + done.deletes;
-}
-
-/** Rethrows `error` unless the disk is full. That only ends the snapshot, because the log has its own reserve. */
-function endUnlessFull(error: unknown): void {
-  if (!(error instanceof StorageFailure && error.kind === "full")) {
-    throw error;
-  }
 }

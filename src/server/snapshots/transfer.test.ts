@@ -1,19 +1,22 @@
 /** A snapshot of several chunks on its way to a server that was away, with whole servers in virtual time. */
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, fail, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
+import { crc32 } from "../../base/native.js";
+import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
 import type { ServerConfig } from "../config.js";
 
 const KEYS = 40;
 const VALUE_BYTES = 100_000;
+const BYTES_A_SECOND = 500_000;
 /** The window lets two chunks be under way. */
 const SETTINGS = { quorum: "majority", snapshotEverySlots: 20, keepSlots: 5, keepBytes: 0, windowBytes: 500_000 } as const;
 
 type Scene = { readonly cluster: TestCluster; readonly at: number; readonly source: number; readonly away: number };
 
-/** Returns when the first of four chunks is stored. */
-async function transfer(bytesASecond: number, config: Partial<ServerConfig> = {}): Promise<Scene> {
+/** Returns when the first of four chunks is stored. The receiver has the settings `own`. */
+async function transfer(config: Partial<ServerConfig> = {}, own: Partial<ServerConfig> = {}): Promise<Scene> {
   const cluster = await TestCluster.started(3, { ...SETTINGS, ...config });
   const at = present(cluster.coordinator(), "there is a coordinator");
   const [away = 0, source = 0] = [0, 1, 2].filter((i) => i !== at);
@@ -25,8 +28,9 @@ async function transfer(bytesASecond: number, config: Partial<ServerConfig> = {}
     while (cluster.server(i).replicaStatus().snapshotSlot <= KEYS + 5) {
       await cluster.outcomeOf(cluster.put(at, "small", "v"));
     }
-    cluster.link(i, away).bytesASecond = bytesASecond;
+    cluster.link(i, away).bytesASecond = BYTES_A_SECOND;
   }
+  cluster.reconfigure(away, own);
   await cluster.start(away);
   await cluster.until(() => cluster.events.of("chunkStored") > 0);
   return { cluster, at, source, away };
@@ -52,7 +56,7 @@ async function catchUp({ cluster, at, away }: Scene): Promise<void> {
 }
 
 test("a transfer that outlasts three new snapshots is not begun anew, and the log is trimmed after it", async () => {
-  const scene = await transfer(500_000);
+  const scene = await transfer();
   const { cluster, source } = scene;
   await outrun(scene, "v");
   await catchUp(scene);
@@ -62,7 +66,7 @@ test("a transfer that outlasts three new snapshots is not begun anew, and the lo
 });
 
 test("a peer that is slower than the writes does not hold the log, and says that it begins anew", async () => {
-  const scene = await transfer(500_000, { historyMaxBytes: 0 });
+  const scene = await transfer({ historyMaxBytes: 0 });
   const { cluster, source, away } = scene;
   const { snapshotSlot } = cluster.server(source).replicaStatus();
   await outrun(scene, "v".repeat(20_000));
@@ -70,3 +74,65 @@ test("a peer that is slower than the writes does not hold the log, and says that
   await catchUp(scene);
   equal(linesOf(cluster, away, "is given up after"), 1);
 });
+
+test("chunks are loaded as they come, while the old state stays in place", async (t) => {
+  const { mock } = t.mock.method(SnapshotRestore.prototype, "write");
+  const scene = await transfer();
+  const { cluster, away } = scene;
+  await cluster.until(() => mock.callCount() === 3);
+  deepEqual([cluster.events.of("chunkStored"), cluster.server(away).store.revision], [3, 1]);
+  await catchUp(scene);
+  equal(mock.callCount(), 4);
+});
+
+test("without memory for two states, the old one is dropped only when the file is whole", async (t) => {
+  const { mock } = t.mock.method(SnapshotRestore.prototype, "write");
+  const scene = await transfer({}, { maxMemoryBytes: 60_000_000 });
+  const { cluster, away } = scene;
+  await cluster.until(() => cluster.events.of("chunkStored") === 3);
+  deepEqual([mock.callCount(), linesOf(cluster, away, "no memory to keep")], [0, 0]);
+  await catchUp(scene);
+  equal(linesOf(cluster, away, "no memory to keep"), 1);
+});
+
+test("a wrong chunk with a good checksum ends only the transfer, whatever the loader makes of it", async (t) => {
+  const { mock } = t.mock.method(SnapshotRestore.prototype, "write");
+  const scene = await transfer();
+  const { cluster, away } = scene;
+  cluster.lose = (_from, _to, message) => {
+    if (message.kind === "snapshotChunk" && message.chunk === 2 && cluster.events.of("snapshotLoaded") === 0) {
+      const bytes = new Uint8Array(message.bytes.length);
+      Object.assign(message, { bytes, crc: crc32(bytes) });
+      mock.mockImplementationOnce(() => fail("not a SnapshotFailure"));
+    }
+    return false;
+  };
+  await catchUp(scene);
+  equal(linesOf(cluster, away, "it does not verify"), 1);
+});
+
+test("a transfer that is given up leaves no file, and the next one loads", async () => {
+  const scene = await transfer();
+  const { cluster, away } = scene;
+  let isRemoved = false;
+  cluster.disk(away).refuse = (boundary, path) => {
+    isRemoved ||= boundary === "remove" && path.includes("snapshot");
+    return null;
+  };
+  cluster.lose = (_from, _to, { kind }) => kind === "snapshotChunk" || kind === "snapshotOffer";
+  await cluster.until(() => isRemoved);
+  cluster.lose = () => false;
+  await catchUp(scene);
+});
+
+for (const who of ["away", "source"] as const) {
+  test(`the ${who === "away" ? "receiver" : who} loses power when half is loaded`, async () => {
+    const scene = await transfer();
+    const { cluster } = scene;
+    await cluster.until(() => cluster.events.of("chunkStored") === 2);
+    cluster.kill(scene[who]);
+    await cluster.run(10_000);
+    await cluster.start(scene[who]);
+    await catchUp(scene);
+  });
+}

@@ -90,6 +90,11 @@ class TemporarySnapshot {
     });
   }
 
+  /** The caller closes the file, which stays readable when it is renamed or deleted. */
+  openToRead(): Promise<File> {
+    return this.alone("read a snapshot", () => this.site.fileSystem.open(this.path, { mode: "read", durable: false }));
+  }
+
   /** Makes it the snapshot that `meta` describes, and reads it back whole. */
   async place(meta: SnapshotMeta, chunks: readonly ChunkPlace[]): Promise<void> {
     const { fileSystem, directory, nameOf } = this.site;
@@ -201,9 +206,10 @@ export class DiskSnapshotWriter implements SnapshotWriter {
 export class DiskSnapshotReceiver implements SnapshotReceiver {
   readonly meta: SnapshotMeta;
   private readonly temporary: TemporarySnapshot;
-  private readonly chunks = new Map<number, ChunkPlace>();
+  private readonly places = new Map<number, ChunkPlace>();
   private bytes = 0;
   private open = true;
+  private wakeReader = (): void => {};
 
   private constructor(temporary: TemporarySnapshot, meta: SnapshotMeta) {
     this.temporary = temporary;
@@ -216,23 +222,50 @@ export class DiskSnapshotReceiver implements SnapshotReceiver {
 
   async storeChunk(chunk: number, bytes: Uint8Array): Promise<void> {
     assert(this.open, "a snapshot takes chunks until it is finished");
-    if (this.chunks.has(chunk)) {
+    if (this.places.has(chunk)) {
       return;
     }
     const fits = bytes.length > 0 && bytes.length <= SNAPSHOT_CHUNK_MAX && this.bytes + bytes.length <= this.meta.bytes;
     if (!Number.isSafeInteger(chunk) || chunk < 0 || chunk >= this.meta.chunks || !fits) {
       throw new MalformedBytes(`chunk ${chunk} of ${bytes.length} bytes does not belong to the snapshot at slot ${this.meta.index}`);
     }
-    this.chunks.set(chunk, await this.temporary.append(bytes));
+    this.places.set(chunk, await this.temporary.append(bytes));
     this.bytes += bytes.length; // count it only now: a chunk that found no space is sent again
+    this.wakeReader();
+  }
+
+  async *chunks(roomFor?: (bytes: number) => Uint8Array): AsyncIterable<Uint8Array> {
+    const { path } = this.temporary;
+    const file = await this.temporary.openToRead();
+    try {
+      for (let chunk = 0; chunk < this.meta.chunks; chunk++) {
+        const place = await this.whenStored(chunk);
+        if (place === undefined) {
+          return;
+        }
+        yield await guard(path, "read a snapshot", () => readPlace(file, path, place, roomFor?.(place.bytes)));
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Undefined once the snapshot is given up. */
+  private async whenStored(chunk: number): Promise<ChunkPlace | undefined> {
+    while (this.open && !this.places.has(chunk)) {
+      await new Promise<void>((resolve) => {
+        this.wakeReader = resolve;
+      });
+    }
+    return this.places.get(chunk);
   }
 
   async finish(): Promise<boolean> {
     assert(this.open, "a snapshot is finished once");
     this.open = false;
-    const chunks = [...this.chunks].sort(([a], [b]) => a - b).map(([, place]) => place);
+    const chunks = [...this.places].sort(([a], [b]) => a - b).map(([, place]) => place);
     if (!isWhole({ meta: this.meta, chunks })) {
-      await this.temporary.discard();
+      await this.abort();
       return false;
     }
     await this.temporary.place(this.meta, chunks);
@@ -241,6 +274,8 @@ export class DiskSnapshotReceiver implements SnapshotReceiver {
 
   async abort(): Promise<void> {
     this.open = false;
+    this.places.clear();
+    this.wakeReader();
     await this.temporary.discard();
   }
 }
