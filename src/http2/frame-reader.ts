@@ -1,11 +1,11 @@
 /**
- * Cuts a connection's bytes into frames. Frames that lie whole in a chunk are handed out in place; one that spans chunks is gathered once.
+ * Cuts a connection's bytes into frames. Each byte is copied once: the whole frames of a chunk together, and one that spans chunks alone.
  * Must never look at what frames mean, and must never hold a frame larger than we allowed.
  */
 import { FRAME_HEADER_BYTES, readU24, readU31 } from "./frames.js";
 import { Gather } from "./gather.js";
 
-/** The receiver of frames. All positions are in `bytes`. */
+/** The receiver of frames. All positions are in `bytes`, which it may keep. */
 export interface FrameSink {
   /** False once nothing more is to be read. */
   readonly reading: boolean;
@@ -32,32 +32,53 @@ export class FrameReader {
     return this.partial.capacity;
   }
 
-  /** Reads one chunk of any size. */
+  /** Reads one chunk of any size, and keeps no view of it. */
   push(chunk: Buffer): void {
-    let at = this.partial.length > 0 ? this.completePartial(chunk) : 0;
-    const sink = this.sink;
-    while (chunk.length - at >= FRAME_HEADER_BYTES && sink.reading) {
-      const length = readU24(chunk, at);
-      if (length > this.frameBytesMax) {
-        sink.onOversizedFrame(length);
-        return;
-      }
-      const next = at + FRAME_HEADER_BYTES + length;
-      if (next > chunk.length) {
+    const from = this.partial.length > 0 ? this.completePartial(chunk) : 0;
+    const end = this.endOfWholeFrames(chunk, from);
+    if (end > from) {
+      const frames = Buffer.allocUnsafeSlow(end - from);
+      frames.set(frames.length === chunk.length ? chunk : chunk.subarray(from, end));
+      this.deliver(frames);
+    }
+    if (end < chunk.length && this.sink.reading) {
+      this.beginPartial(chunk.subarray(end));
+    }
+  }
+
+  private endOfWholeFrames(chunk: Buffer, from: number): number {
+    let end = from;
+    while (chunk.length - end >= FRAME_HEADER_BYTES) {
+      const length = readU24(chunk, end);
+      if (length > Math.min(this.frameBytesMax, chunk.length - end - FRAME_HEADER_BYTES)) {
         break;
       }
-      const ahead = sink.takeAhead(chunk, at);
+      end += FRAME_HEADER_BYTES + length;
+    }
+    return end;
+  }
+
+  private deliver(frames: Buffer): void {
+    const { sink } = this;
+    for (let at = 0; at < frames.length && sink.reading; ) {
+      const ahead = sink.takeAhead(frames, at);
       if (ahead > 0) {
         at = ahead;
       } else {
-        sink.onFrame(chunk, at, length);
-        at = next;
+        const length = readU24(frames, at);
+        sink.onFrame(frames, at, length);
+        at += FRAME_HEADER_BYTES + length;
       }
     }
-    if (at < chunk.length && sink.reading) {
-      const left = chunk.length - at;
-      this.partial.expect(left < FRAME_HEADER_BYTES ? FRAME_HEADER_BYTES : FRAME_HEADER_BYTES + readU24(chunk, at));
-      this.partial.append(chunk.subarray(at));
+  }
+
+  private beginPartial(start: Buffer): void {
+    const length = start.length < FRAME_HEADER_BYTES ? 0 : readU24(start, 0);
+    if (length > this.frameBytesMax) {
+      this.sink.onOversizedFrame(length);
+    } else {
+      this.partial.expect(FRAME_HEADER_BYTES + length);
+      this.partial.append(start);
     }
   }
 

@@ -8,10 +8,11 @@ import { assert } from "../base/assert.js";
 const BYTES_MIN = 4096;
 /** An array is at most this many times what has come, so that one growth step usually suffices for what comes in 64 KiB chunks. */
 const GROWTH = 32;
+const NONE = Buffer.alloc(0);
 
 /** Bytes under way; reusable after `take`. */
 export class Gather {
-  private bytes: Buffer = Buffer.alloc(0);
+  private bytes: Buffer = NONE;
   private used = 0;
   private total = 0;
 
@@ -58,7 +59,7 @@ export class Gather {
   /** All that was collected, now the caller's; the gather starts anew. */
   take(): Buffer {
     const taken = this.bytes.subarray(0, this.used);
-    this.bytes = Buffer.alloc(0);
+    this.bytes = NONE;
     this.used = 0;
     this.total = 0;
     return taken;

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { concatBytes } from "../base/bytes.js";
 import { fc } from "../base/testing/fast-check.js";
 import { CONTROL_BUDGET, FloodGuard } from "./flood-guard.js";
-import { PREFACE } from "./frames.js";
+import { FrameReader } from "./frame-reader.js";
+import { FRAME_HEADER_BYTES, PREFACE } from "./frames.js";
 import { Gather } from "./gather.js";
 import { Output, REFERENCE_BYTES_MIN } from "./output.js";
 import { SendQueue } from "./sender.js";
@@ -17,6 +18,24 @@ test("a gather holds little more than came, whatever was announced", () => {
   assert.ok(gather.capacity <= 4096);
   gather.append(new Uint8Array(10_000));
   assert.ok(gather.capacity <= 10_010 * 32);
+});
+
+test("frames stay whole when their chunks are overwritten, wherever those were cut", () => {
+  fc.assert(
+    fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), fc.integer({ min: 1, max: 100 }), (payloads, chunkBytes) => {
+      const frames = payloads.map((payload) => Buffer.of(0, 0, payload.length, 0, 0, 0, 0, 0, 1, ...payload));
+      const kept: Buffer[] = [];
+      const onFrame = (bytes: Buffer, at: number, length: number) => kept.push(bytes.subarray(at, at + FRAME_HEADER_BYTES + length));
+      const reader = new FrameReader({ reading: true, takeAhead: () => 0, onFrame, onOversizedFrame: () => assert.fail() }, 40);
+      const bytes = Buffer.concat(frames);
+      for (let at = 0; at < bytes.length; at += chunkBytes) {
+        const chunk = bytes.subarray(at, at + chunkBytes);
+        reader.push(chunk);
+        chunk.fill(0xff);
+      }
+      assert.deepEqual(kept, frames);
+    }),
+  );
 });
 
 test("sniffing: the preface, its beginnings, TLS, and others", () => {

@@ -1,9 +1,10 @@
 /**
- * Binds a session to a socket: bytes in, one gathered write out per connection and turn of the event loop, a timer, the end. The only file
- * with `client.ts` and `server.ts` that knows sockets; works the same over TCP and TLS. Must never write while a write is under way.
+ * Binds a session to a socket: bytes in, one gathered write out per connection and turn of the event loop, a timer, the end.
+ * Works the same over TCP and TLS. Must never write while a write is under way.
  */
 import type { Socket } from "node:net";
 import type { Session, SessionPort } from "./session.js";
+import { readChunks } from "./socket-reads.js";
 
 /** The kernel checks whether a silent peer's machine is still there after this long. */
 const KEEP_ALIVE_MS = 30_000;
@@ -42,7 +43,7 @@ export class SocketLink implements SessionPort {
   attach(events: LinkEvents): void {
     this.events = events;
     let failure = "closed by the other side";
-    this.socket.on("data", (chunk: Buffer) => this.onData(chunk));
+    readChunks(this.socket, (chunk) => this.onData(chunk));
     this.socket.on("error", (error: NodeJS.ErrnoException) => {
       failure = error.message || `${error.code}`; // an error for several failed addresses has no message
     });
@@ -63,10 +64,10 @@ export class SocketLink implements SessionPort {
     this.flushWanted = true;
     if (this.flushing) {
       // Output that a flush made room for waits for the next turn, so that a fast reader cannot starve the others.
-      setImmediate(() => this.flush());
+      setImmediate(this.flush);
     } else {
       // After the callback of the event loop that is running now, and so after everything it answers.
-      queueMicrotask(() => this.flush());
+      queueMicrotask(this.flush);
     }
   }
 
@@ -129,7 +130,7 @@ export class SocketLink implements SessionPort {
     this.events?.onTimer();
   }
 
-  private flush(): void {
+  private readonly flush = (): void => {
     this.flushWanted = false;
     const session = this.events?.session;
     if (this.writing || session === undefined || this.socket.destroyed) {
@@ -146,7 +147,7 @@ export class SocketLink implements SessionPort {
     if (this.finishing && !this.writing && session.output.size === 0) {
       this.endSocket();
     }
-  }
+  };
 
   private write(parts: readonly Uint8Array[]): void {
     const socket = this.socket;
@@ -154,8 +155,8 @@ export class SocketLink implements SessionPort {
     if (last > 0) {
       socket.cork();
     }
-    for (const [i, part] of parts.entries()) {
-      socket.write(part, i === last ? this.onWriteDone : undefined);
+    for (let i = 0; i <= last; i++) {
+      socket.write(parts[i] as Uint8Array, i === last ? this.onWriteDone : undefined);
     }
     if (last > 0) {
       socket.uncork();
