@@ -7,6 +7,7 @@ const PROGRAMS = {
   bench: {
     "": ["dist/bench/run.js", "rates, latency and CPU time beside etcd; --help lists its flags"],
     all: ["dist/bench/all.js", "every table of docs/internals/performance.md"],
+    counts: ["dist/bench/counts/main.js", "bytes, system calls and instructions for a call; they repeat on a busy machine"],
     large: ["dist/bench/large/main.js", "much data, large answers and greedy clients"],
     distance: ["dist/bench/distance/main.js", "joining members, and long or thin links"],
     budgets: ["dist/bench/budgets/main.js", "memory, restart and idle cost"],
