@@ -20,6 +20,12 @@ const MIB = 2 ** 20;
 
 const script = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
+async function run(generator: ChildProcess, job: Job): Promise<Reply> {
+  generator.send({ id: 0, job } satisfies Order);
+  const [reply] = await once(generator, "message");
+  return reply;
+}
+
 /** Measures memory before the flood and at its peak, in MiB, and the puts of the normal client. */
 async function measure(system: System, attack: Attack, generator: ChildProcess, floodMs: number): Promise<string> {
   const cluster = await start(system, SERVERS);
@@ -31,16 +37,17 @@ async function measure(system: System, attack: Attack, generator: ChildProcess, 
       throw new Error("no coordinator");
     }
     const { port, pid } = coordinator;
-    const client = { connections: 1, streams: 1, keys: 1, valueBytes: 256, putShare: 1, everyMs: PUT_EVERY_MS };
+    const client = { connections: 1, streams: 1, keys: 1, valueBytes: 256, putShare: 1 };
     const job: Job = { ...system.protocol, ports: [port], pids: [], warmUpMs: WARM_UP_SHARE * floodMs, measureMs: floodMs, ...client };
+    // Without this, the p99 would be that of a new cluster and a new generator, which compile their code and prepare their logs.
+    await run(generator, job);
     const before = residentBytes(pid);
     let highest = before;
     timer = setInterval(() => {
       highest = Math.max(highest, residentBytes(pid));
     }, SAMPLE_MS);
     attacker = fork(script("attacker.js"), [system.protocol.api, String(port), attack.name]);
-    generator.send({ id: 0, job } satisfies Order);
-    const [reply] = (await once(generator, "message")) as [Reply];
+    const reply = await run(generator, { ...job, everyMs: PUT_EVERY_MS });
     const noticed = "error" in reply ? `failed: ${reply.error}` : `${reply.outcome.p99Ms.toFixed(1)} ms`;
     return `${Math.round(before / MIB)} → ${Math.round(highest / MIB)} MiB | ${noticed}`;
   } catch (error) {
