@@ -14,7 +14,7 @@ import { HARDWARE_TEXT, MACHINE, RESULTS, writeFigures } from "../test/support/p
 import { ROOT } from "../test/support/processes.js";
 import type { Pace } from "./contest.js";
 import { FULL, measureAll } from "./measure.js";
-import { headline, isProduction, publishedTable } from "./published.js";
+import { ceilingText, headline, isProduction, publishedTable } from "./published.js";
 import { fullName, type Run, remarksText, writeLatest } from "./report.js";
 import { pickRows } from "./rows.js";
 import { type Played, scenarioTable } from "./scenarios.js";
@@ -107,7 +107,7 @@ async function measureRows(): Promise<void> {
   );
   const publishRun = (soFar: Run): void => {
     publish("production", publishedTable(soFar, isProduction));
-    publish("benchmark", [publishedTable(soFar, (row) => !isProduction(row)), ...remarksText(soFar)].join("\n\n"));
+    publish("benchmark", [publishedTable(soFar, (row) => !isProduction(row)), ...remarksText(soFar), ceilingText(soFar)].join("\n\n"));
     publish("headline", headline(soFar, MACHINE.cores), "../README");
     if (flags.write) {
       writeLatest(soFar, RESULTS);

@@ -7,7 +7,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Servers } from "../test/support/stores.js";
-import { cpuMicros, residentBytes } from "../test/support/usage.js";
+import { cpuMicros, residentBytes, threadMicros } from "../test/support/usage.js";
 import type { Fault, Job, Order, Outcome, Reply } from "./load/job.js";
 import { fill, restart } from "./restart.js";
 import type { Row } from "./rows.js";
@@ -54,6 +54,8 @@ export type Figures = {
   readonly coordinatorMicros?: number;
   readonly followerMicros?: number;
   readonly clientMicros?: number;
+  /** The part of `coordinatorMicros` that its main thread took. */
+  readonly mainThreadMicros?: number;
 };
 
 /** The running servers of a system. */
@@ -212,6 +214,7 @@ export class Contest {
       const measureMs = row.kind === "production" ? Math.max(this.pace.productionMs, pacedMs) : this.pace.measureMs;
       const warmUpMs = row.kind === "cold" ? 0 : this.pace.warmUpMs;
       const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
+      const mainShare = mainThreadMeter(coordinator?.pid as number);
       const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });
       const after = await viewOf(cluster.servers);
       if (after.servers[0]?.pid !== coordinator?.pid) {
@@ -223,7 +226,7 @@ export class Contest {
       if (after.revision - before.revision !== outcome.puts) {
         throw new Error(`${outcome.puts} puts were acknowledged, and the revision rose by ${after.revision - before.revision}`);
       }
-      return { ...loadFigures(outcome), othersPercent: othersPercent() };
+      return { ...loadFigures(outcome, mainShare()), othersPercent: othersPercent() };
     });
   }
 
@@ -361,7 +364,13 @@ function cpuMeter(pids: readonly number[]): () => number {
   return () => (100 * (sum(pids.map(cpuMicros)) - before)) / ((performance.now() - from) * 1000);
 }
 
-function loadFigures({ calls, seconds, p50Ms, p99Ms, cpuMicros: cpu, ownCpuMicros }: Outcome): Figures {
+/** Tells the main thread's share of the CPU time that the process has used since now. */
+function mainThreadMeter(pid: number): () => number {
+  const [main, all] = [threadMicros(pid), cpuMicros(pid)];
+  return () => (threadMicros(pid) - main) / (cpuMicros(pid) - all);
+}
+
+function loadFigures({ calls, seconds, p50Ms, p99Ms, cpuMicros: cpu, ownCpuMicros }: Outcome, mainShare: number): Figures {
   const [coordinator = 0, ...followers] = cpu;
   return {
     perSecond: calls / seconds,
@@ -369,6 +378,7 @@ function loadFigures({ calls, seconds, p50Ms, p99Ms, cpuMicros: cpu, ownCpuMicro
     p99Ms,
     clusterMicros: sum(cpu) / calls,
     coordinatorMicros: coordinator / calls,
+    mainThreadMicros: (mainShare * coordinator) / calls,
     followerMicros: sum(followers) / followers.length / calls,
     clientMicros: ownCpuMicros / calls,
   };

@@ -13,7 +13,8 @@ export function cpuMicros(pid: number): number {
   return Math.max(exact, (Number(fields[11]) + Number(fields[12])) * MICROS_PER_TICK);
 }
 
-function threadMicros(pid: number, thread: string): number {
+/** The same for one thread, by default the main one. */
+export function threadMicros(pid: number, thread = `${pid}`): number {
   try {
     return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10) / 1000;
   } catch {
