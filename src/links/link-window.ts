@@ -2,6 +2,7 @@
  * How many bytes may be under way on one stream (PROTOCOL §1.11). The window holds what the link carries in a round trip and a short
  * queue: enough to keep it full, and so little that a Ping never waits long. The peer's receipts measure both, and wait for no disk.
  */
+import { lastOf } from "../base/arrays.js";
 import type { Micros } from "../paxos/terms/ids.js";
 
 const KIB = 1024;
@@ -54,7 +55,7 @@ export class LinkWindow {
   }
 
   private get unmarked(): number {
-    return this.sent - (this.marks.at(-1)?.end ?? this.received);
+    return this.sent - (lastOf(this.marks)?.end ?? this.received);
   }
 
   /** Whether to let the link run empty. A route that has become longer looks like a queue, and drives the window to its minimum. */

@@ -1,4 +1,5 @@
 /** The keys that a set of permissions opens, merged so that one binary search answers for any range. */
+import { partitionPoint } from "../../base/arrays.js";
 import { compareBytes, concatBytes } from "../../base/bytes.js";
 import { FIRST_KEY, isOpenEnd, OPEN_END, type RangeEnd } from "../model.js";
 import type { Access, Permission } from "./model.js";
@@ -46,16 +47,7 @@ export function mergeRanges(permissions: readonly Permission[], access: Access):
 /** Whether `ranges` hold every key that a request names. One that names none needs `key`, as in etcd. */
 export function covers(ranges: Ranges, key: Uint8Array, rangeEnd?: RangeEnd): boolean {
   const first = key.length === 0 ? FIRST_KEY : key;
-  let from = 0;
-  let end = ranges.length;
-  while (from < end) {
-    const middle = (from + end) >>> 1;
-    if (compareBytes((ranges[middle] as KeyRange).key, first) <= 0) {
-      from = middle + 1;
-    } else {
-      end = middle;
-    }
-  }
+  const from = partitionPoint(ranges, (range) => compareBytes(range.key, first) <= 0);
   const limit = from === 0 ? undefined : (ranges[from - 1] as KeyRange).rangeEnd;
   if (limit === undefined || !(isOpenEnd(limit) || compareBytes(first, limit) < 0)) {
     return false;

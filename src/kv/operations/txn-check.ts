@@ -2,6 +2,7 @@
  * The checks of a request that need no state: empty keys, sizes, too many operations, and a key that one transaction would put twice.
  * The rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
  */
+import { partitionPoint } from "../../base/arrays.js";
 import { byteString } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { lowestLevel } from "../../base/levels.js";
@@ -176,10 +177,5 @@ class BranchWrites {
 }
 
 function countBelow(sorted: readonly string[], name: string): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    [low, high] = (sorted[middle] as string) < name ? [middle + 1, high] : [low, middle];
-  }
-  return low;
+  return partitionPoint(sorted, (other) => other < name);
 }

@@ -5,6 +5,7 @@
  * Trimming drops old entries that a snapshot covers. Eviction drops decided batches from memory only.
  * The header of acceptor.ts defines "decided slot", "chain" and the other terms.
  */
+import { lastOf } from "../../base/arrays.js";
 import { assert, present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
 import { type Batch, batchBytes, configurationAfter } from "../terms/batch.js";
@@ -56,7 +57,7 @@ export function configurationAt(state: ReplicaState, slot: Slot): Configuration 
 
 /** The configuration that governs the first undecided slot. */
 export function currentConfiguration(state: ReplicaState): Configuration {
-  return present(state.configurations.at(-1), "a replica with an identity has a configuration").configuration;
+  return present(lastOf(state.configurations), "a replica with an identity has a configuration").configuration;
 }
 
 /** The chain and configuration to store in a snapshot taken after `slot`, for trimmed <= slot <= decided. */

@@ -3,6 +3,7 @@
  * clock. The notes are not part of the replicated state, and end with the process. They are bounded: old ones get further apart.
  */
 
+import { partitionPoint } from "../../../base/arrays.js";
 import type { Server } from "../../../server/server.js";
 import { every } from "../../rpc/terms/timers.js";
 
@@ -36,16 +37,7 @@ export class RevisionTimes {
   }
 
   spanOf(revision: number): Span {
-    let low = 0;
-    let high = this.notes.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.notes[middle] as Note).revision < revision) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
-    }
+    const low = partitionPoint(this.notes, (note) => note.revision < revision);
     return { afterMs: this.notes[low - 1]?.lastMs ?? 0, beforeMs: this.notes[low]?.firstMs ?? 0 };
   }
 }
