@@ -27,6 +27,7 @@ export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): nu
   if (state.now - rhythm.at >= micros(state.options.pingMs)) {
     state.rhythm = { at: state.now, decided: state.decided, decidedBefore: rhythm.decided };
     shrinkDelays(state);
+    forgetOldPings(state);
   }
   if (coordinator !== null) {
     renewGrant(state, coordinator.ballot);
@@ -64,11 +65,9 @@ function ping(state: ReplicaState, out: Outbox, peers: readonly Peer[], { preVot
   const { coordinator } = state;
   const seq = ++state.pingSeq;
   state.pingsSent.set(seq, state.now);
-  forgetOldPings(state);
-  const to: Address[] = [];
+  const to = peers.map((peer) => peer.address);
   for (const peer of peers) {
     peer.pingSeq = seq;
-    to.push(peer.address);
   }
   const wantGrant = coordinator !== null && coordinator.handover === null;
   send(state, out, to, {

@@ -8,7 +8,7 @@ import { rulesOf } from "../../base/levels.js";
 import { currentLevel, hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.js";
 import { isLive } from "../safety/suspicion.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
-import type { Address, Micros, Slot } from "../terms/ids.js";
+import type { Address, Micros } from "../terms/ids.js";
 import type { Pong, ReadIndex, ReadIndexReply, SupportedRead } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import { type Coordinator, micros, NOT_DUE, type Peer, type ReadRequest, type ReadRound, type ReplicaState } from "../terms/state.js";
@@ -114,11 +114,11 @@ export function pumpReads(state: ReplicaState, out: Outbox): void {
   if (coordinator === null || reads.queue.length === 0 || !servesReads(state, coordinator)) {
     return;
   }
-  const current = currentRound(state);
-  if (current !== undefined && state.now < roundDue(state)) {
+  const { current } = reads;
+  if (current !== null && state.now < roundDue(state)) {
     return;
   }
-  const requests = current === undefined ? reads.queue : [...current.requests.filter((request) => !request.done), ...reads.queue];
+  const requests = current === null ? reads.queue : [...current.requests.filter((request) => !request.done), ...reads.queue];
   reads.queue = [];
   const index = state.decided;
   const few = bareQuorum(state);
@@ -126,11 +126,9 @@ export function pumpReads(state: ReplicaState, out: Outbox): void {
   const overdueAt = state.now + (few === null ? fullRoundTime(state) : micros(BARE_ROUND_MS));
   const overlapAt = few === null ? state.now + overlapTime(state) : overdueAt;
   const round: ReadRound = { seq, index, overlapAt, overdueAt, requests, acks: new Set([state.durable.replica]) };
-  reads.rounds.set(seq, round);
-  reads.current = seq;
-  const oldest = reads.rounds.keys().next().value;
-  if (reads.rounds.size > ROUNDS_MAX && oldest !== undefined) {
-    reads.rounds.delete(oldest);
+  reads.current = round;
+  if (reads.rounds.push(round) > ROUNDS_MAX) {
+    reads.rounds.shift();
   }
   concludeRound(state, out, round);
 }
@@ -140,19 +138,26 @@ export function pumpReads(state: ReplicaState, out: Outbox): void {
  * So a voter that lets one round down is left out of the next.
  */
 function bareQuorum(state: ReplicaState): readonly Peer[] | null {
-  const isQuick = (peer: Peer): boolean => hasAnswered(peer) && !peer.gone && 2 * peer.roundTrip <= micros(BARE_ROUND_MS);
-  const spare = otherVoters(state)
-    .filter((peer) => isQuick(peer) && isCounted(state, peer))
-    .sort((a, b) => a.roundTrip - b.roundTrip);
   const few: Peer[] = [];
   while (!quorumWithMe(state, (peer) => few.includes(peer))) {
-    const next = spare.shift();
+    const next = quickestBesides(state, few);
     if (next === undefined) {
       return null;
     }
     few.push(next);
   }
   return few;
+}
+
+function quickestBesides(state: ReplicaState, taken: readonly Peer[]): Peer | undefined {
+  let quickest: Peer | undefined;
+  for (const peer of otherVoters(state)) {
+    const isQuicker = quickest === undefined ? 2 * peer.roundTrip <= micros(BARE_ROUND_MS) : peer.roundTrip < quickest.roundTrip;
+    if (isQuicker && hasAnswered(peer) && !peer.gone && isCounted(state, peer) && !taken.includes(peer)) {
+      quickest = peer;
+    }
+  }
+  return quickest;
 }
 
 function fullRoundTime(state: ReplicaState): Micros {
@@ -165,24 +170,20 @@ function overlapTime(state: ReplicaState): Micros {
   return Math.max(micros(BARE_ROUND_MS), Math.ceil(ofQuorum / ROUNDS_A_TRIP));
 }
 
-function currentRound({ reads }: ReplicaState): ReadRound | undefined {
-  return reads.current === null ? undefined : reads.rounds.get(reads.current);
-}
-
 /** When the newest round stops holding up the next. One that begins early must not push out a round whose Pongs are on their way. */
 export function roundDue(state: ReplicaState): Micros {
   const { reads, coordinator } = state;
-  const current = currentRound(state);
-  if (current === undefined || coordinator === null) {
+  const { current } = reads;
+  if (current === null || coordinator === null) {
     return NOT_DUE;
   }
-  const mayOverlap = reads.queue.length > 0 && reads.rounds.size < ROUNDS_MAX && servesReads(state, coordinator);
+  const mayOverlap = reads.queue.length > 0 && reads.rounds.length < ROUNDS_MAX && servesReads(state, coordinator);
   return mayOverlap ? Math.min(current.overlapAt, current.overdueAt) : current.overdueAt;
 }
 
 /** Counts a Pong that supports our ballot: the voter had promised nothing higher when it answered. */
 export function onReadPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong): void {
-  const round = state.reads.rounds.get(pong.seq);
+  const round = state.reads.rounds.find(({ seq }) => seq === pong.seq);
   if (round !== undefined) {
     round.acks.add(peer.replica);
     concludeRound(state, out, round);
@@ -194,12 +195,8 @@ function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void
   if (coordinator === null || !hasQuorum(state, (replica) => round.acks.has(replica))) {
     return;
   }
-  for (const seq of reads.rounds.keys()) {
-    if (seq <= round.seq) {
-      reads.rounds.delete(seq); // this round has taken along the reads of the earlier ones
-    }
-  }
-  if (reads.current === round.seq) {
+  reads.rounds = reads.rounds.filter(({ seq }) => seq > round.seq); // this round has taken along the reads of the earlier ones
+  if (reads.current === round) {
     reads.current = null;
   }
   const ready: number[] = [];
@@ -228,15 +225,11 @@ function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void
 
 /** Releases the local reads whose slot is now decided here. */
 export function releaseReads(state: ReplicaState, out: Outbox): void {
-  const ready = new Map<Slot, number[]>();
   for (const [id, { index }] of state.reads.local) {
     if (index !== null && index <= state.decided) {
-      ready.set(index, [...(ready.get(index) ?? []), id]);
+      out.push({ kind: "readReady", ids: [id], index });
       state.reads.local.delete(id);
     }
-  }
-  for (const [index, ids] of ready) {
-    out.push({ kind: "readReady", ids, index });
   }
   pumpReads(state, out);
 }
@@ -244,7 +237,7 @@ export function releaseReads(state: ReplicaState, out: Outbox): void {
 /** Cancels all rounds when this replica stops coordinating. Local reads go to the next coordinator, and peers retry theirs. */
 export function returnReads(state: ReplicaState): void {
   state.reads.queue = [];
-  state.reads.rounds.clear();
+  state.reads.rounds = [];
   state.reads.current = null;
 }
 
@@ -261,8 +254,8 @@ export function redispatchReads(state: ReplicaState, out: Outbox): void {
 /** Moves the reads of an overdue round to the next round, and repeats unanswered ReadIndex requests. */
 export function tickReads(state: ReplicaState, out: Outbox): void {
   const { reads } = state;
-  const current = currentRound(state);
-  if (current !== undefined && state.now >= current.overdueAt) {
+  const { current } = reads;
+  if (current !== null && state.now >= current.overdueAt) {
     reads.current = null;
     reads.queue = [...current.requests.filter((request) => !request.done), ...reads.queue];
   }
@@ -279,8 +272,8 @@ export function tickReads(state: ReplicaState, out: Outbox): void {
 /** Restarts all rounds after the machine was suspended, because their results can no longer be trusted. */
 export function voidRounds(state: ReplicaState): void {
   const { reads } = state;
-  const open: ReadRequest[] = [...reads.rounds.values()].flatMap((round) => round.requests).filter((request) => !request.done);
+  const open: ReadRequest[] = reads.rounds.flatMap((round) => round.requests).filter((request) => !request.done);
   reads.queue = [...new Set([...open, ...reads.queue])];
-  reads.rounds.clear();
+  reads.rounds = [];
   reads.current = null;
 }

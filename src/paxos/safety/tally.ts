@@ -99,6 +99,9 @@ function adoptLearned(state: ReplicaState, out: Outbox): void {
     stepDown(state, out, "slots were decided that this coordinator has not proposed");
     return;
   }
+  if (!coordinator.proposals.has(state.decided)) {
+    return; // the open slots have no gaps, so all of them lie above
+  }
   for (const proposal of coordinator.proposals.values()) {
     if (proposal.slot > state.decided) {
       break;

@@ -2,6 +2,7 @@
  * Collects the effects of one step in the order in which they must run. Only this file assigns an lsn (log sequence number), fixes a header
  * or applies a record, so a pledge always follows the records that it depends on.
  */
+import { lastOf } from "../../base/arrays.js";
 import type { LogCode } from "../../base/log-codes.js";
 import type { Effect, PledgeSend } from "./effect.js";
 import type { Address } from "./ids.js";
@@ -14,7 +15,7 @@ export type Outbox = Effect[];
 /** The header of a message sent now. */
 export function headerOf(state: ReplicaState): Header {
   const { clusterId, lineage, replica } = state.durable;
-  return { clusterId, lineage, from: replica, epoch: state.configurations.at(-1)?.configuration.epoch ?? 0 };
+  return { clusterId, lineage, from: replica, epoch: lastOf(state.configurations)?.configuration.epoch ?? 0 };
 }
 
 /** Whether the identity that our messages carry is on disk. */
@@ -45,14 +46,15 @@ export function persist(
 ): number {
   const isHintDue = records.length > 0 && state.decided > state.durable.hint && !records.some((record) => record.kind === "decided");
   const all: readonly WalRecord[] = isHintDue ? [...records, { kind: "decided", slot: state.decided }] : records;
+  let bytes = 0;
   for (const record of all) {
     applyRecord(state.durable, record);
+    bytes += payloadBytes(record);
   }
   // Build the header after applying the records, so that a pledge that follows an identity record carries that identity.
   const header = headerOf(state);
   const thenSend: PledgeSend[] = pledges.filter(({ to }) => to.length > 0).map(({ to, message }) => ({ to, header, message }));
   state.lsn++;
-  const bytes = records.reduce((sum, record) => sum + payloadBytes(record), 0);
   state.unsynced.push({ lsn: state.lsn, at: state.now, bytes, hint: state.durable.hint });
   state.unsyncedBytes += bytes;
   out.push({ kind: "persist", lsn: state.lsn, records: all, thenSend });

@@ -408,9 +408,10 @@ export type ReplicaState = {
     /** Local reads: the slot that each must see, once known, and which coordinator was asked for it and when. */
     readonly local: Map<number, { index: Slot | null; askedAt: Micros; askedOf: Address | null }>;
     queue: ReadRequest[];
-    readonly rounds: Map<number, ReadRound>;
+    /** The oldest first. */
+    rounds: ReadRound[];
     /** The round that holds up the next one. */
-    current: number | null;
+    current: ReadRound | null;
   };
 
   readonly founding: {
@@ -553,7 +554,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     remembered: null,
     lagging: null,
     catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), isTrimDue: false, receiving: null, arrivals: [] },
-    reads: { local: new Map(), queue: [], rounds: new Map(), current: null },
+    reads: { local: new Map(), queue: [], rounds: [], current: null },
     founding: {
       holders: new Set(),
       replaced: new Set(),

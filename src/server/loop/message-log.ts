@@ -115,7 +115,7 @@ export class MessageLog {
     const sort = preVote ? "preVote" : "ordinary";
     const view =
       coordinator === null && !preVote ? "follower" : `${formatBallot(coordinator?.inform.ballot ?? BALLOT_ZERO)} ${hears.join()}`;
-    const isForRead = asker === this.self && this.options.replica.reads.rounds.has(seq);
+    const isForRead = asker === this.self && this.options.replica.reads.rounds.some((round) => round.seq === seq);
     const isDue = coordinator !== null && (takeInform(shown, coordinator.inform.decided) || now - shown.pingAt >= HEARTBEAT_EVERY_MICROS);
     if (view === shown.views[sort] && !isForRead && !isDue) {
       return false;
