@@ -3,6 +3,7 @@
  * One commit of the log is in flight at a time, and it holds all persist effects that queued during the previous one.
  * Its pledges are sent, and the replica is told, only after the sync. Nothing here may reorder, drop or send early.
  */
+import { lastOf } from "../../base/arrays.js";
 import { assert } from "../../base/assert.js";
 import { equalBallots } from "../../paxos/terms/ballot.js";
 import type { Destination, Effect, PledgeSend } from "../../paxos/terms/effect.js";
@@ -59,10 +60,10 @@ export class GroupCommit {
 
   private finish(): void {
     const done = this.flying;
-    const last = done.at(-1);
+    const last = lastOf(done);
     assert(last !== undefined, "a commit ends once");
     this.flying = [];
-    for (const pledge of mergeAccepted(done)) {
+    for (const pledge of done.length === 1 && last.thenSend.length <= 1 ? last.thenSend : mergeAccepted(done)) {
       this.options.send(pledge);
     }
     this.options.onPersisted(last.lsn);

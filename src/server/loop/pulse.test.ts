@@ -37,6 +37,16 @@ test("a lone write sets no timer but that of its Inform", async () => {
   ok(ticks <= 50 + 60 + 15, `${ticks} ticks`);
 });
 
+test("a lone read takes one turn at its server, and none at the others", async (t) => {
+  const { cluster } = await atRest();
+  const turns = [0, 1, 2].map((i) => t.mock.method(cluster.server(i).clock, "endOfTurn").mock);
+  for (const i of turns.keys()) {
+    await cluster.outcomeOf(cluster.get(i, "key"));
+  }
+  const counts = turns.map((one) => one.callCount());
+  deepEqual(counts, [1, 1, 1]);
+});
+
 test("a timer that fires early is set again", () => {
   const state = acquainted(LINEAGE);
   const wakesAt = (now: number) => step(state, { kind: "tick", now }).flatMap((effect) => (effect.kind === "wake" ? [effect.at] : []));

@@ -82,13 +82,13 @@ export class ReplicaDriver {
    * Steps the replica with `event` and runs the effects, or queues the event if a step is running. The driver takes ownership of `event`.
    */
   deliver(event: TimelessEvent): void {
-    this.pending.push(event);
     if (this.stepping) {
+      this.pending.push(event);
       return;
     }
     this.stepping = true;
     try {
-      for (let next = this.pending.shift(); next !== undefined && !this.stopped; next = this.pending.shift()) {
+      for (let next: TimelessEvent | undefined = event; next !== undefined && !this.stopped; next = this.pending.shift()) {
         this.runStep(next);
       }
     } finally {
@@ -104,10 +104,7 @@ export class ReplicaDriver {
     this.turnWanted = true;
     if (!this.turnScheduled && !this.inTurn) {
       this.turnScheduled = true;
-      this.options.life.endOfTurn(() => {
-        this.turnScheduled = false;
-        this.endTurn();
-      });
+      this.options.life.endOfTurn(this.onTurnDue);
     }
   }
 
@@ -125,6 +122,11 @@ export class ReplicaDriver {
   private get mayCut(): boolean {
     return !this.commits.busy || this.replica.coordinator?.proposals.size === 0;
   }
+
+  private readonly onTurnDue = (): void => {
+    this.turnScheduled = false;
+    this.endTurn();
+  };
 
   private endTurn(): void {
     this.inTurn = true;
@@ -165,7 +167,7 @@ export class ReplicaDriver {
     options.ring.add(event, effects);
     options.trace?.step(event, effects);
     options.recorder.step(event, effects);
-    if (!isPulse(event) || !effects.every(leavesNothing)) {
+    if (!isQuiet(event) || !effects.every(leavesNothing)) {
       this.wantTurn();
     }
     for (const effect of effects) {
@@ -209,19 +211,14 @@ function stamped(event: TimelessEvent & { now?: Micros }, now: Micros): Event {
   return event as Event;
 }
 
-/** Whether the effect leaves no work for the end of the turn. */
+/** Whether the effect leaves no work for the end of the turn. A read whose answer leaves some asks for the turn itself. */
 function leavesNothing({ kind }: Effect): boolean {
-  return kind === "send" || kind === "wake";
+  return kind === "send" || kind === "wake" || kind === "readReady";
 }
 
-/**
- * Whether the event alone leaves no work for the end of the turn.
- * That holds for all that an idle cluster does (ticks, Pings, Pongs) and for `inform`.
- */
-function isPulse(event: Event): boolean {
-  return (
-    event.kind === "tick" ||
-    event.kind === "inform" ||
-    (event.kind === "receive" && (event.message.kind === "ping" || event.message.kind === "pong" || event.message.kind === "priority"))
-  );
+const QUIET_MESSAGES = new Set<Message["kind"]>(["ping", "pong", "priority", "accepted", "supportedRead", "readIndexReply"]);
+
+/** Whether the event leaves no work for the end of the turn, unless its effects do. */
+function isQuiet(event: Event): boolean {
+  return event.kind === "receive" ? QUIET_MESSAGES.has(event.message.kind) : event.kind === "tick" || event.kind === "inform";
 }

@@ -102,7 +102,9 @@ export class Proposals {
   /** The end of a turn, or of a commit. `mayCut`: the writes need not wait for a commit in flight. */
   cut(mayCut: boolean): void {
     this.replies.flush();
-    if (this.active) {
+    if (!this.writes.hasWork) {
+      this.isCutShort = false;
+    } else if (this.active) {
       if (mayCut || this.isCutShort) {
         this.proposeAll();
       }
@@ -187,6 +189,7 @@ export class Proposals {
         settle();
       }
       this.options.meter.mark(this.writes.waiting);
+      this.options.driver.wantTurn(); // other writes may have waited for their room
       return 0;
     };
     this.options.read({ deadline: Number.POSITIVE_INFINITY, policy: "fail-fast", answer, fail: () => {} });
