@@ -6,8 +6,11 @@ export type Clocked = { readonly clock: Clock };
 export function perServer<T extends object>(make: (clock: Clock) => T): (server: Clocked) => T {
   const made = new WeakMap<Clock, T>();
   return ({ clock }) => {
-    const value = made.get(clock) ?? make(clock);
-    made.set(clock, value);
+    let value = made.get(clock);
+    if (value === undefined) {
+      value = make(clock);
+      made.set(clock, value);
+    }
     return value;
   };
 }

@@ -3,6 +3,7 @@
  * or does not reply. Each call gets the answer to its own question, exactly once.
  */
 
+import { partitionPoint } from "../../base/arrays.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { LeaseId } from "../../kv/model.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
@@ -25,7 +26,9 @@ export const LEASE_CALLS_MAX = 65_536;
 const CHECK_INTERVAL_MS = 100;
 
 /** `sentAt`: null while it waits to be sent. */
-type Call = LeaseQuestion & { readonly waiter: LeaseWaiter; sentAt: Micros | null };
+type Call = LeaseQuestion & { readonly waiter: LeaseWaiter; sentAt: Micros | null; isOpen: boolean };
+
+const isOpen = (call: Call): boolean => call.isOpen;
 
 export type LeaseCallsOptions = {
   readonly clock: Pick<Clock, "nowMicros">;
@@ -38,7 +41,8 @@ export type LeaseCallsOptions = {
 
 export class LeaseCalls {
   private readonly options: LeaseCallsOptions;
-  private readonly calls = new Map<number, Call>();
+  /** In the order of their numbers. Ended calls are removed together, which is much cheaper than a Map. */
+  private calls: Call[] = [];
   private readonly waiting = new Waiters(LEASE_CALLS_MAX);
   private unsent: Call[] = [];
   /** Undefined while none is known. */
@@ -60,9 +64,9 @@ export class LeaseCalls {
       waiter.fail(new StoreError("overloaded", "not-applied", `${LEASE_CALLS_MAX} calls about leases wait already, which is the limit`));
       return;
     }
-    const call: Call = { number: this.nextNumber++, lease, renews, waiter, sentAt: null };
+    const call: Call = { number: this.nextNumber++, lease, renews, waiter, sentAt: null, isOpen: true };
     this.waiting.add(waiter);
-    this.calls.set(call.number, call);
+    this.calls.push(call);
     this.unsent.push(call);
     this.options.driver.wantTurn();
   }
@@ -82,12 +86,15 @@ export class LeaseCalls {
 
   onAnswers(answers: readonly LeaseAnswer[]): void {
     for (const { number, seconds } of answers) {
-      const call = this.calls.get(number);
-      if (call !== undefined) {
-        this.calls.delete(number);
+      const call = this.calls[partitionPoint(this.calls, (other) => other.number < number)];
+      if (call?.number === number && call.isOpen) {
+        call.isOpen = false;
         this.waiting.count--;
         call.waiter.done(seconds);
       }
+    }
+    if (this.calls.length > 2 * this.count) {
+      this.calls = this.calls.filter(isOpen);
     }
   }
 
@@ -97,7 +104,7 @@ export class LeaseCalls {
       return;
     }
     const sentAt = this.options.clock.nowMicros();
-    const calls = this.unsent.filter(({ number }) => this.calls.has(number));
+    const calls = this.unsent.filter(isOpen);
     this.unsent = [];
     for (const call of calls) {
       call.sentAt = sentAt;
@@ -110,24 +117,24 @@ export class LeaseCalls {
   /** Fails calls that wait in vain; `reason` says what is missing. */
   tick(situation: Situation, reason: () => string): void {
     const { now } = situation;
-    if (now < this.nextCheck || this.calls.size === 0) {
+    if (now < this.nextCheck || this.count === 0) {
       return;
     }
     this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
     if (this.waiting.beginScan(situation)) {
-      for (const { number, waiter } of this.calls.values()) {
-        if (!this.waiting.keeps(waiter, situation, reason)) {
-          this.calls.delete(number);
-        }
+      for (const call of this.calls) {
+        call.isOpen &&= this.waiting.keeps(call.waiter, situation, reason);
       }
-      this.unsent = this.unsent.filter(({ number }) => this.calls.has(number));
+      this.calls = this.calls.filter(isOpen);
+      this.unsent = this.unsent.filter(isOpen);
     }
     this.askAgain((sentAt) => now - sentAt >= ASK_AGAIN_MS * MICROS_A_MILLI);
   }
 
   failAll(error: StoreError): void {
-    const calls = [...this.calls.values()];
-    this.calls.clear();
+    const calls = this.calls.filter(isOpen);
+    this.calls = [];
+    this.unsent = [];
     this.waiting.count = 0;
     for (const { waiter } of calls) {
       waiter.fail(error);
@@ -135,8 +142,8 @@ export class LeaseCalls {
   }
 
   private askAgain(isLost: (sentAt: Micros) => boolean): void {
-    for (const call of this.calls.values()) {
-      if (call.sentAt !== null && isLost(call.sentAt)) {
+    for (const call of this.calls) {
+      if (call.isOpen && call.sentAt !== null && isLost(call.sentAt)) {
         call.sentAt = null;
         this.unsent.push(call);
       }

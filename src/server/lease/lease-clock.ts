@@ -127,12 +127,12 @@ export class LeaseClock implements LeaseListener {
   }
 
   /** The lease has its full time from now on. False where its End is proposed: only the log can tell whether it lives (rule L3). */
-  renew(lease: Lease): boolean {
+  renew(lease: Lease, now: Micros = this.clock.nowMicros()): boolean {
     const entry = this.entries.get(lease) ?? this.add(lease);
     if (entry.place === this.ending) {
       return false;
     }
-    const end = this.endFromNow(lease);
+    const end = this.endFromNow(lease, now);
     entry.doubt = this.isFresh(lease) ? 0 : entry.doubt + end - entry.end;
     entry.end = end;
     return true;
@@ -189,8 +189,8 @@ export class LeaseClock implements LeaseListener {
     return this.time + Math.min(Math.max(0, now - this.tickedAt), this.stepMicros);
   }
 
-  private endFromNow({ ttlSeconds }: Lease): Micros {
-    return this.timeAt(this.clock.nowMicros()) + ttlSeconds * MICROS_A_SECOND;
+  private endFromNow({ ttlSeconds }: Lease, now: Micros = this.clock.nowMicros()): Micros {
+    return this.timeAt(now) + ttlSeconds * MICROS_A_SECOND;
   }
 
   isLong({ ttlSeconds }: Lease): boolean {

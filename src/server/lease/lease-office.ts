@@ -136,7 +136,7 @@ export class LeaseOffice {
     for (const question of questions) {
       const lease = office.store.leases.get(question.lease);
       if (question.renews && lease !== undefined) {
-        office.ends.renew(lease);
+        office.ends.renew(lease, askedAt);
       }
     }
     office.fresh.push({ from, askedAt, questions });
@@ -269,11 +269,12 @@ export class LeaseOffice {
 
   /** Answers the questions that can be answered, their round being over. */
   private settle(office: Office, all: readonly Asked[]): void {
+    const now = this.options.clock.nowMicros();
     for (const { from, askedAt, questions } of all) {
       const answers: LeaseAnswer[] = [];
       const held: LeaseQuestion[] = [];
       for (const question of questions) {
-        const seconds = answerOf(office, question, this.beats);
+        const seconds = answerOf(office, question, this.beats, now);
         if (seconds === undefined) {
           held.push(question);
         } else {
@@ -296,7 +297,7 @@ function countOf(all: readonly Asked[]): number {
 }
 
 /** Null: there is no such lease. Undefined: the answer depends on an undecided entry. */
-function answerOf({ store, ends, isInForce }: Office, question: LeaseQuestion, beats: BeatKeeper): number | null | undefined {
+function answerOf({ store, ends, isInForce }: Office, question: LeaseQuestion, beats: BeatKeeper, now: Micros): number | null | undefined {
   const lease = store.leases.get(question.lease);
   if (lease === undefined) {
     return null;
@@ -308,7 +309,7 @@ function answerOf({ store, ends, isInForce }: Office, question: LeaseQuestion, b
   if (!question.renews) {
     return ends.secondsLeft(lease);
   }
-  if (!ends.renew(lease)) {
+  if (!ends.renew(lease, now)) {
     return undefined;
   }
   if (!ends.isFresh(lease)) {

@@ -120,7 +120,13 @@ class Renewals {
       this.stream.pause();
     }
     const lapse = checkLapse(this.who, "start");
-    lapse === undefined ? this.renew(renewal, false) : renewal.refuse(lapse);
+    if (lapse !== undefined) {
+      renewal.refuse(lapse);
+    } else if (server.store.auth.isEnabled) {
+      this.renew(renewal, false);
+    } else {
+      server.leases.renew(id, renewal);
+    }
   }
 
   /** A server that is behind catches up before it judges: it may lack the lease's keys, and clients give a lease up at the first refusal. */
@@ -128,7 +134,7 @@ class Renewals {
     const { server, stream, who } = this;
     const check = { server, who, access: "write", isGone: () => stream.closed, isTentative: !isConfirmed } as const;
     checkLeaseKeys(check, renewal.id, (refusal) => {
-      const isKnown = isConfirmed || server.store.leases.get(renewal.id) !== undefined || hasAllKeys(server.store.auth, who.id, "write");
+      const isKnown = isConfirmed || hasAllKeys(server.store.auth, who.id, "write") || server.store.leases.get(renewal.id) !== undefined;
       if (refusal === undefined && isKnown) {
         server.leases.renew(renewal.id, renewal);
       } else if (refusal !== undefined && (isConfirmed || stream.closed)) {
@@ -176,7 +182,8 @@ class Renewals {
     if (outcome !== null && seconds <= 0) {
       return TOO_LATE;
     }
-    return writeHeader(writer.begin(scratch), this.server, revision).int64(ID, id).number(TTL, seconds).written().slice();
+    writeHeader(writer.begin(scratch), this.server, revision).int64(ID, id).number(TTL, seconds);
+    return scratch.slice(0, writer.at);
   }
 }
 
