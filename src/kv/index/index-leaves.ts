@@ -202,8 +202,12 @@ export class IndexLeaves {
       this.set(next, BEFORE, right);
     }
     if (slot < count) {
-      this.computePrefix(leaf);
-      this.computePrefix(right);
+      const words = this.wordsOf(leaf);
+      const base = this.baseOf(leaf);
+      const skipped = words[base + PREFIX_LENGTH] as number;
+      this.wordsOf(right).set(words.subarray(base + HEADS + slot, base + HEADS + count), this.baseOf(right) + HEADS);
+      this.computePrefix(leaf, skipped);
+      this.computePrefix(right, skipped);
     }
     return right;
   }
@@ -225,7 +229,8 @@ export class IndexLeaves {
     this.set(to, COUNT, had + count - slot);
   }
 
-  private computePrefix(leaf: Leaf): void {
+  /** Heads that were made for a prefix of `skipped` bytes stay unless it grows: new ones cost a cache miss for each key. */
+  private computePrefix(leaf: Leaf, skipped?: number): void {
     const count = this.count(leaf);
     if (count === 0) {
       return;
@@ -236,7 +241,9 @@ export class IndexLeaves {
     const max = Math.min(keyLength, this.versions.keyLength);
     const shared = sharedLength(bytes, keyFrom, this.versions.bytes, { bFrom: this.versions.keyFrom, max });
     this.setPrefix(leaf, bytes, keyFrom, shared);
-    this.computeHeads(leaf);
+    if (Math.min(shared, PREFIX_BYTES_MAX) !== skipped) {
+      this.computeHeads(leaf);
+    }
   }
 
   private setPrefix(leaf: Leaf, bytes: Uint8Array, from: number, length: number): void {
