@@ -95,8 +95,6 @@ export interface Restore {
   step(units: number): boolean;
   /** As `KvStore.fitTo`. */
   fitTo(memoryBytes: number): void;
-  /** Gives the store a whole array of LARGE_PAGE_BYTES, which the caller must not touch again. */
-  donate(page: Uint8Array): void;
   /** After the last chunk: verifies counts and state hash and hands out the store. */
   finish(): KvStore;
 }

@@ -230,10 +230,8 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
       }
       const meta = await readMeta(file, path);
       const torn = new TornSessions();
-      const store = await stateOf(
-        counted(chunksOf(fileSystem, path), (read) => options.onProgress?.(read, meta.bytes)),
-        torn,
-      );
+      const onRead = (read: number): void => options.onProgress?.(read, meta.bytes);
+      const store = await stateOf({ chunks: (_, roomFor) => counted(chunksOf(fileSystem, path, roomFor), onRead) }, meta, torn);
       const [hash, isVerified] = [store.stateHash(), torn.count === 0];
       if ((isVerified && hash !== meta.stateHash) || store.appliedSlot !== meta.index) {
         throw new SnapshotFailure("the state is not the one that the footer describes");

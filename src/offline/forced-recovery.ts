@@ -150,7 +150,7 @@ async function loadMended(
   const { durable } = source;
   const past = Array.from({ length: snapshot.index - durable.trimmed }, (_, i) => heldValue(durable, slot(durable.trimmed + 1 + i)));
   const torn = new TornSessions(past.flatMap((batch) => (batch?.kind === "commands" ? [batch.payload] : [])));
-  return { store: await stateOf(source.chunks(snapshot), torn), torn };
+  return { store: await stateOf(source, snapshot, torn), torn };
 }
 
 async function copyMended(disk: NewDisk, base: SnapshotMeta, source: ReadDirectory): Promise<SnapshotMeta> {

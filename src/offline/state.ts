@@ -5,8 +5,10 @@ import type { KvStore } from "../kv/kv-store.js";
 import type { TornSessions } from "../kv/snapshot/torn-sessions.js";
 import { Store } from "../kv/store.js";
 import type { Batch } from "../paxos/terms/batch.js";
-import { loadChunks } from "../server/lifecycle/load-store.js";
+import type { SnapshotMeta } from "../paxos/terms/message.js";
+import { loadStore } from "../server/lifecycle/load-store.js";
 import { readForward } from "../server/requests/forwards.js";
+import type { ReadDirectory } from "../storage/directory/read-directory.js";
 
 /** What the operator is told of a snapshot with torn sessions. */
 export const TORN =
@@ -14,8 +16,8 @@ export const TORN =
   "All checksums and counts hold. Keys, leases and users are kept, and that session ends.";
 
 /** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. Only `torn` lets torn sessions pass. */
-export function stateOf(chunks: AsyncIterable<Uint8Array>, torn?: TornSessions): Promise<KvStore> {
-  return loadChunks(chunks, torn === undefined ? Store.restore() : Store.rescue(torn.mend));
+export function stateOf({ chunks }: Pick<ReadDirectory, "chunks">, meta: SnapshotMeta, torn?: TornSessions): Promise<KvStore> {
+  return loadStore({ chunks: (_, roomFor) => chunks(meta, roomFor) }, meta, torn === undefined ? Store.restore() : Store.rescue(torn.mend));
 }
 
 /** The chunks of a snapshot of `store`. Each is valid until the next. */

@@ -11,7 +11,7 @@ import { stateOf } from "./state.js";
 
 /** Applies all that the server has accepted, because it may not have learned what was decided. Rejects with a StorageFailure. */
 export async function lastStateOf({ durable, chunks }: ReadDirectory): Promise<KvStore> {
-  const store = durable.snapshot === null ? Store.empty() : await stateOf(chunks(durable.snapshot));
+  const store = durable.snapshot === null ? Store.empty() : await stateOf({ chunks }, durable.snapshot);
   takeOrigin(store, durable);
   const { appliedSlot } = store;
   const last = [...durable.accepted.keys(), ...durable.learned.keys()].reduce<number>((a, b) => Math.max(a, b), appliedSlot);

@@ -1,4 +1,4 @@
-/** A snapshot of several large pages is loaded from a real disk, into memory that the store then takes over and overwrites. */
+/** A snapshot of several large pages is loaded from a real disk, through two arrays that are overwritten in turns. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +11,7 @@ import { bytes, chunksOf, run } from "../../src/kv/testing/kit.js";
 import { loadStore } from "../../src/server/lifecycle/load-store.js";
 import { openWorld, snapshotBase } from "../../src/storage/testing/storage-world.js";
 
-test("the history of one key may span pages whose memory is used twice", async (t) => {
+test("the history of one key may span chunks whose memory is used twice", async (t) => {
   const store = Store.empty();
   for (let i = 0; i < 1100; i++) {
     run(store, { kind: "put", key: bytes("the only key"), value: new Uint8Array(100_000).fill(i) });
@@ -26,8 +26,8 @@ test("the history of one key may span pages whose memory is used twice", async (
   }
 
   const restore = Store.restore();
-  const donate = t.mock.method(restore, "donate");
+  const write = t.mock.method(restore, "write");
   const loaded = await loadStore(storage.snapshots, await writer.finish(), restore);
-  assert.equal(donate.mock.callCount(), 3);
+  assert.equal(new Set(write.mock.calls.map(({ arguments: [chunk] }) => chunk?.buffer)).size, 2);
   assert.ok(Buffer.concat(chunksOf(loaded.openReadView())).equals(Buffer.concat(chunks)));
 });

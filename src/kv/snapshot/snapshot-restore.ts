@@ -180,10 +180,7 @@ export class SnapshotRestore implements Restore {
 
   fitTo(memoryBytes: number): void {
     this.mvcc.fitTo(memoryBytes);
-  }
-
-  donate(page: Uint8Array): void {
-    this.mvcc.versions.slab.donated = page;
+    this.mvcc.versions.slab.expectGrowth(Number.isFinite(memoryBytes)); // pages are prepared ahead only where they are known to fit
   }
 
   private read(records: Uint8Array): void {
@@ -221,8 +218,8 @@ export class SnapshotRestore implements Restore {
     expectEqual("versions", this.versions, header.versions);
     expectEqual("bytes of versions", mvcc.retained.bytes, header.versionBytes);
     expectEqual("events", mvcc.log.end, header.events);
+    mvcc.versions.slab.expectGrowth(false);
     // The store must not keep the memory that the chunks were read into.
-    mvcc.versions.slab.donated = undefined;
     mvcc.draftPair(NO_BYTES, 0, 0, 0);
     mvcc.index.setProbe(NO_BYTES, 0, 0);
     const quota = new Quota(mvcc);

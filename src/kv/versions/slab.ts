@@ -39,11 +39,6 @@ export function recordBytes(keyLength: number, valueLength: number): number {
   return (RECORD_HEADER_BYTES + keyLength + valueLength + 3) & ~3;
 }
 
-/** Whether a server with this much memory uses large pages whole. */
-export function hasLargePages(memoryBytes: number): boolean {
-  return memoryBytes * PAGE_SHARE_MAX >= LARGE_PAGE_BYTES;
-}
-
 /** Below this a loop beats making a view for `set`. */
 const COPY_LOOP_BYTES = 24;
 

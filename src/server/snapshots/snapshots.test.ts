@@ -82,7 +82,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
     log: SILENT_LOGGER,
     driver: { replica, deliver: (event) => seen.push(event.kind === "snapshotLoaded" ? `${event.kind} ${event.ok}` : event.kind) },
     applier,
-    restore: () => ({ write: () => {}, fitTo: () => {}, donate: () => {}, step: () => true, finish: () => received }),
+    restore: () => ({ write: () => {}, fitTo: () => {}, step: () => true, finish: () => received }),
     writes: { onGap: () => seen.push("gap") },
   });
   snapshots.onEffect({ kind: "receiveSnapshot", meta });

@@ -22,7 +22,7 @@ export type ReadDirectory = {
   /** Reads the whole snapshot and checks it. */
   verify(snapshot: SnapshotMeta): Promise<void>;
   /** Its chunks in order, each checked. */
-  chunks(snapshot: SnapshotMeta): AsyncIterable<Uint8Array>;
+  chunks(snapshot: SnapshotMeta, roomFor?: (bytes: number) => Uint8Array): AsyncIterable<Uint8Array>;
   /** Frees the lock. */
   release(): Promise<void>;
 };
@@ -41,7 +41,7 @@ export async function readDirectory(fileSystem: FileSystem, directory: string): 
         verifySnapshot(fileSystem, pathOf(snapshot), snapshot).catch((error: unknown) => {
           throw damagedHere(failureOf(error, pathOf(snapshot), "read a snapshot"));
         }),
-      chunks: (snapshot) => chunksOf(fileSystem, pathOf(snapshot)),
+      chunks: (snapshot, roomFor) => chunksOf(fileSystem, pathOf(snapshot), roomFor),
       release: () => lock.release(),
     };
   } catch (error) {
