@@ -162,6 +162,23 @@ test("a follower that returns catches up while writes take 70 % of its links", a
   ok(lag < 5, `${lag} slots behind`);
 });
 
+test("replies that are half full still fill the window of a catch-up, and no more", async () => {
+  const windowBytes = 4 * 2 ** 20;
+  const { cluster, leader, follower, shape } = await three({ windowBytes, quorum: "majority" });
+  cluster.kill(follower);
+  await steadily(cluster, leader, { count: 60, bytes: 530_000, everyMs: 20 });
+  shape(200, Number.POSITIVE_INFINITY);
+  await cluster.start(follower);
+  const received = (): number => cluster.server(follower).replicaState.decidedBytes;
+  let most = 0;
+  for (let trip = 0; trip < 20; trip++) {
+    const before = received();
+    await cluster.run(200);
+    most = Math.max(most, received() - before);
+  }
+  ok(most > 1.25 * windowBytes && most <= 2 * windowBytes, `${most} bytes in a round trip`);
+});
+
 test("lost entries are asked for again, although Proposes move on the link", async () => {
   const { cluster, leader, follower, shape } = await three();
   shape(30, 1.25 * MB);

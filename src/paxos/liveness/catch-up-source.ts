@@ -39,11 +39,12 @@ export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, 
  * decided slot the peer may stop asking. Both wait for their request.
  */
 function serveAhead(state: ReplicaState, out: Outbox, peer: Peer, replies: number): void {
-  while (peer.servedAhead.length < replies) {
+  // Large batches may leave each reply half empty. So bytes set the limit, where the first reply and the next count as full.
+  while (peer.servedAhead.length < Math.min(2 * replies, PARTS_AHEAD_MAX)) {
     const from = present(peer.servedAhead.at(-1), "the first reply is sent");
     const slots = from <= state.evicted ? slotsOfReply(state, from, CATCH_UP_BYTES) : [];
     const bytesAhead = bytesFrom(state, peer.servedAhead[0] ?? from) - bytesFrom(state, from);
-    if ((slots.at(-1) ?? state.decided) === state.decided || bytesAhead >= replies * CATCH_UP_BYTES) {
+    if ((slots.at(-1) ?? state.decided) === state.decided || bytesAhead > (replies - 2) * CATCH_UP_BYTES) {
       return;
     }
     peer.servedAhead.push(sendEntries(state, out, peer, { from, slots }));
