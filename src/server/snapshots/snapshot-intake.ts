@@ -49,8 +49,7 @@ type IntakeEvents = {
 
 export type IntakeEffect = Extract<ServerEffect, { kind: "receiveSnapshot" | "storeChunk" | "loadSnapshot" }>;
 
-/** `loading` is null if memory has no room for two states: ours is not dropped for a snapshot that may never be complete. */
-type Transfer = { readonly receiver: SnapshotReceiver; readonly loading: Promise<KvStore> | null };
+type Transfer = { readonly receiver: SnapshotReceiver; readonly loading: Promise<KvStore | null> };
 
 export class SnapshotIntake {
   private readonly options: IntakeOptions;
@@ -94,13 +93,13 @@ export class SnapshotIntake {
   }
 
   private async receive(meta: SnapshotMeta): Promise<void> {
-    const { storage, memory } = this.options;
     try {
       await discard(this.takeTransfer());
-      const receiver = await storage.snapshots.receive(meta);
-      const loading = memory.hasRoomBeside(meta.bytes) ? this.load({ chunks: (_, roomFor) => receiver.chunks(roomFor) }, meta) : null;
-      loading?.catch(() => "a failure counts only if the chunks prove to be the right ones");
-      this.transfer = { receiver, loading };
+      const receiver = this.stopped ? null : await this.options.storage.snapshots.receive(meta);
+      if (receiver === null || this.stopped) {
+        return await receiver?.abort();
+      }
+      this.transfer = { receiver, loading: this.loadEarly(receiver) };
     } catch (error) {
       endUnlessFull(error);
       this.refuse(meta, error); // its chunks are dropped, and the replica retries as if they were lost
@@ -111,6 +110,26 @@ export class SnapshotIntake {
     const { transfer } = this;
     this.transfer = null;
     return transfer;
+  }
+
+  /**
+   * Loads chunks as they come, while memory has room for two states: ours is not dropped for a snapshot that may never be complete.
+   * Null after any failure, because the chunks may be wrong ones. The file is then loaded once it is verified.
+   */
+  private loadEarly(receiver: SnapshotReceiver): Promise<KvStore | null> {
+    const { memory } = this.options;
+    const chunks: SnapshotStore["chunks"] = async function* (_, roomFor) {
+      for await (const chunk of receiver.chunks(roomFor)) {
+        if (!memory.hasRoomBeside(receiver.meta.bytes)) {
+          return;
+        }
+        yield chunk;
+      }
+    };
+    return this.load({ chunks }, receiver.meta).catch(() => {
+      promptCollection();
+      return null;
+    });
   }
 
   private load(source: Pick<SnapshotStore, "chunks">, meta: SnapshotMeta): Promise<KvStore> {
@@ -139,7 +158,7 @@ export class SnapshotIntake {
     this.isInstalling = true;
     this.events.onReceived();
     const isPlaced = transfer?.receiver.meta.index === meta.index && (await this.place(transfer.receiver));
-    const store = isPlaced ? await this.checked(meta, transfer.loading ?? this.loadInstead(meta)) : null;
+    const store = isPlaced && !this.stopped ? await this.checked(meta, transfer) : null;
     if (store === null) {
       await discard(transfer);
     }
@@ -147,8 +166,10 @@ export class SnapshotIntake {
     this.options.life.guard(() => this.takeOver(meta, store));
   }
 
-  private loadInstead(meta: SnapshotMeta): Promise<KvStore> {
-    this.options.life.guard(() => this.dropState());
+  private loadFile(meta: SnapshotMeta): Promise<KvStore> {
+    if (!this.options.memory.hasRoomBeside(meta.bytes)) {
+      this.options.life.guard(() => this.dropState());
+    }
     return this.load(this.options.storage.snapshots, meta);
   }
 
@@ -181,9 +202,9 @@ export class SnapshotIntake {
   }
 
   /** Null if the bytes are intact but do not form the state that the sender announced. */
-  private async checked(meta: SnapshotMeta, loading: Promise<KvStore>): Promise<KvStore | null> {
+  private async checked(meta: SnapshotMeta, { loading }: Transfer): Promise<KvStore | null> {
     try {
-      const store = await loading;
+      const store = (await loading) ?? (await this.loadFile(meta));
       if (store.appliedSlot === meta.index && store.stateHash() === meta.stateHash) {
         return store;
       }
@@ -225,7 +246,7 @@ export class SnapshotIntake {
 async function discard(transfer: Transfer | null): Promise<void> {
   if (transfer !== null) {
     await transfer.receiver.abort();
-    await Promise.allSettled([transfer.loading]);
+    await transfer.loading;
     promptCollection();
   }
 }

@@ -6,6 +6,7 @@ import { present } from "../../base/assert.js";
 import { crc32 } from "../../base/native.js";
 import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
 import type { ServerConfig } from "../config.js";
+import { MemoryMonitor } from "../monitors/memory-monitor.js";
 
 const KEYS = 40;
 const VALUE_BYTES = 100_000;
@@ -93,6 +94,23 @@ test("without memory for two states, the old one is dropped only when the file i
   deepEqual([mock.callCount(), linesOf(cluster, away, "no memory to keep")], [0, 0]);
   await catchUp(scene);
   equal(linesOf(cluster, away, "no memory to keep"), 1);
+});
+
+test("if memory gets short during the transfer, loading ends, and begins anew once the old state is dropped", async (t) => {
+  const { mock } = t.mock.method(SnapshotRestore.prototype, "write");
+  const scene = await transfer();
+  const { cluster, away } = scene;
+  await cluster.until(() => mock.callCount() === 1);
+  t.mock.method(MemoryMonitor.prototype, "hasRoomBeside", () => false);
+  await catchUp(scene);
+  deepEqual([mock.callCount(), cluster.events.of("chunkStored"), linesOf(cluster, away, "no memory to keep")], [1 + 4, 4, 1]);
+});
+
+test("after a failure that passes, the verified file is loaded, and the old state serves until then", async (t) => {
+  const scene = await transfer();
+  t.mock.method(SnapshotRestore.prototype, "write").mock.mockImplementationOnce(() => fail("only once"));
+  await catchUp(scene);
+  deepEqual([scene.cluster.events.of("chunkStored"), linesOf(scene.cluster, scene.away, "no memory to keep")], [4, 0]);
 });
 
 test("a wrong chunk with a good checksum ends only the transfer, whatever the loader makes of it", async (t) => {
