@@ -38,6 +38,11 @@ test("the batch of a Propose is not copied", () => {
   equal(encodePeerFrame(HEADER, message)[1], message.kind === "propose" && message.batch.payload);
 });
 
+test("nor is the chunk of a snapshot", () => {
+  const bytes = new Uint8Array(5000);
+  equal(encodePeerFrame(HEADER, { kind: "snapshotChunk", index: slot(1), chunk: 0, crc: 0, bytes })[1], bytes);
+});
+
 test("the head is the shortest that protobuf has", () => {
   const message: Message = { kind: "forward", id: 1, payload: new Uint8Array(0) };
   const payload = encodeEnvelope(HEADER, message);

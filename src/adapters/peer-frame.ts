@@ -1,9 +1,9 @@
 /** PeerFrame, the protobuf message around each protocol message between servers: one bytes field. By hand, since every batch passes here. */
-import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
+import { ByteReader, ByteWriter, MalformedBytes } from "../base/bytes.js";
 import { bytesTag } from "../base/field-reader.js";
 import { FieldWriter, fieldBytes } from "../base/field-writer.js";
 import { uncleared } from "../base/native.js";
-import { encodeHead } from "../paxos/codec/message-codec.js";
+import { encodeHead, tailOf } from "../paxos/codec/message-codec.js";
 import { BATCH_PAYLOAD_MAX } from "../paxos/terms/batch.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { PeerFrame } from "../ports/peer-transport.js";
@@ -21,12 +21,12 @@ const PIECE_HEAD_BYTES_MAX = 2 * HEAD_BYTES_MAX;
 const JOINED_BYTES_MAX = BATCH_PAYLOAD_MAX + 1024 * 1024;
 
 /**
- * `message` in a PeerFrame. The second piece is the payload of a Propose itself, and the frame's own bytes go into room that the codec leaves
- * for them: no batch is copied.
+ * `message` in a PeerFrame. The second piece is the message's tail itself, and the frame's own bytes go into room that the codec leaves
+ * for them: no batch or chunk is copied.
  */
 export function encodePeerFrame(header: Header, message: Message): PeerFrame {
   const bytes = encodeHead(header, message, HEAD_BYTES_MAX);
-  const payload = message.kind === "propose" ? message.batch.payload : EMPTY_BYTES;
+  const payload = tailOf(message);
   const length = bytes.length - HEAD_BYTES_MAX + payload.length;
   const frame = bytes.subarray(HEAD_BYTES_MAX - (fieldBytes(length) - length));
   new FieldWriter().begin(frame).head(PAYLOAD_FIELD, length);

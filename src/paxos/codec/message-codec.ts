@@ -4,7 +4,7 @@
  * For any input, a reader throws MalformedBytes or returns a message; it must never judge a message: that is the core's part.
  */
 import { assert, unreachable } from "../../base/assert.js";
-import { ByteReader, ByteWriter, concatBytes, MalformedBytes } from "../../base/bytes.js";
+import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN } from "../../base/levels.js";
 import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
 import { EPOCHS_END } from "../terms/ids.js";
@@ -103,15 +103,18 @@ const ENVELOPE_CAPACITY = 96;
 /** The bytes of one message, in a buffer of its own that nobody else writes to. */
 export function encodeEnvelope(header: Header, message: Message): Uint8Array {
   const head = encodeHead(header, message, 0);
-  return message.kind === "propose" ? concatBytes([head, message.batch.payload]) : head;
+  const tail = tailOf(message);
+  return tail.length > 0 ? concatBytes([head, tail]) : head;
 }
 
-/**
- * Encodes a message without the payload that ends a Propose, so that all acceptors share the batch's buffer without a copy.
- * The first `room` bytes are left free for the caller's framing.
- */
+/** The payload that ends a message, if it is worth sending without a copy. */
+export function tailOf(message: Message): Uint8Array {
+  return message.kind === "propose" ? message.batch.payload : message.kind === "snapshotChunk" ? message.bytes : EMPTY_BYTES;
+}
+
+/** Encodes a message without its tail. The first `room` bytes are left free for the caller's framing. */
 export function encodeHead(header: Header, message: Message, room: number): Uint8Array {
-  const writer = new ByteWriter(room + ENVELOPE_CAPACITY + payloadBytes(message));
+  const writer = new ByteWriter(room + ENVELOPE_CAPACITY + (message.kind === "snapshotChunk" ? 0 : payloadBytes(message)));
   writer.skip(room).u8(MESSAGE_KIND[message.kind]);
   if (message.kind === "hello") {
     writer.varint(message.peerVersion); // comes first, so that any version can read it
@@ -267,7 +270,7 @@ function writeOther(writer: ByteWriter, message: OtherMessage): void {
       return;
     case "snapshotChunk":
       assert(message.bytes.length <= CHUNK_BYTES_MAX, "a snapshot chunk is within CHUNK_BYTES_MAX");
-      writer.varint(message.index).varint(message.chunk).u32(message.crc).bytes(message.bytes);
+      writer.varint(message.index).varint(message.chunk).u32(message.crc).varint(message.bytes.length);
       return;
     case "snapshotAck":
       writer.varint(message.index);
