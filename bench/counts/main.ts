@@ -40,11 +40,10 @@ async function countOnce(row: Row): Promise<Counts[]> {
   }
 }
 
-/** The medians of the coordinator and of all servers, and how far a run of either was from its median at most. */
+/** The medians of the busiest server and of all servers, and how far a run of either was from its median at most. */
 function cellOf(results: readonly Counts[][], column: keyof Counts, { counted }: Row): string {
-  const sum = (servers: readonly Counts[]): number =>
-    servers.reduce((total, counts) => total + (counts[column] ?? Number.NaN), 0) / counted;
-  const both = [spread(results.map((servers) => sum(servers.slice(0, 1)))), spread(results.map(sum))];
+  const each = results.map((servers) => servers.map((counts) => (counts[column] ?? Number.NaN) / counted));
+  const both = [spread(each.map((one) => Math.max(...one))), spread(each.map((one) => one.reduce((sum, part) => sum + part)))];
   const deviation = Math.max(...both.flatMap(({ min, median, max }) => [1 - min / median, max / median - 1]));
   const medians = both.map(({ median }) => median.toLocaleString("en", { maximumSignificantDigits: 3 })).join(" / ");
   return runs === 1 ? medians : `${medians} ±${(100 * deviation).toFixed(1)} %`;
@@ -66,7 +65,7 @@ for (const { name, row } of rows) {
   }
 }
 if (lines.length > 0) {
-  const text = `${tableOf(["coordinator / all three", ...columns], lines)}\n\nSynod ${commit} on Node ${nodeVersion}; runs: ${runs}.`;
+  const text = `${tableOf(["busiest server / all three", ...columns], lines)}\n\nSynod ${commit} on Node ${nodeVersion}; runs: ${runs}.`;
   console.log(text);
   if (flags.write) {
     writeFigures("internals/performance", flags.instructions ? "instructions" : "counts", text);

@@ -122,5 +122,4 @@ export const ROWS: Readonly<Record<string, Row>> = {
   "64 renewals": calls(renewals(64), 1200, 400),
   "put of 100 KB": calls(puts(LARGE), 400, 400),
   "MB of catch-up": { warmUp: 20, counted: 80, setUp: catchUp },
-  "idle second": { warmUp: 60, counted: 10, setUp: async ({ lockstep }) => ({ run: (seconds) => rest(lockstep, seconds) }) },
 };
