@@ -20,7 +20,7 @@ const WITH_SERVERS = /^(test\/(?!house\/|package\/|releases\/surface\/)|src\/(cl
 export const GROUPS = {
   // What lies directly on Node's sockets, HTTP, TLS, files, threads, processes and loader.
   "--node-apis":
-    /^(src\/(adapters|api\/http|grpc|http2|main)\/|test\/(archive\/bucket-proxy|embedded\/guest|package\/compile-cache|cluster\/(json-gateway|tls-versions|up)\.))/,
+    /^(src\/(adapters|api\/http|grpc|http2|main)\/|test\/(archive\/bucket-proxy|ctl\/exit|embedded\/guest|package\/compile-cache|cluster\/(json-gateway|tls-versions|up)\.))/,
   // What carries data or scripts over from etcd, or back.
   "--moves": /^test\/(real\/migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session|runbooks\/(runbooks|flags|discovery))\.)/,
 };

@@ -2,9 +2,8 @@
  * Collects garbage early while the process is near its memory limit. V8 lets 64 MiB of dropped arrays gather and more, whatever the limit,
  * and requests, replies, snapshots and replays all leave such arrays.
  */
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
-import { promptCollection } from "../base/native.js";
+import { getHeapStatistics } from "node:v8";
+import { collectGarbage, promptCollection } from "../base/native.js";
 import type { MemoryLimit } from "../ports/memory-limit.js";
 
 const MIB = 1024 * 1024;
@@ -25,23 +24,10 @@ const PAUSED_HEAP_BYTES_MAX = 64 * MIB;
 
 export type Runtime = { residentBytes(): number; arrayBytes(): number; collect(): void };
 
-let gc: (() => void) | undefined;
-
 const V8: Runtime = {
   residentBytes: () => process.memoryUsage.rss(),
   arrayBytes: () => getHeapStatistics().external_memory,
-  collect() {
-    if (getHeapStatistics().used_heap_size > PAUSED_HEAP_BYTES_MAX) {
-      promptCollection();
-      return;
-    }
-    if (gc === undefined) {
-      setFlagsFromString("--expose-gc");
-      gc = runInNewContext("gc");
-      setFlagsFromString("--no-expose-gc");
-    }
-    gc?.();
-  },
+  collect: () => (getHeapStatistics().used_heap_size > PAUSED_HEAP_BYTES_MAX ? promptCollection() : collectGarbage()),
 };
 
 export class Collector implements MemoryLimit {

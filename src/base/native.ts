@@ -7,6 +7,8 @@ import { utf8Decode } from "./utf8.js";
 
 declare const Buffer: { allocUnsafeSlow(length: number): Uint8Array } | undefined;
 type Builtins = {
+  readonly "node:v8": { setFlagsFromString(flags: string): void };
+  readonly "node:vm": { runInNewContext(code: "gc"): () => void };
   readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
   readonly "node:zlib": { readonly crc32: (bytes: Uint8Array) => number };
   readonly "node:crypto": { createHash(name: "sha256"): Digest; randomFill(bytes: Uint8Array, done: () => void): void };
@@ -54,6 +56,19 @@ const COLLECTION_BYTES = 65 * 1024 * 1024;
  */
 export function promptCollection(): void {
   uncleared(COLLECTION_BYTES);
+}
+
+let gc: (() => void) | undefined;
+
+/** Collects all garbage now, in one pause. */
+export function collectGarbage(): void {
+  if (gc === undefined && host?.getBuiltinModule !== undefined) {
+    const { setFlagsFromString } = host.getBuiltinModule("node:v8");
+    setFlagsFromString("--expose-gc");
+    gc = host.getBuiltinModule("node:vm").runInNewContext("gc");
+    setFlagsFromString("--no-expose-gc");
+  }
+  gc?.();
 }
 
 export const isUtf8: (bytes: Uint8Array) => boolean =

@@ -1,4 +1,6 @@
 /** Runs a command line, and turns any failure into lines on stderr and an exit status. It must never hide the stack of a bug. */
+
+import { collectGarbage } from "../../../../../src/base/native.js";
 import { messageOf } from "../../checks.js";
 import { readPath } from "../input/path.js";
 import { warn } from "../output/print.js";
@@ -10,9 +12,13 @@ import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "./flags
 import { renderHelp } from "./help.js";
 import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.js";
 
+/** A command that has used less is far from a collection, and saves its 10 ms. */
+const SMALL_HEAP_BYTES = 16 * 1024 * 1024;
+
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
 export async function runProgram(program: Program, argv: readonly string[]): Promise<void> {
   nameProgram(program.name);
+  process.on("exit", makeRoomForCompiler);
   process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
   process.stderr.on("error", () => undefined);
   const given = withExactBytes(argv.slice(2));
@@ -20,6 +26,14 @@ export async function runProgram(program: Program, argv: readonly string[]): Pro
   const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
   // Waits for the output, then exits even if a socket or stdin is still open.
   process.stdout.write("", () => process.stderr.write("", () => process.exit(exitCode)));
+}
+
+/** Node 24 waits for V8's compiler threads as it exits. It hangs for ever if one of them waits for a collection (nodejs/node#54918). */
+function makeRoomForCompiler(): void {
+  const { used_heap_size, external_memory } = process.getBuiltinModule("node:v8").getHeapStatistics();
+  if (used_heap_size + external_memory > SMALL_HEAP_BYTES) {
+    collectGarbage();
+  }
 }
 
 /** Node replaces bytes that are not UTF-8 by U+FFFD, which names other keys. Linux still has the original arguments. */
