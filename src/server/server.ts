@@ -621,6 +621,7 @@ export class Server {
     this.options.log.log("error", "quarantined", text);
     this.life.refuseRequests(text);
     this.applier.stop();
+    this.snapshots.onQuarantined();
     this.failAll(text);
   }
 

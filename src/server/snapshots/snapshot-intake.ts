@@ -58,6 +58,7 @@ export class SnapshotIntake {
   /** The receiver takes one call at a time: each waits for the one before. */
   private receiverCalls: Promise<void> = Promise.resolve();
   private stopped = false;
+  private isQuarantined = false;
   /** From the last chunk until the new state takes over, or is refused. */
   isInstalling = false;
 
@@ -86,6 +87,12 @@ export class SnapshotIntake {
       this.transfer = null;
       this.queueCall(() => discard(transfer));
     }
+  }
+
+  /** No load may begin from now on: its refusal of requests would replace that of the quarantine, and then end. */
+  onQuarantined(): void {
+    this.isQuarantined = true;
+    this.queueCall(() => discard(this.takeTransfer()));
   }
 
   stop(): void {
@@ -158,7 +165,8 @@ export class SnapshotIntake {
     this.isInstalling = true;
     this.events.onReceived();
     const isPlaced = transfer?.receiver.meta.index === meta.index && (await this.place(transfer.receiver));
-    const store = isPlaced && !this.stopped ? await this.checked(meta, transfer) : null;
+    const loaded = isPlaced ? await transfer.loading : null;
+    const store = isPlaced && !this.stopped && !this.isQuarantined ? await this.checked(meta, loaded) : null;
     if (store === null) {
       await discard(transfer);
     }
@@ -202,9 +210,9 @@ export class SnapshotIntake {
   }
 
   /** Null if the bytes are intact but do not form the state that the sender announced. */
-  private async checked(meta: SnapshotMeta, { loading }: Transfer): Promise<KvStore | null> {
+  private async checked(meta: SnapshotMeta, loaded: KvStore | null): Promise<KvStore | null> {
     try {
-      const store = (await loading) ?? (await this.loadFile(meta));
+      const store = loaded ?? (await this.loadFile(meta));
       if (store.appliedSlot === meta.index && store.stateHash() === meta.stateHash) {
         return store;
       }

@@ -152,6 +152,10 @@ export class Snapshots {
     }
   }
 
+  onQuarantined(): void {
+    this.intake.onQuarantined();
+  }
+
   stop(): void {
     this.stopped = true;
     this.intake.stop();

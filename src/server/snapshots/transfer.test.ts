@@ -1,5 +1,5 @@
 /** A snapshot of several chunks on its way to a server that was away, with whole servers in virtual time. */
-import { deepEqual, equal, fail, ok } from "node:assert/strict";
+import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
@@ -129,18 +129,56 @@ test("a wrong chunk with a good checksum ends only the transfer, whatever the lo
   equal(linesOf(cluster, away, "it does not verify"), 1);
 });
 
-test("a transfer that is given up leaves no file, and the next one loads", async () => {
-  const scene = await transfer();
-  const { cluster, away } = scene;
+function watchRemoval({ cluster, away }: Scene): () => boolean {
   let isRemoved = false;
   cluster.disk(away).refuse = (boundary, path) => {
     isRemoved ||= boundary === "remove" && path.includes("snapshot");
     return null;
   };
+  return () => isRemoved;
+}
+
+test("a transfer that is given up leaves no file, and the next one loads", async () => {
+  const scene = await transfer();
+  const { cluster } = scene;
+  const isRemoved = watchRemoval(scene);
   cluster.lose = (_from, _to, { kind }) => kind === "snapshotChunk" || kind === "snapshotOffer";
-  await cluster.until(() => isRemoved);
+  await cluster.until(isRemoved);
   cluster.lose = () => false;
   await catchUp(scene);
+});
+
+/** Turns the next Ping into a Reminder of a later start, which shows the receiver's disk to be an old copy. */
+async function quarantine({ cluster, away }: Scene): Promise<void> {
+  const { durable, beginning } = cluster.server(away).replicaState;
+  cluster.unchecked.add(away);
+  cluster.lose = (_from, to, message) => {
+    if (to === cluster.addresses[away] && message.kind === "ping") {
+      Object.assign(message, beginning, { kind: "reminder", diskId: durable.diskId, boot: durable.boot + 1 });
+    }
+    return false;
+  };
+  await cluster.until(() => linesOf(cluster, away, "older copy") > 0);
+  cluster.lose = () => false;
+}
+
+test("a quarantine ends the transfer, and removes its file", async () => {
+  const scene = await transfer();
+  const isRemoved = watchRemoval(scene);
+  await quarantine(scene);
+  await scene.cluster.until(isRemoved, 1000);
+});
+
+test("a quarantine that begins after the last chunk holds, also without memory for two states", async () => {
+  const scene = await transfer({}, { maxMemoryBytes: 60_000_000 });
+  const { cluster, away } = scene;
+  await cluster.until(() => cluster.events.of("chunkStored") === 4);
+  const mendDisk = cluster.breakDisks("stall", away);
+  await quarantine(scene);
+  mendDisk();
+  await cluster.run(5000);
+  deepEqual([cluster.server(away).serves, cluster.exits], [false, []]);
+  match(await cluster.outcomeOf(cluster.get(away, "k1")), /older copy/);
 });
 
 for (const who of ["away", "source"] as const) {
