@@ -184,6 +184,16 @@ test("without trouble everything is answered, swaps succeed and fail, and reads 
   deepEqual(world.answered, history);
 });
 
+test("after a forced recovery, the write that must succeed is a delete only where memory may be full", async () => {
+  for (const mayFillMemory of [false, true]) {
+    const world = new Fake();
+    const options = { cluster: world, workload: WORKLOAD, prng: seedPrng(7) };
+    new Clients({ ...options, after: new Clients({ ...options, mayFillMemory }) }).writeUntilDone(0, () => {});
+    await world.run(SECOND);
+    equal(world.answered[0]?.input.op, mayFillMemory ? "delete" : "put");
+  }
+});
+
 test("an operation that was certainly not applied is repeated through another server", async () => {
   const world = new Fake();
   world.fate = (_, server) => (server === 0 ? "not-applied" : "done");

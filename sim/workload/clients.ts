@@ -64,7 +64,7 @@ export class Clients {
   readonly finalReads: Operation[] = [];
 
   constructor({ cluster, workload, prng, after, slowMs = 0, mayFillMemory = false }: ClientsOptions) {
-    this.insistedKind = mayFillMemory ? "delete" : "put";
+    this.insistedKind = after?.insistedKind ?? (mayFillMemory ? "delete" : "put");
     this.slowMs = slowMs;
     this.cluster = cluster;
     this.nextId = after?.nextId ?? 0;
