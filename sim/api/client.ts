@@ -141,7 +141,7 @@ export class ApiClient {
         if (String(metadataGet(trailers, "synod-detail")).includes("this caller has the most")) {
           this.servers.tally?.add("write refused by the fair queue");
         }
-        if (String(metadataGet(trailers, "synod-detail")).includes("than the links between the servers carry")) {
+        if (String(metadataGet(trailers, "synod-detail")).includes("than the servers replicate in time")) {
           this.servers.tally?.add("write refused for a full link");
         }
         options.onEnd(status === GRPC_STATUS.OK ? null : failureOf(status, text, trailers));

@@ -43,6 +43,8 @@ export class Link implements PipeEnd {
   lagMicros = 0;
   /** Bytes leave one after the other at this speed, from a buffer without a limit. */
   bytesASecond = Number.POSITIVE_INFINITY;
+  /** A lower speed until `end`, at which all that still waits for it leaves. */
+  dip = { bytesASecond: Number.POSITIVE_INFINITY, end: 0 };
   carriedBytes = 0;
   /** When all bytes so far will have left. */
   private freeAt = 0;
@@ -64,6 +66,11 @@ export class Link implements PipeEnd {
 
   get isClogged(): boolean {
     return this.trouble.isClogged;
+  }
+
+  /** Whether bytes wait for the link's speed, or a fault may hold them up. */
+  get isStrained(): boolean {
+    return this.freeAt > this.fabric.engine.now || !this.trouble.calm;
   }
 
   /** Dials the peer. The stream learns the result unless the dial or its answer is lost. */
@@ -98,7 +105,9 @@ export class Link implements PipeEnd {
   /** When `length` more bytes will have left. */
   private occupy(length: number): number {
     this.carriedBytes += length;
-    this.freeAt = Math.max(this.freeAt, this.fabric.engine.now) + Math.round((length * 1e6) / this.bytesASecond);
+    const from = Math.max(this.freeAt, this.fabric.engine.now);
+    const inDip = Math.min(from + Math.round((length * 1e6) / this.dip.bytesASecond), this.dip.end);
+    this.freeAt = Math.max(from + Math.round((length * 1e6) / this.bytesASecond), inDip);
     return this.freeAt;
   }
 

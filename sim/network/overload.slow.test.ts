@@ -30,7 +30,7 @@ async function started(size = 3) {
     cluster
       .server(i)
       .status()
-      .warnings.filter((text) => text.includes("link"));
+      .warnings.filter((text) => text.includes("replicat"));
   return { cluster, shape, warnings, handovers: () => cluster.sent.of("handover") - before };
 }
 
@@ -72,19 +72,59 @@ test("bursts that fit their deadline are not refused", async () => {
   deepEqual(await client(cluster, [0, 1, 2])(20, 15, 60), { ok: 300, refused: 0, other: 0, refusalMs: 0 });
 });
 
+for (const at of [[0], [1], [1, 2]]) {
+  test(`dips of 2.5 s to a quarter of the load, with puts at servers ${at}: no refusal, warning or handover`, async () => {
+    const { cluster, handovers } = await started();
+    const offer = client(cluster, at);
+    for (let dip = 0; dip < 3; dip++) {
+      for (const link of [1, 2].flatMap((other) => [cluster.link(0, other), cluster.link(other, 0)])) {
+        link.dip = { bytesASecond: 0.375 * THIN, end: cluster.engine.now + 2_500_000 };
+      }
+      const { refused, other } = await offer(4, 16);
+      deepEqual([refused, other], [0, 0]);
+    }
+    deepEqual([cluster.logged.filter(({ text }) => text.includes("replicat")), handovers()], [[], 0]);
+  });
+}
+
+test("a coordinator that runs for 20 of every 100 ms refuses no large put, and blames no link", async () => {
+  const { cluster } = await started();
+  const { host } = cluster.machine(0);
+  const puts = [];
+  for (let period = 0; period < 50; period++) {
+    puts.push(...[1, 2, 1].map((at) => cluster.put(at, "k", VALUE.repeat(10))));
+    host?.pause();
+    await cluster.run(80);
+    host?.resume();
+    await cluster.run(20);
+  }
+  await cluster.run(5000);
+  deepEqual([...new Set(puts.map(({ outcome }) => outcome?.text))], ["ok"]);
+  deepEqual(
+    cluster.logged.filter(({ text }) => text.includes("replicat")),
+    [],
+  );
+});
+
 test("status names a full link, and a healed link refuses nothing", async () => {
   const { cluster, shape, warnings } = await started();
   const offer = client(cluster, [1, 2]);
   shape(THIN);
   ok((await offer(10, 20)).refused > 0);
   const [own, second, third] = cluster.addresses;
-  match(
-    warnings(0).join(),
-    new RegExp(`^The link from ${own} to ${second} and ${third} is full, and limits writes to \\d+.* KiB a second`),
-  );
+  match(warnings(0).join(), new RegExp(`from ${own} to ${second} and ${third} reaches only \\d+.* KiB a second.*bandwidth.*CPU`));
   shape(FAST);
   await offer(1, 20);
   deepEqual([await offer(1, 200, 200), warnings(0)], [{ ok: 200, refused: 0, other: 0, refusalMs: 0 }, []]);
+});
+
+test("an overload ends with its load: the warning goes, and the next burst is served, with no write in between", async () => {
+  const { cluster, shape, warnings } = await started();
+  shape(THIN);
+  ok((await client(cluster, [1, 2])(10, 20)).refused > 0);
+  await cluster.run(8000);
+  deepEqual(warnings(0), []);
+  deepEqual(await client(cluster, [1])(8, 5, 40), { ok: 40, refused: 0, other: 0, refusalMs: 0 });
 });
 
 for (const size of [3, 5]) {
@@ -96,7 +136,7 @@ for (const size of [3, 5]) {
     equal(handovers(), 1);
     const seen = await offer(size === 3 ? 330 : 20, 6, 3);
     deepEqual([seen.refused, seen.other, handovers()], [0, 0, 1]);
-    match(warnings(0).join(), /carried only .* KiB a second, so it handed over/);
+    match(warnings(0).join(), /handed over, because it replicated only .* KiB a second/);
     shape(FAST);
     await offer(80, 6, 3);
     deepEqual([cluster.coordinator(), handovers(), warnings(0)], [0, 2, []]);
@@ -125,7 +165,7 @@ test("a burst beyond the writes that may be under way is refused too, and not fo
   const { cluster, shape } = await started();
   shape(2 * THIN);
   shape(THIN, [0]);
-  await client(cluster, [0])(2, 20);
+  await client(cluster, [0])(7, 20);
   shape(FAST, [1]);
   const puts = Array.from({ length: 2000 }, () => cluster.put(1, "k", VALUE));
   await cluster.run(1);
@@ -137,7 +177,8 @@ test("the refusals of a client with a short deadline cost other clients nothing"
   const { cluster, shape } = await started();
   const offer = client(cluster, [0]);
   shape(THIN);
-  await offer(3, 20);
+  await offer(2, 20);
+  await offer(3, 12);
   const hasty = cluster.put(0, "k", "v", 500);
   const { refused } = await offer(2, 9);
   deepEqual([hasty.outcome?.error?.code, refused], ["overloaded", 0]);

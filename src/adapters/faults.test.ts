@@ -18,7 +18,7 @@ const message = {} as Message;
 /** Records its connections, and lets a test inject messages. */
 class PlayedNetwork implements PeerNetwork {
   readonly batchBytes = (): number => Number.POSITIVE_INFINITY;
-  readonly flow = () => ({ waitingBytes: 0, pendingBytes: 0, carriedBytes: 0, bytesASecond: Number.POSITIVE_INFINITY });
+  readonly flow = () => ({ waitingBytes: 0, pendingBytes: 0, carriedBytes: 0, isFull: false, bytesASecond: Number.POSITIVE_INFINITY });
   readonly peers = new Set<Address>();
   events: PeerEvents | null = null;
 

@@ -5,12 +5,12 @@
  */
 import { present } from "../base/assert.js";
 import { LEVEL_MIN, rulesOf } from "../base/levels.js";
-import { MICROS_A_SECOND } from "../base/time.js";
 import { payloadBytes } from "../paxos/codec/message-codec.js";
 import type { Micros } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { Clock } from "../ports/clock.js";
 import type { LinkFlow } from "../ports/peer-network.js";
+import { Congestion } from "./congestion.js";
 import { LinkWindow } from "./link-window.js";
 
 /** Only a batch that level 9 does not allow makes a message larger than this. Its servers know no pieces, so they never get one. */
@@ -24,9 +24,6 @@ const PROPOSE_WAIT_MAX: Micros = 3_000_000;
 const SHORT_REPLY_BYTES = 1024;
 /** The bytes that hold the session and number of a Forward's first write. */
 const FORWARD_HEAD_BYTES = 32;
-/** The speed of a full link is sampled over this time, and smoothed: streams that share a cable take turns, and peers stall. */
-const SAMPLE_TIME: Micros = 300_000;
-const SAMPLE_WEIGHT = 1 / 6;
 
 /** An encoded message. `send` writes the bytes from `from` to `end` as a piece. */
 export type Pieces = { readonly length: number; readonly send: (from: number, end: number) => void };
@@ -59,9 +56,7 @@ export class Pacer implements LinkFlow {
   private leaving: { readonly pieces: Pieces; from: number } | null = null;
   /** Messages that have left the queue and have no receipt yet, with their ends in the stream. */
   private readonly underWay = new Map<string, number>();
-  /** Where the running sample began, and the speed in the one before it. Null while the link is not full. */
-  private sample: { readonly since: Micros; readonly from: number; readonly before: number } | null = null;
-  bytesASecond = Number.POSITIVE_INFINITY;
+  private readonly congestion = new Congestion();
 
   constructor(options: PacerOptions) {
     this.options = options;
@@ -80,6 +75,14 @@ export class Pacer implements LinkFlow {
 
   get carriedBytes(): number {
     return this.window.received;
+  }
+
+  get isFull(): boolean {
+    return this.congestion.isFull(this.options.clock.nowMicros());
+  }
+
+  get bytesASecond(): number {
+    return this.congestion.bytesASecond(this.options.clock.nowMicros());
   }
 
   /** Must see every message of the stream. False: the caller sends it now. */
@@ -110,34 +113,16 @@ export class Pacer implements LinkFlow {
 
   onReceipt(): void {
     const wasBusy = this.waiting.size + this.underWay.size > 0;
-    const now = this.options.clock.nowMicros();
-    this.window.onReceipt(now);
+    const before = this.carriedBytes;
+    this.window.onReceipt(this.options.clock.nowMicros());
     for (const [name, end] of this.underWay) {
       if (end <= this.window.received) {
         this.underWay.delete(name);
       }
     }
     if (wasBusy) {
-      this.measure(now);
-      this.pump();
+      this.pump(this.carriedBytes - before);
       this.options.onTransfer();
-    }
-  }
-
-  /** The first samples of a full link do not count while the speed still doubles or halves. */
-  private measure(now: Micros): void {
-    const { sample, carriedBytes } = this;
-    if (this.waiting.size + this.underWay.size === 0) {
-      this.sample = null;
-      this.bytesASecond = Number.POSITIVE_INFINITY;
-    } else if (sample === null || now - sample.since >= SAMPLE_TIME) {
-      const speed = sample === null ? 0 : Math.ceil((MICROS_A_SECOND * (carriedBytes - sample.from)) / (now - sample.since));
-      if (Number.isFinite(this.bytesASecond)) {
-        this.bytesASecond += Math.ceil(SAMPLE_WEIGHT * (speed - this.bytesASecond));
-      } else if (sample !== null && speed < 2 * sample.before && sample.before < 2 * speed) {
-        this.bytesASecond = Math.ceil((speed + sample.before) / 2);
-      }
-      this.sample = { since: now, from: carriedBytes, before: speed };
     }
   }
 
@@ -160,7 +145,8 @@ export class Pacer implements LinkFlow {
     return isLate || this.waitingBytes > (kind === "promise" ? PROMISE_BYTES_MAX : this.options.bytesMax());
   }
 
-  private pump(): void {
+  /** `confirmedBytes`: what a receipt has just confirmed. */
+  private pump(confirmedBytes = 0): void {
     const { window, options } = this;
     if (this.hasReceipts) {
       const now = options.clock.nowMicros();
@@ -172,6 +158,7 @@ export class Pacer implements LinkFlow {
         this.sendPiece(Math.min(window.quarter, window.room, PIECE_BYTES_MAX));
       }
       window.flush(now);
+      this.congestion.note(now, this.waiting.size > 0, confirmedBytes);
     } else if (this.waiting.size > 0 && !this.isWriting) {
       this.isWriting = true;
       const end = window.sent + PIECE_BYTES_MAX;

@@ -14,7 +14,7 @@ import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
 
 /** How long `stop` lets queued messages leave. */
 export const FLUSH_MS = 50;
-const NO_FLOW: LinkFlow = { waitingBytes: 0, pendingBytes: 0, carriedBytes: 0, bytesASecond: Number.POSITIVE_INFINITY };
+const NO_FLOW: LinkFlow = { waitingBytes: 0, pendingBytes: 0, carriedBytes: 0, isFull: false, bytesASecond: Number.POSITIVE_INFINITY };
 
 export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "suspectMs" | "log" | "run"> & {
   /** The address that this server was started with. */

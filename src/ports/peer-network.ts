@@ -28,7 +28,9 @@ export type LinkFlow = {
   readonly pendingBytes: number;
   /** Bytes that the peer has confirmed since the stream was opened. */
   readonly carriedBytes: number;
-  /** Infinite unless the link is full now, and has been for long enough to measure it. */
+  /** Whether data waits for room on the link, or did a moment ago. */
+  readonly isFull: boolean;
+  /** Infinite unless the link has been full for so long that the overload counts as lasting. */
   readonly bytesASecond: number;
 };
 

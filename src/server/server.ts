@@ -168,7 +168,7 @@ export class Server {
     this.memberNews = new MemberNews({ ...loop, replica });
     const batchBytes = (to: Address | null): number =>
       to === null ? (ofBestQuorum(replica, batchBytes) ?? Number.POSITIVE_INFINITY) : given.network.batchBytes(to);
-    const delay = (): number => longestDelay(replica);
+    const delay = (to: Address): number => (given.network.flow(to).isFull ? longestDelay(replica) : 0);
     this.proposals = new Proposals({
       delay,
       ...loop,

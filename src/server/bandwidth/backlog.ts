@@ -1,6 +1,6 @@
 /**
  * Estimates how long a write waits for full links, and refuses it at once if that is too long (PROTOCOL §1.11). A write waits at its own
- * server, and then at the coordinator, which reports its queue. Only the speed of a link that is full now may refuse a write.
+ * server, and then at the coordinator, which reports its queue. Only an overload that lasts may refuse a write (links/congestion.ts).
  */
 import { rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
@@ -20,8 +20,8 @@ const MEMORY: Micros = 2 * MICROS_A_SECOND;
 const WAIT_SHARE = 0.8;
 /** Under overload a longer queue serves no more writes, so a new one needs more time to spare. */
 const OVERLOAD_WAIT_SHARE = 0.5;
-/** Links that are full for less time have only met a burst. */
-const LASTING: Micros = 3 * MICROS_A_SECOND;
+/** Receipts wait for the link and for both event loops, so a server cannot tell which of them is slow. */
+export const SLOW_REPLICATION_REMEDY = "Check the bandwidth between the servers and their CPU limits, or write less.";
 
 export type BandwidthParts = Pick<ServerOptions, "clock" | "log" | "network"> & {
   readonly life: Pick<Lifecycle, "takesStreams">;
@@ -30,14 +30,13 @@ export type BandwidthParts = Pick<ServerOptions, "clock" | "log" | "network"> & 
 };
 
 export class Backlog {
-  /** The speed of the links that have been holding back the writes here for more than a burst; infinite if none do. */
-  lastingSpeed = Number.POSITIVE_INFINITY;
+  /** The speed of the links whose lasting overload holds back the writes here; infinite if none do. */
+  speed = Number.POSITIVE_INFINITY;
   /** Names those links, if they are this server's. */
   warning: string | null = null;
   private readonly parts: BandwidthParts;
   /** The coordinator's last report, and what this server had forwarded by then. */
   private report: (LinkReport & { readonly from: Address; readonly at: Micros; readonly forwardedBytes: number }) | null = null;
-  private fullSince: Micros | null = null;
   private nextCheck: Micros = 0;
   private refusedAt: Micros = Number.NEGATIVE_INFINITY;
 
@@ -52,8 +51,7 @@ export class Backlog {
 
   onCoordination(): void {
     this.report = null;
-    this.fullSince = null;
-    this.lastingSpeed = Number.POSITIVE_INFINITY;
+    this.speed = Number.POSITIVE_INFINITY;
   }
 
   onReport(from: Address, report: LinkReport): void {
@@ -81,12 +79,11 @@ export class Backlog {
     if (Number.isFinite(speed)) {
       this.refuseLate(now, true);
       this.sendReports(speed);
-    } else if (this.fullSince !== null) {
+    } else if (Number.isFinite(this.speed)) {
       this.sendReports(0);
     }
-    this.fullSince = Number.isFinite(speed) ? (this.fullSince ?? now) : null;
-    this.lastingSpeed = now - (this.fullSince ?? now) >= LASTING ? speed : Number.POSITIVE_INFINITY;
-    const warning = this.report === null && Number.isFinite(this.lastingSpeed) ? this.describe(speed) : null;
+    this.speed = speed;
+    const warning = this.report === null && Number.isFinite(speed) ? this.describe(speed) : null;
     if (warning !== null && this.warning === null) {
       this.parts.log.log("warn", "link", warning);
     }
@@ -141,7 +138,7 @@ export class Backlog {
   private describe(speed: number): string {
     const { driver, network } = this.parts;
     const full = otherVoters(driver.replica).flatMap(({ address }) => (Number.isFinite(network.flow(address).bytesASecond) ? address : []));
-    const link = `The link from ${driver.replica.options.address} to ${full.join(" and ")}`;
-    return `${link} is full, and limits writes to ${formatBytes(speed)} a second. Add bandwidth, or write less.`;
+    const route = `from ${driver.replica.options.address} to ${full.join(" and ")}`;
+    return `Writes queue, because replication ${route} reaches only ${formatBytes(speed)} a second. ${SLOW_REPLICATION_REMEDY}`;
   }
 }

@@ -7,7 +7,7 @@ import { MICROS_A_SECOND } from "../../base/time.js";
 import { mayTakeOver, ofBestQuorum, otherVoters, peersAtLevel, votes } from "../../paxos/replica.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { LinkReport } from "../../paxos/terms/message.js";
-import type { Backlog, BandwidthParts } from "./backlog.js";
+import { type Backlog, type BandwidthParts, SLOW_REPLICATION_REMEDY } from "./backlog.js";
 
 /** A probe must show this multiple of the coordinator's speed, so that equal links do not pass the office around. */
 const FASTER_BY = 4;
@@ -32,7 +32,7 @@ type Probe = {
 
 export class LinkHandover {
   private readonly parts: BandwidthParts;
-  private readonly backlog: Pick<Backlog, "lastingSpeed" | "isReported">;
+  private readonly backlog: Pick<Backlog, "speed" | "isReported">;
   private probe: Probe | null = null;
   private nextProbe: Micros = 0;
   private pause = PROBE_INTERVAL;
@@ -51,18 +51,19 @@ export class LinkHandover {
 
   get warning(): string | null {
     const { address } = this.parts.driver.replica.options;
-    return this.slow && `The link of ${address} carried only ${formatBytes(this.slow.speed)} a second, so it handed over. Add bandwidth.`;
+    const cause = this.slow && `it replicated only ${formatBytes(this.slow.speed)} a second`;
+    return cause && `${address} handed over, because ${cause}. ${SLOW_REPLICATION_REMEDY}`;
   }
 
   /** At the coordinator: a voter has probed its links. Half the lead is enough here, because our own speed varies. */
   onReport(from: Address, { bytesASecond }: LinkReport): void {
     const { driver, clock, log } = this.parts;
-    const speed = this.backlog.lastingSpeed;
+    const speed = this.backlog.speed;
     const voter = otherVoters(driver.replica).find(({ address }) => address === from);
     const now = clock.nowMicros();
     if (voter !== undefined && now >= this.nextHandover && bytesASecond >= (speed * FASTER_BY) / 2 && mayTakeOver(driver.replica, voter)) {
-      const speeds = `at least ${formatBytes(bytesASecond)} a second, and this server's are full at ${formatBytes(speed)}`;
-      log.log("warn", "link", `Handing over to ${from}: its links carry ${speeds}.`);
+      const speeds = `at least ${formatBytes(bytesASecond)} a second, and this server only ${formatBytes(speed)}`;
+      log.log("warn", "link", `Handing over to ${from}: it replicates ${speeds}.`);
       this.slow = { speed, until: now + CALM_TIME };
       this.pause = Math.min(2 * this.pause, PAUSE_MAX);
       this.nextHandover = now + this.pause;
@@ -90,7 +91,7 @@ export class LinkHandover {
     }
     if (now >= this.nextProbe) {
       this.provenSpeed = 0;
-      const speed = slow?.speed ?? (backlog.isReported ? backlog.lastingSpeed : Number.POSITIVE_INFINITY);
+      const speed = slow?.speed ?? (backlog.isReported ? backlog.speed : Number.POSITIVE_INFINITY);
       if (FASTER_BY * speed <= PROBE_BYTES_MAX && !proposals.coordinates && votes(driver.replica)) {
         this.beginProbe(now, Math.max(PROBE_BYTES_MIN, FASTER_BY * speed));
       }

@@ -34,8 +34,6 @@ export const FORWARD_RETRY_MS = 1000;
 const ABANDONED_MS = 3 * FORWARD_RETRY_MS;
 /** On a full link a write takes about this many round trips: it waits in the queue, and both it and its answer behind a window. */
 const FULL_LINK_TRIPS = 4;
-/** A link counts as full for this long after it had no room. */
-const FULL_LINK_MS = 5000;
 /** Interval between checks for these timeouts. */
 const RETRY_CHECK_MS = 100;
 /** After a refusal nothing is forwarded for this long, unless another coordinator is named meanwhile. */
@@ -50,8 +48,8 @@ export type ProposalsOptions = {
   readonly caps: BatchCaps;
   /** `PeerNetwork.batchBytes` of the link to a server, or (null) of the links to a quorum. Finite only if the cluster has receipts. */
   readonly batchBytes: (to: Address | null) => number;
-  /** The longest recent round trip to a voter, with the wait behind data. */
-  readonly delay: () => Micros;
+  /** If the link to `to` is full, the longest recent round trip to a voter, with the wait behind data. Otherwise 0. */
+  readonly delay: (to: Address) => Micros;
   readonly buffers: Buffers;
   readonly config?: Pick<ServerConfig, "windowBytes">;
   readonly clock: Pick<Clock, "nowMicros">;
@@ -79,8 +77,7 @@ export class Proposals {
   private nextCheck: Micros = 0;
   /** Starts at a random number, so that a reply from before a restart or a lost disk matches no current Forward. */
   private nextForward: number;
-  /** When a link last had no room for queued writes, and whether that ended the last cut. */
-  private fullAt: Micros = Number.NEGATIVE_INFINITY;
+  /** Whether the last cut ended because a link had no room. */
   private isCutShort = false;
   private newest: Sent | null = null;
 
@@ -200,11 +197,11 @@ export class Proposals {
     if (now >= this.nextCheck) {
       this.nextCheck = now + RETRY_CHECK_MS * MICROS_A_MILLI;
       this.queries.reset();
-      const linkTime = now - this.fullAt <= FULL_LINK_MS * MICROS_A_MILLI ? FULL_LINK_TRIPS * this.options.delay() : 0;
       if (this.active) {
         this.writes.dropAbandoned(now - ABANDONED_MS * MICROS_A_MILLI);
       } else {
         this.queryLate(now);
+        const linkTime = this.coordinator === null ? 0 : FULL_LINK_TRIPS * this.options.delay(this.coordinator);
         const overdue = now - Math.max(FORWARD_RETRY_MS * MICROS_A_MILLI, linkTime);
         this.writes.requeue(({ sentIn }) => sentIn !== null && sentIn.at <= overdue);
       }
@@ -230,7 +227,6 @@ export class Proposals {
     const { caps, batchBytes } = this.options;
     const bytes = this.writes.hasWork ? batchBytes(to) : 0;
     this.isCutShort = bytes === 0 && this.writes.hasWork;
-    this.fullAt = this.isCutShort ? this.options.clock.nowMicros() : this.fullAt;
     if (bytes > 0) {
       this.writes.fill(this.builder, bytes < caps.bytes ? { bytes, commands: caps.commands } : caps, sentIn);
     }

@@ -321,7 +321,7 @@ export class WriteQueue implements ReplySink {
     const stays = (write: Write): boolean => {
       const { state, wasSent, forwardedBy, waiters, command } = write;
       if (state === "queued" && !wasSent && forwardedBy === null && isLate(write, bytes + command.length)) {
-        this.fail(write, waiters, "More is written than the links between the servers carry.", "overloaded");
+        this.fail(write, waiters, "More is written than the servers replicate in time.", "overloaded");
       }
       bytes += write.state === "queued" ? command.length : 0;
       return isWaiting(write);
@@ -447,7 +447,7 @@ export class WriteQueue implements ReplySink {
     const fits = isReplyTo(write.command, reply);
     for (const waiter of write.waiters) {
       if (fits) {
-        waiter.done(reply, write.isDoubtful);
+        waiter.done(reply, write.isDoubtful, write.command);
       } else {
         waiter.fail(numberTaken());
       }

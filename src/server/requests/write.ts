@@ -9,8 +9,11 @@ import type { Waiter } from "./waiters.js";
 export interface WriteWaiter extends Waiter {
   /** The client's address and port. Writes without one take turns as one caller. */
   readonly connection?: string | undefined;
-  /** `reply` may be a refusal by the state machine. If `isDoubtful`, a session error does not prove that the write was not applied. */
-  done(reply: Reply, isDoubtful?: boolean): void;
+  /**
+   * `reply` may be a refusal by the state machine. If `isDoubtful`, a session error does not prove that the write was not applied.
+   * `encoded` is the command.
+   */
+  done(reply: Reply, isDoubtful?: boolean, encoded?: Uint8Array): void;
   /** Called at most once, if this server applies the write's number: before `done`, or after `fail` if the call's own command runs late. */
   readonly witness?: ((reply: Reply, execution: Execution | "repeat") => void) | undefined;
 }
