@@ -26,6 +26,7 @@ import { onInform } from "./safety/learner.js";
 import { hasIdentity } from "./safety/peers.js";
 import { stepDownIfBelow } from "./safety/proposer.js";
 import { refuse } from "./safety/refusals.js";
+import { isHeard } from "./safety/suspicion.js";
 import { onAccepted } from "./safety/tally.js";
 import { equalBallots } from "./terms/ballot.js";
 import { type Address, SLOT_ZERO } from "./terms/ids.js";
@@ -46,6 +47,9 @@ export function onReceive(state: ReplicaState, out: Outbox, { address, header, m
   const peer = state.peers.get(address) ?? (message.kind === "hello" ? admitStranger(state, out, address, header) : undefined);
   if (peer === undefined) {
     return onUnknownSender(state, out, { address, header, message });
+  }
+  if (!isHeard(state, peer)) {
+    peer.heardSince = state.now;
   }
   peer.lastHeard = state.now;
   peer.gone = false;

@@ -120,7 +120,8 @@ test("without a quorum requests end in an error that names what is missing; with
 test("a write whose deadline passes before it was sent anywhere says that nothing was written", async () => {
   const cluster = new TestCluster(3);
   await cluster.start(0);
-  const write = cluster.put(0, "k", "v", 200);
+  match(await cluster.outcomeOf(cluster.put(0, "k", "v", 200)), /This server is connecting to its peers\. Nothing was written\./);
+  const write = cluster.put(0, "k", "v", 5000);
   match(await cluster.outcomeOf(write), /The cluster is being founded: 1 of 3 servers have said hello.*Nothing was written\./);
   equal(write.outcome?.error?.outcome, "not-applied");
 });

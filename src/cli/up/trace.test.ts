@@ -51,7 +51,7 @@ test("the rounds of sessions are left out, but not an Inform that also covers a 
     "2 sends forward registerSession to @1",
     "1 sends propose 1.1 slot=3 registerSession; setQuota to @2 @3",
     "3 fail_rate refuses propose 1.1 slot=3 registerSession; setQuota from @1",
-    "1 receives nack 1.1 slot=3 failing promised=0.0 decided=0 from @3",
+    "1 receives nack 1.1 slot=3 failing from @3",
     "1 receives accepted 1.1 slot=3 from @2",
     "1 sends inform 1.1 decided=3 to @2 @3",
     '2 sends forward registerSession; put "a" to @1',

@@ -35,15 +35,15 @@ const ask = (state: ReplicaState, id: number, now: number, deadline: number): re
 test("a request that cannot be served is answered at its deadline, with what is missing", () => {
   const state = lonely();
   assert.deepEqual(
-    ask(state, 1, 0, 1_000_000).filter(({ kind }) => kind === "changeDone"),
+    ask(state, 1, 0, 6_000_000).filter(({ kind }) => kind === "changeDone"),
     [],
   );
-  const early = tickUntil(state, 999_999);
+  const early = tickUntil(state, 5_999_999);
   assert.equal(
     early.find(({ kind }) => kind === "changeDone"),
     undefined,
   );
-  const [done] = step(state, { kind: "tick", now: 1_000_000 }).filter((effect) => effect.kind === "changeDone");
+  const [done] = step(state, { kind: "tick", now: 6_000_000 }).filter((effect) => effect.kind === "changeDone");
   assert.equal(done?.id, 1);
   assert.match(done?.refusal ?? "", /Nothing was changed: Only 1 of 3 voters answers/);
 });

@@ -101,6 +101,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     return; // stale Hello, sent before the server had its identity
   }
   const isNews = !isSameDisk || hello.boot !== before.boot || peer.replica !== header.from;
+  peer.heardSince = isNews ? state.now : peer.heardSince;
   if (!wentBack) {
     peer.hello = hello;
     peer.contradicts &&= isSameDisk;

@@ -113,6 +113,8 @@ export type Peer = {
   refusal: StreamRefusal | null;
   /** When this replica heard of it for the first time. */
   readonly heardOf: Micros;
+  /** When it was heard again after a silence, or under a new identity. Only messages for people depend on it. */
+  heardSince: Micros;
   lastHeard: Micros;
   lastPong: Micros;
   decided: Slot;
@@ -466,6 +468,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     gone: false,
     refusal: null,
     heardOf,
+    heardSince: NEVER,
     lastHeard: NEVER,
     lastPong: NEVER,
     decided: SLOT_ZERO,

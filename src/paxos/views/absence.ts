@@ -1,4 +1,5 @@
-/** Why a server that runs does not count. To start it would not help, so no advice may say that. Changes nothing. */
+/** Why a server does not count, and what may be advised: to start it only once it seems to be down, and never while it runs. Changes nothing. */
+import { CONNECTING_MS } from "../../base/connecting.js";
 import { hasIdentity, isCounted, sameCluster, votes } from "../safety/peers.js";
 import { answers, isHeard, isLive } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
@@ -13,6 +14,9 @@ const REFUSED_MS = 5000;
 /** The most reasons in one message, which must fit into the headers of an answer. */
 const REASONS_MAX = 4;
 
+/** What is wrong with a server that runs: a whole sentence, or the rest of one that begins with its address, for one server and for many. */
+export type Trouble = string | { readonly address: Address; readonly one: string; readonly many: string };
+
 export function peersNow(state: ReplicaState): Peer[] {
   return [...state.peers.values()].filter((peer) => !peer.gone && state.now - peer.lastHeard <= micros(PEER_PRESENT_MS));
 }
@@ -22,8 +26,22 @@ export function counts(state: ReplicaState, voter: ReplicaId): boolean {
   return voter === state.durable.replica ? votes(state) : answers(state, voter);
 }
 
+/** Whether this server started so recently that its peers may not have been heard yet. */
+export function hasJustStarted({ now, founding }: ReplicaState): boolean {
+  return now - founding.startedAt < micros(CONNECTING_MS);
+}
+
+/** Whether the process at `address` has ended, or has been silent for longer than it takes to connect. */
+export function seemsDown(state: ReplicaState, address: Address): boolean {
+  const peer = state.peers.get(address);
+  if (peer === undefined || refusalOf(state, address) !== null) {
+    return false;
+  }
+  return peer.gone || state.now - Math.max(peer.lastHeard, peer.heardOf, state.founding.startedAt) >= micros(CONNECTING_MS);
+}
+
 /** Why a member does not count although its server runs; null if it counts, or if nothing shows that it runs. */
-export function absenceOf(state: ReplicaState, { replica, address, diskId }: RosterEntry): string | null {
+export function troubleOf(state: ReplicaState, { replica, address, diskId }: RosterEntry): Trouble | null {
   if (replica === state.durable.replica) {
     return address === state.options.address || votes(state) ? null : movedText(state.options.address, address);
   }
@@ -42,21 +60,35 @@ export function absenceOf(state: ReplicaState, { replica, address, diskId }: Ros
     return null;
   }
   const [uncounted] = present.includes(peer) ? uncountedTexts(state, peer) : [];
-  return refusalText(state, address) ?? uncounted ?? oneWayText(state, peer);
+  return refusalOf(state, address) ?? uncounted ?? deafnessOf(state, peer);
 }
 
 /** What keeps this server and the one at `address` from talking; null if neither refuses the other. */
-export function refusalText(state: ReplicaState, address: Address): string | null {
+export function refusalOf(state: ReplicaState, address: Address): Trouble | null {
   const peer = state.peers.get(address);
   const reason = peer === undefined || (hasIdentity(state) && isLive(state, peer)) ? null : currentReason(state, peer.refusal);
-  return reason === null ? null : `${address} runs, and does not understand this server: ${reason}.`;
+  const rest = `not understand this server: ${reason}.`;
+  return reason === null ? null : { address, one: `runs, and does ${rest}`, many: `run, and do ${rest}` };
+}
+
+/** One sentence for all servers that have the same trouble. */
+export function sentencesOf(troubles: readonly (Trouble | null)[]): string[] {
+  const sentenceOf = (trouble: Trouble): string => {
+    if (typeof trouble === "string") {
+      return trouble;
+    }
+    const alike = troubles.flatMap((other) => (typeof other !== "string" && other?.one === trouble.one ? other.address : []));
+    return `${alike.join(", ")} ${alike.length === 1 ? trouble.one : trouble.many}`;
+  };
+  return [...new Set(troubles.flatMap((trouble) => (trouble === null ? [] : sentenceOf(trouble))))];
 }
 
 /**
- * Joins the advice to start servers, if any, and the reasons why others do not count. Without such a reason, a caller that this server
- * refuses may be a missing one: a refused caller has no name.
+ * Joins the advice to start servers, if any, and the reasons why others do not count; empty without either. Without such a reason, a caller
+ * that this server refuses may be a missing one: a refused caller has no name.
  */
-export function remedyText(state: ReplicaState, start: string | null, reasons: readonly string[]): string {
+export function remedyText(state: ReplicaState, start: string | null, troubles: readonly (Trouble | null)[]): string {
+  const reasons = sentencesOf(troubles);
   const caller = start === null || reasons.length > 0 ? null : currentReason(state, state.refusal);
   const doubt = caller === null ? [] : [`If it runs already, it may be the caller that this server refuses: ${caller}.`];
   return [...(start === null ? [] : [start]), ...doubt, ...reasons.slice(0, REASONS_MAX)].join(" ");
@@ -70,10 +102,11 @@ function movedText(runsAt: Address, listedAt: Address): string {
   return `The member ${listedAt} runs at ${runsAt}, where it does not vote: correct its name in DNS, or its address with \`synodctl member update\`.`;
 }
 
-/** A server that has just stopped was also heard after its last Pong, but not for long. One that still joins answers no Ping. */
-function oneWayText(state: ReplicaState, peer: Peer): string | null {
-  const isDeaf = peer.lastHeard - Math.max(peer.lastPong, peer.heardOf) > micros(state.options.suspectMs);
+/** A peer that has just been heard again has had no time to answer a Ping. One that still joins answers none. */
+function deafnessOf(state: ReplicaState, peer: Peer): Trouble | null {
+  const isDeaf = peer.lastHeard - Math.max(peer.lastPong, peer.heardSince) >= micros(CONNECTING_MS);
+  const rest = "not answer this server: check the network and DNS.";
   return isCounted(state, peer) && isHeard(state, peer) && isDeaf
-    ? `${peer.address} runs, but does not answer this server: check the network, and where its name leads.`
+    ? { address: peer.address, one: `runs, but does ${rest}`, many: `run, but do ${rest}` }
     : null;
 }

@@ -390,7 +390,9 @@ function describePromise(promise: PromiseReply, naming: Naming): string {
 
 function describeNack(nack: Extract<Message, { kind: "nack" }>): string {
   const about = nack.slot === 0 ? "prepare" : `slot=${nack.slot}`;
-  return `nack ${formatBallot(nack.ballot)} ${about} ${nack.reason} promised=${formatBallot(nack.promised)} decided=${nack.decided}`;
+  // A simulated failure answers without a look at the acceptor's state.
+  const state = nack.reason === "failing" ? "" : ` promised=${formatBallot(nack.promised)} decided=${nack.decided}`;
+  return `nack ${formatBallot(nack.ballot)} ${about} ${nack.reason}${state}`;
 }
 
 function describeInform(inform: InformPart): string {

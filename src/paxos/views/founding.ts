@@ -1,28 +1,30 @@
 /** What a founding waits for, and the way on, for operators (PROTOCOL §4.8). Changes nothing. */
+import { CONNECTING } from "../../base/connecting.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import { FOUNDING_EPOCH } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { ReplicaState } from "../terms/state.js";
-import { refusalText, remedyText } from "./absence.js";
+import { hasJustStarted, refusalOf, remedyText, seemsDown } from "./absence.js";
 import { differencesOf } from "./explain.js";
 
 /** A server waits for the Hellos of `awaited` before it has an identity, and after that until they have Genesis on disk. */
 export function foundingSentence(state: ReplicaState, awaited: readonly Address[]): string {
+  const isEarly = hasJustStarted(state);
   if (!hasIdentity(state) && fingerprintOf(state.durable) === undefined && state.options.foundingWaitMs === Number.POSITIVE_INFINITY) {
-    return (
-      "This server's disk is empty, and its founded_file says that its cluster exists. It waits for a member that has the data. " +
-      "If none is left, restore a backup. To found a new, empty cluster, delete that file and restart, on every founder."
-    );
+    const wait = "This server's disk is empty, and its founded_file says that its cluster exists. It waits for a member that has the data.";
+    const wayOn = "If none is left, restore a backup. To found a new, empty cluster, delete that file and restart, on every founder.";
+    return isEarly ? wait : `${wait} ${wayOn}`;
   }
   if (awaited.length === 0) {
-    return `The cluster is being founded.${callersText(state)}`;
+    return `The cluster is being founded.${isEarly ? "" : callersText(state)}`;
   }
   const [total, done, wayOn] = hasIdentity(state)
     ? [currentConfiguration(state).roster.length, "joined it", wayOnAfterGenesis(state, awaited)]
     : [state.options.list.length, "said hello", wayOnBeforeGenesis(state, awaited)];
-  return `The cluster is being founded: ${total - awaited.length} of ${total} servers have ${done}; waiting for ${awaited.join(", ")}. ${wayOn}`;
+  const progress = `${total - awaited.length} of ${total} servers have ${done}; waiting for ${awaited.join(", ")}`;
+  return isEarly && wayOn === "" ? CONNECTING : `The cluster is being founded: ${progress}. ${wayOn}`.trim();
 }
 
 /** Why this founder does not serve; null if no other cluster claims its address. */
@@ -48,22 +50,21 @@ function wayOnBeforeGenesis(state: ReplicaState, awaited: readonly Address[]): s
   const silent = awaited.filter((address) => state.peers.get(address)?.hello == null);
   const start = (which: string): string =>
     `Founding needs every listed server: start ${which}, or ${how} the others with a list that leaves them out.`;
-  return [...(silent.length > 0 ? [adviceFor(state, silent, start)] : []), ...differences].join(" ");
+  return [adviceFor(state, silent, start), ...differences].join(" ").trim();
 }
 
-/** `start` words the advice for those of `missing` that are not known to run. */
+/** `start` words the advice for those of `missing` that seem to be down. */
 function adviceFor(state: ReplicaState, missing: readonly Address[], start: (which: string) => string): string {
-  const refusals = missing.flatMap((address) => refusalText(state, address) ?? []);
-  const stopped = missing.filter((address) => refusalText(state, address) === null);
-  const which = refusals.length === 0 ? "the missing ones" : stopped.join(", ");
-  return remedyText(state, stopped.length === 0 ? null : start(which), refusals);
+  const refusals = missing.map((address) => refusalOf(state, address));
+  const stopped = missing.filter((address) => seemsDown(state, address));
+  return remedyText(state, stopped.length === 0 ? null : start(stopped.join(", ")), refusals);
 }
 
 function wayOnAfterGenesis(state: ReplicaState, awaited: readonly Address[]): string {
   const { roster, epoch } = currentConfiguration(state);
   const isAnyLeft = roster.some(({ address, replica }) => awaited.includes(address) && !state.founding.replaced.has(replica));
   if (isAnyLeft) {
-    const emptied = "One that has lost its data directory, or has that of another cluster, starts with an empty one.";
+    const emptied = "If a server's data is lost or foreign, give it an empty directory.";
     return adviceFor(state, awaited, (which) => `Start ${which}. ${emptied}`);
   }
   const again = epoch === FOUNDING_EPOCH ? "" : " restore the snapshot on each,";

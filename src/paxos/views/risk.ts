@@ -3,7 +3,7 @@ import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import { isVoter, rosterEntry } from "../terms/configuration.js";
 import type { ReplicaState } from "../terms/state.js";
-import { absenceOf } from "./absence.js";
+import { seemsDown, sentencesOf, troubleOf } from "./absence.js";
 
 /** The size of the smallest quorum under this server's policy; 0 without a configuration. */
 export function quorumDisks(state: ReplicaState): number {
@@ -30,11 +30,19 @@ function oneDiskSentence(state: ReplicaState): string | null {
   const risk = isAlone
     ? `One voter is left, ${address}: every write is on its disk alone.`
     : `Two voters are left, and ${address} is a quorum alone: if the other fails, writes are on one disk.`;
-  const start = isAlone
-    ? "Start other servers, or add some with `synod server --join`."
-    : "Start a third server, or set quorum to majority.";
-  const [absence = start] = configuration.roster.flatMap((entry) => absenceOf(state, entry) ?? []);
-  return `${risk} ${absence}`;
+  const [trouble] = sentencesOf(configuration.roster.map((entry) => troubleOf(state, entry)));
+  return `${risk} ${trouble ?? wayToMoreVoters(state, isAlone)}`.trim();
+}
+
+/** Empty while a member that may vote runs, or may be connecting: it needs no operator. */
+function wayToMoreVoters(state: ReplicaState, isAlone: boolean): string {
+  const configuration = currentConfiguration(state);
+  const waiting = configuration.roster.filter(({ replica, electable }) => electable && !isVoter(configuration, replica));
+  const stopped = waiting.map(({ address }) => address).filter((address) => seemsDown(state, address));
+  if (waiting.length > 0) {
+    return stopped.length === 0 ? "" : `Start ${stopped.join(", ")}.`;
+  }
+  return isAlone ? "Add servers with `synod server --join`." : "Add a third server, or set quorum to majority.";
 }
 
 /** Under `majority`, any majority of the members serves only if all of them vote. Learners do not count. */

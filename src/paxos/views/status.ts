@@ -1,5 +1,7 @@
 /** A replica's view of itself and of the cluster as a plain value: for people, `status`, and the sentences of errors. Changes nothing. */
 
+import { present } from "../../base/assert.js";
+import { CONNECTING } from "../../base/connecting.js";
 import type { Build } from "../../base/levels.js";
 import { highestKnownDecided } from "../liveness/catch-up.js";
 import { followedCoordinator } from "../liveness/grant.js";
@@ -20,7 +22,7 @@ import { kinshipOf } from "../terms/kinship.js";
 import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
-import { absenceOf, counts, peersNow, refusalText, remedyText } from "./absence.js";
+import { counts, hasJustStarted, peersNow, refusalOf, remedyText, seemsDown, sentencesOf, troubleOf } from "./absence.js";
 import { diskOf, disksSentence } from "./disks.js";
 import { awaitedForFounding, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
 import { claimedText, foundingSentence } from "./founding.js";
@@ -115,7 +117,7 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     blocked: blockedSentence(state),
     divergence: divergenceOf(state),
     warnings: [
-      ...allPeers(state).map((address) => refusalText(state, address)),
+      ...sentencesOf(allPeers(state).map((address) => refusalOf(state, address))),
       ...(hasIdentity(state) ? [riskSentence(state), priorityWarning(state), ...warningsOfPeers(state)] : []),
     ].filter((text) => text !== null),
   };
@@ -182,7 +184,7 @@ function memberOf(state: ReplicaState, entry: RosterEntry, isVoting: boolean): M
     kind: isVoting ? "voter" : diskId === null ? "unstarted" : "observer",
     electable,
     live: answers(state, replica),
-    absence: absenceOf(state, entry),
+    absence: sentencesOf([troubleOf(state, entry)])[0] ?? null,
     lag: isSpeaker && Number.isFinite(peer.lag) ? peer.lag : null,
     disk: diskOf(state, replica),
     build: buildOfMember(state, entry),
@@ -268,10 +270,7 @@ export function blockedSentence(state: ReplicaState): string | null {
     return quarantineText(state);
   }
   if (!hasIdentity(state) && state.options.join.length > 0) {
-    const { join } = state.options;
-    const refusals = join.flatMap((address) => refusalText(state, address) ?? []);
-    const check = refusals.length > 0 ? null : "Check that they run, and that these are their addresses for servers (my_paxos).";
-    return `This server joins a cluster, and no member of it has answered yet: ${join.join(", ")}. ${remedyText(state, check, refusals)}`;
+    return unansweredJoinSentence(state);
   }
   const awaited = hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state);
   if (!hasIdentity(state) || awaited.length > 0) {
@@ -286,6 +285,20 @@ export function blockedSentence(state: ReplicaState): string | null {
   return hasQuorum(state, (replica) => counts(state, replica))
     ? disksSentence(state)
     : (leftBehindSentence(state) ?? contradictionSentence(state) ?? missingSentence(state));
+}
+
+function unansweredJoinSentence(state: ReplicaState): string {
+  const { join } = state.options;
+  const areDown = join.every((address) => seemsDown(state, address));
+  const check = areDown ? "Check that they run, and that these are their addresses for servers (my_paxos)." : null;
+  const remedy = remedyText(
+    state,
+    check,
+    join.map((address) => refusalOf(state, address)),
+  );
+  return remedy === "" && hasJustStarted(state)
+    ? CONNECTING
+    : `This server joins a cluster, and no member of it has answered yet: ${join.join(", ")}. ${remedy}`.trim();
 }
 
 /** A voter that answers holds another log, and too few others are there to tell which is right (PROTOCOL §6). */
@@ -309,10 +322,9 @@ function missingSentence(state: ReplicaState): string {
   const silent = voters.filter((voter) => !voter.live);
   const emptied = silent.filter(({ replica }) => hasLostDisk(state, replica));
   const missing = silent.filter((voter) => !emptied.includes(voter));
-  const members = membersOf(state).filter(({ kind }) => kind === "voter");
-  const absence = ({ replica }: Voter): string | null => members.find((member) => member.replica === replica)?.absence ?? null;
-  const stopped = missing.filter((voter) => absence(voter) === null);
-  const reasons = missing.flatMap((voter) => absence(voter) ?? []);
+  const configuration = currentConfiguration(state);
+  const troubles = missing.map(({ replica }) => troubleOf(state, present(rosterEntry(configuration, replica), "a voter is a member")));
+  const stopped = missing.filter(({ address }, at) => troubles[at] === null && seemsDown(state, address));
   const answering = voters.length - silent.length;
   const head = `Only ${answering} of ${voters.length} voters ${answering === 1 ? "answers" : "answer"}, too few for a quorum`;
   const lost =
@@ -325,9 +337,14 @@ function missingSentence(state: ReplicaState): string {
     return `${head}.${lost} If the data is lost for good, stop all servers and use \`synod recover\`.`;
   }
   const alone = stopped.filter((voter) => isEnough([voter]));
-  return stopped.length === 0
-    ? `${head}. ${remedyText(state, null, reasons)}${lost}`
-    : `${head}: ${remedyText(state, `${serversToStart(stopped, alone)}.`, reasons)}${lost}`;
+  if (stopped.length > 0) {
+    return `${head}: ${remedyText(state, `${serversToStart(stopped, alone)}.`, troubles)}${lost}`;
+  }
+  const reasons = remedyText(state, null, troubles);
+  if (reasons !== "") {
+    return `${head}. ${reasons}${lost}`;
+  }
+  return lost === "" && hasJustStarted(state) ? CONNECTING : `${head}: waiting for ${addresses(missing)}.${lost}`;
 }
 
 function serversToStart(missing: readonly Voter[], alone: readonly Voter[]): string {

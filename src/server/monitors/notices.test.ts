@@ -1,7 +1,8 @@
 /** The warnings kept for `status`, and when a line says that the server is blocked. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { Notices, REFUSALS_MAX, WARNINGS_MAX } from "./notices.js";
+import { LINES_MAX } from "./limited-log.js";
+import { Notices, WARNINGS_MAX } from "./notices.js";
 
 test("a reason to be blocked that lasts is logged once, and its end; one that passes is not", () => {
   const lines: string[] = [];
@@ -102,7 +103,7 @@ test("a stranger that is refused for always another reason fills no log", () => 
     notices.peerRefused("an unknown server", `its secret has the fingerprint ${i}`, i);
     notices.peerRefused("an unknown server", "it asks for a certificate", i);
   }
-  deepEqual([lines.length, lines.at(-1)], [REFUSALS_MAX + 1, "refusals-untold"]);
+  deepEqual([lines.length, lines.at(-1)], [LINES_MAX + 1, "refusals-untold"]);
   notices.peerRefused("an unknown server", "its secret has the fingerprint 7", 60_000_000);
-  deepEqual([lines.length, lines.at(-1)], [REFUSALS_MAX + 2, "peer-refused"]);
+  deepEqual([lines.length, lines.at(-1)], [LINES_MAX + 2, "peer-refused"]);
 });

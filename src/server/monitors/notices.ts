@@ -1,10 +1,11 @@
 /** Notices for people: warnings of the replica are kept for `status`; an obstacle or a risk is logged whenever it changes. */
 
-import type { LogCode } from "../../base/log-codes.js";
+import { CONNECTING } from "../../base/connecting.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { ALARM } from "../../paxos/safety/refusals.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { Logger } from "../logger.js";
+import { LimitedLog } from "./limited-log.js";
 
 /** Warnings kept for `status`; the oldest go first. */
 export const WARNINGS_MAX = 16;
@@ -12,10 +13,6 @@ export const WARNINGS_MAX = 16;
 const LASTING: ReadonlySet<string> = new Set(["state-differs", "chain-differs", "snapshot-damaged", "forged-round", ALARM]);
 /** Interval between checks for obstacles and risks. */
 const CHECK_INTERVAL_MS = 500;
-/** A refusing peer is redialled constantly, so the same refusal is logged only this often. */
-const REFUSAL_EVERY_MICROS = 60_000_000;
-/** The most distinct refusals logged in that time. Strangers can cause any number, and must not fill the disk with log lines. */
-export const REFUSALS_MAX = 32;
 
 export type NoticesOptions = {
   readonly log: Logger;
@@ -57,13 +54,13 @@ export class Notices {
   private kept: readonly string[] = [];
   private readonly block = new LastingCondition();
   private readonly danger = new LastingCondition();
-  /** The refusals that were logged since `toldSince`. */
-  private readonly told = new Set<string>();
-  private toldSince: Micros = 0;
+  /** A refusing peer is redialled constantly. */
+  private readonly refusals: LimitedLog;
   private nextCheck: Micros = 0;
 
   constructor(options: NoticesOptions) {
     this.options = options;
+    this.refusals = new LimitedLog(options.log, "Streams between servers are refused for many reasons");
   }
 
   get warnings(): readonly string[] {
@@ -72,34 +69,13 @@ export class Notices {
 
   /** Logs that a peer refuses to talk to this server. `peer` is null if it did not identify itself. */
   peerRefused(peer: string | null, reason: string, now: Micros): void {
-    this.refusal("peer-refused", `The stream with ${peer ?? "an unknown server"} ended: ${reason}`, now);
+    this.refusals.warn("peer-refused", `The stream with ${peer ?? "an unknown server"} ended: ${reason}`, now);
   }
 
   /** A peer sent commands that cannot be read. */
   unreadable(peer: string, now: Micros): void {
     const text = `${peer} sent commands that cannot be read, and they were refused. Does it run another version?`;
-    this.refusal("unreadable-commands", text, now);
-  }
-
-  private refusal(code: LogCode, text: string, now: Micros): void {
-    const { told } = this;
-    if (now - this.toldSince >= REFUSAL_EVERY_MICROS) {
-      told.clear();
-      this.toldSince = now;
-    }
-    if (told.has(text) || told.size > REFUSALS_MAX) {
-      return;
-    }
-    told.add(text);
-    if (told.size <= REFUSALS_MAX) {
-      this.options.log.log("warn", code, text);
-    } else {
-      this.options.log.log(
-        "warn",
-        "refusals-untold",
-        "Streams between servers are refused for many reasons: no more are logged for a minute.",
-      );
-    }
+    this.refusals.warn("unreadable-commands", text, now);
   }
 
   /** Keeps the replica's notices of lasting damage. Temporary conditions show in the replica's own status instead. */
@@ -120,7 +96,7 @@ export class Notices {
       if (blocked === null) {
         log.log("info", "unblocked", "A quorum answers: requests are served.");
       } else {
-        log.log("warn", "blocked", blocked);
+        log.log(blocked === CONNECTING ? "info" : "warn", "blocked", blocked);
       }
     }
     const risk = this.options.risk();

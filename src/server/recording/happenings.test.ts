@@ -38,6 +38,21 @@ test("numbers rise although the clock stands still, and the oldest happening goe
 
 test("a missing quorum is told as the view of the server that misses it", () => {
   const { happenings } = harness();
+  happenings.log("info", "caught-up", "This server has caught up.");
   happenings.log("warn", "blocked", "Only 1 of 5 voters answers.");
-  equal(happenings.after(0)[0]?.text, "Server 3 reports: Only 1 of 5 voters answers.");
+  happenings.log("info", "unblocked", "A quorum answers again.");
+  deepEqual(
+    happenings.after(0).map(({ text }) => text),
+    ["Server 3 reports: Only 1 of 5 voters answers.", "Server 3 reports: A quorum answers again."],
+  );
+});
+
+test("a finished start is one happening, whatever it waited for", () => {
+  const { happenings, lines } = harness();
+  happenings.add("This server started.");
+  happenings.log("info", "blocked", "This server is connecting to its peers.");
+  happenings.log("warn", "blocked", "Only 1 of 5 voters answers.");
+  happenings.log("info", "unblocked", "A quorum answers again.");
+  happenings.log("info", "caught-up", "This server has caught up.");
+  deepEqual([happenings.after(0).map(({ text }) => text), lines.length], [["Server 3 started."], 4]);
 });

@@ -24,7 +24,7 @@ const TOLD: ReadonlySet<string> = new Set([
   "snapshot-loaded",
 ]);
 
-/** Lines that sound like facts about the cluster, but are one server's view: after a restart it has heard of nobody yet. */
+/** Lines that sound like facts about the cluster, but are one server's view. */
 const VIEWS: ReadonlySet<string> = new Set(["blocked", "unblocked"]);
 
 export type Happening = {
@@ -39,6 +39,9 @@ export class Happenings implements Logger {
   private readonly next: Logger;
   private readonly self: () => ReplicaId;
   private kept: readonly Happening[] = [];
+  /** What a start waits for is left out: the status shows it meanwhile, and a finished start needs only its one line. */
+  private hasCaughtUp = false;
+  private isBlockTold = false;
 
   /** Hands every line on to `next`. `self`: how others name this server. */
   constructor(clock: Pick<Clock, "wallMillis">, next: Logger, self: () => ReplicaId) {
@@ -49,7 +52,10 @@ export class Happenings implements Logger {
 
   log(level: Parameters<Logger["log"]>[0], code: LogCode, text: string, fields?: LogFields): void {
     this.next.log(level, code, text, fields);
-    if (level === "error" || TOLD.has(code)) {
+    this.hasCaughtUp ||= code === "caught-up";
+    const isLeftOut = code === "unblocked" ? !this.isBlockTold : code === "blocked" && !this.hasCaughtUp;
+    if (level === "error" || (TOLD.has(code) && !isLeftOut)) {
+      this.isBlockTold = VIEWS.has(code) ? code === "blocked" : this.isBlockTold;
       this.add(VIEWS.has(code) ? `This server reports: ${text}` : text);
     }
   }

@@ -38,7 +38,7 @@ export const HINTS: Hints = {
     ["invalid-auth-management", "a range that is not empty; root can be removed only while authentication is off"],
   ],
   byText: [
-    [/does not understand this server|the caller that this server refuses/, undefined], // about the certificates of servers, not ours
+    [/do(es)? not understand this server|the caller that this server refuses/, undefined], // about the certificates of servers, not ours
     [/Your certificate|certificate of ours|accept our certificate/, "--cert FILE --key FILE\nwith a certificate that the server trusts"],
     [/signed by an authority that is not trusted/, "--cacert FILE\nnames the authority that signed the certificate of the server"],
     [/not for this address/, "--endpoints with a host that the certificate names, or a certificate with this host as subjectAltName"],
