@@ -16,15 +16,18 @@ export class CallError extends Error {
   readonly isAnswered: boolean;
   /** Whether the page gave up waiting. */
   readonly isLate: boolean;
+  /** Whether the server still reads its disk. */
+  readonly isStarting: boolean;
 
   constructor(
     message: string,
-    options: { readonly code: number; readonly isAnswered: boolean; readonly isLate?: boolean; readonly cause?: unknown },
+    options: Pick<CallError, "code" | "isAnswered"> & Partial<Pick<CallError, "isLate" | "isStarting" | "cause">>,
   ) {
     super(message, { cause: options.cause });
     this.code = options.code;
     this.isAnswered = options.isAnswered;
     this.isLate = options.isLate ?? false;
+    this.isStarting = options.isStarting ?? false;
   }
 }
 

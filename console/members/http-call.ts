@@ -49,13 +49,13 @@ export function contentOf<I extends DescMessage>(
   };
 }
 
-type Answer = { readonly ok: boolean; readonly status: number; readonly body: Parameters<typeof fromJson>[1] };
+type Answer = Pick<Response, "ok" | "status" | "headers"> & { readonly body: Parameters<typeof fromJson>[1] };
 
 async function post(url: string, init: RequestInit): Promise<Answer> {
   try {
     const response = await fetch(url, { method: "POST", ...init });
     const text = await response.text();
-    return { ok: response.ok, status: response.status, body: jsonOf(text) };
+    return { ok: response.ok, status: response.status, headers: response.headers, body: jsonOf(text) };
   } catch (cause) {
     const { host } = new URL(url);
     const isLate = cause instanceof Error && cause.name === "TimeoutError";
@@ -77,11 +77,11 @@ function jsonOf(text: string): Answer["body"] {
   }
 }
 
-function refusal({ status, body }: Answer): CallError {
+function refusal({ status, headers, body }: Answer): CallError {
   const { message, code } = {
     message: `HTTP status ${status}`,
     code: 2,
     ...(typeof body === "object" && !Array.isArray(body) ? body : {}),
   };
-  return new CallError(String(message), { code: Number(code), isAnswered: true });
+  return new CallError(String(message), { code: Number(code), isAnswered: true, isStarting: headers.get("synod-code") === "starting" });
 }

@@ -83,7 +83,8 @@ export class Members {
   async gather(): Promise<Cluster> {
     const atMs = Date.now();
     const status: Asker["status"] = async ({ endpoint }) => this.probes.addTo(await this.statuses.of(endpoint), endpoint);
-    const gathered = await gatherStatus({ status, refusalOf }, this.endpoints);
+    const isStarting = (error: unknown): boolean => error instanceof CallError && error.isStarting;
+    const gathered = await gatherStatus({ status, refusalOf, isStarting }, this.endpoints);
     const rows = remembered(gathered, this.last?.rows ?? []);
     const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));
     const isBreakable = this.last?.isBreakable === true || rows.some(({ status }) => status?.breakable);

@@ -57,6 +57,10 @@ export class StatusClient {
     return error.code === "unavailable" && cause.ending === "answered" ? "not ready" : undefined;
   }
 
+  isStarting(error: unknown): boolean {
+    return error instanceof StoreError && hasServerCode(error, "starting");
+  }
+
   close(): void {
     for (const client of this.clients) {
       client.close();

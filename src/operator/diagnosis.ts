@@ -2,9 +2,10 @@
  * Finds out what is wrong with a cluster, from the answers of its servers. health.ts words the result for scripts, and verdict.ts for
  * people. It must never ask a server.
  */
+import { CONNECTING } from "../base/connecting.js";
 import type { Member, StatusResponse, Voter } from "../gen/admin_pb.js";
 import { clustersOf, dataDifferences } from "./differences.js";
-import { runs, type ServerRow } from "./gather.js";
+import { isStarting, runs, type ServerRow } from "./gather.js";
 import { isQuorumIn, listedElsewhere, membersOf, promotesByItself, spareOf } from "./members.js";
 
 /**
@@ -38,12 +39,13 @@ export type Shortage = { readonly start: readonly ServerRow[]; readonly isOneEno
  * - `unfit`: their disks take no new values.
  * - `stuck`: the coordinator hears them, but they take no write.
  * - `unreached`: only we cannot reach them.
+ * - `starting`: they have just started, and are not connected yet.
  * - `behind`: they lack the newest slots, and vote once they have them.
  * - `changing`: a change of the members is not complete.
  */
 export type Trouble =
   | { readonly kind: "fenced" | "full" | "refusing" | "changing" }
-  | { readonly kind: "silent" | "moved" | "cut off" | "unfit" | "stuck" | "unreached"; readonly servers: readonly ServerRow[] }
+  | { readonly kind: "silent" | "starting" | "moved" | "cut off" | "unfit" | "stuck" | "unreached"; readonly servers: readonly ServerRow[] }
   | { readonly kind: "behind"; readonly servers: readonly Member[] };
 
 /** A server that keeps up lacks no more slots than are in flight, by default. */
@@ -78,6 +80,19 @@ export function diagnose(rows: readonly ServerRow[]): Diagnosis {
 export function obstacleAt({ blocked, stuck, role, coordinator, lag }: StatusResponse): string {
   const isLost = role !== "observer" && coordinator === "" && lag > LAG_USUAL_MAX;
   return blocked || (stuck ?? (isLost ? `This server knows no coordinator, and is ${lag} slots behind the others.` : ""));
+}
+
+/** Whether the server has just started, has met no trouble that it could name, and it and the older ones do not all hear each other yet. */
+export function isConnecting(row: ServerRow, rows: readonly ServerRow[]): boolean {
+  const { status, paxosAddress } = row;
+  if (!isStarting(row) || status === undefined) {
+    return isStarting(row);
+  }
+  const isUnheard = (other: ServerRow): boolean =>
+    other.status !== undefined &&
+    other.status.uptimeMs >= status.uptimeMs &&
+    !(other.status.live.includes(paxosAddress) && status.live.includes(other.paxosAddress));
+  return status.blocked === CONNECTING || (status.blocked === "" && rows.some(isUnheard));
 }
 
 /** Whether the server of this member runs, by its own answer or by what `view` has seen of it. */
@@ -144,14 +159,18 @@ function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble | 
   // A server that refuses only the caller is no fault of the cluster.
   const refusesOnlyUs = ({ refusal, paxosAddress }: ServerRow): boolean => refusal === "refuses us" && view.live.includes(paxosAddress);
   const waiting = members.filter(({ kind, electable }) => kind === "observer" && electable && promotesByItself(view));
+  const isStuck = ({ status }: ServerRow): boolean => status !== undefined && obstacleAt(status) !== "";
+  const connecting = rows.filter((row) => isConnecting(row, rows));
+  const others = rows.filter((row) => !connecting.includes(row));
   const troubles = [
     { kind: "silent", servers: rows.filter((row) => !runs(row) && !isHeard(row) && !isRunning([], view, row)) },
     { kind: "moved", servers: rows.filter(({ status }) => status !== undefined && listedElsewhere(status) !== undefined) },
-    { kind: "cut off", servers: rows.filter((row) => !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)) },
+    { kind: "cut off", servers: others.filter((row) => !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)) },
     { kind: "unfit", servers: rows.filter((row) => isHeard(row) && isUnfit(row)) },
-    { kind: "stuck", servers: rows.filter(({ status }) => status !== undefined && obstacleAt(status) !== "") },
+    { kind: "stuck", servers: others.filter(isStuck) },
     { kind: "unreached", servers: rows.filter((row) => !runs(row) && isHeard(row)) },
-    { kind: "refusing", servers: rows.filter((row) => row.refusal !== undefined && !refusesOnlyUs(row)) },
+    { kind: "refusing", servers: others.filter((row) => row.refusal !== undefined && !refusesOnlyUs(row)) },
+    { kind: "starting", servers: connecting.filter((row) => row.status === undefined || !isHeard(row) || isStuck(row)) },
     { kind: "behind", servers: waiting.filter(({ live }) => live) },
   ] as const;
   const isWhole = view.configuration?.settled !== false && waiting.length === 0 && view.voters.every(({ live }) => live);

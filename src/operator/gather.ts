@@ -3,6 +3,7 @@
  * It must never take silence for an answer: a server that does not answer is a row too.
  */
 import { parseAddress } from "../base/address.js";
+import { CONNECTING, CONNECTING_MS } from "../base/connecting.js";
 import { messageOf } from "../base/errors.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { listedElsewhere, newestOf } from "./members.js";
@@ -14,6 +15,8 @@ export type ServerRow = {
   /** As far as known. */
   readonly paxosAddress: string;
   readonly replicaId: number;
+  /** It gives no status yet, because it reads its disk. */
+  readonly isLoading?: true;
 } & (
   | { readonly status: StatusResponse; readonly error: undefined; readonly refusal?: undefined }
   | { readonly status: undefined /** Why there is no status. */; readonly error: string; readonly refusal?: Refusal | undefined }
@@ -27,11 +30,17 @@ export type Asker = {
   status(options: { readonly endpoint: string; readonly probe?: boolean }): Promise<StatusResponse>;
   /** What a failure of `status` means. Without this, or with undefined, the server counts as silent. */
   refusalOf?(error: unknown): Refusal | undefined;
+  /** Whether that failure has the code `starting`. */
+  isStarting?(error: unknown): boolean;
 };
 
 /** Asks as `client` does, and has each voter try whether it takes writes. A judgement of health needs that. */
 export function probing(client: Asker): Asker {
-  return { status: ({ endpoint }) => client.status({ endpoint, probe: true }), refusalOf: (error) => client.refusalOf?.(error) };
+  return {
+    status: ({ endpoint }) => client.status({ endpoint, probe: true }),
+    refusalOf: (error) => client.refusalOf?.(error),
+    isStarting: (error) => client.isStarting?.(error) === true,
+  };
 }
 
 /** More than any cluster has. It bounds the requests that wrong answers can cause. */
@@ -77,14 +86,19 @@ async function ask(client: Asker, endpoint: string, known: Known, refusals: Erro
     if (error instanceof Error && "code" in error && (error.code === "unauthenticated" || error.code === "permission-denied")) {
       refusals.push(error);
     }
-    const text = messageOf(error);
-    return { endpoint, ...known, status: undefined, error: text, refusal: client.refusalOf?.(error) };
+    const loading = client.isStarting?.(error) === true && { isLoading: true as const };
+    return { endpoint, ...known, ...loading, status: undefined, error: messageOf(error), refusal: client.refusalOf?.(error) };
   }
 }
 
 /** Whether the server is known to run: it gave its status, or refused to. */
 export function runs({ status, refusal }: ServerRow): boolean {
   return status !== undefined || refusal !== undefined;
+}
+
+/** Whether the server has started so recently that it and the others may not have heard each other yet. */
+export function isStarting({ status, isLoading }: ServerRow): boolean {
+  return status === undefined ? isLoading === true : status.uptimeMs < CONNECTING_MS || status.blocked === CONNECTING;
 }
 
 /** Client addresses that answers name and nobody has asked yet; a server that already answered under another name is not asked again. */

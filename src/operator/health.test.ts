@@ -23,7 +23,7 @@ function without3(third: MessageInitShape<typeof MemberSchema>, changes: Omit<In
   });
 }
 
-const SETTLED = "configuration 4 of slot 99, settled: voters 1 2* (* breaks ties)";
+const SETTLED = "Voters: 1, 2. Server 2 breaks ties.";
 
 const MEMBERSHIPS: ReadonlyArray<readonly [what: string, coordinator: ServerRow, state: string, members: readonly string[]]> = [
   [
@@ -70,7 +70,7 @@ const MEMBERSHIPS: ReadonlyArray<readonly [what: string, coordinator: ServerRow,
     without3({ live: true }, { configuration: { epoch: 4n, slot: 99n, tieBreak: 2n, settled: false, unsettled: [1n] } }),
     "degraded",
     [
-      "configuration 4 of slot 99, not settled: 1 (10.0.0.1:9000) must have it on disk first: voters 1 2* (* breaks ties)",
+      `${SETTLED} The last change is not settled: 1 (10.0.0.1:9000) must have it on disk first.`,
       "observer 3 (10.0.0.3:9000): has no vote; synod member promote 3 gives it one",
     ],
   ],
@@ -114,10 +114,7 @@ test("a voter whose disk takes nothing is not counted on, although it answers", 
     [
       "degraded",
       "degraded: 3 of 3 servers answer, server 2 coordinates; no further server may fail",
-      [
-        "configuration 1 of the founding, settled: voters 1* 2 3 (* breaks ties)",
-        "voter 3 (10.0.0.3:9000): its disk is full: free space there",
-      ],
+      ["Voters: 1, 2, 3.", "voter 3 (10.0.0.3:9000): its disk is full: free space there"],
     ],
   );
 });

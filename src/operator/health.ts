@@ -1,7 +1,7 @@
 /** Words the diagnosis of a cluster as one sentence plus notes, for `synod status`. It must never ask a server. */
 import { unreachable } from "../base/assert.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
-import { type Cause, type Diagnosis, diagnose, obstacleAt, type State } from "./diagnosis.js";
+import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State } from "./diagnosis.js";
 import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
 import type { ServerRow } from "./gather.js";
 import { rollbackLines, upgradeLine } from "./levels.js";
@@ -22,12 +22,26 @@ export function judge(rows: readonly ServerRow[]): Health {
   const { state } = diagnosis;
   const answers = rows.flatMap((row) => row.status ?? []);
   const levels = [...[upgradeLine(answers)].filter((line) => line !== null), ...rollbackLines(answers)];
+  // What the others say of a server that is connecting is from before its start.
+  const connecting = rows.flatMap((row) => (row.paxosAddress !== "" && isConnecting(row, rows) ? row.paxosAddress : []));
   return {
     state,
     summary: `${state}: ${summaryOf(diagnosis, countText(rows))}`,
-    members: "view" in diagnosis ? [...memberLines(diagnosis.view), ...levels] : [],
-    notes: [...dataDifferences(rows), ...silentNotes(rows), ...blockedNotes(rows), ...warningNotes(rows), ...closingNotes(diagnosis)],
+    members: "view" in diagnosis ? [...memberLines(diagnosis.view, connecting), ...levels] : [],
+    notes: [
+      ...dataDifferences(rows),
+      ...silentNotes(rows),
+      ...[...blockedNotes(rows), ...warningNotes(rows)].flatMap((note) => withoutStartOf(connecting, note)),
+      ...closingNotes(diagnosis),
+    ],
   };
+}
+
+/** Takes `running` out of the note's advice to start servers. A note that advises to start only those is left out. */
+function withoutStartOf(running: readonly string[], note: string): readonly string[] {
+  const [, before = note, list = "", after = ""] = /^(.*?\bstart (?:one of |more of )?)(\S+:\d+(?:, \S+:\d+)*)(.*)$/is.exec(note) ?? [];
+  const stopped = list.split(", ").filter((address) => !running.includes(address));
+  return stopped.length === 0 ? [] : [`${before}${stopped.join(", ")}${after}`];
 }
 
 function summaryOf(diagnosis: Diagnosis, servers: string): string {
@@ -121,12 +135,12 @@ function listed(servers: ReadonlyArray<{ readonly paxosAddress: string }>): stri
 }
 
 /** Empty if the server reports no configuration. */
-function memberLines(view: StatusResponse): readonly string[] {
+function memberLines(view: StatusResponse, connecting: readonly string[]): readonly string[] {
   if (view.configuration === undefined) {
     return [];
   }
   const noted = membersOf(view).flatMap((member) => {
-    const note = memberNote(view, member);
+    const note = !member.live && connecting.includes(member.paxosAddress) ? "is starting" : memberNote(view, member);
     const lag =
       member.kind === "observer" && member.live && member.disk === "" && member.lag !== undefined ? ` (lacks ${member.lag} slots)` : "";
     return note === "" ? [] : [`${member.kind} ${describeMember(member)}: ${note}${lag}`];

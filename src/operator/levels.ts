@@ -35,6 +35,6 @@ export function upgradeLine(answers: readonly StatusResponse[]): string | null {
 export function rollbackLines(answers: readonly StatusResponse[]): readonly string[] {
   const level = Math.max(...answers.map(levelIn));
   return answers
-    .filter(({ storeInMember }) => storeInMember && level <= FLAT_LEVEL_LAST)
+    .filter(({ storeInMember, configuration }) => storeInMember && configuration !== undefined && level <= FLAT_LEVEL_LAST)
     .map(({ replicaId, dataDir }) => `to roll server ${replicaId} back to ${rulesOf(level).release}, give it --data-dir ${dataDir}/member`);
 }

@@ -49,28 +49,28 @@ export function promotesByItself({ quorum, removeAfterMs }: StatusResponse): boo
   return quorum === "majority" || removeAfterMs > 0n;
 }
 
-/** `configuration 7 of slot 120, settled: voters 1 2* 3 (* breaks ties)`. */
+/** `Voters: 1, 2. Server 2 breaks ties.` */
 export function configurationLine(view: StatusResponse): string {
   const { configuration, members, role } = view;
-  const tieBreak = tieBreakOf(view);
   if (configuration === undefined) {
     return "no configuration yet: the cluster is being founded, or joined";
   }
-  const voters = members.filter(({ kind }) => kind === "voter").sort((a, b) => Number(a.replicaId - b.replicaId));
-  const list = voters.map(({ replicaId }) => `${replicaId}${replicaId === tieBreak ? "*" : ""}`).join(" ");
-  const where = configuration.slot === 0n ? "of the founding" : `of slot ${configuration.slot}`;
+  const voters = membersOf(view).filter(({ kind }) => kind === "voter");
+  const tieBreak = tieBreakOf(view);
   const awaited = members.filter(({ replicaId }) => configuration.unsettled.includes(replicaId)).map(describeMember);
-  const settled =
-    configuration.settled === undefined
-      ? `according to one ${role}`
-      : configuration.settled
-        ? "settled"
-        : `not settled: ${awaited.length === 0 ? "a quorum of its voters" : awaited.join(", ")} must have it on disk first`;
   const priorities = membersOf(view)
     .filter(({ coordinatorPriority }) => coordinatorPriority > 0)
     .map(({ replicaId, coordinatorPriority }) => `${coordinatorPriority} at server ${replicaId}`);
-  const preferred = priorities.length === 0 ? "" : `; coordinator_priority ${priorities.join(", ")}`;
-  return `configuration ${configuration.epoch} ${where}, ${settled}: voters ${list} (${tieBreak === undefined ? "quorum majority" : "* breaks ties"})${preferred}`;
+  return [
+    `Voters: ${voters.map(({ replicaId }) => replicaId).join(", ")}${tieBreak === undefined ? " (quorum majority)" : ""}.`,
+    tieBreak !== undefined && voters.length % 2 === 0 && `Server ${tieBreak} breaks ties.`,
+    configuration.settled === undefined && `This is the view of one ${role}.`,
+    configuration.settled === false &&
+      `The last change is not settled: ${awaited.join(", ") || "a quorum of its voters"} must have it on disk first.`,
+    priorities.length > 0 && `Preferred by coordinator_priority ${priorities.join(", ")}.`,
+  ]
+    .filter((sentence) => sentence !== false)
+    .join(" ");
 }
 
 /** The note and remedy for each value of `Member.disk`. */

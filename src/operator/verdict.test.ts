@@ -1,6 +1,7 @@
 /** Tests the verdict for each kind of trouble, without servers. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
+import { CONNECTING } from "../base/connecting.js";
 import type { ServerRow } from "./gather.js";
 import { judge } from "./health.js";
 import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";
@@ -218,4 +219,27 @@ test("logs that differ are the headline, although every server answers", () => {
   const divergence = "10.0.0.1:9000 holds other data than 10.0.0.2:9000.";
   const { headline, data, urgency } = explain(IDS.map((id) => seen(id, IDS, id === 1 ? { divergence } : {})));
   deepEqual([headline, urgency, data.includes(divergence)], ["Servers hold different data.", "now", true]);
+});
+
+test("a server that has just started is said to start, and nobody is told to start it or to check the network", () => {
+  const others = [2, 3, 4, 5].map((id) => seen(id, [2, 3, 4, 5], { live: [2, 3, 4, 5].map(paxos), uptimeMs: id === 5 ? 2000n : 61_000n }));
+  const young = seen(1, [1], { live: [paxos(1)], uptimeMs: 200n, role: "candidate", coordinator: "", blocked: CONNECTING });
+  for (const first of [young, { ...refusing(1, "not ready"), isLoading: true as const }]) {
+    const { headline, remedy, urgency } = explain([first, ...others]);
+    deepEqual([headline, remedy, urgency], ["Server 1 is starting, and connects to its peers.", "", "none"]);
+    const { members, notes } = judge([first, ...others]);
+    doesNotMatch([...members, ...notes].join("\n"), /\bstart\b|network/i);
+  }
+  match(explain([seen(1, [1], { blocked: "Only 1 of 5 voters answers" }), ...others.slice(0, 3)]).remedy, /network/);
+});
+
+test("a server that loads its data hides neither the faults of others, nor the advice to start those that are down", () => {
+  const loading = { ...refusing(1, "not ready"), isLoading: true as const };
+  const cutOff = seen(2, [2], { role: "candidate", coordinator: "", blocked: "Only 1 of 5 voters answers" });
+  const working = [3, 4, 5].map((id) => seen(id, [3, 4, 5], { role: id === 3 ? "coordinator" : "replica" }));
+  match(explain([loading, cutOff, ...working]).remedy, /^Check the network between server 2 /);
+  const notesAfter = (advice: string) => judge([loading, seen(2, [2], { role: "candidate", blocked: advice })]).notes.join();
+  match(notesAfter(`Too few: start more of ${[1, 3, 4].map(paxos).join(", ")}.`), /start more of 10.0.0.3:9000, 10.0.0.4:9000\./);
+  match(notesAfter(`Too few: start ${paxos(1)}1.`), /start 10.0.0.1:90001\./);
+  doesNotMatch(notesAfter(`Too few: start ${paxos(1)}.`), /Too few/);
 });

@@ -4,7 +4,7 @@
  */
 import { unreachable } from "../base/assert.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { type Diagnosis, diagnose, obstacleAt, type Trouble } from "./diagnosis.js";
+import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText } from "./differences.js";
 import type { Refusal, ServerRow } from "./gather.js";
 import { isOneDiskEnough, listedElsewhere } from "./members.js";
@@ -60,7 +60,7 @@ function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
       return { headline: "No server answers.", clients: "Requests fail.", remedy };
     }
     case "refusing":
-      return { clients: "Not known.", ...explainRefusal(rows) };
+      return explainStart(rows, WAITS) ?? { clients: "Not known.", ...explainRefusal(rows) };
     case "clusters":
       return {
         headline: `Servers of ${diagnosis.clusters.size} different clusters answer.`,
@@ -75,8 +75,10 @@ function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
         data: diagnosis.difference,
         remedy: "Stop writing, and keep the data directories of both.",
       };
-    case "blocked":
-      return { clients: WAITS, ...explainBlocked(diagnosis) };
+    case "blocked": {
+      const hasOtherCause = Boolean(diagnosis.shortage?.start.length) || ["disks", "emptied", "stuck"].includes(diagnosis.cause.kind);
+      return (hasOtherCause ? undefined : explainStart(rows, WAITS)) ?? { clients: WAITS, ...explainBlocked(diagnosis) };
+    }
     case "working": {
       const { view, trouble, spare } = diagnosis;
       const part = trouble === undefined ? explainWarnings(rows, view, "All is well.") : explainTrouble(trouble, rows, view);
@@ -85,6 +87,17 @@ function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
     default:
       return unreachable(diagnosis);
   }
+}
+
+/** Undefined if no server is connecting. */
+function explainStart(rows: readonly ServerRow[], clients: string): Part | undefined {
+  const starting = rows.filter((row) => isConnecting(row, rows));
+  return starting.length === 0 ? undefined : { ...startOf(starting), clients };
+}
+
+function startOf(servers: readonly ServerRow[]): Part {
+  const headline = `${about(servers, "is starting, and connects to its peers", "are starting, and connect to their peers")}.`;
+  return { headline, remedy: "", urgency: "none" };
 }
 
 function explainRefusal(rows: readonly ServerRow[]): Part {
@@ -147,6 +160,8 @@ function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: 
       const headline = `${about(servers, "does not answer", "do not answer")}. Clients notice nothing.`;
       return { headline, remedy: `Start ${names} again. ${isOne ? "It catches up by itself." : "They catch up by themselves."}` };
     }
+    case "starting":
+      return startOf(servers);
     case "moved": {
       const listedAt = joined(
         servers.flatMap(({ status }) => (status && listedElsewhere(status)) ?? []),

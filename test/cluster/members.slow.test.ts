@@ -73,7 +73,7 @@ test("servers are added, promoted, replaced and removed by commands", async () =
       children.push(fourth.start());
       assert.equal((await ending(adding)).status, 0, said.stderr);
       assert.match(said.stderr, new RegExp(`run:\n {2}bin/synod server --join .* --my-paxos ${fourth.paxosAddress} `));
-      assert.match(said.stdout, /^4 \(.*\) votes\nconfiguration \d+ of slot \d+, settled: voters 1\*? 2\*? 3\*? 4\*? \(/);
+      assert.match(said.stdout, /^4 \(.*\) votes\nVoters: 1, 2, 3, 4(\. Server \d breaks ties| \(quorum majority\))\.\n/);
       assert.equal((await succeed(fourth.clientAddress, "get", "before", "--print-value-only")).stdout, "1\n");
 
       // One that is not electable stays an observer until it is promoted.

@@ -1,10 +1,12 @@
 /** `synod status`: one row for each server that can be found. The exit status is 5 unless the cluster is healthy. */
 
-import { CliError, EXIT, type Flags, painter, textFlag, warn } from "#ctl";
-import { gatherStatus, probing } from "../../operator/gather.js";
+import { StoreError } from "#client";
+import { asTyped, CliError, EXIT, type Flags, painter, textFlag, warn } from "#ctl";
+import { gatherStatus, probing, runs, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
 import { clientOptions } from "../client-options.js";
+import { toCliError } from "../failures.js";
 import { StatusClient } from "../status-client.js";
 import { renderStatus } from "../views/status.js";
 
@@ -15,6 +17,10 @@ export async function runStatus(flags: Flags): Promise<number> {
   const rows = await gatherStatus(probing(client), options.endpoints);
   const health = judge(rows);
   const format = textFlag(flags, "writeOut");
+  if (format !== "json" && format !== "simple" && !rows.some(runs)) {
+    process.stdout.write(silenceText(health.summary, rows));
+    return EXIT.unhealthy;
+  }
   process.stdout.write(
     renderStatus(rows, health, {
       format: format === "json" || format === "simple" ? format : "table",
@@ -23,6 +29,13 @@ export async function runStatus(flags: Flags): Promise<number> {
     }),
   );
   return health.state === "healthy" ? EXIT.ok : EXIT.unhealthy;
+}
+
+/** A table would be empty, and only repeat the one fact. */
+function silenceText(summary: string, rows: readonly ServerRow[]): string {
+  const errors = rows.map(({ endpoint, error = "" }) => (error.includes(endpoint) ? error : `${endpoint}: ${error}`)).join("; ");
+  const { hint = "" } = toCliError(new StoreError(errors, { code: "connection" }));
+  return asTyped(`${summary}: ${errors}\ntry: ${hint.replaceAll("\n", "\n     ")}\n`);
 }
 
 /** The user's secret, so that an operator need not name it. One that cannot be used must not hide what the servers said. */

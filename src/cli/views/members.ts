@@ -3,7 +3,7 @@
 import { type Paint, renderTable } from "#ctl";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { levelIn } from "../../operator/levels.js";
-import { configurationLine, memberNote, membersOf, tieBreakOf } from "../../operator/members.js";
+import { configurationLine, memberNote, membersOf } from "../../operator/members.js";
 
 export type MembersFormat = "table" | "simple" | "json";
 
@@ -44,13 +44,12 @@ export function renderChange(
 }
 
 function row(view: StatusResponse, member: Member): string[] {
-  const isTieBreak = member.replicaId === tieBreakOf(view) && member.kind === "voter";
   const lag = member.replicaId === view.replicaId ? "0" : member.live && member.lag !== undefined ? String(member.lag) : "-";
   return [
     String(member.replicaId),
     member.paxosAddress,
     member.clientAddress || "-",
-    isTieBreak ? "voter*" : member.kind,
+    member.kind,
     member.live ? "yes" : "no",
     lag,
     memberNote(view, member),

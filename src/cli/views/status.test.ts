@@ -109,6 +109,8 @@ test("while 0.2.0 is a way back, a line names each server that needs another dir
   };
   assert.deepEqual(lines(10), ["to roll server 2 back to 0.2.0, give it --data-dir /d/member"]);
   assert.deepEqual(lines(11), []);
+  const joining = row(0, { level: 0, dataDir: "/d", storeInMember: true });
+  assert.doesNotMatch(judge([row(1, { configuration: { epoch: 1n }, level: 10 }), joining]).members.join(), /to roll/);
 });
 
 test("among three releases, the upgrade leads to the newest", () => {
