@@ -14,7 +14,6 @@ import { HpackDecoder } from "../http2/hpack-decoder.js";
 import { HpackEncoder } from "../http2/hpack-encoder.js";
 import type { Channel } from "./channel.js";
 import { connect } from "./client.js";
-import type { Pressure } from "./connections.js";
 import { GrpcServer, type GrpcServerOptions } from "./server.js";
 import type { Caller } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
@@ -27,18 +26,16 @@ const MIB = 1024 * 1024;
 const linuxOnly = process.platform === "linux" ? {} : { skip: "needs a second loopback address" };
 const PING_ANSWER = encodeFrame(FRAME.PING, FLAG.ACK, 0, new Uint8Array(8));
 
-type Started = { readonly port: number; readonly server: GrpcServer; readonly log: ServiceLog; readonly pressure: Promise<Pressure> };
+type Started = { readonly port: number; readonly server: GrpcServer; readonly log: ServiceLog; readonly met: readonly string[] };
 
 async function start(t: TestContext, limits: Partial<GrpcLimits>, options: Partial<GrpcServerOptions> = {}): Promise<Started> {
   const { services, log } = testServices(limits);
-  let report: (pressure: Pressure) => void = () => {};
-  const pressure = new Promise<Pressure>((resolve) => {
-    report = resolve;
-  });
-  const server = new GrpcServer({ ...services, onPressure: report, ...options });
+  const met: string[] = [];
+  const onLimit = (address: string, reason: string) => met.push(`${address.replace(/:\d+$/, "")} ${reason}`);
+  const server = new GrpcServer({ ...services, onLimit, ...options });
   const { port } = await server.listen("127.0.0.1", 0);
   t.after(() => server.close());
-  return { port, server, log, pressure };
+  return { port, server, log, met };
 }
 
 /** A connection that sends `parts` and keeps what comes; `ended` is the error code of the GOAWAY that it ends with, -1 without one. */
@@ -97,7 +94,7 @@ function calls(method: string, message: Uint8Array, count = 1): readonly Uint8Ar
 }
 
 test("a full house of idle connections shuts nobody out: the one that was idle longest makes room", async (t) => {
-  const { port, server, pressure } = await start(t, { connectionsMax: 4 });
+  const { port, server, met } = await start(t, { connectionsMax: 4 });
   const idle: Raw[] = [];
   for (let i = 0; i < 4; i++) {
     idle.push(await Raw.open(t, port));
@@ -105,7 +102,7 @@ test("a full house of idle connections shuts nobody out: the one that was idle l
   assert.equal(await client(t, port).echo("let in"), "let in");
   assert.equal(await idle[0]?.ended, ERROR.NO_ERROR);
   assert.equal(server.connections, 4);
-  assert.deepEqual(await pressure, { idleEnded: 1, busyEnded: 0, refused: 0, heaviestEnded: 0, crowded: 0 });
+  assert.deepEqual(met, ["127.0.0.1 Its connection was ended: idle, and others need the place."]);
 });
 
 test("an address that opens connections without end pays with its own, although others were idle longer", linuxOnly, async (t) => {
@@ -129,12 +126,12 @@ test("an address that opens connections without end pays with its own, although 
 });
 
 test("connections whose calls wait for the server are not ended for a newcomer", async (t) => {
-  const { port, log, pressure } = await start(t, { connectionsMax: 1 });
+  const { port, log, met } = await start(t, { connectionsMax: 1 });
   await Raw.open(t, port, ...calls("Hold", u32(1)));
   const late = createConnection({ port, host: "127.0.0.1" });
   late.on("error", () => {});
   await new Promise((resolve) => late.once("close", resolve));
-  assert.deepEqual(await pressure, { idleEnded: 0, busyEnded: 0, refused: 1, heaviestEnded: 0, crowded: 0 });
+  assert.deepEqual(met, ["127.0.0.1 Its new connection was refused: max_connections is reached, and all others are busy."]);
   assert.equal(log.held.length, 1);
 });
 
@@ -229,7 +226,7 @@ test("a connection is ended after so long without a call, with a goodbye; one wi
 });
 
 test("a flooder that dials again gets no new budget, and a client beside it is served", async (t) => {
-  const { port } = await start(t, {});
+  const { port, met } = await start(t, {});
   const resets = (count: number): readonly Uint8Array[] =>
     calls("Hold", u32(1), count).flatMap((frame, i) =>
       i % 2 === 0 ? [frame] : [frame, encodeFrame(FRAME.RST_STREAM, 0, i, u32(ERROR.CANCEL))],
@@ -240,10 +237,11 @@ test("a flooder that dials again gets no new budget, and a client beside it is s
   assert.equal(await (await Raw.open(t, port, ...some)).ended, ERROR.ENHANCE_YOUR_CALM);
   assert.equal(await client(t, port).echo("served"), "served");
   assert.equal(patient.socket.destroyed, false);
+  assert.equal(met[0], "127.0.0.1 Its connection was ended as a flood: too many calls cancelled, broken or above the limit.");
 });
 
 test("clients that never read are bounded together: those that hold most are ended, and one that reads is served", async (t) => {
-  const { port, pressure } = await start(t, { heldBytesMax: 16 * MIB });
+  const { port, met } = await start(t, { heldBytesMax: 16 * MIB });
   const honest = client(t, port);
   assert.equal(await honest.echo("before"), "before");
   const light = await Raw.open(t, port, ...calls("Size", u32(MIB)));
@@ -256,12 +254,20 @@ test("clients that never read are bounded together: those that hold most are end
     await new Promise(setImmediate); // 48 MiB were asked for, and 16 are allowed
   }
   assert.equal(await honest.echo("after"), "after");
-  assert.ok((await pressure).heaviestEnded > 0);
+  assert.match(met.join(), /127.0.0.1 Its connection was ended: \d+ bytes wait for this connection/);
   assert.equal(light.socket.destroyed, false);
 });
 
-test("requests that never end are bounded together", async (t) => {
-  const { port, pressure } = await start(t, { heldBytesMax: 4 * MIB });
+test("a client that never reads pays for the memory, not the client whose request crosses the limit", async (t) => {
+  const { port } = await start(t, { heldBytesMax: 8 * MIB });
+  const deaf = await Raw.open(t, port, ...calls("Size", u32(MIB), 7));
+  const value = "v".repeat(1.9 * MIB);
+  assert.equal((await client(t, port).echo(value)).slice(0, 80), value.slice(0, 80));
+  assert.equal(await deaf.ended, ERROR.ENHANCE_YOUR_CALM);
+});
+
+test("requests that never end are bounded together: the heaviest are refused, and their connections stay", async (t) => {
+  const { port, met } = await start(t, { heldBytesMax: 4 * MIB });
   const encoder = new HpackEncoder();
   const headers = encodeFrame(FRAME.HEADERS, FLAG.END_HEADERS, 1, encoder.encode(requestFields("/test.Service/Echo")));
   const part = grpcMessage(new Uint8Array(MIB)).subarray(0, MIB / 2);
@@ -269,7 +275,21 @@ test("requests that never end are bounded together", async (t) => {
   for (let i = 0; i < 8; i++) {
     slow.push(await Raw.open(t, port, headers, dataFrame(1, part, false)));
   }
-  assert.equal(await Promise.race(slow.map(({ ended }) => ended)), ERROR.ENHANCE_YOUR_CALM);
+  while (met.length < 4) {
+    await new Promise(setImmediate); // 8 MiB were announced, and 4 are allowed
+  }
   assert.equal(await client(t, port).echo("served"), "served");
-  assert.ok((await pressure).heaviestEnded > 0);
+  assert.deepEqual(new Set(met), new Set(["127.0.0.1 too many requests are arriving at once"]));
+  assert.equal(slow.filter(({ socket }) => socket.destroyed).length, 0);
+});
+
+test("a burst of large requests above heldBytesMax costs some of them, and not the client's connection", async (t) => {
+  const { port, server, met } = await start(t, { heldBytesMax: 4 * MIB });
+  const honest = client(t, port);
+  const value = "v".repeat(MIB);
+  const answers = await Promise.all(Array.from({ length: 40 }, () => honest.echo(value)));
+  const failures = new Set(answers.filter((answer) => answer !== value));
+  failures.delete("8 RESOURCE_EXHAUSTED: too many requests are arriving at once");
+  assert.deepEqual([[...failures], met.filter((line) => line.includes("connection")), server.connections], [[], [], 1]);
+  assert.ok(answers.includes(value));
 });

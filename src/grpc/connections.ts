@@ -2,14 +2,15 @@
  * Limits the number and the total memory of a server's connections.
  * At the connection limit it closes an idle connection of the address that has the most. If all are busy, a port with places for guests
  * takes one from an address that has more than its share, or else lets the newcomer in as a guest.
- * Near the memory limit it slows streams down, and at the limit it closes the connection that holds the most. It never evicts the newcomer or another server of the cluster.
+ * Near the memory limit it slows streams down, and at the limit it refuses the arriving requests of the connections that hold the most.
+ * It closes such a connection only if that is not enough. It never evicts the newcomer or another server of the cluster.
  */
 
 import type { Socket } from "node:net";
 import { ERROR } from "../http2/frames.js";
 import type { LinkWatcher } from "../http2/socket-link.js";
 import type { KeepAlive } from "./keep-alive.js";
-import { type Caller, originOf } from "./terms/caller.js";
+import { type Caller, callerOf, originOf } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
 
 /** One connection's protocol state, as the limits see it: a ServerConnection for HTTP/2, or the hook's object for HTTP/1. */
@@ -29,31 +30,20 @@ export interface Conversation {
   drain(why?: string): void;
   /** Ends every open call, and the connection. */
   shutDown(why?: string): void;
+  /** Frees `bytes`, as far as it can, by refusing calls that have not begun. */
+  shed?(bytes: number): void;
   /** Says goodbye as its protocol does, with a code of HTTP/2. The socket is destroyed right after. */
   close(code: number, text: string): void;
   /** Reduces the flood budgets, because the caller's origin has recently flooded us. */
   distrust(): void;
 }
 
-/** The actions taken at the limits since the last report. */
-export type Pressure = {
-  /** Idle connections that made room for new ones. */
-  readonly idleEnded: number;
-  /** Busy connections of the address with the most, which made room for another address. */
-  readonly busyEnded: number;
-  /** New connections that were closed or became guests, because none was idle. */
-  readonly refused: number;
-  /** Connections that held most when the memory was used up. */
-  readonly heaviestEnded: number;
-  /** Times that a connection reached its limit of streams. Its client then holds further calls back, without an error. */
-  readonly crowded: number;
-};
-
 export type ConnectionsOptions = {
   readonly limits: GrpcLimits;
   /** Whether a caller is another server of this cluster, and so neither counted nor ended. */
   readonly isPeer: (caller: Caller) => boolean;
-  readonly onPressure: (pressure: Pressure) => void;
+  /** See `GrpcServices.onLimit`. */
+  readonly onLimit: (address: string, reason: string) => void;
 };
 
 /** How often idle times and memory are checked. */
@@ -66,8 +56,6 @@ const FULL = "max_connections is reached";
 const GUEST_MS = 1000;
 /** For this long after a flood, new connections from the same origin start with almost no flood budget. */
 const DISTRUST_MS = 60_000;
-/** The minimum time between two reports. */
-const REPORT_MS = 60_000;
 /** The share of all connections that is evicted at once, because finding the idlest takes a walk over all of them. */
 const ROOM_SHARE = 1 / 64;
 /** The minimum growth between two memory checks, as a share of the limit. The limit can be exceeded by that much. */
@@ -106,8 +94,6 @@ export class Connections {
   private isTight = false;
   /** The origins whose connections were cut off for a flood, and when. */
   private readonly flooders = new Map<string, number>();
-  private pressure: Pressure = NO_PRESSURE;
-  private reportedAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: ConnectionsOptions) {
     this.options = options;
@@ -140,7 +126,8 @@ export class Connections {
     const now = performance.now();
     const guestSince = isFull() ? now : undefined;
     if (guestSince !== undefined) {
-      this.pressure = { ...this.pressure, refused: this.pressure.refused + 1 };
+      const place = guestsMax === 0 ? "was refused" : "serves only probes and operators";
+      this.options.onLimit(callerOf(socket).address, `Its new connection ${place}: ${FULL}, and all others are busy.`);
       if (guestsMax === 0) {
         return null;
       }
@@ -156,11 +143,11 @@ export class Connections {
     const entry = this.entries.get(socket);
     return {
       grew: this.grew,
-      flooded: () => this.flooders.set(origin, performance.now()),
-      isTight: () => this.isTight && entry !== undefined && !this.isPeer(entry),
-      crowded: () => {
-        this.pressure = { ...this.pressure, crowded: this.pressure.crowded + 1 };
+      flooded: (reason) => {
+        this.flooders.set(origin, performance.now());
+        this.options.onLimit(callerOf(socket).address, `Its connection was ended as a flood: ${reason}.`);
       },
+      isTight: () => this.isTight && entry !== undefined && !this.isPeer(entry),
     };
   }
 
@@ -227,11 +214,6 @@ export class Connections {
       }
     }
     this.boundMemory();
-    if (this.pressure !== NO_PRESSURE && now - this.reportedAt >= REPORT_MS) {
-      this.reportedAt = now;
-      this.options.onPressure(this.pressure);
-      this.pressure = NO_PRESSURE;
-    }
   }
 
   private noteCalls(entry: Entry, now: number): void {
@@ -256,11 +238,9 @@ export class Connections {
       this.noteCalls(entry, now);
     }
     const idle = greediestFirst(this.regulars().filter(([, entry]) => !isBusy(entry)));
-    const ended = idle.slice(0, Math.ceil(this.options.limits.connectionsMax * ROOM_SHARE));
-    for (const [socket, entry] of ended) {
+    for (const [socket, entry] of idle.slice(0, Math.ceil(this.options.limits.connectionsMax * ROOM_SHARE))) {
       this.end(socket, entry, ERROR.NO_ERROR, "idle, and others need the place");
     }
-    this.pressure = { ...this.pressure, idleEnded: this.pressure.idleEnded + ended.length };
   }
 
   /** Ends a connection of the address that has the most, unless the newcomer's would then have more. */
@@ -271,7 +251,6 @@ export class Connections {
     const victim = most > (counts.get(origin) ?? 0) + 1 ? regulars.findLast(([, entry]) => counts.get(entry.origin) === most) : undefined;
     if (victim !== undefined) {
       this.end(...victim, ERROR.NO_ERROR, `${FULL}, and this address has the most`);
-      this.pressure = { ...this.pressure, busyEnded: this.pressure.busyEnded + 1 };
     }
   }
 
@@ -293,7 +272,7 @@ export class Connections {
     return [...this.entries].filter(([, entry]) => entry.guestSince === undefined && !this.isPeer(entry));
   }
 
-  /** Adds up what all connections hold, and ends the heaviest until it is allowed. */
+  /** Adds up what all connections hold, and takes from the heaviest until it is allowed. */
   private boundMemory(): void {
     this.looking = false;
     const { limits } = this.options;
@@ -304,23 +283,37 @@ export class Connections {
     let total = weights.reduce((sum, { bytes }) => sum + bytes, 0);
     const heldBytesMax = limits.heldBytesMaxAt?.(total) ?? limits.heldBytesMax;
     if (total > heldBytesMax) {
-      weights.sort((one, other) => other.bytes - one.bytes);
-      for (const { socket, entry, bytes } of weights) {
-        if (total <= heldBytesMax) {
-          break;
-        }
-        total -= bytes;
-        this.end(socket, entry, ERROR.ENHANCE_YOUR_CALM, `${bytes} bytes wait for this connection, more than for any other`);
-        this.pressure = { ...this.pressure, heaviestEnded: this.pressure.heaviestEnded + 1 };
-      }
+      total = this.free(weights, total - heldBytesMax) + heldBytesMax;
     }
     this.isTight = total > heldBytesMax * TIGHT_SHARE;
     this.growthLeft = Math.max(heldBytesMax * TIGHT_SHARE - total, heldBytesMax * GROWTH_SHARE);
   }
 
+  /** Takes `excess` bytes from the heaviest: first their arriving requests, and the connection if it is the heaviest even then. Returns what is left. */
+  private free(weights: readonly Weight[], excess: number): number {
+    const heaviestFirst = weights.toSorted((one, other) => other.bytes - one.bytes);
+    let left = excess;
+    for (const [at, { socket, entry, bytes }] of heaviestFirst.entries()) {
+      if (left <= 0) {
+        break;
+      }
+      entry.state?.connection.shed?.(left);
+      const kept = weightOf(entry);
+      left -= bytes - kept;
+      if (left > 0 && kept >= (heaviestFirst[at + 1]?.bytes ?? 0)) {
+        left -= kept;
+        this.end(socket, entry, ERROR.ENHANCE_YOUR_CALM, `${kept} bytes wait for this connection, more than for any other`);
+      }
+    }
+    return left;
+  }
+
   /** Says goodbye and closes at once: its place and its memory are needed now. */
   private end(socket: Socket, { state }: Entry, code: number, text: string): void {
     this.delete(socket);
+    if (text !== IDLE) {
+      this.options.onLimit(callerOf(socket).address, `Its connection was ended: ${text}.`);
+    }
     if (state === undefined) {
       socket.destroy();
       return;
@@ -330,9 +323,8 @@ export class Connections {
   }
 }
 
-const NO_PRESSURE: Pressure = { idleEnded: 0, busyEnded: 0, refused: 0, heaviestEnded: 0, crowded: 0 };
-
 type Placed = readonly [Socket, Entry];
+type Weight = { readonly socket: Socket; readonly entry: Entry; readonly bytes: number };
 
 const isBusy = ({ state }: Entry): boolean => state?.connection.busy === true;
 

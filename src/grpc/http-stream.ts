@@ -38,7 +38,6 @@ export class HttpStream {
   readonly stream: number;
   readonly head: RequestHead;
   readonly queue: SendQueue;
-  readonly openedAt: number;
   /** Called once when the stream has ended in any way, never from within one of its methods. */
   onClose: (() => void) | undefined;
   /** Whether a long answer waits for its place. The callback of `onDrain` follows. */
@@ -67,13 +66,12 @@ export class HttpStream {
     this.flows = host.flows;
     this.handler = handler;
     this.receiveWindow = host.streamWindow;
-    this.openedAt = host.now();
     this.queue = new SendQueue(stream, host.session.sender.streamWindow);
     this.headBytes = REQUEST_BYTES + head.fields.reduce((sum, text) => sum + text.length, 0);
     this.bodyBytesMax = Math.min(head.contentLength ?? handler.bodyBytesMax, handler.bodyBytesMax);
     this.body.expect(Math.min(this.bodyBytesMax, host.streamWindow));
     this.hold(0);
-    host.deadlines.set(stream, this.openedAt + handler.requestMsMax);
+    host.deadlines.set(stream, host.now() + handler.requestMsMax);
     if (fieldOf(head.fields, "expect") !== undefined) {
       host.session.writer.headers(stream, [":status", "100"], false);
     }

@@ -16,7 +16,7 @@ export const DEFAULT_LIMITS: GrpcLimits = {
   keepAliveIntervalMs: 0,
   keepAliveTimeoutMs: 20_000,
   heldBytesMax: Math.min(256 * 1024 * 1024, Math.floor(machineMemoryBytes() / 8)),
-  firstBytesMsMax: 10_000,
+  firstBytesMsMax: 120_000,
   handshakesAtOnce: 1000,
   handshakesPerSecond: 250,
   receiveHeldBytesMax: 64 * 1024 * 1024,

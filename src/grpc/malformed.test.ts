@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes } from "../base/bytes.js";
-import { CONTROL_BUDGET, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "../http2/flood-guard.js";
+import { CONTROL_BUDGET, LATER_CANCEL_COST, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "../http2/flood-guard.js";
 import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, readU32, SETTING } from "../http2/frames.js";
 import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX, OUTPUT_BYTES_PAUSE, RECEIVE_FRAME_BYTES_MAX } from "../http2/session.js";
 import { DEFAULT_LIMITS } from "./limits.js";
@@ -18,6 +18,8 @@ const HOLD = requestFields("/test.Service/Hold");
 const LARGE_LIST = [...REQUEST_FIELDS, "x-large", "v".repeat(DEFAULT_LIMITS.headerListBytesMax)];
 const END = FLAG.END_HEADERS | FLAG.END_STREAM;
 const NOTHING = new Uint8Array(0);
+
+const cancel = (stream: number): Uint8Array => frame(FRAME.RST_STREAM, 0, stream, u32(ERROR.CANCEL));
 
 function frame(type: number, flags: number, stream: number, payload: string | Uint8Array = NOTHING): Uint8Array {
   return encodeFrame(type, flags, stream, typeof payload === "string" ? Buffer.from(payload, "hex") : payload);
@@ -140,9 +142,17 @@ const CONNECTION_ERRORS: ReadonlyArray<readonly [what: string, code: number, byt
     "rapid reset: calls opened and taken back",
     ERROR.ENHANCE_YOUR_CALM,
     (c) =>
-      Array.from({ length: RESET_BUDGET.burst + 1 }, (_, i) => [
+      Array.from({ length: RESET_BUDGET.burst + 1 }, (_, i) =>
+        concatBytes([c.headers(9 + 2 * i, requestFields("/test.Service/Raw")), cancel(9 + 2 * i)]),
+      ),
+  ],
+  [
+    "rapid reset, with each call taken back in a later read",
+    ERROR.ENHANCE_YOUR_CALM,
+    (c) =>
+      Array.from({ length: RESET_BUDGET.burst / LATER_CANCEL_COST + 1 }, (_, i) => [
         c.headers(9 + 2 * i, requestFields("/test.Service/Raw")),
-        frame(FRAME.RST_STREAM, 0, 9 + 2 * i, "00000008"),
+        cancel(9 + 2 * i),
       ]).flat(),
   ],
   [
@@ -209,6 +219,27 @@ for (const [what, code, bytes] of CONNECTION_ERRORS) {
     assert.deepEqual(client.frames(), []);
   });
 }
+
+test("short streams that the client cancels after their first answer are no flood, however many there are", () => {
+  const client = new WireClient(testServices().services);
+  for (let stream = 1; stream < 20 * RESET_BUDGET.burst; stream += 2) {
+    client.send(client.headers(stream, requestFields("/test.Service/Chat")), dataFrame(stream, grpcMessage(HELLO), false));
+    client.send(cancel(stream), frame(FRAME.WINDOW_UPDATE, 0, 0, u32(10)));
+    client.frames();
+  }
+  assert.equal(client.connection.closed, false);
+});
+
+test("a client may give up on all the calls that max_concurrent_streams allows, at once", () => {
+  const { services, log } = testServices();
+  const client = new WireClient(services);
+  const streams = Array.from({ length: DEFAULT_LIMITS.concurrentStreamsMax }, (_, i) => 1 + 2 * i);
+  for (const stream of streams) {
+    client.unary(stream, HELLO, HOLD);
+  }
+  client.send(concatBytes(streams.map(cancel)));
+  assert.deepEqual([log.cancels.length, client.connection.closed], [streams.length, false]);
+});
 
 test("ends the connection: a frame above the limit, wherever its header is cut", () => {
   const header = encodeFrame(FRAME.DATA, 0, 3, NOTHING);

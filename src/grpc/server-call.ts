@@ -50,6 +50,8 @@ export interface CallHost {
   hold(difference: number): boolean;
   /** Sends RST_STREAM on an already forgotten stream, after an error by the client. Too many of these end the connection. */
   reset(stream: number, code: number): void;
+  /** A call ends with a status of ours. */
+  failed(end: End): void;
   /** A unary call has its whole request; the call object is done. */
   unaryComplete(call: ServerCall, message: Uint8Array): void;
   /** The call is over and forgotten; `unread` where the peer may still be sending. */
@@ -63,7 +65,6 @@ export class ServerCall implements ServerStream {
   /** When its handler got the stream, if calls are timed. */
   begunAt: number | undefined;
   readonly queue: SendQueue;
-  readonly openedAt: number;
   private readonly host: CallHost;
   private readonly reader: MessageReader;
   private readonly headBytes: number;
@@ -92,7 +93,6 @@ export class ServerCall implements ServerStream {
     this.head = head;
     this.host = host;
     this.receiveWindow = host.streamWindow;
-    this.openedAt = host.now();
     this.queue = new SendQueue(stream, host.session.sender.streamWindow);
     this.reader = new MessageReader(
       host.messageBytesMax,
@@ -116,6 +116,10 @@ export class ServerCall implements ServerStream {
 
   get closed(): boolean {
     return this.ended;
+  }
+
+  get hasResponded(): boolean {
+    return this.headersSent || this.ended;
   }
 
   get writable(): boolean {
@@ -432,6 +436,7 @@ export class ServerCall implements ServerStream {
       // The response is complete without the rest of the request (RFC 9113 §8.1).
       writer.reset(this.stream, ERROR.NO_ERROR);
     }
+    this.host.failed(end);
     this.host.callOver(this, !this.allReceived);
   }
 

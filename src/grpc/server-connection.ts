@@ -6,6 +6,7 @@
 
 import { assert } from "../base/assert.js";
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
+import { LATER_CANCEL_COST } from "../http2/flood-guard.js";
 import { frameFlags, frameStream, frameType } from "../http2/frame-reader.js";
 import {
   ERROR,
@@ -36,7 +37,7 @@ import { type CallHost, ServerCall } from "./server-call.js";
 import type { Caller } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
 import { EMPTY_METADATA, type Metadata } from "./terms/metadata.js";
-import type { CancelReason, Outflow, Responder, Tally, Unhandled } from "./terms/service.js";
+import type { CancelReason, Outflow, Rejection, Responder, Tally, Unhandled } from "./terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 import { tallied } from "./terms/tallied.js";
 import { UnaryReplies } from "./unary-replies.js";
@@ -48,8 +49,8 @@ const PRIORITY_BYTES = 5;
 const SHORT_BLOCK_BYTES_MAX = 1024;
 /** The memory charged for a call without an object of its own, including its headers. */
 const SMALL_CALL_BYTES = 256;
-/** To cancel a stream that is older than this is no flood: a client may end all its watches at once. */
-const RAPID_RESET_MS = 5000;
+const OVERLOADED: Rejection = { status: GRPC_STATUS.RESOURCE_EXHAUSTED, message: "too many requests are arriving at once" };
+const CROWDED = "It has as many open calls as max_concurrent_streams allows, so it holds further ones back.";
 
 /** Whether a whole DATA frame of `stream` lies at `at`. Most clients send it together with the headers. */
 function isDataOf(stream: number, bytes: Buffer, at: number): boolean {
@@ -178,6 +179,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     assert(status !== GRPC_STATUS.OK, "a call fails with a status other than OK");
     if (this.calls.end(stream, status)) {
       this.replies.fail(stream, { status, message, trailers });
+      this.failed({ status, message, trailers });
       this.leaveIfIdle();
     }
   }
@@ -238,6 +240,16 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.session.close(ERROR.NO_ERROR, "shutting down");
   }
 
+  /** Refuses the newest unary calls whose requests are still arriving, until `bytes` are free. No handler has seen them. */
+  shed(bytes: number): void {
+    const heldBytesMax = this.held - bytes;
+    for (const call of [...this.streams.values()].reverse()) {
+      if (this.held > heldBytesMax && call instanceof ServerCall && call.head.unary !== undefined) {
+        call.abort({ trailers: EMPTY_METADATA, ...(this.unhandled?.overloaded ?? OVERLOADED) });
+      }
+    }
+  }
+
   close(code: number, text: string): void {
     this.session.close(code, text);
   }
@@ -286,10 +298,9 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     if (!open) {
       return this.session.spendControl(1);
     }
+    const wasAnswered = call === undefined ? !this.calls.has(stream) : call.hasResponded;
     this.cancelCall(stream, call, "cancelled");
-    if (call === undefined || this.port.now() - call.openedAt < RAPID_RESET_MS) {
-      this.session.spendReset();
-    }
+    this.session.spendReset(stream > this.session.processedBefore ? 1 : wasAnswered ? 0 : LATER_CANCEL_COST);
     this.leaveIfIdle();
   }
 
@@ -362,6 +373,12 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   }
 
   // --- what calls report ------------------------------------------------------------------------------------------
+
+  failed({ status, message, trailers }: End): void {
+    if (status === GRPC_STATUS.RESOURCE_EXHAUSTED) {
+      this.services.onLimit?.(this.caller.address, message, trailers);
+    }
+  }
 
   queueBytesMax(): number {
     return this.port.isTight?.() === true ? 0 : this.limits.streamQueueBytesMax;
@@ -507,7 +524,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   private begin(stream: number, head: RequestHead): void {
     this.session.lastProcessed = stream;
     if (this.openCalls + 1 === this.limits.concurrentStreamsMax) {
-      this.port.crowded?.();
+      this.services.onLimit?.(this.caller.address, CROWDED);
     }
     if (head.timeoutMs !== undefined && head.timeoutMs <= TIMEOUT_MS_MAX) {
       this.deadlines.set(stream, this.port.now() + head.timeoutMs);

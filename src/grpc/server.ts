@@ -9,7 +9,7 @@ import { PREFACE } from "../http2/frames.js";
 import { sniffProtocol } from "../http2/sniff.js";
 import { SocketLink } from "../http2/socket-link.js";
 import { bind } from "./bind.js";
-import { Connections, type Conversation, type Pressure } from "./connections.js";
+import { Connections, type Conversation } from "./connections.js";
 import { HeldHandshakes } from "./held-handshakes.js";
 import type { PortServices } from "./http-stream.js";
 import { DEFAULT_LIMITS } from "./limits.js";
@@ -23,8 +23,6 @@ import type { TlsServer } from "./tls/server.js";
 export interface GrpcServerOptions extends PortServices {
   /** Whether a caller is another server of this cluster, and so exempt from the overall limits. Default: no caller is. */
   readonly isPeer?: (caller: Caller) => boolean;
-  /** Connections were ended because there were too many, or because they held too much. At most once a minute. */
-  readonly onPressure?: (pressure: Pressure) => void;
   /** Takes connections that begin with TLS. Read for each of them, so that new secrets and certificates hold from then on. Without it they are closed. */
   readonly tls?: () => TlsServer;
   /** Whether a caller may speak HTTP/2; otherwise its connection is closed before any answer. Default: every caller may. */
@@ -61,10 +59,10 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.options = options;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
-    const { isPeer = () => false, onPressure = () => {}, isReady = () => true } = options;
+    const { isPeer = () => false, onLimit = () => {}, isReady = () => true } = options;
     this.held = new HeldHandshakes(isReady);
     this.pace = new HandshakePace(this.limits);
-    this.open = new Connections({ limits: this.limits, isPeer, onPressure });
+    this.open = new Connections({ limits: this.limits, isPeer, onLimit });
   }
 
   /** Open connections. */
@@ -219,6 +217,7 @@ export class GrpcServer {
   private inTurn(socket: Socket, begin: () => void): void {
     const waitMs = this.pace.take(originOf(socket), performance.now());
     if (waitMs === null) {
+      this.options.onLimit?.(callerOf(socket).address, "Its new connection was closed: too many TLS handshakes of this address wait.");
       socket.destroy();
     } else if (waitMs === 0) {
       begin();

@@ -122,7 +122,7 @@ test("a certificate proves the server to clients that trust its authority; other
     [port, pem("other-ca"), undefined, "its certificate was signed by an authority that is not trusted here"],
     [port, pem("ca"), "elsewhere", "its certificate is for DNS:localhost, IP Address:127.0.0.1, not for this address"],
     [expired.port, pem("other-ca"), undefined, "its certificate has expired"],
-    [secretOnly.port, pem("ca"), undefined, "it has no certificate to show, or wants one of ours"],
+    [secretOnly.port, pem("ca"), undefined, "it has no TLS, or needs a client certificate"],
   ];
   for (const [where, ca, serverName, told] of cases) {
     assert.equal(await ask(where, { kind: "certificate", ca, serverName }), `${NOT_PROVED}: ${told}`);

@@ -15,10 +15,12 @@ export interface FloodBudget {
 /** PING, WINDOW_UPDATE, PRIORITY, empty DATA, unknown frames: one each. SETTINGS: `SETTINGS_COST`. A call may bring a few of them. */
 export const CONTROL_BUDGET: FloodBudget = { burst: 10_000, refillPerSecond: 2000, earnedPerCall: 4 };
 /**
- * Calls under way that end by RST_STREAM, the client's own or one that it provokes (rapid reset, MadeYouReset).
- * A client may cancel all its open calls at once, but not open and cancel calls for ever.
+ * Calls whose work is wasted by RST_STREAM: the client's own in the read that opened the call (rapid reset), or one that it provokes
+ * (MadeYouReset). To cancel a call that was answered costs nothing: that is how Go ends every watch stream.
  */
 export const RESET_BUDGET: FloodBudget = { burst: 8192, refillPerSecond: 1000, earnedPerCall: 0 };
+/** The client has waited for the call, and given up. So it may cancel all 65,536 calls of a connection at once, but not again and again. */
+export const LATER_CANCEL_COST = 1 / 8;
 /** A SETTINGS frame walks over every open stream: 100 of them exhaust a full budget. */
 export const SETTINGS_COST = 100;
 /** A header list above the limit is decoded to its end, up to 64 KiB of references to large fields: 100 of them exhaust a full budget. */

@@ -37,13 +37,11 @@ export interface SessionPort extends OutputOwner {
   /** Nothing more will be read: write what waits, then end the connection. */
   finish(): void;
   /** The peer flooded, and its connection ends. */
-  flooded(): void;
+  flooded(reason: string): void;
   /** Whether all connections together hold so much that a stream should queue only one message at a time. */
   isTight?(): boolean;
   /** The session may no longer be congested. */
   readOn?(): void;
-  /** The peer has as many streams as it may. */
-  crowded?(): void;
   /** Runs `callback` soon, in a turn of the event loop of its own. */
   defer(callback: () => void): void;
   /** Requests a call of `onTimer` no later than `at`, on the clock of `now`. */
@@ -98,6 +96,8 @@ export class Session implements FrameSink {
   chunks = 0;
   /** The highest stream of the peer that we processed, as reported in GOAWAY. */
   lastProcessed = 0;
+  /** The same before the current read. The peer cannot have waited for a later stream. */
+  processedBefore = 0;
   private readonly role: SessionRole;
   private readonly port: SessionPort;
   private readonly frames: FrameReader;
@@ -149,6 +149,7 @@ export class Session implements FrameSink {
   receive(chunk: Buffer): void {
     if (!this.over) {
       this.chunks++;
+      this.processedBefore = this.lastProcessed;
       this.frames.push(chunk);
       const partialBytes = this.over ? 0 : this.frames.held + (this.block?.bytes ?? 0);
       if (partialBytes > this.partialBytes) {
@@ -221,8 +222,8 @@ export class Session implements FrameSink {
   }
 
   /** Counts a stream that the peer reset, or made us reset. Both waste the work that we started (CVE-2025-8671). */
-  spendReset(): void {
-    if (!this.resetGuard.spend(1)) {
+  spendReset(cost = 1): void {
+    if (!this.resetGuard.spend(cost)) {
       this.cutOff("too many calls cancelled, broken or above the limit");
     }
   }
@@ -263,7 +264,7 @@ export class Session implements FrameSink {
 
   private cutOff(text: string): void {
     if (!this.over) {
-      this.port.flooded();
+      this.port.flooded(text);
       this.close(ERROR.ENHANCE_YOUR_CALM, text);
     }
   }

@@ -18,8 +18,8 @@ export interface LinkEvents {
 }
 
 /** The callbacks that enforce the limits over all connections; see `SessionPort`. */
-export type LinkWatcher = Required<Pick<SessionPort, "grew" | "flooded" | "isTight" | "crowded">>;
-const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {}, isTight: () => false, crowded: () => {} };
+export type LinkWatcher = Required<Pick<SessionPort, "grew" | "flooded" | "isTight">>;
+const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {}, isTight: () => false };
 
 export class SocketLink implements SessionPort {
   readonly socket: Socket;
@@ -75,16 +75,12 @@ export class SocketLink implements SessionPort {
     this.watcher.grew(bytes);
   }
 
-  flooded(): void {
-    this.watcher.flooded();
+  flooded(reason: string): void {
+    this.watcher.flooded(reason);
   }
 
   isTight(): boolean {
     return this.watcher.isTight();
-  }
-
-  crowded(): void {
-    this.watcher.crowded();
   }
 
   readOn(): void {

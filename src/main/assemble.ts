@@ -17,7 +17,6 @@ import { clientServices, paxosServices, type ServicesOptions } from "../api/serv
 import { splitAddress } from "../base/address.js";
 import { MICROS_A_MILLI } from "../base/time.js";
 import { connect } from "../grpc/client.js";
-import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
 import type { GrpcServices } from "../grpc/terms/service.js";
 import { PeerLinks } from "../links/peer-links.js";
@@ -228,12 +227,7 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf(
-  { disk, config, credentials, log, supervisor }: Parts,
-  server: Server,
-  network: PeerLinks,
-  users: Users & UserParts,
-): AllPorts {
+function portsOf({ disk, config, credentials, supervisor }: Parts, server: Server, network: PeerLinks, users: Users & UserParts): AllPorts {
   const services = {
     server,
     config,
@@ -250,8 +244,6 @@ function portsOf(
     },
   };
   const peers = { exchange: exchangeHandler(network), messageBytesMax: PEER_MESSAGE_BYTES_MAX };
-  const warnOfPressure = (port: string) => (pressure: Pressure) =>
-    log.log("warn", "connections", pressureText(port, pressure), { ...pressure });
   const forClients = clientServices(services);
   const metrics = metricsPage(() => ({
     status: server.status(),
@@ -270,7 +262,6 @@ function portsOf(
     onOtherProtocol: gateway.take,
     isReady: () => server.knowledge.has("caught-up"),
     tls: () => credentials.client,
-    onPressure: warnOfPressure("my_addr"),
   });
   return {
     ...metricsPort({ server, config, pages }, forClients, credentials),
@@ -280,7 +271,6 @@ function portsOf(
     paxos: new GrpcServer({
       ...paxosServices(services, peers),
       tls: () => credentials.paxos,
-      onPressure: warnOfPressure("my_paxos"),
       isPeer: ({ proof }) => proof !== null,
     }),
   };
@@ -297,18 +287,6 @@ function metricsPort(
   const tls = options.config.metricsTlsListen.length > 0 ? { tls: () => credentials.client } : {};
   const metricsGateway = new Gateway({ ...options, services: { ...services, bar }, secrets: () => [] });
   return { metricsGateway, metrics: new GrpcServer({ ...services, ...tls, http: metricsGateway, onOtherProtocol: metricsGateway.take }) };
-}
-
-/** The log message for a port that reached its limits. */
-function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnded, crowded }: Pressure): string {
-  const parts = [
-    idleEnded > 0 ? `${idleEnded} idle connections were ended to make room for new ones` : "",
-    busyEnded > 0 ? `${busyEnded} busy connections of the addresses with the most were ended for other clients` : "",
-    refused > 0 ? `${refused} new connections were refused or only served probes and operators, since all others are busy` : "",
-    heaviestEnded > 0 ? `${heaviestEnded} connections were ended for holding too much memory` : "",
-    crowded > 0 ? "a connection had as many open calls as max_concurrent_streams allows, so its client held further ones back" : "",
-  ];
-  return `The connections on ${port} reached their limits: ${parts.filter((part) => part !== "").join("; ")}.`;
 }
 
 /** Makes each unary call over a new connection. This is for operators' requests, never for the hot path. */

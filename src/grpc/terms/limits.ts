@@ -22,11 +22,11 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly keepAliveIntervalMs: number;
   /** Milliseconds of silence after that ping, after which the connection is closed. Default 20,000. */
   readonly keepAliveTimeoutMs: number;
-  /** Bytes held for all connections together, requests and answers; beyond them the connection that holds most is ended. Default: an eighth of the memory that this process may use, at most 256 MiB. */
+  /** Bytes held for all connections together, requests and answers; beyond them arriving requests are refused, and then the connection that holds most is ended. Default: an eighth of the memory that this process may use, at most 256 MiB. */
   readonly heldBytesMax: number;
   /** Hears what all connections hold, and gives a limit in place of `heldBytesMax`, for a server whose buffers share their memory. */
   readonly heldBytesMaxAt?: (heldBytes: number) => number;
-  /** Milliseconds within which a new connection must have revealed its protocol; else it is closed. Default 10,000. */
+  /** Milliseconds within which a new connection must have revealed its protocol; else it is closed. Default 120,000: pools connect ahead of their need, and silent connections are the first to lose their places anyway. */
   readonly firstBytesMsMax: number;
   /** Bytes of incomplete or paused messages held for one connection, besides one of the largest; the call that exceeds it ends with RESOURCE_EXHAUSTED. Default 64 MiB. */
   readonly receiveHeldBytesMax: number;

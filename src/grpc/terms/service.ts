@@ -137,6 +137,8 @@ export interface Unhandled {
   readonly trailers: Metadata;
   /** The status (not OK) and text for a unary request above `messageBytesMax`. */
   tooLarge(bytes: number, bytesMax: number, path: string): Rejection;
+  /** The error for a unary request for which the connections have no memory left. */
+  readonly overloaded?: Rejection;
 }
 
 /** Handlers by full path: `/package.Service/Method`. */
@@ -159,6 +161,11 @@ export interface GrpcServices extends Handlers {
    * Default: everything is allowed.
    */
   readonly bar?: (path: string, caller: Caller) => Rejection | undefined;
+  /**
+   * A limit has refused a call of the client at `address`, or ended or held back its connection. `trailers` are those of a refused call.
+   * It may be called very often.
+   */
+  readonly onLimit?: (address: string, reason: string, trailers?: Metadata) => void;
   /** The error text for an unknown path. Default: `no method PATH`. */
   readonly noMethod?: (path: string) => string | undefined;
   /** If more calls will be served soon: the answer to an unknown one, which lets its client try again. */

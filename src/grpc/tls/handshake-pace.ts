@@ -6,8 +6,8 @@
 import { MILLIS_A_SECOND } from "../../base/time.js";
 import type { HandshakeLimits } from "../terms/limits.js";
 
-/** A caller that would wait longer has given up by then. */
-const WAIT_MS_MAX = 5000;
+/** A caller that would wait longer has given up by then: this is the connect timeout of gRPC's clients. */
+const WAIT_MS_MAX = 20_000;
 
 export class HandshakePace {
   private readonly intervalMs: number;

@@ -26,7 +26,7 @@ const REASONS: Readonly<Record<string, string>> = {
   "sslv3 alert bad certificate": REJECTED,
   "sslv3 alert certificate expired": REJECTED,
   "sslv3 alert certificate unknown": REJECTED,
-  "sslv3 alert handshake failure": "it has no certificate to show, or wants one of ours",
+  "sslv3 alert handshake failure": "it has no TLS, or needs a client certificate",
   "tlsv13 alert certificate required": "it wants a certificate of ours",
   "tlsv1 alert unknown ca": REJECTED,
   "tlsv1 alert protocol version": OTHER_VERSION,

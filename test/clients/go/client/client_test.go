@@ -147,6 +147,30 @@ func TestWatchProgress(t *testing.T) {
 	require.Equal(t, revision, periodic.Header.Revision)
 }
 
+// Go ends a watch stream by cancelling it. Many short watches are no flood, and cost no other call of the client.
+func TestShortWatches(t *testing.T) {
+	ctx, client, key := connect(t, func(config *clientv3.Config) { config.Endpoints = config.Endpoints[:1] })
+	var watchers sync.WaitGroup
+	for range 256 {
+		watchers.Go(func() {
+			for range 100 {
+				watcher := clientv3.NewWatcher(client)
+				assert.True(t, (<-watcher.Watch(ctx, key, clientv3.WithCreatedNotify())).Created)
+				watcher.Close()
+			}
+		})
+	}
+	watching, done := context.WithCancel(ctx)
+	go func() {
+		watchers.Wait()
+		done()
+	}()
+	for watching.Err() == nil {
+		_, err := client.Put(ctx, key+"/other", "value")
+		assert.NoError(t, err)
+	}
+}
+
 func TestCompaction(t *testing.T) {
 	// One member, because another may not have compacted yet when the watch reaches it.
 	ctx, db, key := connect(t, func(config *clientv3.Config) { config.Endpoints = config.Endpoints[:1] })
