@@ -3,7 +3,7 @@
  * Must never write over a file, nor go on with the default one if other users may read it.
  */
 
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { homeDirectory, reasonOf, writeWholeSync } from "#ctl";
 import { asUtf8 } from "../base/encoding.js";
@@ -20,6 +20,15 @@ const OTHERS_WRITE = 0o002;
 const NAME_BYTES = 8;
 const NOTE =
   "# The secret that the Synod servers of a cluster share. Copy this file to the other machines of the cluster, and keep it from all others.\n";
+const BY_VARIABLE = `give all servers the same ${SECRET_VARIABLE}=TEXT, with a text from \`openssl rand -hex 32\``;
+const UNUSABLE = "the file with the cluster's secret cannot be used";
+
+/** The rights of the file let other users at the secret. */
+export class ExposedSecret extends StorageFailure {
+  constructor(path: string, reason: string, remedy: string) {
+    super("foreign", `${UNUSABLE}: ${reason}`, { path, remedy });
+  }
+}
 
 /** The default secret file, shared by all servers and commands of one user. */
 export function usualSecretFile(): string {
@@ -29,17 +38,23 @@ export function usualSecretFile(): string {
 /** The secrets in `path`. Throws StorageFailure. */
 export function readSecretFile(path: string): readonly Secret[] {
   const text = attempt(path, () => readSecretText(path));
-  if (path === usualSecretFile() && attempt(path, () => isOpenToOthers(path))) {
-    throw unusable(path, "other users of this machine may read it", `Run chmod 600 ${path}.`);
-  }
-  if (attempt(path, () => isOpenToOthers(path, OTHERS_WRITE))) {
-    throw unusable(path, "other users of this machine may change it", `Run chmod 600 ${path}.`);
+  const exposure = exposureOfSecret(path);
+  if (exposure !== null) {
+    throw new ExposedSecret(path, exposure, `Run chmod 600 ${path}. If its file system ignores that, ${BY_VARIABLE}.`);
   }
   const secrets = parseSecrets(text);
   if (typeof secrets === "string") {
     throw unusable(path, secrets, "Copy it again from a machine where it works.");
   }
   return secrets;
+}
+
+/** Why the rights of the file forbid its use; null if they do not. */
+export function exposureOfSecret(path: string): string | null {
+  if (path === usualSecretFile() && attempt(path, () => isOpenToOthers(path))) {
+    return "other users of this machine may read it";
+  }
+  return attempt(path, () => isOpenToOthers(path, OTHERS_WRITE)) ? "other users of this machine may change it" : null;
 }
 
 /** The text of a file with a secret or a certificate, however an editor has saved it. */
@@ -70,6 +85,11 @@ export function openSecretFile(path: string, random: (count: number) => Uint8Arr
     // Of several servers that start together, the first wins.
     const options = { draft: `${path}.${hex(NAME_BYTES)}`, existing: "keep-strictly" } as const;
     if (attempt(path, () => writeWholeSync(path, `${NOTE}${hex(SECRET_BYTES)}\n`, options))) {
+      const exposure = exposureOfSecret(path);
+      if (exposure !== null) {
+        rmSync(path, { force: true }); // nobody may come to rely on a secret that others could read
+        throw new ExposedSecret(path, `its file system ignores the rights of a new file, so ${exposure}`, `Instead, ${BY_VARIABLE}.`);
+      }
       onMade();
     }
   }
@@ -94,5 +114,5 @@ function refusedBySystem(path: string, error: unknown): StorageFailure {
 }
 
 function unusable(path: string, reason: string, remedy: string): StorageFailure {
-  return new StorageFailure("foreign", `the file with the cluster's secret cannot be used: ${reason}`, { path, remedy });
+  return new StorageFailure("foreign", `${UNUSABLE}: ${reason}`, { path, remedy });
 }

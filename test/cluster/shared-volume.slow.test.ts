@@ -35,11 +35,13 @@ class Volume {
   private readonly acknowledged: string[] = [];
   private sent = 0;
 
-  async mount(...machines: readonly string[]): Promise<void> {
-    mkdirSync(join(this.folder, "volume"));
+  async mount(machines: readonly string[], ...flags: readonly string[]): Promise<void> {
+    mkdirSync(join(this.folder, "volume"), { recursive: true });
     for (const path of machines.map((machine) => join(this.folder, machine))) {
       mkdirSync(path);
-      this.processes.push(new Service(["bindfs", "-f", "--multithreaded", "--enable-lock-forwarding", join(this.folder, "volume"), path]));
+      this.processes.push(
+        new Service(["bindfs", "-f", "--multithreaded", "--enable-lock-forwarding", ...flags, join(this.folder, "volume"), path]),
+      );
       await until("the mount", () => assert.equal(spawnSync("mountpoint", [path]).status, 0));
     }
   }
@@ -109,7 +111,7 @@ function volumeTest(title: string, body: (volume: Volume) => Promise<void>, lack
     spawnSync("ip", ["link", "set", "lo", "up"]);
     const volume = new Volume();
     try {
-      await volume.mount("a", "b");
+      await volume.mount(["a", "b"]);
       await body(volume);
     } catch (error) {
       console.error(await volume.close());
@@ -165,6 +167,24 @@ for (const [fate, signals] of [
     await volume.verify();
   });
 }
+
+await volumeTest("a lone server serves where its secret file would be open to all; others are told to set SYNOD_SECRET", async (volume) => {
+  await volume.mount(["share"], "--perms=0777", "--chmod-ignore");
+  const HOME = join(volume.folder, "share");
+  const env = { HOME, SYNOD_SECRET: "", SYNOD_SECRET_FILE: "" };
+  for (let start = 0; start < 2; start++) {
+    const server = await volume.start("share", { env });
+    await volume.write(server);
+    await server.prints(/runs without a secret/);
+    await server.stop();
+  }
+  await volume.verify();
+  const line = "my_addr:'127.0.0.1:2379' my_paxos:'127.0.0.1:2380' replica:'127.0.0.1:2380' replica:'127.0.0.1:2381'";
+  const { status, stderr } = await synod(["server", line, "--data-dir", join(HOME, "second")], { env });
+  assert.notEqual(status, 0);
+  assert.match(stderr, /ignores the rights of a new file.*the same SYNOD_SECRET=/s);
+  assert.equal(existsSync(join(HOME, ".synod_secret")), false);
+});
 
 await volumeTest("a waiting server can be stopped, and commands refuse at once, on either machine", async (volume) => {
   const { old, load } = await busyServer(volume);

@@ -5,6 +5,8 @@
  */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
+import { NodeClock } from "../../adapters/node-clock.js";
+import { ClientLog } from "../../api/rpc/client-log.js";
 import { isLoopback, isWildcard, joinAddress } from "../../base/address.js";
 import type { GrpcServer } from "../../grpc/server.js";
 import type { Caller } from "../../grpc/terms/caller.js";
@@ -15,7 +17,15 @@ import { TlsServer } from "../../grpc/tls/server.js";
 import type { Random } from "../../ports/random.js";
 import type { CertificateFiles, ServerConfig } from "../../server/config.js";
 import type { Logger } from "../../server/logger.js";
-import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecretFile } from "../../settings/secret-file.js";
+import {
+  ExposedSecret,
+  exposureOfSecret,
+  isOpenToOthers,
+  opennessText,
+  openSecretFile,
+  readSecretFile,
+  usualSecretFile,
+} from "../../settings/secret-file.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 import { type Certificates, CLIENT_SETTINGS, type Dates, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
 import { type Following, type FollowOptions, follow } from "./follow.js";
@@ -34,7 +44,7 @@ export type CredentialsOptions = {
     ServerConfig,
     "secretFile" | "secret" | "clientCertificate" | "peerCertificate" | "peerNames" | "tlsMinVersion" | "tlsMaxVersion" | "cipherSuites"
   > &
-    Partial<Pick<ServerConfig, "peerAllowSecret" | "join">>;
+    Partial<Pick<ServerConfig, "peerAllowSecret" | "join" | "replicas">>;
   readonly random: Random;
   readonly log: Logger;
 };
@@ -58,6 +68,7 @@ export type Peers = {
 
 export class Credentials {
   private readonly options: CredentialsOptions;
+  private readonly clients: ClientLog;
   private known: readonly Secret[];
   /** Stands in while there is no secret file, and this server makes none. Nobody else knows it. */
   private readonly standIn: readonly Secret[];
@@ -71,6 +82,7 @@ export class Credentials {
   /** Throws StorageFailure where a file cannot be used, or the secret cannot be made. */
   constructor(options: CredentialsOptions) {
     this.options = options;
+    this.clients = new ClientLog(options.log, new NodeClock());
     const { clientCertificate, peerCertificate } = options.config;
     this.certificates = {
       client: clientCertificate && readCertificates(clientCertificate, CLIENT_SETTINGS),
@@ -218,8 +230,9 @@ export class Credentials {
         this.peers.renew();
       }
     };
-    const read = (): readonly Secret[] =>
-      this.known === this.standIn && !existsSync(secretFile) ? this.standIn : readSecretFile(secretFile);
+    const isLeftOut = (): boolean =>
+      !existsSync(secretFile) || (!needsSecret(this.options.config) && exposureOfSecret(secretFile) !== null);
+    const read = (): readonly Secret[] => (this.known === this.standIn && isLeftOut() ? this.standIn : readSecretFile(secretFile));
     return [this.follow("secret", { paths: [secretFile], read, first: this.known, onChange })];
   }
 
@@ -261,7 +274,7 @@ export class Credentials {
 
   private make(): { readonly client: TlsServer; readonly paxos: TlsServer } {
     const { client, paxos } = this.certificates;
-    const { config, log } = this.options;
+    const { config } = this.options;
     const common = { handshakeMsMax: HANDSHAKE_MS_MAX, policy: this.policy };
     return {
       client: new TlsServer({
@@ -271,8 +284,7 @@ export class Credentials {
         callerCa: client?.ca,
         callerHosts: config.clientCertificate?.hosts,
         revoked: client?.revoked,
-        // Only at debug level: the client gets the error itself, and there may be many clients.
-        onRefused: (caller, reason) => log.log("debug", "client-refused", `A client was turned away: ${reason}.`, { caller }),
+        onRefused: this.clients.onRefused,
       }),
       paxos: new TlsServer({
         ...common,
@@ -310,7 +322,12 @@ export function exposureOf(config: Pick<ServerConfig, "clientListen" | "clientCe
   return `Everybody who reaches ${where.join(" or ")} can read and change all data${how}. To ask for certificates, set cert, key and client_ca. To ask for passwords, run \`synod auth enable\`.`;
 }
 
-/** Null if the default file is missing and cannot be made, as under a read-only root. */
+/** Whether the settings name other servers, and only the secret can prove this one to them. */
+function needsSecret({ peerCertificate, replicas = [], join = [] }: CredentialsOptions["config"]): boolean {
+  return peerCertificate === null && (replicas.length > 1 || join.length > 0);
+}
+
+/** Null if the default file cannot be made, as under a read-only root, or if this server needs no secret and the file is not safe. */
 function secretsInFile({ config, random, log }: CredentialsOptions): readonly Secret[] | null {
   const { secretFile } = config;
   const made = `Made a secret for all servers that this user starts, in ${secretFile}. Servers on other machines need a copy of it.`;
@@ -325,7 +342,11 @@ function secretsInFile({ config, random, log }: CredentialsOptions): readonly Se
     }
     return secrets;
   } catch (error) {
-    if (secretFile !== usualSecretFile() || existsSync(secretFile)) {
+    if (error instanceof ExposedSecret && !needsSecret(config)) {
+      log.log("warn", "no-secret", `This server runs without a secret. ${secretFile}: ${error.finding}. If it needs one: ${error.remedy}`);
+      return null;
+    }
+    if (error instanceof ExposedSecret || secretFile !== usualSecretFile() || existsSync(secretFile)) {
       throw error;
     }
     const isCertified = config.peerCertificate !== null;
