@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ballot } from "../paxos/terms/ballot.js";
 import type { File, OpenOptions } from "../ports/file.js";
-import { isDeleted } from "../storage/directory/held-directory.js";
+import { isDeleted, whileHeld } from "../storage/directory/held-directory.js";
 import { openStorage } from "../storage/storage.js";
 import type { StorageFailure } from "../storage/storage-failure.js";
 import { NodeClock } from "./node-clock.js";
@@ -39,6 +40,19 @@ test("the file lock alone keeps others out, and a release leaves nothing", async
   removeSockets(directory);
   await assert.rejects(lockDirectory(directory), { code: "ELOCKED", message: /another process/ });
   await lock.release();
+});
+
+test("on a file system without sockets, the file lock keeps others out", { skip }, async (t) => {
+  t.mock.method(Server.prototype, "listen", function (this: Server) {
+    process.nextTick(() => this.emit("error", Object.assign(new Error("no sockets here"), { code: "EOPNOTSUPP" })));
+    return this;
+  });
+  const directory = place(t);
+  const lock = await lockDirectory(directory);
+  await assert.rejects(lockDirectory(directory), { code: "ELOCKED" });
+  assert.equal(await lock.isHeld?.(), true);
+  await lock.release();
+  assert.deepEqual(readdirSync(directory), []);
 });
 
 test("a child process does not inherit the lock", { skip }, async (t) => {
@@ -99,6 +113,20 @@ test("a server is excused only if its files are gone, not while a successor exch
   assert.equal(await isDeleted({ fileSystem, directory, clock }), false);
   await lock.release();
   assert.equal(await isDeleted({ fileSystem, directory, clock }), true);
+});
+
+test("whileHeld changes no name in a directory whose lock is lost", async (t) => {
+  const directory = place(t);
+  const lock = await lockDirectory(directory);
+  const disk = whileHeld({ fileSystem: new NodeFileSystem(), directory, lock });
+  const [theirs, other] = [join(directory, "theirs"), join(directory, "other")];
+  writeFileSync(theirs, "");
+  removeSockets(directory);
+  for (const change of [() => disk.rename(theirs, other), () => disk.remove(theirs), () => disk.makeDirectory(other)]) {
+    await assert.rejects(change, /the lock of the data directory was lost/);
+  }
+  await lock.release();
+  assert.deepEqual([existsSync(theirs), existsSync(other)], [true, false]);
 });
 
 class Watched extends NodeFileSystem {

@@ -9,14 +9,14 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdtemp, open, readdir, rm, statfs, symlink } from "node:fs/promises";
+import { mkdtemp, open, readdir, rm, statfs, symlink, writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { codeOf } from "../base/errors.js";
 import type { DirectoryLock } from "../ports/file.js";
-import { lockFile } from "./file-lock.js";
+import { type FileLock, lockFile } from "./file-lock.js";
 
 /** Every release ignores the names that begin with "lock.". */
 const LOCK_FILE = "lock.file";
@@ -25,6 +25,8 @@ const SOCKET_NAME = /^lock\.(\d+)\.[0-9a-f]{24}$/;
 /** A socket's path has 108 bytes on Linux, 104 on macOS; the name takes some. */
 const SOCKET_PATH_MAX = 100;
 const SOCKET_NAME_MAX = 50;
+/** How file systems without sockets refuse one. */
+const NO_SOCKETS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"];
 const DESCRIPTORS = "/proc/self/fd";
 const DESCRIPTOR_WAIT_MS = 20;
 /** ext4, XFS, Btrfs, ZFS, F2FS, tmpfs and overlayfs, as Linux numbers them. Any other may be shared, and answer from a stale cache. */
@@ -63,7 +65,7 @@ async function take(directory: string, socketDirectory: string): Promise<Directo
     }
   };
   try {
-    await once(server.listen(join(socketDirectory, name)), "listening");
+    await once(server.listen(join(socketDirectory, name)), "listening").catch((error) => markWithoutSocket(path, fileLock, error));
     const { alive, refusing } = await otherSockets(socketDirectory, name);
     if (alive !== undefined || !(await isHeld())) {
       throw inUse(directory, alive);
@@ -74,6 +76,17 @@ async function take(directory: string, socketDirectory: string): Promise<Directo
     await leave(fileLock.lack === null).catch(() => "the first error says more");
     throw error;
   }
+}
+
+/** Some file systems, such as SMB, have no sockets. The file lock then excludes the others, and a plain file bears the holder's name. */
+async function markWithoutSocket(path: string, { lack }: FileLock, cause: unknown): Promise<void> {
+  if (!NO_SOCKETS.includes(codeOf(cause))) {
+    throw cause;
+  }
+  if (lack !== null) {
+    throw Object.assign(new Error(`its file system takes no socket, and no file lock: ${lack}`, { cause }), { code: "ENOLCK" });
+  }
+  await writeFile(path, "");
 }
 
 /** Opening a directory makes a network file system ask its server. That needs a descriptor, for which it waits. */
@@ -112,7 +125,7 @@ async function isRefusing(path: string): Promise<boolean> {
     return false;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    return code === "EACCES" || code === "EPERM" ? Promise.reject(error) : code === "ECONNREFUSED" || code === "ENOENT";
+    return code === "EACCES" || code === "EPERM" ? Promise.reject(error) : ["ECONNREFUSED", "ENOENT", "ENOTSOCK"].includes(code ?? "");
   } finally {
     socket.destroy();
   }
