@@ -181,7 +181,7 @@ export class Visitor {
     const { origin } = this.credentials;
     return {
       tls: this.tls,
-      headers: origin === undefined ? {} : { origin },
+      headers: origin === undefined ? {} : { origin, "user-agent": "Mozilla/5.0" },
     };
   }
 }

@@ -36,7 +36,7 @@ import { callByJson, noMethod } from "./json-call.js";
 import type { Page } from "./pages.js";
 import { type Carrier, type Exchange, metadataOf, readBody } from "./request.js";
 import { unservedCall } from "./routes.js";
-import { allowPage, Site, type SiteOptions, sendPreflight } from "./site.js";
+import { allowPage, Site, type SiteOptions, sendPreflight, withoutProgramsOrigin } from "./site.js";
 import { secretBehind } from "./token.js";
 import { TokenCalls } from "./token-calls.js";
 import { WebFiles } from "./web-files.js";
@@ -99,7 +99,7 @@ export class Gateway implements HttpHandler {
     this.bodyBytesMax = this.limits.messageBytesMax * JSON_SHARE;
     const options = {
       maxHeaderSize: this.limits.headerListBytesMax,
-      headersTimeout: this.limits.firstBytesMsMax,
+      headersTimeout: Math.min(this.limits.firstBytesMsMax, REQUEST_MS_MAX),
       requestTimeout: REQUEST_MS_MAX,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
       keepAliveTimeout: 0, // the port has its own idle timeout
@@ -119,7 +119,7 @@ export class Gateway implements HttpHandler {
 
   /** Takes a connection of the port; see GrpcServerOptions. */
   readonly take = (newcomer: Newcomer): Conversation => {
-    const connection = new HttpConnection(newcomer);
+    const connection = new HttpConnection(newcomer, this.services.onLimit);
     this.connections.set(newcomer.socket, connection);
     this.http.emit("connection", newcomer.socket);
     return connection;
@@ -217,12 +217,12 @@ export class Gateway implements HttpHandler {
     } else {
       const method = this.routes.get(targetOf(incoming)[0]);
       const handler = method && this.services.streaming.get(pathOf(method));
-      const withToken = { ...headers, authorization: authorizationOf(headers) };
+      const withToken = { ...withoutProgramsOrigin(headers), authorization: authorizationOf(headers) };
       const caller = this.callerOf(connection, withToken, socket);
-      const refused = this.site.refusalOf(headers, caller);
+      const refused = this.site.refusalOf(withToken, caller);
       const barred = method && this.services.bar?.(pathOf(method), caller);
       if (refused !== undefined) {
-        refuseUpgrade(incoming, failure(GRPC_STATUS.PERMISSION_DENIED, refused));
+        refuseUpgrade(incoming, failure(GRPC_STATUS.PERMISSION_DENIED, `${refused} A program should send no Origin.`));
       } else if (barred !== undefined) {
         refuseUpgrade(incoming, failure(barred.status, barred.message));
       } else if (method === undefined || handler === undefined) {

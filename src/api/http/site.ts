@@ -21,6 +21,7 @@ const PORTS: ReadonlyMap<string, number> = new Map([
   ["https", 443],
 ]);
 const ORIGIN = /^(https?):\/\/([^/]+)$/;
+const BROWSER_HEADERS = ["accept-language", "pragma", "sec-fetch-site"];
 
 const NO_CONTENT = 204;
 /** How long a browser may cache a preflight response. Seconds. */
@@ -96,6 +97,16 @@ function placeOf(text: string, defaultPort = 0): string | undefined {
   }
   // All names of loopback lead to the machine of the browser, and nobody else can have them.
   return isSameAddress(address.canonical, joinAddress("::1", address.port)) ? joinAddress("127.0.0.1", address.port) : address.canonical;
+}
+
+/**
+ * The headers of a request for a WebSocket, without the Origin that some libraries make of the URL. A browser sends its User-Agent and
+ * BROWSER_HEADERS with it, and a page can neither remove nor change them.
+ */
+export function withoutProgramsOrigin(headers: IncomingHttpHeaders): IncomingHttpHeaders {
+  const { origin = "", ...others } = headers;
+  const isBrowser = others["user-agent"]?.startsWith("Mozilla/") === true || BROWSER_HEADERS.some((name) => name in others);
+  return !isBrowser && ORIGIN.exec(origin)?.[2] === others.host ? others : headers;
 }
 
 /** Lets a member's page read the response. Browsers present client certificates only if the response allows it. */

@@ -1,5 +1,5 @@
 /** Watches by WebSocket, with a client that others wrote; and what becomes of requests for other protocols. Over real sockets. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { Module } from "node:module";
@@ -15,7 +15,8 @@ import { encode } from "../rpc/messages.js";
 import { ask, post, SECRET, type Serving, say, serve } from "./testing/serving.js";
 import { makeToken, TOKEN_MS } from "./token.js";
 
-const OWN = { origin: "http://127.0.0.1:8000", headers: { host: "127.0.0.1:8000" } };
+const BROWSER = { "user-agent": "Mozilla/5.0" };
+const OWN = { origin: "http://127.0.0.1:8000", headers: { ...BROWSER, host: "127.0.0.1:8000" } };
 
 function dial(t: TestContext, port: number, options: WebSocket.ClientOptions = OWN, protocols: string[] = []): WebSocket {
   const client = new WebSocket(`ws://127.0.0.1:${port}/v3/watch`, protocols, options);
@@ -128,6 +129,19 @@ test("pages of other websites get no WebSocket, and a token comes as the name of
   deepEqual([client.protocol, watches.pop()?.caller.token], ["Bearer", SECRET.fingerprint]);
   const other = new WebSocket(`ws://127.0.0.1:${port}/v3/kv/range`);
   equal(await fateOf(other), 404);
+});
+
+test("a program that sends its own URL as Origin gets its WebSocket, and a browser under a rebound name does not", async (t) => {
+  const { port, watches } = await serve(t);
+  const under = (name: string, headers: object) => fateOf(dial(t, port, { origin: `http://${name}`, headers: { host: name, ...headers } }));
+  for (const name of ["etcd.svc:2379", "127.0.0.1:8000"]) {
+    equal(await under(name, {}), "open");
+    notEqual(present(watches.pop(), "its call").caller.isPage, true);
+  }
+  for (const headers of [BROWSER, { "user-agent": "changed by its user", pragma: "no-cache" }, { "accept-language": "en" }]) {
+    equal(await under("rebound.example.org:2379", headers), 403);
+  }
+  equal(await fateOf(dial(t, port, { origin: "https://example.org", headers: { host: "127.0.0.1:8000" } })), 403);
 });
 
 test("a program that would like HTTP/2 is answered by HTTP/1", async (t) => {
