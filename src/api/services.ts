@@ -7,14 +7,17 @@ import { SharedIntake } from "../grpc/terms/shared-intake.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import type { Random } from "../ports/random.js";
 import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
+import { StoreError } from "../server/requests/store-error.js";
 import type { Server } from "../server/server.js";
 import { etcdServices } from "./etcd/services.js";
 import { type Admission, type BarOptions, barAt } from "./rpc/access.js";
 import type { Users } from "./rpc/auth/users.js";
+import { ClientLog } from "./rpc/client-log.js";
 import { Gate } from "./rpc/gate.js";
 import { BackupStreams } from "./rpc/long/backup-streams.js";
 import { fitLongAnswers } from "./rpc/long/long-answer.js";
 import { OWN_SERVICES, type Rpc, raw, streaming } from "./rpc/rpc.js";
+import { ofStoreError } from "./rpc/terms/etcd-errors.js";
 import { SECRET_HOLDER } from "./rpc/terms/identity.js";
 import { OUTCOME_TRAILERS, tooLargeRequest, trailersOf } from "./rpc/terms/synod-errors.js";
 import { trafficOf } from "./rpc/traffic/traffic.js";
@@ -67,8 +70,10 @@ export type ServicesOptions = {
  * Both ports use them: the Paxos port allows larger messages, but not larger requests.
  */
 function unhandled({ maxRequestBytes }: ServerConfig): Unhandled {
+  const busy = ofStoreError(new StoreError("overloaded", "not-applied", "The large requests that arrive at once do not fit the memory."));
   return {
     trailers: OUTCOME_TRAILERS["not-applied"],
+    overloaded: { ...busy, message: busy.text },
     tooLarge: (bytes, bytesMax, path) => {
       const trailers = trailersOf("not-applied", "too-large");
       if (!OWN_SERVICES.test(path)) {
@@ -115,8 +120,6 @@ const GUESTS_MAX = 8;
 const REQUESTS_HELD_MIN = 4;
 /** The large requests of one connection that are at work together: a few batches. */
 const INTAKE_BYTES_MAX = 4 * 1024 * 1024;
-/** A starved server may take long to say anything. Silent strangers are the first to lose their places. */
-const PEER_FIRST_BYTES_MS = 120_000;
 /** Twice the largest window of a link, because it is renewed when half is used. Peers' frames are read at once, so it holds no memory. */
 const PEER_STREAM_WINDOW_BYTES = 48 * 1024 * 1024;
 
@@ -176,8 +179,9 @@ export function clientServices(options: ServicesOptions): ClientServices {
   const heldBytesMax = limitAt(0);
   fitLongAnswers(server, config.maxMemoryBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
+  const clients = new ClientLog(server.happenings, server.clock, config.slowCallMs);
   const gate = new Gate(
-    { server, logins, audit },
+    { server, logins, audit, clients },
     { ...config, openBudget: (used) => server.buffers.open("client_calls", used) },
     trafficOf(server),
   );
@@ -185,6 +189,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
     ...gate.handlersOf(rpcs),
     gate,
     rpcs,
+    onLimit: clients.onLimit,
     counts: new CallCounts(config.metricsDetail === "extensive" ? () => server.nowMicros() : undefined),
     intake: new SharedIntake(heldBytesMax / 8),
     limits: {
@@ -239,9 +244,9 @@ export function paxosServices(
       messageBytesMax: peers.messageBytesMax,
       streamWindowBytes: PEER_STREAM_WINDOW_BYTES,
       connectionsMax: REPLICAS_MAX,
-      firstBytesMsMax: PEER_FIRST_BYTES_MS,
     },
     unhandled: unhandled(config),
+    onLimit: new ClientLog(server.happenings, server.clock).onLimit,
     bar: barAt("anybody", rpcs, barOptionsOf(options)),
     noMethod: elsewhere(
       [KEY_VALUE_STORE, ADMIN, RECORDING, ETCD],

@@ -114,6 +114,8 @@ export type ClusterOptions = {
   readonly certUsers?: boolean;
   /** Whether etcd's MemberList needs no login while users are on, for older Patroni. */
   readonly openMemberList?: boolean;
+  /** Whether etcd's Status needs no login while users are on, for RabbitMQ. */
+  readonly openStatus?: boolean;
   /** While users are off: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients. */
   readonly adminFrom?: "loopback" | "certificate" | "anywhere";
   /** File for the audit log: logins, refusals, changes of users and members. */
@@ -192,6 +194,8 @@ export type ClusterOptions = {
   readonly keepaliveTimeoutMs?: Duration;
   /** Interval of progress notifications for idle watchers. */
   readonly watchProgressMs?: Duration;
+  /** A read or write that takes longer is logged, with its caller and keys; 0: none is. */
+  readonly slowCallMs?: Duration;
   /** Time for running requests to finish when the server stops. */
   readonly drainMs?: Duration;
 };

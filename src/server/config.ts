@@ -168,6 +168,7 @@ export const SETTING_TABLE = {
     "whether a client without a token is the user that its certificate names; with etcd's flags, --client-cert-auth",
   ),
   openMemberList: choice(["true", "false"], "false", "whether etcd's MemberList works without a login, for older Patroni"),
+  openStatus: choice(["true", "false"], "false", "whether etcd's Status works without a login, as in older etcd, for RabbitMQ"),
   adminFrom: choice(
     ["loopback", "certificate", "anywhere"],
     "loopback",
@@ -185,6 +186,7 @@ export const SETTING_TABLE = {
   logRotateKeep: number("count", [0, 0, 1_000_000], "rotated log files to keep; 0: all"),
   logRotateKeepMs: number("duration", [0, 0, 36_500 * DAY], "age at which rotated log files are deleted; 0: never"),
   logRotateGzip: choice(["true", "false"], "false", "whether rotated log files are compressed"),
+  slowCallMs: number("duration", [0, 300, DAY], "a read or write that takes longer is logged, with its caller and keys; 0: none is"),
   metricsDetail: choice(["basic", "extensive"], "basic", "extensive: also time each call, for the histograms of calls and requests"),
   pingMs: number("duration", [10, 100, MINUTE], "heartbeat interval"),
   grantMs: number("duration", [50, 600, 10 * MINUTE], "coordinator lease: no other server takes over within this time after a heartbeat"),

@@ -7,6 +7,7 @@ import type { Socket } from "node:net";
 import type { Conversation } from "../../grpc/connections.js";
 import type { Newcomer } from "../../grpc/server.js";
 import type { Caller } from "../../grpc/terms/caller.js";
+import type { GrpcServices } from "../../grpc/terms/service.js";
 
 /** Requests that may wait for the one that runs. */
 const AHEAD_MAX = 100;
@@ -25,6 +26,7 @@ export class HttpConnection implements Conversation {
   readonly isTight: () => boolean;
   private readonly socket: Socket;
   private readonly grew: (bytes: number) => void;
+  private readonly onLimit: GrpcServices["onLimit"];
   private readonly waiting: Turn[] = [];
   private running: ServerResponse | undefined;
   private isLeaving = false;
@@ -32,7 +34,8 @@ export class HttpConnection implements Conversation {
   private isAtWork: (() => boolean) | undefined;
   private unanswered = 0;
 
-  constructor({ socket, caller, grew, isTight }: Newcomer) {
+  constructor({ socket, caller, grew, isTight }: Newcomer, onLimit?: GrpcServices["onLimit"]) {
+    this.onLimit = onLimit;
     this.isTight = isTight;
     this.socket = socket;
     this.caller = caller;
@@ -101,6 +104,7 @@ export class HttpConnection implements Conversation {
   /** Runs `answer` once the requests before this one are answered. A client that sends too many ahead is cut off. */
   inTurn(response: ServerResponse, answer: () => void): void {
     if (this.waiting.length >= AHEAD_MAX) {
+      this.onLimit?.(this.caller.address, `Its connection was ended: it sent more than ${AHEAD_MAX} requests ahead of their answers.`);
       this.socket.destroy();
       return;
     }

@@ -71,6 +71,9 @@ function unaryCall(method: DescMethod, request: HttpRequest, { server, services 
   const { connection, caller, metadata, response } = request;
   const done = (outcome: Outcome): void => {
     if (!(outcome instanceof Uint8Array)) {
+      if (outcome.status === GRPC_STATUS.RESOURCE_EXHAUSTED) {
+        services.onLimit?.(caller.address, outcome.text, outcome.trailers);
+      }
       sendFailure(response, outcome);
     } else if (outcome.length > SHORT_BYTES) {
       sendLong(server, output, outflowOf(outcome.slice()), request);

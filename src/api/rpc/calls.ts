@@ -3,12 +3,14 @@
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Responder, ServerStream } from "../../grpc/terms/service.js";
 import type { Reply } from "../../kv/operations/reply.js";
+import type { Micros } from "../../paxos/terms/ids.js";
 import { LIMITS } from "../../server/config.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Wait, WaitPolicy } from "../../server/requests/wait-policy.js";
 import type { WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
+import type { Asked } from "./client-log.js";
 import type { LongAnswer } from "./long/long-answer.js";
 import type { Failure, Wording } from "./terms/failure.js";
 import { type ApiError, ofKvError, ofStoreError, trailersOf } from "./terms/synod-errors.js";
@@ -32,7 +34,13 @@ export function refuseWrite({ status, text, code }: ApiError, { responder, strea
 }
 
 /** A unary call that has not ended yet. */
-export type Call = Wait & { readonly responder: Responder; readonly stream: number; readonly who: Who; readonly wording: Wording };
+export type Call = Wait & {
+  readonly responder: Responder;
+  readonly stream: number;
+  readonly who: Who;
+  readonly wording: Wording;
+  readonly begunAt: Micros;
+};
 
 /** The handlers behind the gate. A unary one may throw a Refusal, which becomes the answer. */
 export type RawHandler = (message: Uint8Array, call: Call) => void;
@@ -43,38 +51,44 @@ export const OWN_WORDING: Wording = { ofRefusal: ofKvError, ofFailure: ofStoreEr
 class CallWaiter {
   readonly deadline: number;
   readonly policy: WaitPolicy | undefined;
-  protected readonly responder: Responder;
-  protected readonly stream: number;
-  protected readonly wording: Wording;
+  protected readonly call: Call;
 
-  constructor({ deadline, policy, responder, stream, wording }: Call) {
-    this.deadline = deadline;
-    this.policy = policy;
-    this.responder = responder;
-    this.stream = stream;
-    this.wording = wording;
+  constructor(call: Call) {
+    this.deadline = call.deadline;
+    this.policy = call.policy;
+    this.call = call;
   }
 
   isGone(): boolean {
-    return !this.responder.isOpen(this.stream);
+    return !this.call.responder.isOpen(this.call.stream);
   }
 
   fail(error: StoreError): void {
-    this.failWith(this.wording.ofFailure(error));
+    this.failWith(this.call.wording.ofFailure(error));
   }
 
   protected failWith({ status, text, trailers }: Failure): void {
-    this.responder.fail(this.stream, status, text, trailers);
+    this.call.responder.fail(this.call.stream, status, text, trailers);
   }
 }
 
-/** A call that waits to read; `answer` must end it. */
+/** A call that waits to read `keys`. `respond` must end it, and gives the bytes of its answer; 0 for a failure or a long answer. */
 export class ReadCall extends CallWaiter implements ReadWaiter {
-  readonly answer: () => number;
+  private readonly respond: () => number;
+  private readonly keys: Asked;
 
-  constructor(call: Call, answer: () => number) {
+  constructor(call: Call, respond: () => number, keys?: Asked) {
     super(call);
-    this.answer = answer;
+    this.respond = respond;
+    this.keys = keys;
+  }
+
+  answer(): number {
+    const bytes = this.respond();
+    if (bytes > 0) {
+      this.call.who.logIfSlow(this.call.begunAt, this.keys, bytes);
+    }
+    return bytes;
   }
 }
 
@@ -88,15 +102,21 @@ export class WriteCall extends CallWaiter implements WriteWaiter {
   }
 
   get connection(): string {
-    return this.responder.caller.address;
+    return this.call.responder.caller.address;
   }
 
-  done(reply: Reply, isDoubtful = false): void {
+  done(reply: Reply, isDoubtful = false, encoded?: Uint8Array): void {
+    const { call } = this;
     if (reply.kind === "error") {
-      this.failWith(this.wording.ofRefusal(reply.error, isDoubtful));
+      this.failWith(call.wording.ofRefusal(reply.error, isDoubtful));
+      return;
+    }
+    const answer = this.encode(reply);
+    if (answer instanceof Uint8Array) {
+      call.responder.reply(call.stream, answer);
+      call.who.logIfSlow(call.begunAt, encoded, answer.length);
     } else {
-      const answer = this.encode(reply);
-      answer instanceof Uint8Array ? this.responder.reply(this.stream, answer) : answer.reply(this.responder, this.stream);
+      answer.loggedFor(call, encoded).reply(call.responder, call.stream);
     }
   }
 }

@@ -29,7 +29,8 @@ export function unaryStarter(
   return (message: Uint8Array, responder: Responder, stream: number, who: Who): void => {
     const givenMs = responder.deadlineMs(stream);
     const policy = isOwn ? undefined : who.policy === "patient" && givenMs !== undefined ? "awaits-outcome" : who.policy;
-    const call: Call = { responder, stream, who, wording, policy, deadline: deadlineOf(server, givenMs, defaultMs) };
+    const deadline = deadlineOf(server, givenMs, defaultMs);
+    const call: Call = { responder, stream, who, wording, policy, deadline, begunAt: server.nowMicros() };
     try {
       handler(message, call);
     } catch (error) {

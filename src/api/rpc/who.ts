@@ -14,6 +14,7 @@ import { checkRange, checkUser } from "../../kv/auth/rights.js";
 import { type KvError, kvError } from "../../kv/error.js";
 import type { RangeEnd } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
+import type { Micros } from "../../paxos/terms/ids.js";
 import type { WaitPolicy } from "../../server/requests/wait-policy.js";
 import type { WriteNumber, WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
@@ -21,6 +22,7 @@ import { type Rule, rightOf } from "./access.js";
 import type { Audit } from "./audit/audit.js";
 import { type About, audited } from "./audit/writes.js";
 import type { Logins } from "./auth/logins.js";
+import type { Asked, ClientLog } from "./client-log.js";
 import { policyOf } from "./client-policy.js";
 import { ofKvError } from "./terms/etcd-errors.js";
 import type { Failure } from "./terms/failure.js";
@@ -41,6 +43,7 @@ export type AuthContext = {
   };
   readonly logins: Pick<Logins, "identify" | "lapseOf" | "hold">;
   readonly audit: Pick<Audit, "isOn" | "wantsWrites" | "record">;
+  readonly clients?: ClientLog;
 };
 
 /** What all calls of a method share. `refusalStatus` replaces the status of every refusal. */
@@ -171,6 +174,19 @@ export class Who {
       const by = { who: this.identity, isStranger: this.lack(checkUser) !== undefined, caller: this.caller };
       guard.audit.record({ ...by, call: path, ...(typeof about === "function" ? about() : about), result });
     }
+  }
+
+  /** Logs the call if its answer has taken longer than slow_call_ms. */
+  logIfSlow(begunAt: Micros, asked: Asked, responseBytes: number): void {
+    const { guard, path } = this.context;
+    if (guard.clients?.isSlow(begunAt) === true) {
+      guard.clients.onSlow({ address: this.caller.address, user: this.identity.name, path, begunAt, asked, responseBytes });
+    }
+  }
+
+  /** Logs that a limit has acted on the call, where its status does not show that. */
+  logLimit(reason: string): void {
+    this.context.guard.clients?.onLimit(this.caller.address, reason);
   }
 
   private audited(command: Command, waiter: WriteWaiter, number?: WriteNumber): WriteWaiter {

@@ -66,7 +66,7 @@ export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits
         return;
       }
       const key = request.key.slice();
-      server.read(new ReadCall(call, () => answerGet(server, key, call)));
+      server.read(new ReadCall(call, () => answerGet(server, key, call), { key }));
     },
     put: write(true, ({ key, value }) => ({ kind: "put", key, value }), encodeNothing),
     del: write(false, ({ key }) => ({ kind: "deleteRange", key }), encodeNothing),

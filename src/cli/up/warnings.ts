@@ -5,7 +5,7 @@ import type { Warning } from "../../main/supervisor.js";
 export type WarningListener = (number: number, warning: Warning) => void;
 
 /** These belong to a first start, or to killing servers, which is what `up` is for. STATUS shows the ones that last. */
-const EXPECTED = ["empty-data-directory", "joining", "blocked", "risk", "last-steps"];
+const EXPECTED = ["empty-data-directory", "joining", "blocked", "risk", "last-steps", "slow-call"];
 /** How many texts are remembered. */
 const SHOWN_MAX = 1000;
 

@@ -74,6 +74,7 @@ test("defaults", () => {
     jwtPublicKey: null,
     certUsers: "true",
     openMemberList: "false",
+    openStatus: "false",
     peerAllowSecret: "false",
     forceNewCluster: "false",
     adminFrom: "loopback",
@@ -124,6 +125,7 @@ test("defaults", () => {
     maxConcurrentStreams: 65_536,
     idleTimeoutMs: 0,
     watchProgressMs: 600_000,
+    slowCallMs: 300,
     drainMs: 5000,
   });
 });

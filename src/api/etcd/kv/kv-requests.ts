@@ -189,8 +189,9 @@ export function readRange(fields: FieldReader): RangeRead {
 
 /** Faults of operations in the transaction that is being read. */
 const flaws = new Map<Operation, KvErrorKind>();
-/** How many operations it may still have. */
+/** How many operations it may still have, and how many compares one list may have before it is read no further. */
 let operationsLeft = 0;
+let comparesMax = 0;
 
 /** A transaction, and what `checkTxn` must know of it; that is valid until the next one is read. */
 export function readTxnRequest(
@@ -201,6 +202,7 @@ export function readTxnRequest(
     flaws.clear(); // it allocates
   }
   operationsLeft = Math.max(ALL_OPERATIONS_MAX, LISTS_OF_A_TXN * operationsMax);
+  comparesMax = operationsLeft;
   return { txn: readTxn(fields), flaws };
 }
 
@@ -214,7 +216,9 @@ function readTxn(fields: FieldReader): TxnOperation {
   while (fields.next()) {
     switch (fields.tag) {
       case TXN.compare:
-        compares.push(fields.message(readCompare));
+        if (compares.push(fields.message(readCompare)) > comparesMax) {
+          throw refusal("too-many-operations");
+        }
         break;
       case TXN.success:
         success.push(fields.message(readOperation));

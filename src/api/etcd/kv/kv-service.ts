@@ -10,7 +10,14 @@ import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { checkCommand } from "../../../kv/auth/rights.js";
 import { isKvError, type KvError, kvError } from "../../../kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
-import { newFound, type Operation, type OperationResult, type RangeRequest, type TxnRequest } from "../../../kv/model.js";
+import {
+  newFound,
+  type Operation,
+  type OperationResult,
+  type RangeOperation,
+  type RangeRequest,
+  type TxnRequest,
+} from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn-check.js";
@@ -129,14 +136,15 @@ class KvService {
         }
       }
       const pinned = store.pinRange(copyKeys(range)); // a long answer must not keep the arena's buffer
-      return "kind" in pinned ? this.answer(call, pinned) : answerRange(pinned, this.server, call);
+      return "kind" in pinned ? this.answer(call, pinned) : answerRange(pinned, this.server, call, range);
     };
-    this.read(new ReadCall(call, answer), range.isStale);
+    this.read(new ReadCall(call, answer, range), range.isStale);
   }
 
   rangeStream(message: Uint8Array, stream: ServerStream, who: Who): void {
     const range = copyKeys(checkRange(readRange(fields.begin(message))));
     checkStreamable(range);
+    const begunAt = this.server.nowMicros();
     const waiter: ReadWaiter = {
       deadline: deadlineOf(this.server, stream.deadlineMs(), REQUEST_MS_MAX),
       policy: who.policy,
@@ -150,7 +158,7 @@ class KvService {
         if ("kind" in pinned) {
           failStream(stream, ofKvError(pinned));
         } else {
-          const parts = streamedRange(pinned, this.server);
+          const parts = streamedRange(pinned, this.server).loggedFor({ who, begunAt }, range);
           stream.sendLong(parts) ? stream.end() : parts.close();
         }
         return 0;
@@ -194,7 +202,7 @@ class KvService {
       const result = this.server.store.readTxn(kept);
       return this.answer(call, "kind" in result ? result : { kind: "txn", ...result });
     };
-    this.read(new ReadCall(call, answer), isStale(txn));
+    this.read(new ReadCall(call, answer, kept.compares[0] ?? kept.success.find(isRange)), isStale(txn));
   }
 
   /** etcd keeps the events at `revision`, while our command drops them, so the command gets the previous revision. */
@@ -285,6 +293,7 @@ function readsKeys({ compares, success, failure }: TxnRequest): boolean {
   return success.every(readsKey) && failure.every(readsKey) && compares.every(({ rangeEnd }) => rangeEnd === undefined);
 }
 
+const isRange = (operation: Operation): operation is RangeOperation => operation.kind === "range";
 const readsKey = (operation: Operation): boolean => operation.kind === "range" && operation.rangeEnd === undefined;
 
 /** Whether local state may answer the transaction: it has at least one read, and all its reads allow that. */

@@ -6,6 +6,7 @@ import { pairsIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, inRuns, items, message, nested, type Run } from "../../rpc/long/parts.js";
 import type { Writing } from "../../rpc/long/piece.js";
+import type { Keys } from "../../rpc/who.js";
 import { encodeResult, encodeShortRange } from "./kv-responses.js";
 
 /** The fields `kvs` of a RangeResponse, and `range_response` of a RangeStreamResponse. */
@@ -18,14 +19,13 @@ const AIM_BYTES = 1.5 * 1024 * 1024;
 const PAIRS_BYTES_MAX = 4 * 1024 * 1024 - 1024;
 
 /** Answers with a RangeResponse: at once if the range is short, as most are. Returns the bytes that were queued. */
-export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">, { responder, stream }: Call): number {
+export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">, call: Call, keys?: Keys): number {
+  const { responder, stream } = call;
   const few = responder.isBehind === true ? undefined : range.few();
   const short = few === undefined ? undefined : encodeShortRange(range.result(), few, server);
   if (short === undefined) {
-    new LongAnswer(server, range, message([items(() => range.slices(), PAIRS), fixed(() => restOf(range, server))])).reply(
-      responder,
-      stream,
-    );
+    const writing = message([items(() => range.slices(), PAIRS), fixed(() => restOf(range, server))]);
+    new LongAnswer(server, range, writing).loggedFor(call, keys).reply(responder, stream);
   } else {
     range.pin.release();
     responder.reply(stream, short);

@@ -19,14 +19,12 @@ type GrantOptions = { readonly mayRepeat: boolean; readonly askBy: () => number 
 
 export class GrantCall extends WriteCall {
   private readonly server: GrantBackend;
-  private readonly call: Call;
   private readonly arrivedAt: number;
   private readonly askBy: () => number;
 
   constructor(server: GrantBackend, call: Call, encode: (reply: Reply) => Uint8Array, { mayRepeat, askBy }: GrantOptions) {
     super(call, encode);
     this.server = server;
-    this.call = call;
     this.askBy = askBy;
     this.arrivedAt = mayRepeat ? Number.NEGATIVE_INFINITY : server.nowMicros();
   }

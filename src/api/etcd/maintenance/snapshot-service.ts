@@ -49,7 +49,7 @@ export function snapshotService(
   };
   const snapshot = serverStream((_message, stream, who) => {
     backups.begin(stream, {
-      who: { check: () => refusalOf(who, server, config.adminFrom), record: who.record.bind(who) },
+      who: { check: () => refusalOf(who, server, config.adminFrom), record: who.record.bind(who), logLimit: who.logLimit.bind(who) },
       deadline: deadlineOf(server, stream.deadlineMs(), config.requestTimeoutMs),
       policy: who.policy,
       mayBeStale: server.replicaStatus().coordinator === null,

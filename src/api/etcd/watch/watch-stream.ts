@@ -205,6 +205,7 @@ export class WatchStream {
     if (error.code === "unavailable") {
       this.end(stopped(error.message));
     } else {
+      this.options.who.logLimit(error.message);
       this.refuse(ofStoreError(error).text);
     }
   }

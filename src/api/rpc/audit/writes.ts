@@ -71,11 +71,11 @@ export function audited(
     policy: waiter.policy,
     isGone: () => waiter.isGone?.() === true,
     witness: isWanted ? conclude : undefined,
-    done: (reply, isDoubtful) => {
+    done: (reply, isDoubtful, encoded) => {
       if (!isRecorded) {
         conclude(reply, undefined);
       }
-      waiter.done(reply, isDoubtful);
+      waiter.done(reply, isDoubtful, encoded);
     },
     fail: (error) => {
       success = "applied";
@@ -102,6 +102,11 @@ export function auditExpiries({ leases }: Pick<Server, "leases">, audit: Audit, 
 /** All that a refused request names, in both branches. */
 export function aboutOperation(who: Judge, operation: Operation): About {
   return aboutRefused(who, spansOf(outlineOf(operation)));
+}
+
+/** The first keys that a command names; undefined if it names none. */
+export function firstRangeOf(command: Command): Span | undefined {
+  return isOperation(command) ? spansOf(outlineOf(command))[0] : undefined;
 }
 
 export function hexOf(id: bigint): string {

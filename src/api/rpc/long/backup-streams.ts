@@ -38,7 +38,7 @@ export type OpenBackup = { readonly view: Pick<Backup, "revision" | "close">; re
 
 /** One client's request, and how its API answers. The wait is that of the read that precedes the backup. */
 export type BackupOrder = Wait & {
-  readonly who: Pick<Who, "check" | "record">;
+  readonly who: Pick<Who, "check" | "record" | "logLimit">;
   /** Whether the backup may lack acknowledged writes. It then needs no quorum. */
   readonly mayBeStale: boolean;
   /** Takes a view of the state, which is between two batches. */
@@ -173,7 +173,9 @@ class BackupCall implements ReadWaiter {
   }
 
   private giveUp(): void {
-    this.stream.end(GRPC_STATUS.ABORTED, "The backup was aborted: its client stopped reading.");
+    const text = "The backup was aborted: its client stopped reading.";
+    this.order.who.logLimit(text);
+    this.stream.end(GRPC_STATUS.ABORTED, text);
     this.finish();
   }
 

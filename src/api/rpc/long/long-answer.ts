@@ -10,10 +10,12 @@ import { uncleared } from "../../../base/native.js";
 import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import type { Pin } from "../../../kv/model.js";
+import type { Asked } from "../client-log.js";
 import { type Clocked, perServer } from "../per-server.js";
 import { OUTCOME_TRAILERS } from "../terms/synod-errors.js";
 import { Poller } from "../terms/timers.js";
 import { turnsOf } from "../turns.js";
+import type { Who } from "../who.js";
 import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
 
 /** A message up to this size is not worth a long answer. */
@@ -32,6 +34,9 @@ const PIN_SHARE = 1 / 8;
 const CHECK_MS = 1000;
 const STALLED = "The client has stopped reading this answer.";
 const OVERTAKEN = "The client reads this answer so slowly that the server cannot keep its revision any longer.";
+
+/** The call that an answer belongs to. */
+type Begun = { readonly who: Who; readonly begunAt: number };
 
 /** What an answer is made from. */
 export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
@@ -57,6 +62,9 @@ export class LongAnswer implements Outflow {
   /** Why it was cut off before it had a sink. */
   private lateFailure: string | undefined;
   private isOver = false;
+  /** Set if the log is to name the call when it is slow or cut off. */
+  private logged: (Begun & { readonly asked: Asked }) | undefined;
+  private sentBytes = 0;
 
   /** `writing` makes whole messages. The pin is released when the answer ends, in whichever way. */
   constructor(server: Clocked, pinned: Pinned, writing: Writing) {
@@ -71,12 +79,18 @@ export class LongAnswer implements Outflow {
     return ANSWER_BYTES + this.pinned.memoryBytes;
   }
 
+  loggedFor({ who, begunAt }: Begun, asked: Asked): this {
+    this.logged = { who, begunAt, asked };
+    return this;
+  }
+
   /** Answers a unary call: like any other, if the message turns out to be short and this turn has time for it. */
   reply(responder: Responder, stream: number): void {
     if (responder.isBehind !== true && turnsOf(this.server).hasTime()) {
       piece.begin(2 * SHORT_BYTES_MAX);
       if (this.write(SHORT_BYTES_MAX)) {
         responder.reply(stream, piece.writer.bytes.subarray(MESSAGE_PREFIX_BYTES, piece.writer.at));
+        this.logIfSlow(piece.writer.at);
         return;
       }
       this.first = piece.writer.written().slice();
@@ -116,6 +130,7 @@ export class LongAnswer implements Outflow {
   /** It may be the answer of a write, so the status is not one that stands for a refusal. */
   private cutOff(why: string): void {
     this.close();
+    this.logged?.who.logLimit(why);
     this.lateFailure = this.sink === undefined ? why : undefined;
     this.sink?.fail(GRPC_STATUS.UNAVAILABLE, why, OUTCOME_TRAILERS.unknown);
   }
@@ -137,10 +152,18 @@ export class LongAnswer implements Outflow {
       const bytes = uncleared(writer.at);
       bytes.set(writer.written());
       this.idleSeconds = 0;
+      this.sentBytes += bytes.length;
       this.sink.take(bytes, isLast);
+      if (isLast) {
+        this.logIfSlow(this.sentBytes);
+      }
     }
     return true;
   };
+
+  private logIfSlow(bytes: number): void {
+    this.logged?.who.logIfSlow(this.logged.begunAt, this.logged.asked, bytes);
+  }
 
   /** Writes for one slice, or until a message above `messageBytesMax` begins. True at the end. */
   private write(messageBytesMax: number): boolean {

@@ -69,6 +69,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["log-format", mapped("log_format", (text) => text.replace(/^console$/, "pretty"))],
   ["logger", mapped("log_fields", (text) => (text === "capnslog" ? undefined : text))],
   ["debug? enable-log-rotation? log-rotation-config-json", { kind: "combined" }],
+  ["warning-apply-duration warning-unary-request-duration", { kind: "combined" }],
   ["metrics", mapped("metrics_detail", (text) => (text === "extensive" ? text : "basic"))],
   ["bcrypt-cost", mapped("bcrypt_cost", (text) => (Number(text) < 4 || Number(text) > 31 ? String(LIMITS.bcryptCost.default) : text))],
   ["peer-cert-file", mapped("peer_cert")],
@@ -109,7 +110,6 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
 
     distributed-tracing-address distributed-tracing-instance-id distributed-tracing-sampling-rate distributed-tracing-service-name
     disable-log-sampling? enable-distributed-tracing? enable-pprof? log-package-levels
-    warning-apply-duration warning-unary-request-duration
 
     discovery-cacert discovery-cert discovery-dial-timeout discovery-fallback discovery-insecure-skip-tls-verify?
     discovery-insecure-transport? discovery-keepalive-time discovery-keepalive-timeout discovery-key discovery-password discovery-proxy

@@ -18,7 +18,7 @@ export type Given = ReadonlyMap<string, Value & EtcdFlag>;
 export type FileEntry = { readonly key: string; readonly text: string; readonly line: number; readonly isPlain: boolean };
 
 /** The flags that Synod reads and that are Go's durations, which the file has as numbers of nanoseconds. */
-const DURATION_FLAG = /(notify-interval|grpc-keepalive-(interval|timeout))$/;
+const DURATION_FLAG = /(notify-interval|grpc-keepalive-(interval|timeout)|warning-(apply|unary-request)-duration)$/;
 
 /** The other flags that Synod reads and that are numbers in the file. */
 const NUMBER_FLAG = /(heartbeat-interval|election-timeout|-bytes|catchup-entries|max-txn-ops|-streams|bcrypt-cost|token-ttl)$/;

@@ -33,6 +33,8 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   "--name a": { dataDir: "/w/a.etcd", clientListen: at(2379, "127.0.0.1"), replicas: ["127.0.0.1:2380"], warnings: [] },
   "-data-dir=d -debug -heartbeat-interval 50": { name: "default", dataDir: "/w/d", pingMs: 50, warnings: [] },
   "--election-timeout 2500 --snapshot-count 7": { suspectMs: 2500, grantMs: 2500, snapshotEverySlots: LIMITS.snapshotEverySlots.default },
+  "--warning-apply-duration 1s --warning-unary-request-duration 50ms": { slowCallMs: 50, warnings: [] },
+  "--warning-apply-duration 0": { slowCallMs: LIMITS.slowCallMs.default, warnings: [] },
   "--quota-backend-bytes 0": { quotaBytes: 2048 * MIB },
   "--quota-backend-bytes -1": { quotaBytes: MIB * MIB },
   "--max-request-bytes 33554432": { maxRequestBytes: 32 * MIB, windowBytes: 32 * MIB, segmentBytes: 64 * MIB },

@@ -63,6 +63,7 @@ export function etcdTranslator(
       () => translateCompaction(to),
       () => translateUsers(to),
       () => translateLog(to),
+      () => translateSlowCalls(to),
       () => translateHostWhitelist(to),
       () => translateCors(to),
       () => translateClientUrls(to),
@@ -134,6 +135,20 @@ function translateHostWhitelist(to: Translation): void {
   to.set("allowed_hosts", ...hosts);
   for (const { origin } of hosts.slice(0, 1)) {
     to.notes.push(`${origin.where} binds browsers only, and they may also use the address of a member. Other programs may use any name.`);
+  }
+}
+
+/** Synod has one threshold, which becomes the lower of etcd's two. As in etcd, 0 keeps the default. */
+function translateSlowCalls(to: Translation): void {
+  const given = ["warning-apply-duration", "warning-unary-request-duration"].flatMap((flag) => to.given.get(flag) ?? []);
+  const msOf = ({ text }: Value): number | undefined => parseDuration(text, { bareIsMs: true });
+  const [lowest] = given.filter(msOf).sort((one, other) => Number(msOf(one)) - Number(msOf(other)));
+  to.ignore(
+    given.filter((value) => msOf(value) === undefined),
+    "because a duration such as 100ms is expected",
+  );
+  if (lowest !== undefined) {
+    setNearest(to, "slow_call_ms", lowest);
   }
 }
 

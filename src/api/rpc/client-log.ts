@@ -1,0 +1,105 @@
+/**
+ * Names the clients that meet a limit, fail the TLS checks or make slow calls, so that an operator can find them afterwards. Each host is
+ * logged once a minute for each kind of trouble. It must never log a value.
+ */
+import { formatBytes } from "../../base/quantities.js";
+import { MICROS_A_MILLI } from "../../base/time.js";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
+import type { RangeEnd } from "../../kv/model.js";
+import { decodeCommand } from "../../kv/operations/command.js";
+import type { Micros } from "../../paxos/terms/ids.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Logger } from "../../server/logger.js";
+import { LimitedLog } from "../../server/monitors/limited-log.js";
+import { firstRangeOf } from "./audit/writes.js";
+
+/** Longer keys are cut. */
+const KEY_BYTES_MAX = 256;
+const PRINTABLE = { from: 0x20, end: 0x7f } as const;
+
+type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
+
+/** What a call asked for: the keys of a read, or the encoded command of a write. */
+export type Asked = Keys | Uint8Array | undefined;
+
+export type AnsweredCall = {
+  readonly address: string;
+  readonly user: string;
+  readonly path: string;
+  readonly begunAt: Micros;
+  readonly asked: Asked;
+  readonly responseBytes: number;
+};
+
+export class ClientLog {
+  private readonly log: Logger;
+  private readonly clock: Pick<Clock, "nowMicros">;
+  private readonly slowMicros: Micros;
+  private readonly limits: LimitedLog;
+  private readonly refusals: LimitedLog;
+  private readonly slowCalls: LimitedLog;
+
+  /** With a `slowCallMs` of 0, no call is slow. */
+  constructor(log: Logger, clock: Pick<Clock, "nowMicros">, slowCallMs = 0) {
+    this.log = log;
+    this.clock = clock;
+    this.slowMicros = slowCallMs === 0 ? Number.POSITIVE_INFINITY : slowCallMs * MICROS_A_MILLI;
+    this.limits = new LimitedLog(log, "Many clients meet limits");
+    this.refusals = new LimitedLog(log, "Many clients fail the TLS checks");
+    this.slowCalls = new LimitedLog(log, "Many clients have slow calls");
+  }
+
+  /** See `GrpcServices.onLimit`. */
+  readonly onLimit = (address: string, text: string, trailers?: Metadata): void => {
+    const reason = trailers === undefined ? text : `A call was refused: ${metadataGet(trailers, "synod-detail") ?? text}`;
+    if (this.limits.admits(`${hostOf(address)} ${withoutNumbers(reason)}`, this.clock.nowMicros())) {
+      this.log.log("warn", "connections", `The caller ${address} met a limit. ${reason}`, { caller: address });
+    }
+  };
+
+  /** See `TlsServerOptions.onRefused`. */
+  readonly onRefused = (address: string, reason: string): void => {
+    if (this.refusals.admits(`${hostOf(address)} ${reason}`, this.clock.nowMicros())) {
+      this.log.log("warn", "client-refused", `A client was turned away: ${reason}.`, { caller: address });
+    }
+  };
+
+  /** This is on the hot path. */
+  isSlow(begunAt: Micros): boolean {
+    return this.clock.nowMicros() - begunAt > this.slowMicros;
+  }
+
+  /** A small call that only waited must not hide a large one of the same host, so each order of magnitude gets a line. */
+  onSlow({ address, user, path, begunAt, asked, responseBytes }: AnsweredCall): void {
+    const now = this.clock.nowMicros();
+    const requestBytes = asked instanceof Uint8Array ? asked.length : 0;
+    if (!this.slowCalls.admits(`${hostOf(address)} ${path} ${String(requestBytes + responseBytes).length}`, now)) {
+      return;
+    }
+    const keys = asked instanceof Uint8Array ? firstRangeOf(decodeCommand(asked)) : asked;
+    const tookMs = Math.ceil((now - begunAt) / MICROS_A_MILLI);
+    const text = `A call of ${address} took ${tookMs} ms, and its answer has ${formatBytes(responseBytes)}.`;
+    this.log.log("warn", "slow-call", text, {
+      ...{ caller: address, ...(user !== "" && { user }), call: path },
+      ...(keys && { key: keyText(keys.key) }),
+      ...(keys?.rangeEnd && { rangeEnd: keyText(keys.rangeEnd) }),
+      ...{ ...(requestBytes > 0 && { requestBytes }), responseBytes, tookMs },
+    });
+  }
+}
+
+function hostOf(address: string): string {
+  return address.replace(/:\d+$/, "");
+}
+
+function withoutNumbers(text: string): string {
+  return text.replace(/\d+/g, "");
+}
+
+/** Bytes that are not printable ASCII become `\xNN`. */
+function keyText(key: Uint8Array): string {
+  const shown = Array.from(key.subarray(0, KEY_BYTES_MAX), (byte) =>
+    byte >= PRINTABLE.from && byte < PRINTABLE.end ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, "0")}`,
+  );
+  return `${shown.join("")}${key.length > KEY_BYTES_MAX ? "..." : ""}`;
+}
