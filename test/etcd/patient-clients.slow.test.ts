@@ -21,6 +21,7 @@ test("patient clients outlast a loss of quorum, and their writes are applied onc
     const options = { timeoutMs: 90_000, failsFast: true }; // it asks once, as the commands do
     await using db = connect(left.clientAddress, options);
     await db.put("k", "v");
+    const [, lease = "none"] = /lease (\w+) granted/.exec(await patient("lease grant 600")) ?? [];
     const before = (await cluster.awaitEqual()).revision;
 
     await Promise.all(others.map((server) => server.kill()));
@@ -38,6 +39,7 @@ test("patient clients outlast a loss of quorum, and their writes are applied onc
       assert.equal(await theirs, "UNAVAILABLE");
     }
     channel.close();
+    assert.match(await patient("lease list"), new RegExp(`found 1 leases\n${lease}\n`), "as on etcd, that needs no quorum");
 
     cluster.start(...others.map(({ index }) => index));
     const outputs = await Promise.all([early, ...late]);

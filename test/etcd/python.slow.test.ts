@@ -63,3 +63,13 @@ test("Patroni 3.0 with a password alone, under open_member_list, which opens not
       await assert.rejects(servers.ask(0, path), /user name is empty/);
     }
   }));
+
+test("open_status answers Status without a login, as RabbitMQ needs it, and opens nothing else", () =>
+  withServers("Synod", { settings: { ...CHEAP_LOGINS.settings, open_status: "true" } }, async (servers) => {
+    await servers.enableUsers();
+    servers.token = "";
+    await servers.ask(0, "maintenance/status");
+    for (const path of ["cluster/member/list", "maintenance/alarm", "maintenance/hashkv"]) {
+      await assert.rejects(servers.ask(0, path), /user name is empty/);
+    }
+  }));

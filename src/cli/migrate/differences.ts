@@ -95,6 +95,7 @@ const RULES = {
   "token-ttl": rule("the life of a token", (one) => formatDuration(one.tokenTtlMs)),
   "admin-from": rule("members are changed only from loopback", (one) => one.hasLocalAdmin),
   "open-member-list": rule("members are listed without a login", (one) => one.hasOpenMemberList),
+  "open-status": rule("Status is answered without a login", (one) => one.hasOpenStatus),
   "audit-log": rule(
     "the audit log",
     (one) => one.auditLog,

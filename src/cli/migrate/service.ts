@@ -141,6 +141,7 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
     tokenTtlMs: config.tokenTtlMs,
     hasLocalAdmin: config.adminFrom === "loopback",
     hasOpenMemberList: config.openMemberList === "true",
+    hasOpenStatus: config.openStatus === "true",
     auditLog: config.auditLog ?? undefined,
     hasV2: written("enable-v2")?.text === "true",
     quotaBytes: config.quotaBytes,

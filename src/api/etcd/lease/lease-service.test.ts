@@ -34,6 +34,7 @@ type Method = keyof typeof METHODS;
 /** A coordinator that answers when the test says so. */
 class Asked extends StoreBackend {
   seconds = 0;
+  readonly knowledge = { isCutOff: false };
 
   override nowMicros(): number {
     return this.seconds * 1_000_000;

@@ -36,8 +36,9 @@ const TTL_GRANTS_MIN = 1.5;
 const GONE = -1n;
 
 /** The part of a server that the handlers use. */
-export type LeaseBackend = Pick<Server, "submit" | "read" | "store" | "nowMicros" | "identity" | "clock"> & {
+export type LeaseBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity" | "clock"> & {
   readonly leases: Pick<Server["leases"], "renew" | "secondsLeft">;
+  readonly knowledge: Pick<Server["knowledge"], "isCutOff">;
 };
 export type LeaseOptions = KeepAliveOptions & {
   readonly server: LeaseBackend;
@@ -54,7 +55,7 @@ export function leaseService(options: LeaseOptions): readonly Rpc[] {
     raw(leaseGrant, { access: "writer", needs: "caught-up", http: "/v3/lease/grant" }, service.grant.bind(service)),
     raw(leaseRevoke, { access: "writer", needs: "caught-up", http: twice("revoke") }, service.revoke.bind(service)),
     raw(leaseTimeToLive, { access: "reader", needs: "caught-up", http: twice("timetolive") }, service.timeToLive.bind(service)),
-    raw(leaseLeases, { access: "reader", needs: "caught-up", http: twice("leases") }, (_, call) => service.list(call)),
+    raw(leaseLeases, { access: "reader", needs: "data", http: twice("leases") }, (_, call) => service.list(call)),
     streaming(leaseKeepAlive, { access: "writer", needs: "caught-up", http: "/v3/lease/keepalive" }, keepAliveHandler(options)),
   ];
 }
@@ -115,17 +116,27 @@ class LeaseService {
     return Math.min(deadline, this.server.nowMicros() + this.requestTimeoutMs * MICROS_A_MILLI);
   }
 
+  /** A server that is cut off answers from its own state, as etcd always does. */
   list(call: Call): void {
-    this.server.read(
-      new ReadCall(call, () => {
-        const { store } = this.server;
-        const head = encode(wire.LeaseLeasesResponseSchema, { header: headerOf(this.server, store.revision) });
-        this.checkKeys(call, "all", (refused) =>
-          refused === undefined ? withLeases(this.server, head).reply(call.responder, call.stream) : fail(call, refused),
-        );
-        return 0; // a long answer is sent later, in slices
-      }),
-    );
+    const { server } = this;
+    const read = new ReadCall(call, () => {
+      const head = encode(wire.LeaseLeasesResponseSchema, { header: headerOf(server, server.store.revision) });
+      this.checkKeys(call, "all", (refused) =>
+        refused === undefined ? withLeases(server, head).reply(call.responder, call.stream) : fail(call, refused),
+      );
+      return 0; // a long answer is sent later, in slices
+    });
+    if (server.knowledge.isCutOff) {
+      server.readStale(read);
+      return;
+    }
+    server.read({
+      deadline: call.deadline,
+      policy: call.policy === "needs-leader" ? call.policy : "fail-fast",
+      isGone: () => read.isGone(),
+      answer: () => read.answer(),
+      fail: (error) => (server.knowledge.isCutOff ? server.readStale(read) : read.fail(error)),
+    });
   }
 
   private answerTimeToLive(

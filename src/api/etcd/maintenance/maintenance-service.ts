@@ -4,6 +4,7 @@ import { FENCE_ID } from "../../../base/fence.js";
 import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { checkRoot } from "../../../kv/auth/rights.js";
+import type { ServerConfig } from "../../../server/config.js";
 import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
 import { cold, type Rpc } from "../../rpc/rpc.js";
@@ -15,12 +16,17 @@ import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js
 export const ETCD_VERSION = "3.7.0";
 
 type MaintenanceBackend = Pick<Server, "status" | "store" | "serves" | "coordinator">;
+type MaintenanceOptions = LocalOptions & {
+  readonly server: MaintenanceBackend;
+  readonly config: Partial<Pick<ServerConfig, "openStatus">>;
+};
 type Alarm = { readonly memberID: bigint; readonly alarm: AlarmType };
 
-export function maintenanceService(options: LocalOptions & { readonly server: MaintenanceBackend }): readonly Rpc[] {
+export function maintenanceService(options: MaintenanceOptions): readonly Rpc[] {
   const { server } = options;
   const { method } = Maintenance;
-  const status = cold(method.status, { access: "reader", needs: "data", http: "/v3/maintenance/status", admitsStrangers: true }, () => {
+  const access = options.config.openStatus === "true" ? "everybody" : "reader";
+  const status = cold(method.status, { access, needs: "data", http: "/v3/maintenance/status", admitsStrangers: true }, () => {
     const now = server.status();
     return { header: headerOf(server, now.store.revision), ...statusFields(now) };
   });
