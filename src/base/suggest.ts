@@ -16,7 +16,14 @@ export function nearest(word: string, candidates: readonly string[]): string | u
 }
 
 /** The commands of other stores and shells, by ours. `set` is one letter from `get`, and means the opposite. */
-const SYNONYMS: Readonly<Record<string, readonly string[]>> = { put: ["set", "write"], del: ["rm", "remove", "delete"], get: ["read"] };
+const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+  put: ["set", "write"],
+  del: ["rm", "remove", "delete"],
+  get: ["read"],
+  ls: ["list"],
+  up: ["start"],
+  down: ["stop"],
+};
 
 /** As `nearest`, for the name of a command. */
 export function nearestCommand(word: string, commands: readonly string[]): string | undefined {

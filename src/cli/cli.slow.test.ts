@@ -18,6 +18,7 @@ import {
   freePort,
   startFakeServer,
 } from "../../packages/client/src/testing/fake-server.js";
+import { FORMAT_FILE } from "../storage/directory/layout.js";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const LAUNCHER = join(ROOT, "bin", "synod");
@@ -348,4 +349,31 @@ test("down where nothing runs succeeds; --wipe without data does not", async () 
   const run = await synod(["down", "--wipe", "--data-dir", "/tmp/synod-none"]);
   assert.equal(run.code, 1);
   assert.match(run.stderr, /^Error: \/tmp\/synod-none has no data of such a cluster; nothing was deleted\n/);
+});
+
+test("down --wipe names the stores that synod up did not make, and leaves them", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
+  cleanups.push(() => rmSync(folder, { recursive: true }));
+  mkdirSync(join(folder, "own"));
+  writeFileSync(join(folder, "own", FORMAT_FILE), "kept");
+  const { code, stderr } = await synod(["down", "--wipe", "--data-dir", folder]);
+  assert.deepEqual([code, readFileSync(join(folder, "own", FORMAT_FILE), "utf8")], [1, "kept"]);
+  assert.ok(stderr.includes(`try: deleting ${join(folder, "own")} by hand`), stderr);
+});
+
+test("the words of other stores lead to ours: start, stop, list and --ttl", async () => {
+  for (const [typed, hint] of [
+    ["start", /try: \S*synod up\b/],
+    ["stop", /try: \S*synod down\b/],
+    ["list", /try: \S*synod ls\b/],
+    ["put a b --ttl 10", /try: \S*synod lease grant SECONDS\n.*put KEY VALUE --lease ID/],
+  ] as const) {
+    assert.match((await synod(typed.split(" "))).stderr, hint);
+  }
+});
+
+test("status says once that nothing runs, and how to start a cluster", async () => {
+  const { code, stdout } = await synod(["status", "--endpoints", `127.0.0.1:${await freePort()}`]);
+  assert.equal(code, 5);
+  assert.match(stdout, /^blocked: no server answers: [^\n]*\ntry: \S*synod up\b/);
 });

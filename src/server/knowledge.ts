@@ -28,6 +28,9 @@ const RANK: Readonly<Record<Stage, number>> = { nothing: 0, "own-log": 1, data: 
 /** Longer than DNS caches keep a pod's old address (30 s), and shorter than kubeadm's startup probe waits (4 min). */
 const CONNECTING_MS_MAX = 60_000;
 
+/** A batch of small puts changes fewer keys than this, and needs no word of its own while it is replayed. */
+const LARGE_CHANGES_MIN = 10_000;
+
 export type KnowledgeOptions = {
   readonly server: {
     readonly serves: boolean;
@@ -190,7 +193,7 @@ export const AWAITS_VOTE =
   "This server waits for its vote, which the coordinator gives once it keeps up. If none comes, use `synod member promote`.";
 
 export function replayText({ appliedSlot, changesUnderWay }: Pick<KvStore, "appliedSlot" | "changesUnderWay">, last: number): string {
-  const changes = changesUnderWay > 0 ? ` A large command has changed ${changesUnderWay} keys so far.` : "";
+  const changes = changesUnderWay >= LARGE_CHANGES_MIN ? ` A large command has changed ${changesUnderWay} keys so far.` : "";
   return `This server replays its log: slot ${appliedSlot} of ${last}.${changes}`;
 }
 

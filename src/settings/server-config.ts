@@ -195,10 +195,13 @@ function isAllowed({ kind, limit, choices = [] }: Setting, value: string | numbe
 
 /** Parses a duration, size or number. Text that does not parse is returned unchanged, and refused by the caller. */
 function converted(setting: Setting, raw: RawValue): string | number {
-  if (typeof raw.value === "number" || setting.kind === "choice") {
+  if (typeof raw.value === "number") {
     return raw.value;
   }
+  const word = raw.value.toLowerCase();
   switch (setting.kind) {
+    case "choice":
+      return setting.choices?.find((choice) => choice.toLowerCase() === word) ?? raw.value;
     case "duration":
       return parseDuration(raw.value, { bareIsMs: true }) ?? raw.value;
     case "bytes":

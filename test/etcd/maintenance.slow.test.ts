@@ -64,7 +64,7 @@ test("etcd's Maintenance service", { skip: LACKS_ETCDCTL }, async (t) => {
       assert.equal((await synod(["restore", file, "--to", to, "--address", `http://${first.paxosAddress}`])).stderr, "");
       for (const peers of [[], [cluster.server(1).paxosAddress]]) {
         const { stderr } = await synod(["server", first.argument({ data_dir: to }, peers)]);
-        assert.match(stderr, /holds a cluster of one server.*synod snapshot restore/s);
+        assert.match(stderr, /holds a cluster of one server.*synod snapshot restore.*To start afresh.*delete /s);
       }
       const alone = startSynod(["server", first.argument({ data_dir: to }), "--replica", first.paxosAddress], `${to}.log`);
       t.after(() => alone.kill("SIGKILL"));

@@ -1,10 +1,13 @@
 /**
  * `synod down`: stops the servers that `synod up` started, and removes their data on request. It must never end a process that is not ours.
  */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { CliError, EXIT, type Flags, isSet, refusal } from "#ctl";
+import { asTyped, CliError, EXIT, type Flags, isSet, refusal } from "#ctl";
 import { codeOf } from "../../base/errors.js";
 import { counted } from "../../base/quantities.js";
+import { FORMAT_FILE } from "../../storage/directory/layout.js";
 import { STOP_MS_MAX } from "../up/cluster.js";
 import { upDataDir } from "../up/plan.js";
 import { isRunning, type ProcessRecord } from "../up/processes.js";
@@ -28,7 +31,9 @@ export async function runDown(flags: Flags): Promise<number> {
   );
   if (cluster === undefined) {
     if (isSet(flags, "wipe")) {
-      throw refusal(`${shown} has no data of such a cluster; nothing was deleted`, "--data-dir with the directory of the cluster");
+      const own = otherStores(dataDir, shown);
+      const hint = own === "" ? "--data-dir with the directory of the cluster" : `deleting ${own} by hand, once those servers are stopped`;
+      throw refusal(`${shown} has no data of such a cluster; nothing was deleted`, hint);
     }
     return EXIT.ok;
   }
@@ -36,8 +41,16 @@ export async function runDown(flags: Flags): Promise<number> {
   if (isSet(flags, "wipe")) {
     const removed = wipe(dataDir, cluster);
     process.stdout.write(`Deleted ${removed.length === 0 ? shown : removed.join(", ")}.\n`);
+    const kept = otherStores(dataDir, shown);
+    process.stdout.write(kept && asTyped(`Kept, because synod up did not make them: ${kept}.\n`));
   }
   return EXIT.ok;
+}
+
+/** Names the data directories in `dataDir` that `synod up` did not make, for their owner to delete; empty if there is none. */
+function otherStores(dataDir: string, shown: string): string {
+  const names = existsSync(dataDir) ? readdirSync(dataDir).filter((name) => existsSync(join(dataDir, name, FORMAT_FILE))) : [];
+  return names.map((name) => join(shown, name)).join(", ");
 }
 
 /** Sends SIGTERM, then SIGKILL to the processes that are still running. */

@@ -73,7 +73,7 @@ test("Synod's own file, as Windows saves it", () => {
 const OWN_YAML: ReadonlyArray<readonly [file: string, expected: object]> = [
   ["# one\nname: é # the first\ndata_dir: /srv/ann's\n", { name: "é", dataDir: "/srv/ann's" }],
   [
-    "---\nping_ms: 50\nsuspect_ms: 1s\ngrant_ms: 1s\nquota_bytes: 64MiB\nelectable: true\n",
+    "---\nping_ms: 50\nsuspect_ms: 1s\ngrant_ms: 1s\nquota_bytes: 64MiB\nelectable: True\n",
     { pingMs: 50, grantMs: 1000, quotaBytes: 2 ** 26 },
   ],
   ["\ufeffname: 010\r\ndata_dir: >\r\n  /srv/d\r\n", { name: "010", dataDir: "/srv/d" }],

@@ -146,6 +146,9 @@ function flagValue({ name, value }: FlagSyntax, text: string | undefined, earlie
 
 function unknownFlag(typed: string, { flags = {}, args, path }: Syntax): CliError {
   const names = syntaxOf(flags).map(({ name }) => `--${name}`);
+  if (names.includes("--lease") && /^--(ttl|expire)/.test(typed)) {
+    return badArgument(`unknown option '${typed}'`, `synod lease grant SECONDS\nprints an ID; then ${path} KEY VALUE --lease ID`);
+  }
   const dashes = args === undefined ? "" : "\nput -- before arguments that begin with a dash";
   return badArgument(`unknown option '${typed}'`, nearest(typed, names) ?? `${path} --help${dashes}`);
 }
