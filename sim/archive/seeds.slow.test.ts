@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IS_SHORT, SEED, sized } from "../../src/base/testing/run-settings.js";
 import type { Tally } from "./checks.js";
-import { FAULTS } from "./faults.js";
+import { FAULTS, stopAll } from "./faults.js";
 import { runSeed } from "./run.js";
+import { Stage } from "./stage.js";
 
 const range = (first: number, last: number): readonly number[] => Array.from({ length: last - first + 1 }, (_, at) => first + at);
 const FIXED = range(1, sized({ short: 4, full: 40 }));
@@ -24,6 +25,20 @@ test("each point that list offers extracts to the model's keys, leases and users
     [],
   );
   assert.ok((tally.get("users same") ?? 0) > 2 * ((tally.get("users older") ?? 0) + (tally.get("users unknown") ?? 0)));
+});
+
+test("a stop does not end with status 0 while the watch holds writes back", async () => {
+  const stage = new Stage(1, () => {});
+  const story = async (): Promise<void> => {
+    stage.start();
+    await stage.rest();
+    stage.disturb();
+    stage.cluster.isWatchHeld = true;
+    stage.write();
+    assert.equal(await stopAll(stage), false);
+    stage.isWriting = false;
+  };
+  await stage.world.run(story());
 });
 
 test("a seed repeats", async () => {
