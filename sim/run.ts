@@ -5,8 +5,10 @@
 
 import { seedPrng, splitPrng } from "../src/base/prng.js";
 import type { ReplicaState } from "../src/paxos/replica.js";
+import { AdviceChecker } from "./checkers/advice.js";
 import { demandNoLeak } from "./checkers/leaks.js";
 import { levelIn } from "./checkers/levels.js";
+import { OverloadRefusalChecker } from "./checkers/overload-refusals.js";
 import { KinshipChecker } from "./checkers/paxos/kinship-checker.js";
 import { LinkHandoverChecker } from "./checkers/paxos/link-handovers.js";
 import { RefusalChecker } from "./checkers/paxos/refusal-checker.js";
@@ -71,6 +73,8 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
       ...(tenants ? [tenants] : []),
       ...sickness,
       new LinkHandoverChecker(() => cluster),
+      new OverloadRefusalChecker(() => cluster),
+      new AdviceChecker(() => cluster),
       ...observers,
     ],
   });

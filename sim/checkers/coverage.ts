@@ -161,6 +161,7 @@ const BAD_DAYS: readonly string[] = [
   ...["decided by a majority of an even number", "vote passed to a successor", "one by one down to a majority"],
   ...["served by a bare majority", "majority with a server that was dead", "minority: dead", "minority: cut off", "minority: disk lost"],
   ...["slow for good: sync", "slow for good: link", "slow for good: pause", "served while slow", "slow disk not felt"],
+  "advice judged",
 ];
 
 /** Rolling upgrades. */

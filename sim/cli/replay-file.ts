@@ -42,7 +42,15 @@ const scenario = z.looseObject({
   isLeftDead: z.boolean().optional(),
   policies: z.array(z.array(z.enum(["majority", "shrinking"])).min(1)).optional(),
   slowness: z
-    .array(z.object({ kind: z.enum(["sync", "link", "pause"]), at: number.min(0), ms: number.int().min(1), servers: z.array(server) }))
+    .array(
+      z.object({
+        kind: z.enum(["sync", "link", "thin", "pause"]),
+        at: number.min(0),
+        ms: number.int().min(1),
+        servers: z.array(server),
+        dipMs: number.int().min(1).optional(),
+      }),
+    )
     .optional(),
 });
 const file = z.looseObject({ format: z.literal(FORMAT), invariant: text.nullable(), mutant: text.nullable(), scenario });

@@ -247,6 +247,7 @@ function configOf(
     tokenTtlMs: users?.tokenTtlMs ?? defaults.tokenTtlMs,
     certUsers: "true",
     openMemberList: "false",
+    openStatus: "false",
     peerAllowSecret: "false",
     forceNewCluster: "false",
     adminFrom: "loopback",

@@ -3,6 +3,7 @@ import { unreachable } from "../../src/base/assert.js";
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { describeSlowness } from "../narrate/words.js";
+import type { Link } from "../network/link.js";
 import type { Slowness } from "../scenario/scenario.js";
 import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
@@ -23,7 +24,7 @@ export function slowDown(cluster: Cluster, slowness: Slowness, prng: Prng): void
   });
 }
 
-function slowOne(cluster: Cluster, machine: Machine, { kind, ms }: Slowness, prng: Prng): void {
+function slowOne(cluster: Cluster, machine: Machine, { kind, ms, dipMs }: Slowness, prng: Prng): void {
   const micros = ms * MICROS_A_MILLI;
   switch (kind) {
     case "sync":
@@ -33,7 +34,11 @@ function slowOne(cluster: Cluster, machine: Machine, { kind, ms }: Slowness, prn
     case "thin":
       for (const { index } of cluster.machines) {
         for (const link of [cluster.network.link(machine.index, index), cluster.network.link(index, machine.index)]) {
-          Object.assign(link, kind === "link" ? { lagMicros: micros } : { bytesASecond: 1e8 / ms });
+          if (dipMs === undefined) {
+            Object.assign(link, kind === "link" ? { lagMicros: micros } : { bytesASecond: 1e8 / ms });
+          } else {
+            dipAgainAndAgain(cluster, link, 1e8 / ms, dipMs * MICROS_A_MILLI);
+          }
         }
       }
       return;
@@ -43,6 +48,11 @@ function slowOne(cluster: Cluster, machine: Machine, { kind, ms }: Slowness, prn
     default:
       unreachable(kind);
   }
+}
+
+function dipAgainAndAgain(cluster: Cluster, link: Link, bytesASecond: number, micros: number): void {
+  link.dip = { bytesASecond, end: cluster.engine.now + micros };
+  cluster.engine.after(2 * micros, () => dipAgainAndAgain(cluster, link, bytesASecond, micros));
 }
 
 /** Pauses whichever process the machine has, again and again, for half of `micros` to the whole. */

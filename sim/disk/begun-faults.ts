@@ -21,6 +21,11 @@ export class BegunFaults {
     return this.fulls > 0;
   }
 
+  /** The most that an operation may take longer. */
+  get delayMax(): number {
+    return this.stalled ? Number.POSITIVE_INFINITY : this.slow.reduce((sum, micros) => sum + micros, 0);
+  }
+
   /** `onEnd` is called when the last overlapping stall ends. */
   beginStall(onEnd: () => void): () => void {
     this.stalls++;

@@ -109,6 +109,11 @@ export class SimDisk extends Volume {
     return this.isDamaged || this.refusedLife;
   }
 
+  /** Whether faults or lasting slowness may add more than `micros` to a sync now. */
+  isSlowerThan(micros: number): boolean {
+    return this.syncMicros + this.faults.delayMax > micros;
+  }
+
   /** Attaches a process. The previous one must be dead. */
   serve(host: Host): void {
     if (host === this.host) {

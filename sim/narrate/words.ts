@@ -99,9 +99,9 @@ export function describeScheduled(fault: Fault): string {
 }
 
 /** `each sync of n1 n2 takes 3000 ms`. */
-export function describeSlowness({ kind, servers, ms }: Slowness): string {
+export function describeSlowness({ kind, servers, ms, dipMs }: Slowness): string {
   if (kind === "thin") {
-    return `the links of ${nameServers(servers)} take ${ms} ms for 100 KB`;
+    return `the links of ${nameServers(servers)} take ${ms} ms for 100 KB${dipMs === undefined ? "" : `, in dips of ${dipMs} ms`}`;
   }
   return `each ${kind === "link" ? "message" : kind} of ${nameServers(servers)} takes ${kind === "pause" ? "up to " : ""}${ms} ms`;
 }

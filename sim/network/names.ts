@@ -26,6 +26,11 @@ export class Names {
     this.ips = Array.from({ length: servers }, () => this.newIp());
   }
 
+  /** Whether every lookup gives the present address at once. */
+  get areRight(): boolean {
+    return this.stale.size === 0 && this.lookupFaults.size === 0;
+  }
+
   occupantOf(ip: string): Occupant {
     const server = this.ips.indexOf(ip);
     return server >= 0 ? server : this.strangers.has(ip) ? "stranger" : null;

@@ -41,6 +41,7 @@ export class SimNetwork implements Fabric {
   readonly onLost: ((from: number, to: number, message: Message) => void) | null;
   readonly intruderPrng: Prng;
   readonly names: Names;
+  readonly allLinks: readonly Link[];
   private readonly indexes: ReadonlyMap<Address, number>;
   private readonly suspectMs: number;
   /** By sender, then by receiver. */
@@ -57,6 +58,7 @@ export class SimNetwork implements Fabric {
     this.indexes = new Map(addresses.map((address, index) => [address, index]));
     this.listeners = addresses.map(() => null);
     this.links = addresses.map((_, from) => addresses.map((_, to) => new Link(this, splitPrng(options.prng), { from, to })));
+    this.allLinks = this.links.flat();
     this.names = new Names(addresses.length);
     this.intruderPrng = splitPrng(options.prng);
   }
@@ -109,7 +111,7 @@ export class SimNetwork implements Fabric {
   get traffic(): { readonly sent: number; readonly delivered: number } {
     let sent = 0;
     let delivered = 0;
-    for (const link of this.links.flat()) {
+    for (const link of this.allLinks) {
       sent += link.sent;
       delivered += link.delivered;
     }

@@ -113,7 +113,7 @@ function thinly(base: Scenario, prng: Prng, servers: number): Plan {
   };
 }
 
-/** In most runs a thin server coordinates, and a crowd writes more than its links carry in time. */
+/** In most runs a thin server coordinates, and a crowd writes more than its links carry in time: for good, or only in short dips. */
 function overload(base: Scenario, prng: Prng, plan: Plan): Plan {
   const { workload, faults, durationMs, slowness = [] } = { ...base, ...plan };
   if (durationMs > 60_000 || nextInt(prng, 0, 3) === 0) {
@@ -121,10 +121,11 @@ function overload(base: Scenario, prng: Prng, plan: Plan): Plan {
   }
   const successor = slowness[0]?.servers[0] ?? 0;
   const isAlone = nextInt(prng, 0, 2) === 0;
+  const pace = nextInt(prng, 0, 2) === 0 ? { ms: 1000, dipMs: 2000 } : { ms: 250 };
   return {
     ...plan,
     durationMs: Math.max(durationMs, SECOND_FAULT_MS),
-    slowness: slowness.map((slow) => ({ ...slow, ms: 250, servers: isAlone ? [successor] : slow.servers })),
+    slowness: slowness.map((slow) => ({ ...slow, ...pace, servers: isAlone ? [successor] : slow.servers })),
     workload: {
       ...workload,
       clients: 30,

@@ -99,6 +99,8 @@ export type Slowness = {
   readonly at: number;
   readonly ms: number;
   readonly servers: readonly number[];
+  /** Of `thin`: the links are so only in dips of this length, with breaks as long. */
+  readonly dipMs?: number | undefined;
 };
 
 /** The newest cluster level that each release with levels knows. */

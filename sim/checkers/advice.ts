@@ -1,0 +1,84 @@
+/**
+ * Checks the servers' advice against the simulated world: none may advise to start a server, or to check the network to it, while that
+ * server runs and the network to it is whole. It reads the sentences as an operator would, and asks the servers for no excuse.
+ */
+import type { Event } from "../../src/paxos/terms/effect.js";
+import type { Cluster } from "../cluster/cluster.js";
+import type { Machine } from "../cluster/machine.js";
+import { type Observer, Violation } from "../observer.js";
+
+const SAMPLE_MICROS = 250_000;
+/** A server that has returned, or a network that has healed, cannot be noticed at once: a lost dial may take this long to time out. */
+const NOTICE_MICROS = 6_000_000;
+/** A link or a disk that adds more than this to each step is not whole: connecting takes several steps. */
+const STEP_MICROS_MAX = 300_000;
+
+const ADDRESSES = String.raw`((?:[\d.]+:\d+(?:, )?)+)`;
+const ADVICE = [
+  new RegExp(String.raw`\b[Ss]tart (?:one of |more of )?${ADDRESSES}`, "g"),
+  new RegExp(`${ADDRESSES} runs?, but [^.]*: check the network`, "g"),
+  new RegExp(String.raw`${ADDRESSES}\. Check that they run`, "g"),
+];
+
+export class AdviceChecker implements Observer {
+  private readonly cluster: () => Cluster;
+  /** When each server was last seen down or stalled, and each pair of servers last seen with a faulty link. */
+  private readonly troubledAt = new Map<string, number>();
+  private sampledAt = 0;
+
+  constructor(cluster: () => Cluster) {
+    this.cluster = cluster;
+  }
+
+  started(at: number, server: number): void {
+    this.troubledAt.set(`${server}`, at);
+  }
+
+  stepped(at: number, server: number, event: Event): void {
+    if (at - this.sampledAt >= SAMPLE_MICROS) {
+      this.sampledAt = at;
+      this.sample(at);
+      for (const machine of this.cluster().machines) {
+        this.judge(at, machine);
+      }
+    } else if (event.kind === "connected") {
+      this.judge(at, this.cluster().machine(server));
+    }
+  }
+
+  private sample(at: number): void {
+    const { machines, network } = this.cluster();
+    for (const { index, server, host, disk, isHung } of machines) {
+      if (server === null || host?.isPaused !== false || isHung || disk.isSlowerThan(STEP_MICROS_MAX)) {
+        this.troubledAt.set(`${index}`, at);
+      }
+      for (const { index: to } of machines) {
+        const { trouble, lagMicros } = network.link(index, to);
+        if (!trouble.calm || trouble.isRefused || trouble.isSilent || lagMicros > STEP_MICROS_MAX || !network.names.areRight) {
+          this.troubledAt.set(pairOf(index, to), at);
+        }
+      }
+    }
+  }
+
+  private judge(at: number, { index, server, host }: Machine): void {
+    if (server === null || host?.isPaused !== false) {
+      return;
+    }
+    const { addresses, tally } = this.cluster();
+    const { blocked, warnings, members } = server.replicaStatus();
+    for (const text of [blocked, ...warnings, ...members.map(({ absence }) => absence)].filter((text) => text !== null)) {
+      const named = ADVICE.flatMap((advice) => [...text.matchAll(advice)].flatMap(([, list = ""]) => list.split(", ")));
+      for (const other of named.map((address) => addresses.map(String).indexOf(address))) {
+        tally.add("advice judged");
+        if ([`${other}`, pairOf(index, other)].every((subject) => at - (this.troubledAt.get(subject) ?? 0) > NOTICE_MICROS)) {
+          throw new Violation("advice", `n${other + 1} runs, and the network to it is whole, but n${index + 1} says: ${text}`);
+        }
+      }
+    }
+  }
+}
+
+function pairOf(one: number, other: number): string {
+  return `${Math.min(one, other)} ${Math.max(one, other)}`;
+}
