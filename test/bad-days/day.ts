@@ -17,7 +17,7 @@ const CALM_MS = 3000;
 /** A store of the table. Each gets the same flags of etcd after its `program`, and is called by the same `etcdctl`. */
 export type Contender = { readonly name: string; readonly kind: Kind; readonly program: readonly string[]; readonly etcdctl: string };
 
-type Founding = Pick<StoreOptions, "size" | "dataDirOf" | "network"> & {
+type Founding = Pick<StoreOptions, "size" | "dataDirOf" | "network" | "program"> & {
   /** Turns the addresses at which the servers listen for peers into those at which they are dialled. */
   readonly advertise?: (addresses: readonly string[], servers: readonly ServerProcess[]) => Promise<readonly string[]>;
   /** The first server founds the cluster alone, and the others are added one by one, as kubeadm does it. */

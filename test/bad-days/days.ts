@@ -8,6 +8,7 @@ import { pause } from "../support/wait.js";
 import { playCampaign } from "./campaign.js";
 import type { Day } from "./day.js";
 import { delayDisk, flood, NameServer, slowLinks, throttle } from "./faults.js";
+import { playOrdinaryDay } from "./ordinary-day.js";
 
 /** Longer than a shrinking quorum takes to drop a dead voter. */
 const LONG_MS = 12_000;
@@ -299,5 +300,6 @@ export const BAD_DAYS: readonly BadDay[] = [
       day.note({ servedPercent: (100 * (await Promise.all(asked)).filter(Boolean).length) / asked.length });
     },
   },
+  { name: "ordinary-day", needs: "namespaces", steps: playOrdinaryDay },
   { name: "campaign", needs: "namespaces", steps: playCampaign },
 ];

@@ -11,6 +11,8 @@ export type Service = {
   readonly gapMs: number;
   readonly failed?: number;
   readonly elections?: number;
+  /** The distinct false sentences of Synod, in a row that judges them. */
+  readonly falseAdvice?: number;
 };
 export type Outcome = Service & { readonly lost: number };
 
@@ -45,6 +47,7 @@ export function summaryOf(runs: readonly Outcome[]): { readonly median: Outcome;
       gapMs: of((run) => run.gapMs),
       ...(runs.some((run) => run.elections !== undefined) && { elections: of((run) => run.elections ?? 0) }),
       ...(runs.some((run) => run.failed !== undefined) && { failed: of((run) => run.failed ?? 0) }),
+      ...(runs.some((run) => run.falseAdvice !== undefined) && { falseAdvice: of((run) => run.falseAdvice ?? 0) }),
       lost: of((run) => run.lost),
     };
   };
@@ -66,16 +69,18 @@ export function worseIn(ours: Outcome, theirs: Outcome): readonly string[] {
     "failed calls": bothServe && (ours.failed ?? 0) > (theirs.failed ?? Infinity) * TOLERANCE.failedFactor + TOLERANCE.failedCalls,
     gap: bothServe && ours.gapMs > theirs.gapMs + TOLERANCE.gapMs,
     elections: (ours.elections ?? 0) > (theirs.elections ?? 0),
+    "false advice": (ours.falseAdvice ?? 0) > 0,
   };
   return Object.entries(isWorse).flatMap(([figure, is]) => (is ? figure : []));
 }
 
 /** A cell of the table. */
-export function outcomeText({ isBlocked, servedPercent, gapMs, failed, elections, lost }: Outcome): string {
+export function outcomeText({ isBlocked, servedPercent, gapMs, failed, elections, falseAdvice, lost }: Outcome): string {
   return [
     isBlocked ? "**blocked**" : `${Math.floor(servedPercent)} %, ${(gapMs / 1000).toFixed(1)} s`,
     ...(isBlocked || failed === undefined ? [] : [`${failed} failed`]),
     lost === 0 ? "0 lost" : `**${lost} lost**`,
     ...(elections === undefined ? [] : [`${elections} ${elections === 1 ? "election" : "elections"}`]),
+    ...(falseAdvice === undefined ? [] : [`${falseAdvice} false advice`]),
   ].join(", ");
 }

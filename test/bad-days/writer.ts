@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { KV } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiCalls } from "../support/api-client.js";
 import { BalancingClient } from "../support/balancing-client.js";
+import { pause } from "../support/wait.js";
 
 const SEND_EVERY_MS = 100;
 const DEADLINE_MS = 10_000;
@@ -11,6 +12,8 @@ const PREFIX_END = "bad-day0";
 
 /** Times are those of `performance.now`. `answeredAt` is absent until the call has succeeded. */
 export type Call = { readonly sentAt: number; answeredAt?: number };
+
+type Burst = { readonly count: number; readonly valueBytes: number; readonly everyMs?: number };
 
 export class Writer {
   readonly calls: Call[] = [];
@@ -26,7 +29,7 @@ export class Writer {
   constructor(endpoints: readonly string[]) {
     this.client = new BalancingClient(endpoints);
     this.endpoints = endpoints;
-    this.timer = setInterval(() => this.send(), SEND_EVERY_MS);
+    this.timer = setInterval(() => this.count(this.writes ? this.put(256) : this.get()), SEND_EVERY_MS);
   }
 
   /** From now on it sends linearizable reads in place of puts. */
@@ -57,10 +60,23 @@ export class Writer {
     return found[0] === undefined ? null : new Set([...found[0]].filter((key) => found.every((keys) => keys.has(key))));
   }
 
-  private send(): void {
+  /** Sends more puts to the servers `at`, which count as its calls, and waits for their ends. */
+  async putMore(at: readonly number[], { count, valueBytes, everyMs = 0 }: Burst): Promise<void> {
+    const client = new BalancingClient(this.endpoints.filter((_, index) => at.includes(index)));
+    for (let i = 0; i < count; i++) {
+      this.count(this.put(valueBytes, client));
+      await (everyMs > 0 && pause(everyMs));
+    }
+    await Promise.all(this.open);
+    client.close();
+    console.error(`Failed among ${count} puts of ${valueBytes} bytes:`, client.failures);
+  }
+
+  /** Counts a call that has just been sent, and resolves with whether it succeeded. */
+  count(sent: Promise<boolean>): void {
     const call: Call = { sentAt: performance.now() };
     this.calls.push(call);
-    const done = (this.writes ? this.put(256) : this.get()).then((succeeded) => {
+    const done = sent.then((succeeded) => {
       this.open.delete(done);
       if (succeeded) {
         call.answeredAt = performance.now();
@@ -69,10 +85,10 @@ export class Writer {
     this.open.add(done);
   }
 
-  private async put(valueBytes: number): Promise<boolean> {
+  private async put(valueBytes: number, client = this.client): Promise<boolean> {
     const key = `${PREFIX}${String(this.keys++).padStart(6, "0")}`;
     const request = { key: Buffer.from(key), value: Buffer.alloc(valueBytes, key) };
-    const succeeded = (await this.client.call(KV.method.put, request, DEADLINE_MS)) !== null;
+    const succeeded = (await client.call(KV.method.put, request, DEADLINE_MS)) !== null;
     if (succeeded) {
       this.acknowledged.push(key);
     }

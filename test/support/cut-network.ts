@@ -151,6 +151,26 @@ export class CutNetwork {
     }
   }
 
+  /** Limits the traffic between `host` and the others to NARROW_PIPE in both directions, until the result is disposed of. Clients are spared. */
+  narrow(host: number): Disposable {
+    const hosts = Array.from({ length: this.size }, (_, one) => one);
+    const tc = (on: number, kind: string, verb: string, ...rest: readonly string[]): void =>
+      run("tc", "-n", `host${on}`, kind, verb, "dev", "eth0", ...rest);
+    for (const from of hosts) {
+      tc(from, "qdisc", "add", "root", "handle", "1:", "htb");
+      tc(from, "class", "add", "parent", "1:", "classid", "1:1", "htb", ...NARROW_PIPE);
+      for (const to of hosts.filter((other) => (from === host) !== (other === host))) {
+        tc(from, "filter", "add", "parent", "1:", "protocol", "ip", "u32", "match", "ip", "dst", this.addressOf(to), "flowid", "1:1");
+      }
+    }
+    const widen = (): void => {
+      for (const one of hosts) {
+        tc(one, "qdisc", "del", "root");
+      }
+    };
+    return { [Symbol.dispose]: widen };
+  }
+
   /** Every cable in its place, every way open, every cable good. */
   healAll(): void {
     this.plugAll();
