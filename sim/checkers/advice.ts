@@ -13,7 +13,7 @@ const NOTICE_MICROS = 6_000_000;
 /** A link or a disk that adds more than this to each step is not whole: connecting takes several steps. */
 const STEP_MICROS_MAX = 300_000;
 
-const ADDRESSES = String.raw`((?:[\d.]+:\d+(?:, )?)+)`;
+const ADDRESSES = String.raw`([\d.]+:\d+(?:, [\d.]+:\d+)*)`;
 const ADVICE = [
   new RegExp(String.raw`\b[Ss]tart (?:one of |more of )?${ADDRESSES}`, "g"),
   new RegExp(`${ADDRESSES} runs?, but [^.]*: check the network`, "g"),
@@ -34,15 +34,14 @@ export class AdviceChecker implements Observer {
     this.troubledAt.set(`${server}`, at);
   }
 
-  stepped(at: number, server: number, event: Event): void {
-    if (at - this.sampledAt >= SAMPLE_MICROS) {
+  /** A fault that is shorter than SAMPLE_MICROS changes the advice only by ending a connection, so such events are sampled too. */
+  stepped(at: number, _server: number, { kind }: Event): void {
+    if (at - this.sampledAt >= SAMPLE_MICROS || kind === "connected" || kind === "peerGone") {
       this.sampledAt = at;
       this.sample(at);
       for (const machine of this.cluster().machines) {
         this.judge(at, machine);
       }
-    } else if (event.kind === "connected") {
-      this.judge(at, this.cluster().machine(server));
     }
   }
 
