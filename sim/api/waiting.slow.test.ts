@@ -54,6 +54,7 @@ const CALLS: Readonly<Record<string, Request>> = {
   RangeStream: request(KV.method.rangeStream, { key }),
   LeaseGrant: request(Lease.method.leaseGrant, { TTL: 60n }),
   LeaseTimeToLive: request(Lease.method.leaseTimeToLive, { ID: 1n }),
+  LeaseLeases: request(Lease.method.leaseLeases, {}),
   LeaseKeepAlive: request(Lease.method.leaseKeepAlive, { ID: 1n }),
   Watch: request(Watch.method.watch, { requestUnion: { case: "createRequest", value: { key } } }),
   Lock: request(Lock.method.lock, { name: key }),

@@ -94,7 +94,7 @@ const ROWS: ReadonlyArray<readonly [start: string, toSynod: string, toEtcd?: str
   [`${PLAIN} SYNOD_JWT_METHOD=RS256 SYNOD_JWT_KEY=k SYNOD_JWT_PUBLIC_KEY=p`, "jwt-method jwt-key jwt-public-key"],
   [`${PLAIN} auth-token=jwt,sign-method=RS256,priv-key=k,ttl=1h`, ""],
   [`${PLAIN} SYNOD_TOKEN_TTL_MS=1h`, "token-ttl"],
-  [`${PLAIN} SYNOD_ADMIN_FROM=loopback SYNOD_OPEN_MEMBER_LIST=true`, "admin-from open-member-list"],
+  [`${PLAIN} SYNOD_ADMIN_FROM=loopback SYNOD_OPEN_MEMBER_LIST=true SYNOD_OPEN_STATUS=true`, "admin-from open-member-list open-status"],
   [`${PLAIN} SYNOD_AUDIT_LOG=audit`, "", "audit-log"],
   [`${PLAIN} enable-v2=true`, "v2-api"],
   [`${PLAIN} SYNOD_QUOTA_BYTES=8GiB SYNOD_MAX_REQUEST_BYTES=4MiB`, "", "quota request-size"],

@@ -11,13 +11,11 @@ test("a write and a read without a quorum fail at their deadline", async () => {
   cluster.kill(2);
   await cluster.run(10_000);
   const calls = [cluster.put(0, "k", "v", 2000), cluster.get(0, "k", 2000)];
+  const codes = () => calls.map(({ outcome }) => outcome?.error?.code ?? null);
   await cluster.run(1900);
-  deepEqual(calls, [{ outcome: null }, { outcome: null }]);
+  deepEqual(codes(), [null, null]);
   await cluster.run(500);
-  deepEqual(
-    calls.map(({ outcome }) => outcome?.error?.code),
-    ["unavailable", "unavailable"],
-  );
+  deepEqual(codes(), ["unavailable", "unavailable"]);
 });
 
 test("a lease that nobody renews ends at every server", async () => {
