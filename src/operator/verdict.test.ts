@@ -243,3 +243,15 @@ test("a server that loads its data hides neither the faults of others, nor the a
   match(notesAfter(`Too few: start ${paxos(1)}1.`), /start 10.0.0.1:90001\./);
   doesNotMatch(notesAfter(`Too few: start ${paxos(1)}.`), /Too few/);
 });
+
+test("the network is not blamed for a server that has answered the coordinator lately", () => {
+  const members = IDS.map((id) => ({
+    replicaId: BigInt(id),
+    paxosAddress: paxos(id),
+    kind: "voter",
+    live: id < 5,
+    answeredLately: id === 5,
+  }));
+  const { headline, remedy } = explain(IDS.map((id) => seen(id, [1, 2, 3, 4], { members })));
+  deepEqual([headline, remedy], ["Server 5 is cut off from the others.", ""]);
+});

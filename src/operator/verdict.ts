@@ -182,7 +182,12 @@ function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: 
       const known = view.members.filter(({ paxosAddress }) => servers.some((row) => row.paxosAddress === paxosAddress));
       const reasons = known.flatMap(({ absence }) => absence || []).join(" ");
       const headline = `${about(servers, "is", "are")} cut off from the others.`;
-      return { headline, clients: WORKS_ELSEWHERE, remedy: reasons || `Check the network between ${names} and the others.` };
+      const isEarly = known.length > 0 && known.every(({ answeredLately }) => answeredLately);
+      return {
+        headline,
+        clients: WORKS_ELSEWHERE,
+        remedy: reasons || (isEarly ? "" : `Check the network between ${names} and the others.`),
+      };
     }
     case "unfit": {
       const remedy = `Check the disk of ${names}: free space if it is full, and replace it if it is slow or hangs.`;

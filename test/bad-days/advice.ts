@@ -1,4 +1,4 @@
-/** Counts the false advice of Synod's logs, `synod status` and the console, against the faults that the row has made. */
+/** Counts the false advice of Synod's logs, `synod status` and the console, on a day on which no link is bad for more than a moment. */
 import { StatusClient } from "../../src/cli/status-client.js";
 import { gatherStatus, runs } from "../../src/operator/gather.js";
 import { judge } from "../../src/operator/health.js";
@@ -9,8 +9,7 @@ import { pause } from "../support/wait.js";
 const ASK_EVERY_MS = 250;
 
 export class AdviceWatch {
-  /** Until when each cause is true, by `performance.now`. */
-  private readonly trueUntil = { network: 0, cpu: 0 };
+  private isLimited = false;
   private readonly found = new Set<string>();
   private readonly watching: Promise<void>;
   private isOver = false;
@@ -19,9 +18,9 @@ export class AdviceWatch {
     this.watching = this.watch(servers);
   }
 
-  /** Advice that names `cause` is true for `forMs` from now on. */
-  allow(cause: "network" | "cpu", forMs: number): void {
-    this.trueUntil[cause] = performance.now() + forMs;
+  /** From now on a server has a CPU limit, so advice that names the CPU is true. */
+  expectCpu(): void {
+    this.isLimited = true;
   }
 
   /** Resolves to the distinct sentences that were false. */
@@ -58,8 +57,8 @@ export class AdviceWatch {
     const subject = /^(it|them)\b/.test(named) ? text : named;
     return (
       running.some(({ clientAddress, paxosAddress }) => subject.includes(clientAddress) || subject.includes(paxosAddress)) ||
-      (/check the network/i.test(text) && performance.now() > this.trueUntil.network) ||
-      (/bandwidth/i.test(text) && !(/CPU/.test(text) && performance.now() < this.trueUntil.cpu))
+      /check the network/i.test(text) ||
+      (/bandwidth/i.test(text) && !(this.isLimited && /CPU/.test(text)))
     );
   }
 }

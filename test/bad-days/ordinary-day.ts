@@ -12,8 +12,6 @@ import type { Day } from "./day.js";
 import { throttle } from "./faults.js";
 
 const DIP_MS = 2500;
-/** After a dip, TCP has to resend what was queued. */
-const DRAIN_MS = 1500;
 const STREAMS = { count: 25_600, atOnce: 256 };
 
 export async function playOrdinaryDay(day: Day): Promise<void> {
@@ -25,7 +23,6 @@ export async function playOrdinaryDay(day: Day): Promise<void> {
   const limit = (index: number): Disposable => throttle([servers.cluster.server(index)], 20, 100);
   const dip = async (index: number): Promise<void> => {
     await pause(1000);
-    advice?.allow("network", DIP_MS + DRAIN_MS);
     using _ = network.narrow(index);
     await pause(DIP_MS);
   };
@@ -45,7 +42,7 @@ export async function playOrdinaryDay(day: Day): Promise<void> {
     if (!(await day.replace(first))) {
       return false;
     }
-    advice?.allow("cpu", Number.POSITIVE_INFINITY);
+    advice?.expectCpu();
     const limited = await servers.leader();
     using _ = limit(limited);
     const followers = servers.cluster.others(limited).map(({ index }) => index);

@@ -97,6 +97,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
       coordinatorPriority: member.priority,
       live: member.live,
       absence: member.absence ?? "",
+      answeredLately: member.answeredLately ?? false,
       disk: member.disk === "ok" ? "" : member.disk,
       ...(member.lag === null ? {} : { lag: BigInt(member.lag) }),
     })),

@@ -31,6 +31,10 @@ export function hasJustStarted({ now, founding }: ReplicaState): boolean {
   return now - founding.startedAt < micros(CONNECTING_MS);
 }
 
+export function hasAnsweredLately({ now }: ReplicaState, { lastPong }: Peer): boolean {
+  return now - lastPong < micros(CONNECTING_MS);
+}
+
 /** Whether the process at `address` has ended, or has been silent for longer than it takes to connect. */
 export function seemsDown(state: ReplicaState, address: Address): boolean {
   const peer = state.peers.get(address);

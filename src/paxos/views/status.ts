@@ -22,7 +22,17 @@ import { kinshipOf } from "../terms/kinship.js";
 import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
-import { counts, hasJustStarted, peersNow, refusalOf, remedyText, seemsDown, sentencesOf, troubleOf } from "./absence.js";
+import {
+  counts,
+  hasAnsweredLately,
+  hasJustStarted,
+  peersNow,
+  refusalOf,
+  remedyText,
+  seemsDown,
+  sentencesOf,
+  troubleOf,
+} from "./absence.js";
 import { diskOf, disksSentence } from "./disks.js";
 import { awaitedForFounding, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
 import { claimedText, foundingSentence } from "./founding.js";
@@ -39,6 +49,8 @@ export type Member = Label & {
   readonly live: boolean;
   /** Why it does not count although its server runs; null if it counts, or if nothing shows that it runs. */
   readonly absence: string | null;
+  /** It is not live, but too briefly for any advice. */
+  readonly answeredLately?: boolean;
   /** How many slots it lacked at its last report; null if it never reported, and for this server. */
   readonly lag: number | null;
   /** Whether its disk takes new values, as last reported. */
@@ -185,6 +197,7 @@ function memberOf(state: ReplicaState, entry: RosterEntry, isVoting: boolean): M
     electable,
     live: answers(state, replica),
     absence: sentencesOf([troubleOf(state, entry)])[0] ?? null,
+    answeredLately: peer !== undefined && !answers(state, replica) && hasAnsweredLately(state, peer),
     lag: isSpeaker && Number.isFinite(peer.lag) ? peer.lag : null,
     disk: diskOf(state, replica),
     build: buildOfMember(state, entry),
