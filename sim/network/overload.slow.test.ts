@@ -118,6 +118,19 @@ test("status names a full link, and a healed link refuses nothing", async () => 
   deepEqual([await offer(1, 200, 200), warnings(0)], [{ ok: 200, refused: 0, other: 0, refusalMs: 0 }, []]);
 });
 
+test("a member whose link stays full goes on refusing its excess, although the quorum has recovered", async () => {
+  const { cluster, shape } = await started();
+  const offer = client(cluster, [2]);
+  shape(THIN);
+  await offer(10, 20);
+  cluster.link(0, 1).bytesASecond = FAST;
+  cluster.link(1, 0).bytesASecond = FAST;
+  cluster.link(2, 0).bytesASecond = FAST;
+  await offer(6, 20);
+  const { ok: served, refused, other } = await offer(10, 20);
+  ok(served > 80 && refused > 80 && other === 0, JSON.stringify({ served, refused, other }));
+});
+
 test("an overload ends with its load: the warning goes, and the next burst is served, with no write in between", async () => {
   const { cluster, shape, warnings } = await started();
   shape(THIN);

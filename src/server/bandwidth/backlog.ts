@@ -37,6 +37,8 @@ export class Backlog {
   private readonly parts: BandwidthParts;
   /** The coordinator's last report, and what this server had forwarded by then. */
   private report: (LinkReport & { readonly from: Address; readonly at: Micros; readonly forwardedBytes: number }) | null = null;
+  /** The peers that got a speed in the last reports. */
+  private informed: readonly Address[] = [];
   private nextCheck: Micros = 0;
   private refusedAt: Micros = Number.NEGATIVE_INFINITY;
 
@@ -78,9 +80,9 @@ export class Backlog {
     const speed = this.report?.bytesASecond ?? this.ownSpeed();
     if (Number.isFinite(speed)) {
       this.refuseLate(now, true);
+    }
+    if (Number.isFinite(speed) || this.informed.length > 0) {
       this.sendReports(speed);
-    } else if (Number.isFinite(this.speed)) {
-      this.sendReports(0);
     }
     this.speed = speed;
     const warning = this.report === null && Number.isFinite(speed) ? this.describe(speed) : null;
@@ -122,17 +124,22 @@ export class Backlog {
     }, withAllHeld);
   }
 
-  /** A server answers a write only once it has the slot itself, so its own link counts, even if a quorum is faster. */
-  private sendReports(bytesASecond: number): void {
+  /**
+   * A server answers a write only once it has the slot itself, so its own link counts, even if a quorum is faster. Its reports therefore
+   * go on until that link has recovered too. A speed of 0 ends them.
+   */
+  private sendReports(quorumSpeed: number): void {
     const { driver, network, proposals } = this.parts;
-    if (proposals.coordinates && rulesOf(currentLevel(driver.replica)).hasLinkReports) {
-      const { queuedBytes } = proposals.writes;
-      for (const peer of peersAtLevel(driver.replica)) {
-        const flow = network.flow(peer);
-        const waitingBytes = queuedBytes + Math.ceil(flow.pendingBytes * Math.max(1, bytesASecond / flow.bytesASecond));
-        driver.send(peer, { kind: "linkReport", bytesASecond, waitingBytes });
-      }
-    }
+    const mayReport = proposals.coordinates && rulesOf(currentLevel(driver.replica)).hasLinkReports;
+    const peers = !mayReport ? [] : Number.isFinite(quorumSpeed) ? peersAtLevel(driver.replica) : this.informed;
+    this.informed = peers.filter((peer) => {
+      const flow = network.flow(peer);
+      const speed = Number.isFinite(quorumSpeed) ? quorumSpeed : flow.bytesASecond;
+      const bytesASecond = Number.isFinite(speed) ? speed : 0;
+      const waitingBytes = proposals.writes.queuedBytes + Math.ceil(flow.pendingBytes * Math.max(1, bytesASecond / flow.bytesASecond));
+      driver.send(peer, { kind: "linkReport", bytesASecond, waitingBytes });
+      return bytesASecond > 0;
+    });
   }
 
   private describe(speed: number): string {
