@@ -157,15 +157,17 @@ export class CutNetwork {
     const tc = (on: number, kind: string, verb: string, ...rest: readonly string[]): void =>
       run("tc", "-n", `host${on}`, kind, verb, "dev", "eth0", ...rest);
     for (const from of hosts) {
+      works("tc", "-n", `host${from}`, "qdisc", "del", "dev", "eth0", "root"); // there may be none
       tc(from, "qdisc", "add", "root", "handle", "1:", "htb");
       tc(from, "class", "add", "parent", "1:", "classid", "1:1", "htb", ...NARROW_PIPE);
       for (const to of hosts.filter((other) => (from === host) !== (other === host))) {
         tc(from, "filter", "add", "parent", "1:", "protocol", "ip", "u32", "match", "ip", "dst", this.addressOf(to), "flowid", "1:1");
       }
     }
+    // To delete the queue would lose its packets, which TCP resends only seconds later.
     const widen = (): void => {
       for (const one of hosts) {
-        tc(one, "qdisc", "del", "root");
+        tc(one, "class", "change", "parent", "1:", "classid", "1:1", "htb", "rate", "10gbit", "burst", "1m", "cburst", "1m");
       }
     };
     return { [Symbol.dispose]: widen };
