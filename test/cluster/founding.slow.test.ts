@@ -34,13 +34,13 @@ test("while one server is awaited, status and log name it, and nothing is decide
     cluster.start(0, 1);
     const awaited = cluster.server(2).paxosAddress;
     for (const index of [0, 1]) {
-      const status = await cluster.awaitStatus(index, "waiting for the third server alone", ({ blocked }) => blocked.includes("2 of 3"));
+      const status = await cluster.awaitStatus(index, "waiting for the third server alone", ({ blocked }) => blocked.includes("start "));
       assert.equal(status.role, "founding");
       assert.equal(status.clusterId, "");
       assert.equal(
         status.blocked,
         `The cluster is being founded: 2 of 3 servers have said hello; waiting for ${awaited}. ` +
-          "Founding needs every listed server: start the missing ones, or restart the others with a list that leaves them out.",
+          `Founding needs every listed server: start ${awaited}, or restart the others with a list that leaves them out.`,
       );
       await until("the log to name who is awaited", () => (cluster.server(index).log.includes(`waiting for ${awaited}`) ? true : null));
     }

@@ -94,7 +94,7 @@ test("servers are added, promoted, replaced and removed by commands", async () =
       // The same again has nothing to do, whichever way the old one is named; an id that nobody ever had is a mistake.
       for (const old of ["2", b.paxosAddress, b.clientAddress]) {
         const again = await succeed(first, "member", "replace", old, spare.paxosAddress);
-        assert.match(again.stdout, /^6 \(.*\) votes already, and \S+ is not a member\nconfiguration/);
+        assert.match(again.stdout, /^6 \(.*\) votes already, and \S+ is not a member\nVoters: /);
       }
       const mistaken = await run(first, "member", "replace", "77", spare.paxosAddress);
       assert.equal(mistaken.status, 4);

@@ -103,8 +103,10 @@ async function lastOfTwo(cluster: Cluster, alive: readonly number[], dead: reado
     await cluster.awaitStatus(index, "an observer, as the third knows", ({ role }) => role === "observer");
   }
   const isWaited = (text: string): boolean => text.includes(needed.paxosAddress) && text.includes(survivor.paxosAddress);
-  await assertRefused(cluster, first.index, isWaited);
-  await assertRefused(cluster, third.index, isWaited);
+  for (const { index } of [first, third]) {
+    await cluster.awaitStatus(index, "past its start", (status) => isWaited(status.blocked));
+    await assertRefused(cluster, index, isWaited);
+  }
 
   // The survivor of the last two knows better still: now all four wait for the one.
   survivor.start();
