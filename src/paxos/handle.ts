@@ -75,6 +75,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "informOne":
       return informOne(state, out, event.address);
     case "clockGap":
+      state.wokeAt = state.now;
       return voidRounds(state);
     case "handover":
       return handOverAsAsked(state, out, event.successor);

@@ -8,6 +8,8 @@ import { otherVoters } from "./peers.js";
 
 /** In each Ping interval, a peer's delay shrinks by this share of itself: it halves in 14 s. */
 const SHRINK_SHARE = 1 / 200;
+/** After a stall of this length, what this server knows of its peers is out of date. */
+const LONG_STALL_MS = 1000;
 /** It shrinks by at most this share of the time that passes, so that stalls of minutes are still known when the next one comes. */
 const SHRINK_RATE_MAX = 1 / 10;
 /** A batch above this size is expected to travel at 20 MB a second, and is given up only if it takes TRANSFERS times as long. */
@@ -25,8 +27,10 @@ const TRANSFER_MS_MAX = 30_000;
 export function advanceClock(state: ReplicaState, now: Micros): void {
   const passed = now - state.stalled - state.now;
   const asleep = Math.max(micros(state.options.pingMs), state.nextPingAt - state.now);
-  state.stalled += state.started ? Math.max(0, passed - asleep) : 0;
+  const stall = state.started ? Math.max(0, passed - asleep) : 0;
+  state.stalled += stall;
   state.now = now - state.stalled;
+  state.wokeAt = stall >= micros(LONG_STALL_MS) ? state.now : state.wokeAt;
 }
 
 /** How long to wait for `peer` where the settings say `ms`. */

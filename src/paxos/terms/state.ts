@@ -321,6 +321,8 @@ export type ReplicaState = {
   /** The machine's time, less `stalled`: the time for which this process did not run (safety/patience.ts). */
   now: Micros;
   stalled: Micros;
+  /** When the last long stall or suspension ended. */
+  wokeAt: Micros;
   started: boolean;
   durable: Durable;
   /** The state of our disk at the start of this life. */
@@ -521,6 +523,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     prng: seedPrng(options.seed),
     now: 0,
     stalled: 0,
+    wokeAt: NEVER,
     started: false,
     durable: emptyDurable(diskId("0".repeat(32))),
     beginning: EMPTY_BEGINNING,

@@ -31,6 +31,11 @@ export function hasJustStarted({ now, founding }: ReplicaState): boolean {
   return now - founding.startedAt < micros(CONNECTING_MS);
 }
 
+/** Whether this server stood still so recently that it may not have noticed a peer's return. */
+function hasJustWoken({ now, wokeAt }: ReplicaState): boolean {
+  return now - wokeAt < micros(CONNECTING_MS);
+}
+
 export function hasAnsweredLately({ now }: ReplicaState, { lastPong }: Peer): boolean {
   return now - lastPong < micros(CONNECTING_MS);
 }
@@ -38,7 +43,7 @@ export function hasAnsweredLately({ now }: ReplicaState, { lastPong }: Peer): bo
 /** Whether the process at `address` has ended, or has been silent for longer than it takes to connect. */
 export function seemsDown(state: ReplicaState, address: Address): boolean {
   const peer = state.peers.get(address);
-  if (peer === undefined || refusalOf(state, address) !== null) {
+  if (peer === undefined || refusalOf(state, address) !== null || hasJustWoken(state)) {
     return false;
   }
   return peer.gone || state.now - Math.max(peer.lastHeard, peer.heardOf, state.founding.startedAt) >= micros(CONNECTING_MS);
@@ -110,7 +115,7 @@ function movedText(runsAt: Address, listedAt: Address): string {
 function deafnessOf(state: ReplicaState, peer: Peer): Trouble | null {
   const isDeaf = peer.lastHeard - Math.max(peer.lastPong, peer.heardSince) >= micros(CONNECTING_MS);
   const rest = "not answer this server: check the network and DNS.";
-  return isCounted(state, peer) && isHeard(state, peer) && isDeaf
+  return isCounted(state, peer) && isHeard(state, peer) && isDeaf && !hasJustWoken(state)
     ? { address: peer.address, one: `runs, but does ${rest}`, many: `run, but do ${rest}` }
     : null;
 }
