@@ -244,6 +244,12 @@ test("a new stream of the peer replaces a dial with a long timeout, and leaves t
   equal(seen.at(-1), "connected");
 });
 
+test("with a long suspect_ms, a new stream of the peer replaces even the first dial", () => {
+  const { seen, link } = harness(5000);
+  link.greeted(true);
+  equal(seen.at(-1), "abort");
+});
+
 test("each stream that is replaced gives the next more time, which shrinks while the peer is heard", () => {
   const { clock, last, link, timeouts } = harness();
   last().onOpen();

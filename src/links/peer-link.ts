@@ -183,7 +183,7 @@ export class PeerLink {
     } else if (isNewStream && this.silentChecks >= DEAF_CHECKS) {
       this.beMorePatient(PATIENCE_MAX); // or two slow servers would replace each other's streams for ever
       this.giveUp();
-    } else if (isNewStream && !this.connected && this.patience > PATIENCE_UNREACHED) {
+    } else if (isNewStream && !this.connected && this.timeoutMs > PATIENCE_UNREACHED * SILENCE_MS_MIN) {
       this.giveUp();
     }
   }
