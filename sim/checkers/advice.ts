@@ -47,8 +47,9 @@ export class AdviceChecker implements Observer {
 
   private sample(at: number): void {
     const { machines, network } = this.cluster();
-    for (const { index, server, host, disk, isHung } of machines) {
-      if (server === null || host?.isPaused !== false || isHung || disk.isSlowerThan(STEP_MICROS_MAX)) {
+    for (const { index, server, host, disk, isHung, clock } of machines) {
+      // Another fault may start a process on a suspended machine. Its clock stands still, so it sends no Ping.
+      if (server === null || host?.isPaused !== false || isHung || clock.isSuspended || disk.isSlowerThan(STEP_MICROS_MAX)) {
         this.troubledAt.set(`${index}`, at);
       }
       for (const { index: to } of machines) {

@@ -56,6 +56,10 @@ export class MachineClock {
     this.suspensions++;
   }
 
+  get isSuspended(): boolean {
+    return this.suspensions > 0;
+  }
+
   wake(): void {
     this.rebase();
     this.suspensions--;
