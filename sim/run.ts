@@ -3,7 +3,7 @@
  * machine. It must not use real time, files or output.
  */
 
-import { seedPrng, splitPrng } from "../src/base/prng.js";
+import { nextInt, seedPrng, splitPrng } from "../src/base/prng.js";
 import type { ReplicaState } from "../src/paxos/replica.js";
 import { AdviceChecker } from "./checkers/advice.js";
 import { demandNoLeak } from "./checkers/leaks.js";
@@ -89,6 +89,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   for (const slowness of scenario.slowness ?? []) {
     slowDown(cluster, slowness, seedPrng(scenario.seed ^ 0x510));
   }
+  resizeMemory(cluster, scenario);
   cluster.tally.add(`policy ${modeOf(scenario)}`);
   for (const index of scenario.users?.withPassword ?? []) {
     cluster.machine(index).rootPasswordHash = Uint8Array.of(index);
@@ -132,6 +133,19 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     decided: cluster.protocol.decided,
     operations: clients.history,
   };
+}
+
+/** Each machine with a tiny memory gets that of the next one, at some time of the run. */
+function resizeMemory(cluster: Cluster, { limits, seed, durationMs }: Scenario): void {
+  const prng = seedPrng(seed ^ 0x3e3);
+  const sizes = limits?.memoryBytes ?? [];
+  for (const index of sizes.keys()) {
+    cluster.engine.after(nextInt(prng, 0, durationMs) * MICROS_A_MILLI, () => {
+      cluster.machine(index).resizedBytes = sizes[(index + 1) % sizes.length];
+      cluster.engine.stir();
+      cluster.tally.add("memory resized");
+    });
+  }
 }
 
 /** The clients that only some seeds have. */

@@ -12,6 +12,7 @@ import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 import { durableDecided } from "../../src/paxos/terms/record.js";
 import type { Clock } from "../../src/ports/clock.js";
+import type { MemoryLimit } from "../../src/ports/memory-limit.js";
 import type { PeerEvents } from "../../src/ports/peer-network.js";
 import type { ServerConfig } from "../../src/server/config.js";
 import { EarlyReplay } from "../../src/server/lifecycle/early-replay.js";
@@ -92,6 +93,8 @@ export class Machine {
   private join: readonly Address[] = [];
   /** After the next start the acceptor refuses everything: `fail_rate` 1. */
   isFailing = false;
+  /** Its memory limit, once that was changed. A running server follows it. */
+  resizedBytes: number | undefined;
   /** The newest cluster level that its build knows. */
   levelMax: number = NEW_BUILD;
   /** What its server is given from its next start on. */
@@ -259,7 +262,7 @@ export class Machine {
       ...this.options.config,
       quorum: policy,
       levelMax: this.levelMax,
-      maxMemoryBytes: this.options.limits?.memoryBytes?.[index] ?? this.options.config.maxMemoryBytes,
+      maxMemoryBytes: this.resizedBytes ?? this.options.limits?.memoryBytes?.[index] ?? this.options.config.maxMemoryBytes,
       ...this.overrides,
       ...(this.isFailing && { failRate: 1 }),
     };
@@ -275,6 +278,7 @@ export class Machine {
       replay,
       leaseTiming: this.options.leaseTiming,
       buffers,
+      memoryLimit: limitOf(() => this.resizedBytes ?? config.maxMemoryBytes),
       ...tiny,
       ...(this.life > 1 && nextChance(this.prng, SLOW_REPLAY.chance) ? this.slowReplay(host) : { clock: this.serverClock(host) }),
       random: { bytes: (count) => this.bytes(count) },
@@ -459,4 +463,13 @@ export class Machine {
     }
     return bytes;
   }
+}
+
+function limitOf(read: () => number): MemoryLimit {
+  return {
+    get bytes() {
+      return read();
+    },
+    watch: () => {},
+  };
 }

@@ -10,7 +10,7 @@ mock.timers.enable({ apis: ["setTimeout"] });
 
 function processOf(residentMib: number) {
   const seen = { arrayMib: 0, collections: 0, looks: 0 };
-  const collector = new Collector(1024 * MIB, {
+  const collector = new Collector(() => 1024 * MIB, {
     residentBytes: () => {
       seen.looks++;
       return residentMib * MIB;
@@ -60,7 +60,7 @@ test("a busy process is left alone soon after its server has stopped", () => {
 test("V8 frees a dropped array when it is told to", async () => {
   const dropped = new WeakRef(new Uint8Array(16 * MIB));
   await nextTurn();
-  new Collector(MIB).watch();
+  new Collector(() => MIB).watch();
   mock.timers.tick(200);
   ok(dropped.deref() === undefined);
 });

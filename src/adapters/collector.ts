@@ -31,7 +31,7 @@ const V8: Runtime = {
 };
 
 export class Collector implements MemoryLimit {
-  readonly bytes: number;
+  private readonly limit: () => number;
   private readonly runtime: Runtime;
   private isWatching = false;
   private leftMs = 0;
@@ -39,9 +39,13 @@ export class Collector implements MemoryLimit {
   private seenBytes = 0;
   private keptBytes = 0;
 
-  constructor(bytes: number, runtime: Runtime = V8) {
-    this.bytes = bytes;
+  constructor(limit: () => number, runtime: Runtime = V8) {
+    this.limit = limit;
     this.runtime = runtime;
+  }
+
+  get bytes(): number {
+    return this.limit();
   }
 
   watch(): void {

@@ -20,7 +20,7 @@ function dial() {
   };
   const stream = grpcPeerTransport({
     clock,
-    build: { version: "0.5.0", levelMax: 12 },
+    build: () => ({ version: "0.5.0", levelMax: 12 }),
     security: () => undefined,
     lookUp: () => Promise.reject(new Error("not used")),
     connect(_, events) {

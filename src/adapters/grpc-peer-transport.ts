@@ -29,7 +29,8 @@ const RUN = "synod-run";
 export type GrpcPeerTransportOptions = {
   readonly connect: (options: ConnectOptions, events: ChannelEvents) => Channel;
   readonly lookUp: LookUp;
-  readonly build: Build;
+  /** Read for each stream. */
+  readonly build: () => Build;
   /** How this server and its peers prove who they are; read for each connection. */
   readonly security: (refusals: number) => Security | undefined;
   readonly clock: Clock;
@@ -108,7 +109,7 @@ class ExchangeCall implements OutboundStream {
       streamQueueBytesMax: Number.POSITIVE_INFINITY, // the link keeps the limit: a piece must not be dropped
     };
     this.channel = options.connect(settings, {
-      onConnected: () => this.onConnected([...buildHeaders(options.build), [TO, peer], [RUN, run]]),
+      onConnected: () => this.onConnected([...buildHeaders(options.build()), [TO, peer], [RUN, run]]),
       onRefused: () => this.report({ kind: "refused" }),
       onClosed: (reason, code) => this.report(endOfConnection(reason, code)),
     });

@@ -177,7 +177,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
     return Math.max(budget.limitBytes(), REQUESTS_HELD_MIN * config.maxRequestBytes);
   };
   const heldBytesMax = limitAt(0);
-  fitLongAnswers(server, config.maxMemoryBytes);
+  fitLongAnswers(server, () => server.memoryBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   const clients = new ClientLog(server.happenings, server.clock, config.slowCallMs);
   const gate = new Gate(

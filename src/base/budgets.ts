@@ -20,6 +20,8 @@ export type Usage<Name> = { readonly name: Name; readonly usedBytes: number; rea
 export class Budgets<Name extends string> {
   private readonly shares: Readonly<Record<Name, Share>>;
   private readonly reserveBytes: number;
+  /** Every limit is this share of what it was at first. */
+  scale = 1;
   private readonly gauges = new Map<Name, () => number>();
 
   constructor(shares: Readonly<Record<Name, Share>>, reserveBytes: number) {
@@ -33,7 +35,7 @@ export class Budgets<Name extends string> {
     this.gauges.set(name, usedBytes);
     const { ownBytes, mostBytes } = this.shares[name];
     const sureBytes = Math.min(ownBytes, mostBytes);
-    return { limitBytes: () => this.limitOf(name), allows: (bytes) => bytes <= sureBytes || bytes <= this.limitOf(name) };
+    return { limitBytes: () => this.limitOf(name), allows: (bytes) => bytes <= sureBytes * this.scale || bytes <= this.limitOf(name) };
   }
 
   usage(): readonly Usage<Name>[] {
@@ -43,9 +45,9 @@ export class Budgets<Name extends string> {
   private limitOf(name: Name): number {
     let free = this.reserveBytes;
     for (const [other, used] of this.gauges) {
-      free -= other === name ? 0 : Math.max(0, used() - this.shares[other].ownBytes);
+      free -= other === name ? 0 : Math.max(0, used() / this.scale - this.shares[other].ownBytes);
     }
     const { ownBytes, mostBytes } = this.shares[name];
-    return Math.min(mostBytes, ownBytes + Math.max(0, free));
+    return Math.floor(this.scale * Math.min(mostBytes, ownBytes + Math.max(0, free)));
   }
 }

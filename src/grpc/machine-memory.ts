@@ -15,17 +15,17 @@ export function machineMemoryBytes(root = "/"): number {
 
 /** What the processes of this machine, or of those cgroups, leave of that. The page cache counts as free. */
 export function freeMemoryBytes(root = "/"): number {
-  return Math.max(0, Math.min(freemem(), ...cgroupsOf(root).map(({ limit, used }) => limit - used)));
+  return Math.max(0, Math.min(freemem(), ...cgroupsOf(root).map(({ limit, used }) => limit - used())));
 }
 
-function cgroupsOf(root: string): ReadonlyArray<{ readonly limit: number; readonly used: number }> {
+function cgroupsOf(root: string): ReadonlyArray<{ readonly limit: number; readonly used: () => number }> {
   const own = textOf(join(root, "proc/self/cgroup"));
   return CGROUPS.flatMap(({ line, mount, limits, used }) => {
     const steps = line.exec(own)?.[1]?.split("/") ?? [];
     return steps.map((_, last) => {
       const read = (name: string): string => textOf(join(root, mount, ...steps.slice(0, last + 1), name));
       const limit = Math.min(...limits.map((name) => Number(read(name)) || Number.POSITIVE_INFINITY));
-      return { limit, used: Number(used.exec(read("memory.stat"))?.[1] ?? 0) };
+      return { limit, used: () => Number(used.exec(read("memory.stat"))?.[1] ?? 0) };
     });
   });
 }
@@ -33,7 +33,10 @@ function cgroupsOf(root: string): ReadonlyArray<{ readonly limit: number; readon
 function textOf(path: string): string {
   try {
     return readFileSync(path, "utf8");
-  } catch {
+  } catch (error) {
+    if (/^E([MN]FILE|NOMEM)$/.test(String((error as NodeJS.ErrnoException).code))) {
+      throw error; // a limit that cannot be read just now is still there
+    }
     return ""; // no Linux, no such controller, or a cgroup that the container may not see
   }
 }

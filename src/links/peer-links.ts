@@ -58,6 +58,8 @@ export class PeerLinks implements PeerNetwork {
   private readonly budget: Budget | undefined;
   private clusterId: ClusterId | null = null;
   private events: PeerEvents | null = null;
+  /** As our last Hello has announced it. */
+  private memoryBytes: number | undefined;
 
   constructor(options: PeerLinksOptions) {
     this.options = options;
@@ -100,6 +102,12 @@ export class PeerLinks implements PeerNetwork {
   send(to: readonly Address[], header: Header, message: Message): void {
     if (message.kind === "hello") {
       this.spellings.add(message.address);
+      // The memory travels in the headers of a stream, so only a new stream tells of a change.
+      const before = this.memoryBytes;
+      this.memoryBytes = message.build?.memoryBytes;
+      if (before !== undefined && before !== this.memoryBytes) {
+        this.renew();
+      }
       this.clusterId = header.clusterId === NO_CLUSTER ? this.clusterId : header.clusterId;
     }
     let frame: PeerFrame | null = null;

@@ -95,10 +95,11 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   });
   const clock = new NodeClock();
   const security = (refusals: number) => credentials.securityAfter(refusals);
+  const build = () => ({ ...buildOf(given.config), memoryBytes: disk.memoryLimit.bytes });
   const buffers = buffersWithin(given.config.maxMemoryBytes);
   const network = new PeerLinks({
     buffers,
-    transport: grpcPeerTransport({ connect, lookUp, build: buildOf(given.config), security, clock }),
+    transport: grpcPeerTransport({ connect, lookUp, build, security, clock }),
     clock,
     suspectMs: given.config.suspectMs,
     self: address(given.config.paxosAddress),

@@ -14,7 +14,7 @@ import { hastenResend, tickResend } from "./liveness/resend.js";
 import { tickAutopilot } from "./membership/autopilot.js";
 import { askCaller, forgetCallers } from "./membership/callers.js";
 import { onChangeRequest, pumpChanges } from "./membership/change-requests.js";
-import { forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
+import { announceMemory, forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
 import { askToJoin } from "./membership/joining.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
@@ -68,6 +68,8 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "eager":
       state.isEager = event.isEager;
       return;
+    case "memory":
+      return announceMemory(state, out, event.bytes);
     case "keepDecided":
       return persistDecided(state, out);
     case "inform":

@@ -286,6 +286,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly levelMax?: number;
   /** Which of these the operator has set. The others yield to the cluster's own values, and to the memory. */
   readonly isSet: Readonly<Record<"quotaBytes" | "historyMaxAgeMs" | "historyMaxBytes", boolean>>;
+  /** False if `maxMemoryBytes` is only what the machine had at the start. */
+  readonly isMemorySet?: boolean;
 
   /** The name of this server in lists of members. It is only a label, and may change between starts. Default: `paxosAddress`. */
   readonly name: string;

@@ -28,7 +28,7 @@ export type ServerOptions = {
   readonly sliceUnits?: number;
   /** The memory for buffers, which the server shares with its links and its ports. */
   readonly buffers: Buffers;
-  /** The simulator has none. */
+  /** Without it, the memory stays at `config.maxMemoryBytes`. */
   readonly memoryLimit?: MemoryLimit | undefined;
   /** The simulator scales it, for all servers alike. Default: LEASE_TIMING. */
   readonly leaseTiming?: LeaseTiming | undefined;

@@ -545,6 +545,11 @@ export class Server {
     return this.meter.observe(after, this.writes.waiting);
   }
 
+  /** The memory that this server may use now. */
+  get memoryBytes(): number {
+    return this.memory.ownBytes;
+  }
+
   counts(): ServerCounts {
     const { meter, work } = this;
     const waiting = { waiting: this.writes.waiting, waitingMs: meter.waitingMs };

@@ -84,6 +84,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
       historyMaxAgeMs: merged.has("history_max_age_ms"),
       historyMaxBytes: merged.has("history_max_bytes"),
     },
+    isMemorySet: Number.parseFloat(String(merged.get("max_memory_bytes")?.[0]?.value)) > 0,
     name: givenName(merged) ?? addresses.paxosAddress,
     dataDir,
     secretFile: path("secret_file") ?? usualSecretFile(),

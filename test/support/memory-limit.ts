@@ -10,7 +10,10 @@ export const LACKS_MEMORY_LIMITS =
 /** `limited` makes a command run in the cgroup of that server. All its processes must have ended when `work` does. */
 export async function withMemoryLimit<T>(
   { bytes, servers }: { readonly bytes: number; readonly servers: number },
-  work: (limited: (command: readonly string[], index: number) => readonly string[]) => Promise<T>,
+  work: (
+    limited: (command: readonly string[], index: number) => readonly string[],
+    resize: (index: number, bytes: number) => void,
+  ) => Promise<T>,
 ): Promise<T> {
   const own = /^\d+:memory:(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
   const paths = Array.from({ length: servers }, (_, index) => `${ROOT}${own}/synod-${process.pid}-${index}`);
@@ -20,13 +23,10 @@ export async function withMemoryLimit<T>(
       writeFileSync(`${path}/memory.limit_in_bytes`, String(bytes));
     }
     // The shell runs the launcher, which sizes the heap as it does for users.
-    return await work(([, ...command], index) => [
-      "sh",
-      "-c",
-      'echo $$ > "$0/cgroup.procs" && exec sh "$@"',
-      paths[index] ?? "",
-      ...command,
-    ]);
+    return await work(
+      ([, ...command], index) => ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec sh "$@"', paths[index] ?? "", ...command],
+      (index, most) => writeFileSync(`${paths[index]}/memory.limit_in_bytes`, String(most)),
+    );
   } finally {
     for (const path of paths.filter((path) => existsSync(path))) {
       rmdirSync(path);

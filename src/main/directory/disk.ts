@@ -1,5 +1,7 @@
 /** Opens the data directory of a server and finds out which server it belongs to. It must never start anything. */
+
 import { Collector } from "../../adapters/collector.js";
+import { followMemory } from "../../adapters/memory-reading.js";
 import { NodeClock } from "../../adapters/node-clock.js";
 import { NodeRandom } from "../../adapters/node-random.js";
 import { UNASSIGNED } from "../../paxos/terms/ids.js";
@@ -85,7 +87,7 @@ async function open(config: ServerConfig, fileSystem: FileSystem, onProgress: On
     early = failure;
   };
   const clock = new NodeClock();
-  const memoryLimit = new Collector(config.maxMemoryBytes);
+  const memoryLimit = new Collector(followMemory(config));
   const replay = new EarlyReplay({ clock, onProgress, memoryLimit });
   const storage = await openStorage({
     fileSystem,

@@ -74,6 +74,11 @@ export function sayHello(state: ReplicaState, out: Outbox, to: readonly Address[
   persist(state, out, [], [{ to, message: ownHello(state) }]);
 }
 
+export function announceMemory(state: ReplicaState, out: Outbox, memoryBytes: number): void {
+  state.options = { ...state.options, build: { ...state.options.build, memoryBytes } };
+  sayHello(state, out, allPeers(state));
+}
+
 /**
  * Opens a new stream, on which nothing else may be sent before. An identity that is already on disk need not wait for other syncs:
  * on a slow disk they would keep the stream silent for so long that it is replaced again.

@@ -41,6 +41,8 @@ export type Event =
   | { readonly kind: "space"; readonly low: boolean; readonly now: Micros }
   /** This server got its first watching client, or lost its last. */
   | { readonly kind: "eager"; readonly isEager: boolean; readonly now: Micros }
+  /** The memory that this server announces has changed. */
+  | { readonly kind: "memory"; readonly bytes: number; readonly now: Micros }
   /** What was just applied must be applied again at the next start, even without a quorum. */
   | { readonly kind: "keepDecided"; readonly now: Micros }
   /** No more proposals follow for now, so send any pending Inform to servers with watching clients. */

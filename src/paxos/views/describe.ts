@@ -59,6 +59,8 @@ export function describeEvent(event: Event, naming: Naming): string {
       return event.low ? "runs out of disk space" : "has disk space again";
     case "eager":
       return event.isEager ? "is watched by clients" : "is not watched any more";
+    case "memory":
+      return `has ${event.bytes} bytes of memory now`;
     case "keepDecided":
       return "wants its decided slot on disk";
     case "inform":

@@ -84,6 +84,47 @@ test("the quota rises with the smallest voter's memory, and not while that voter
   deepEqual([await quotaAfter(0, 4 * GIB), await quotaAfter(1, 4 * GIB), await quotaAfter(2), await quotaAfter(2, GIB)], [31, 31, 31, 409]);
 });
 
+test("the first quota waits for a voter that is away", async () => {
+  const cluster = new TestCluster(3, { isSet: UNSET, maxMemoryBytes: 2 * GIB, quorum: "majority" });
+  cluster.reconfigure(2, { maxMemoryBytes: 512 * MIB });
+  cluster.lose = (_from, _to, { kind }) => kind === "prepare";
+  for (const index of [0, 1, 2]) {
+    await cluster.start(index);
+  }
+  await cluster.run(2000);
+  cluster.kill(2);
+  await cluster.run(2000);
+  cluster.lose = () => false;
+  await cluster.run(8000);
+  equal(await cluster.outcomeOf(cluster.put(0, "k", "v")), "ok");
+  await cluster.start(2);
+  await cluster.run(3000);
+  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster, 2)], [157 * MIB, ""]);
+});
+
+test("all servers follow the changed limit of a running one, without an election", async () => {
+  const cluster = await TestCluster.started(3, { maxMemoryBytes: GIB });
+  const resized = present(cluster.coordinator(), "there is a coordinator");
+  const limits = () =>
+    cluster
+      .server(resized)
+      .counts()
+      .buffers.map(({ limitBytes }) => limitBytes);
+  const [before, ballot] = [limits(), cluster.server(resized).replicaStatus().promised];
+  const putAfter = async (bytes: number): Promise<string> => {
+    cluster.machine(resized).resizedBytes = bytes;
+    await cluster.run(1500);
+    return await cluster.outcomeOf(cluster.put((resized + 1) % 3, "k", VALUE.repeat(10)));
+  };
+  match(await putAfter(TINY), /The 1 MiB of memory of 127.0.0.1:900. hold at most/);
+  deepEqual(
+    limits(),
+    before.map((bytes) => Math.floor(bytes / 1024)),
+  );
+  equal(await putAfter(2 * GIB), "ok");
+  deepEqual([limits(), cluster.server(resized).replicaStatus().promised], [before, ballot]);
+});
+
 test("every server refuses what a small follower cannot hold; reads, deletes and writes that add nothing go on", async () => {
   const cluster = await TestCluster.started(3);
   const large = present(cluster.coordinator(), "there is a coordinator");

@@ -12,11 +12,20 @@ import type { Command } from "../../kv/operations/command.js";
 import { isFullFor } from "../../kv/operations/quota.js";
 import { isMemoryKnown, smallestMemory } from "../../paxos/replica.js";
 import type { Micros } from "../../paxos/terms/ids.js";
+import type { MemoryLimit } from "../../ports/memory-limit.js";
 import type { ServerConfig } from "../config.js";
 import type { Logger } from "../logger.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
-import { dataBytesWithin, leasesWithin, pageBytesFor, storeBytesWithin, usableBytesOf } from "../memory.js";
+import {
+  type Buffers,
+  buffersBytesWithin,
+  dataBytesWithin,
+  leasesWithin,
+  pageBytesFor,
+  storeBytesWithin,
+  usableBytesOf,
+} from "../memory.js";
 import { StoreError } from "../requests/store-error.js";
 
 const CHECK_INTERVAL_MS = 1000;
@@ -33,7 +42,9 @@ export type MemoryMonitorOptions = {
   /** Returns false if none can begin now. */
   readonly takeSnapshot: () => boolean;
   readonly applier: Pick<Applier, "store">;
-  readonly driver: Pick<ReplicaDriver, "replica">;
+  readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
+  readonly buffers: Buffers;
+  readonly memoryLimit?: MemoryLimit | undefined;
 };
 
 type Notice = { readonly code: LogCode; readonly text: string };
@@ -54,6 +65,8 @@ export class MemoryMonitor {
   private tickedAt = 0;
   /** The server that has only `bytes`. */
   private who = "this server";
+  /** The memory of this server now. */
+  ownBytes: number;
   /** The memory that the store must fit into. */
   bytes: number;
   /** Whether no voter may have less. */
@@ -63,7 +76,8 @@ export class MemoryMonitor {
 
   constructor(options: MemoryMonitorOptions) {
     this.options = options;
-    this.bytes = options.config.maxMemoryBytes;
+    this.ownBytes = options.config.maxMemoryBytes;
+    this.bytes = this.ownBytes;
     this.dataBytesMax = dataBytesWithin(this.bytes);
   }
 
@@ -104,14 +118,18 @@ export class MemoryMonitor {
   /** Whether a snapshot of `bytes` can be loaded beside the state that it replaces. */
   hasRoomBeside(bytes: number): boolean {
     const { dataBytes } = this.options.applier.store.stats();
-    return dataBytes + Math.max(bytes, dataBytes) <= storeBytesWithin(this.options.config.maxMemoryBytes);
+    return dataBytes + Math.max(bytes, dataBytes) <= storeBytesWithin(this.ownBytes);
   }
 
   private lackOfRoom(command: Command, growth: number): string | null {
     const { store } = this.options.applier;
     const isLease = command.kind === "grantLease";
-    if (isLease && store.leases.size >= leasesWithin(this.bytes)) {
-      return `${this.holds(`${leasesWithin(this.bytes)} leases`)} Revoke leases, or ${REMEDY}.`;
+    const forLeases = this.forHeap(this.bytes);
+    if (isLease && store.leases.size >= leasesWithin(forLeases)) {
+      const leases = `${leasesWithin(forLeases)} leases`;
+      return forLeases < this.bytes
+        ? `This server holds at most ${leases}, by the memory that it started with. Revoke leases, or restart it.`
+        : `${this.holds(leases)} Revoke leases, or ${REMEDY}.`;
     }
     const room = Math.max(0, this.dataBytesMax - store.liveBytes);
     const isPut = command.kind === "put" || command.kind === "txn";
@@ -129,15 +147,15 @@ export class MemoryMonitor {
   }
 
   tick(now: Micros): void {
-    const { config, driver, log, applier } = this.options;
+    const { driver, log, applier } = this.options;
+    this.followLimit();
     this.tickedAt = driver.replica.decidedBytes;
-    applier.store.fitTo(config.maxMemoryBytes); // each time, because a snapshot replaces the store
+    applier.store.fitTo(this.forHeap(this.ownBytes)); // each time, because a snapshot replaces the store
     const { memoryBytes, dataBytes, idleBytes } = applier.store.stats();
-    const isClogged =
-      applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(config.maxMemoryBytes)));
+    const isClogged = applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(this.ownBytes)));
     this.cloggedSince = isClogged ? (this.cloggedSince ?? now) : null;
     this.holdsWrites = this.cloggedSince !== null && now - this.cloggedSince < WAIT_MS_MAX * MICROS_A_MILLI;
-    const usableBytes = usableBytesOf(config.maxMemoryBytes, idleBytes);
+    const usableBytes = usableBytesOf(this.ownBytes, idleBytes);
     const smallest = smallestMemory(driver.replica);
     const isOther = smallest !== null && smallest.bytes < usableBytes;
     this.who = isOther ? smallest.address : "this server";
@@ -157,6 +175,22 @@ export class MemoryMonitor {
     }
   }
 
+  private followLimit(): void {
+    const { memoryLimit, config, buffers, driver, log } = this.options;
+    const bytes = memoryLimit?.bytes ?? this.ownBytes;
+    if (bytes !== this.ownBytes) {
+      log.log("info", "memory-limit", `The memory of this server has changed from ${formatBytes(this.ownBytes)} to ${formatBytes(bytes)}.`);
+      this.ownBytes = bytes;
+      buffers.scale = buffersBytesWithin(this.forHeap(bytes)) / buffersBytesWithin(config.maxMemoryBytes);
+      driver.deliver({ kind: "memory", bytes });
+    }
+  }
+
+  /** V8 sizes its heap once, so what lives there gets no share of memory that was added after the start. */
+  private forHeap(bytes: number): number {
+    return Math.min(bytes, this.options.config.maxMemoryBytes);
+  }
+
   private holds(what: string, who = this.who, bytes = this.bytes): string {
     return `The ${formatBytes(bytes)} of memory of ${who} hold at most ${what}.`;
   }
@@ -164,7 +198,8 @@ export class MemoryMonitor {
   /** Each server speaks of its own memory only, so that `synod status` says nothing twice. */
   private check(): readonly Notice[] {
     const { config, applier } = this.options;
-    const { maxMemoryBytes, historyMaxBytes, isSet } = config;
+    const { historyMaxBytes, isSet } = config;
+    const maxMemoryBytes = this.ownBytes;
     const { liveBytes, idleBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
     const dataBytesMax = dataBytesWithin(maxMemoryBytes);
     const holds = this.holds(`${formatBytes(dataBytesMax)} of data`, "this server", maxMemoryBytes);

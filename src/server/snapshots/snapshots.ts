@@ -201,7 +201,10 @@ export class Snapshots {
     const took = timeText(this.options.clock.nowMicros() - this.begunAt);
     const text = `This server wrote a snapshot of slot ${index}: ${formatBytes(bytes)} in ${took}.`;
     this.options.log.log("info", "snapshot-taken", text, { slot: index, bytes, chunks });
-    const roomSlots = roomSlotsOf({ freeBytes: this.options.storage.freeBytes(), stateBytes: bytes }, this.options.config.maxMemoryBytes);
+    const roomSlots = roomSlotsOf(
+      { freeBytes: this.options.storage.freeBytes(), stateBytes: bytes },
+      this.options.memoryLimit?.bytes ?? this.options.config.maxMemoryBytes,
+    );
     this.options.life.guard(() => this.options.driver.deliver({ kind: "snapshotTaken", meta, roomSlots }));
   }
 

@@ -51,6 +51,8 @@ export class Housekeeping {
   private compactingTo = 0;
   private expiredBelow = 0;
   private repeatAt: Micros = 0;
+  /** Whether the first quota waits until the memory of every voter is known. */
+  private awaitsMemory = false;
 
   constructor(options: HousekeepingOptions) {
     this.options = options;
@@ -81,7 +83,7 @@ export class Housekeeping {
     }
     this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
     this.sample({ at: now, revision: store.revision, slot: store.appliedSlot });
-    if (now >= this.repeatAt) {
+    if (now >= this.repeatAt || (this.awaitsMemory && this.options.memory.isKnown)) {
       this.repeatAt = now + REPEAT_MS * MICROS_A_MILLI;
       this.compactingTo = 0;
       this.setQuota(store);
@@ -97,7 +99,8 @@ export class Housekeeping {
     const allowed = quotaWithin(memory.bytes);
     const usual = wasNeverSet && isNew ? allowed : Math.max(quotaBytes, memory.isKnown ? allowed : 0);
     const bytes = config.isSet.quotaBytes ? config.quotaBytes : usual;
-    if (wasNeverSet || bytes !== quotaBytes) {
+    this.awaitsMemory = wasNeverSet && isNew && !config.isSet.quotaBytes && !memory.isKnown;
+    if (!this.awaitsMemory && (wasNeverSet || bytes !== quotaBytes)) {
       this.propose({ kind: "setQuota", bytes });
     }
   }

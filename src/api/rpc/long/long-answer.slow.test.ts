@@ -187,7 +187,7 @@ test("a reader that stops is cut off with an unknown outcome, and history is fre
 
 test("so is one whose answer keeps too much history", async (t) => {
   const overwrite = (backend: StoreBackend) => {
-    fitLongAnswers(backend, 8 * MIB);
+    fitLongAnswers(backend, () => 8 * MIB);
     for (const size of many(3, MIB)) {
       backend.apply({ kind: "put", key: key(0), value: new Uint8Array(size) });
     }

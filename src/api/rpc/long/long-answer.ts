@@ -42,11 +42,11 @@ type Begun = { readonly who: Who; readonly begunAt: number };
 export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
 
 /** The open answers of a server. One ends once its pin costs `pinBytesMax`. */
-const answersOf = perServer((clock) => ({ open: new Poller(clock, CHECK_MS), pinBytesMax: 256 * 1024 * 1024 }));
+const answersOf = perServer((clock) => ({ open: new Poller(clock, CHECK_MS), pinBytesMax: (): number => 256 * 1024 * 1024 }));
 
 /** Fits the answers of `server` to the memory that it may use. */
-export function fitLongAnswers(server: Clocked, memoryBytes: number): void {
-  answersOf(server).pinBytesMax = memoryBytes * PIN_SHARE;
+export function fitLongAnswers(server: Clocked, memoryBytes: () => number): void {
+  answersOf(server).pinBytesMax = () => memoryBytes() * PIN_SHARE;
 }
 
 export class LongAnswer implements Outflow {
@@ -121,7 +121,7 @@ export class LongAnswer implements Outflow {
       this.idleSeconds++;
     }
     const isStalled = (this.idleSeconds ?? 0) > (this.sink === undefined ? BEHIND_SECONDS_MAX : STALL_SECONDS_MAX);
-    if (isStalled || this.pinned.pin.costBytes() > this.answers.pinBytesMax) {
+    if (isStalled || this.pinned.pin.costBytes() > this.answers.pinBytesMax()) {
       this.cutOff(isStalled ? STALLED : OVERTAKEN);
     }
     return this.isOver;
@@ -142,7 +142,7 @@ export class LongAnswer implements Outflow {
       assert(this.sink !== undefined, "an outflow begins before it is pulled");
       const { writer } = piece;
       const { open, pinBytesMax } = this.answers;
-      const share = Math.floor(Math.min(PIECES_BYTES_MAX, pinBytesMax / 8) / open.checks.size);
+      const share = Math.floor(Math.min(PIECES_BYTES_MAX, pinBytesMax() / 8) / open.checks.size);
       piece.begin(Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, share)));
       if (this.first !== undefined) {
         writer.copy(this.first);
