@@ -2,6 +2,8 @@
  * The streams to and from the other servers. Each server opens one to each other server, and sends only on its own. A message for several
  * peers is encoded once. It must never repeat or judge a message.
  */
+
+import { isSameAddress } from "../base/address.js";
 import type { Budget, Budgets } from "../base/budgets.js";
 import { MalformedBytes } from "../base/bytes.js";
 import type { Build } from "../base/levels.js";
@@ -192,7 +194,7 @@ export class PeerLinks implements PeerNetwork {
 
   /**
    * A stream that is meant for another address is ended, because its answers could pass for answers to us. The Hello of a peer or
-   * a member holds whomever it was meant for, and may show that the address is a spelling of ours (`membership/moving.ts`). So may our own.
+   * a member holds whomever it was meant for, and may show that the address is a spelling of ours (`membership/spelling.ts`). So may our own.
    */
   private onHello(call: Call, { header, hello, isNewStream, frameBytes }: Greeting): void {
     const { to, run, build } = call;
@@ -209,7 +211,13 @@ export class PeerLinks implements PeerNetwork {
     } else {
       call.end({ kind: "misdirected", reason: `it calls itself ${this.options.self}` });
     }
-    if (isOurs || link !== undefined || header.clusterId === this.clusterId || run === this.options.run) {
+    if (
+      isOurs ||
+      link !== undefined ||
+      header.clusterId === this.clusterId ||
+      run === this.options.run ||
+      isSameAddress(to, this.options.self)
+    ) {
       this.events?.onMessage(peer, header, { ...hello, ...(build && { build }), ...(to !== undefined && { to }) });
     } else {
       const advice = "if it is meant to, spell each address in the same way on every server";

@@ -14,9 +14,9 @@ import { isCall, onCallerHello, onCallerReply } from "./membership/callers.js";
 import { onChange, onChangeReply, pumpChanges } from "./membership/change-requests.js";
 import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
-import { takeListedAddress } from "./membership/moving.js";
 import { hearSettled } from "./membership/reconfiguration.js";
 import { onSettleAck } from "./membership/settling.js";
+import { takeSpelling } from "./membership/spelling.js";
 import { admitStranger } from "./membership/strangers.js";
 import { onPin, onPinAck } from "./membership/upgrade.js";
 import { onPropose } from "./safety/acceptor.js";
@@ -39,7 +39,7 @@ type Received = { readonly address: Address; readonly header: Header; readonly m
 /** Handles a message. Returns false if it is refused, in which case it has no consequences. */
 export function onReceive(state: ReplicaState, out: Outbox, { address, header, message }: Received): boolean {
   if (message.kind === "hello") {
-    takeListedAddress(state, out, header, message);
+    takeSpelling(state, out, header, message);
     if (message.diskId === state.durable.diskId && message.beginning.start === state.beginning.start) {
       return true; // our own: a name has led back to this server
     }

@@ -13,6 +13,7 @@ import type { Join, JoinReply } from "../terms/message.js";
 import { notice, type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { joiningText } from "../views/explain.js";
+import { reservedLike } from "./change.js";
 import { queueJoin } from "./change-requests.js";
 import { takeIdentity } from "./founding.js";
 import { fingerprintOf } from "./restored.js";
@@ -24,6 +25,7 @@ export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply:
     return;
   }
   if (reply.configuration !== null && fingerprintOf(state.durable) === undefined) {
+    state.founding.reserved = reservedLike(reply.configuration, state.options.address);
     const own = ownEntry(state, reply.configuration);
     if (own !== undefined) {
       takeIdentity(state, out, { ...reply, configuration: reply.configuration, replica: own.replica });

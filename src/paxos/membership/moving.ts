@@ -1,18 +1,15 @@
 /** A member whose address in the roster is not the one that it runs at (PROTOCOL §4.7). */
 
 import { MOVE_LEVEL } from "../../base/levels.js";
-import { scheduleFirstNomination } from "../liveness/election.js";
 import { currentConfiguration } from "../safety/log.js";
-import { allPeers, currentLevel, hasIdentity, sameCluster } from "../safety/peers.js";
+import { currentLevel } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
 import { configurationBatch } from "../terms/batch.js";
 import { rosterEntry } from "../terms/configuration.js";
-import type { Header, Hello } from "../terms/message.js";
 import { notice, type Outbox } from "../terms/outbox.js";
-import { NEVER, NOT_DUE, type ReplicaState } from "../terms/state.js";
+import { NEVER, type ReplicaState } from "../terms/state.js";
 import { applyChange } from "./change.js";
 import { mayChange } from "./fitness.js";
-import { sayHello } from "./founding.js";
 import { withLabels } from "./labels.js";
 
 /**
@@ -37,32 +34,5 @@ export function tickMoving(state: ReplicaState, out: Outbox): void {
       notice(state, out, "info", "moved", `This server, the only member, has moved from ${listed} to ${address}.`);
       propose(state, out, configurationBatch(withLabels(state, result.configuration)));
     }
-  }
-}
-
-/**
- * If a member dials our address in the roster and reaches this server, that address is a spelling of the one that we were started with.
- * We go by it from now on, and so are counted.
- */
-export function takeListedAddress(state: ReplicaState, out: Outbox, header: Header, { to }: Hello): void {
-  const { options, durable } = state;
-  const listed = hasIdentity(state) ? rosterEntry(currentConfiguration(state), durable.replica)?.address : undefined;
-  if (listed === undefined || listed !== to || listed === options.address || !sameCluster(state, header)) {
-    return;
-  }
-  // With etcd's flags, a server that did not find itself in its list has dropped that list.
-  const given =
-    options.list.length === 1 && options.join.length === 0
-      ? currentConfiguration(state).roster.map(({ address }) => address)
-      : options.list;
-  const list = [...new Set([listed, ...given])].filter((other) => other !== options.address);
-  state.options = { ...options, address: listed, list };
-  if (state.peers.delete(listed)) {
-    out.push({ kind: "forget", address: listed });
-  }
-  notice(state, out, "info", "moved", `Calls to ${listed} reach this server, so it goes by that address instead of ${options.address}.`);
-  sayHello(state, out, allPeers(state));
-  if (state.election.waitUntil === NOT_DUE) {
-    scheduleFirstNomination(state);
   }
 }

@@ -7,6 +7,7 @@ import { SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import type { Hello } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
+import { reservedLike } from "./change.js";
 import { AFTER_SNAPSHOT } from "./restored.js";
 import { isRemoved } from "./strangers.js";
 
@@ -66,4 +67,7 @@ export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, he
     !isRemoved(state) &&
     configuration.roster.some(({ address, diskId }) => address === hello.address && (diskId !== null || hello.list.length === 1));
   send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration: isMember ? configuration : null });
+  if (hello.list.length === 0 && reservedLike(configuration, hello.address).length > 0) {
+    send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration }); // for spelling.ts
+  }
 }

@@ -426,6 +426,8 @@ export type ReplicaState = {
     readonly callers: Map<Address, Caller>;
     /** Callers whose cluster has a member at our address. While there is one, this founder takes no part in its own cluster. */
     readonly claimants: Set<Address>;
+    /** Addresses that `member add` has reserved, and that may be spellings of ours. */
+    reserved: readonly Address[];
     /** When this life began. */
     startedAt: Micros;
     /** Our own identity record; Genesis is sent once it is synced. */
@@ -566,6 +568,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
       replaced: new Set(),
       callers: new Map(),
       claimants: new Set(),
+      reserved: [],
       startedAt: 0,
       identityLsn: null,
       joining: null,

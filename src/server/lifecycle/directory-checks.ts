@@ -1,11 +1,19 @@
 /** Compares a data directory with the settings that a server is started with. */
 
+import { isSameAddress } from "../../base/address.js";
 import { MOVE_LEVEL } from "../../base/levels.js";
 import { fingerprintOf } from "../../paxos/membership/restored.js";
 import { type Configuration, levelOf } from "../../paxos/terms/configuration.js";
 import type { Durable } from "../../paxos/terms/record.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 import type { ServerConfig } from "../config.js";
+
+/** The settings, with each IPv6 address in the form that the cluster has for it. */
+export function withSpellings(config: ServerConfig, durable: Durable): ServerConfig {
+  const known: readonly string[] = newestConfiguration(durable)?.roster.map(({ address }) => address) ?? [];
+  const spelled = (given: string): string => (known.includes(given) ? given : (known.find((one) => isSameAddress(one, given)) ?? given));
+  return { ...config, paxosAddress: spelled(config.paxosAddress), replicas: [...new Set(config.replicas.map(spelled))] };
+}
 
 /** The settings, with the founders that a restored directory names. As in etcd they beat the settings' list, if the restore had one. */
 export function withFounders(config: ServerConfig, durable: Durable): ServerConfig {

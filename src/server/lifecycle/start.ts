@@ -14,7 +14,7 @@ import { loadingText, replayText } from "../knowledge.js";
 import type { Logger } from "../logger.js";
 import { Server } from "../server.js";
 import type { ServerOptions } from "../server-options.js";
-import { checkDirectory, withFounders } from "./directory-checks.js";
+import { checkDirectory, withFounders, withSpellings } from "./directory-checks.js";
 import type { EarlyReplay } from "./early-replay.js";
 import { loadStore } from "./load-store.js";
 import { replayStored } from "./replay.js";
@@ -43,7 +43,7 @@ export async function loadServer({
 }: StartOptions): Promise<{ readonly server: Server; readonly config: ServerConfig }> {
   const { storage, log, sessions } = options;
   const { durable } = storage;
-  const config = withFounders(options.config, durable);
+  const config = withFounders(withSpellings(options.config, durable), durable);
   checkDirectory(durable, config);
   logStart(config, storage, log);
   const restore = Store.restore.bind(null, sessions); // a closure would share its scope with `store`, and keep it alive

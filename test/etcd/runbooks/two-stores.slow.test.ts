@@ -1,5 +1,6 @@
 /** Where a script meets both stores, or a mistake that only Synod can make: each must refuse, and name the way on. */
 import assert from "node:assert/strict";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NodeFileSystem } from "../../../src/adapters/node-file-system.js";
@@ -117,15 +118,52 @@ test("a released directory stays flat, keeps etcd out, and rolls back", { skip: 
   }),
 );
 
-test("a learner under another address than the one that was added never becomes a further member", { skip: skip || LACKS_NAME }, () =>
+test("a learner under another spelling than the one that was added is that learner", { skip: skip || LACKS_NAME }, () =>
   play("Synod", async (host) => {
-    const first = await host.serve(START);
+    await host.serve(START);
     await host.repeat(`etcdctl member list | grep unstarted || etcdctl member add n1 --learner --peer-urls http://${NAME}:$P1`);
     const joiner = `etcd ${byAddress(1)} --initial-cluster-state existing ${ALONE}`;
     assert.match(await host.refused(`${joiner},n1=http://127.0.0.1:$P2`), /lacks this server.*it has 'n1' at 127\.0\.0\.1/);
     host.start(joiner);
-    await first.prints(new RegExp(`cannot join: Replica 2 is listed as ${NAME}:`));
+    for (const city of ["Paris", "Rome"]) {
+      await host.repeat(`etcdctl put city ${city}`);
+      await host.repeat("ETCDCTL_ENDPOINTS=127.0.0.1:$C1 etcdctl get city --consistency s", new RegExp(city));
+      assert.equal(await host.repeat("etcdctl member list | cut -d, -f2,6"), " started, false\n started, true\n");
+      await host.stop();
+      host.start(START);
+      host.start(joiner);
+    }
+  }),
+);
+
+test("a server that the added address does not lead to is not that learner, and no further member", { skip }, () =>
+  play("Synod", async (host) => {
+    const first = await host.serve(START);
+    await host.repeat("etcdctl member list | grep unstarted || etcdctl member add n1 --learner --peer-urls http://127.0.0.2:$P1");
+    host.start(`etcd $N1 --data-dir d1 --initial-cluster-state existing ${ALONE}`);
+    await first.prints(/cannot join: Replica 2 is listed as 127.0.0.2:/);
     assert.equal(await host.repeat("etcdctl member list | cut -d, -f2,6"), " started, false\n unstarted, true\n");
+  }),
+);
+
+const LACKS_IPV6 =
+  !Object.values(networkInterfaces())
+    .flat()
+    .some((one) => one?.address === "::1") && "this machine has no IPv6";
+
+test("founders with different forms of an IPv6 address form one cluster, also after a restart and a lost disk", { skip: LACKS_IPV6 }, () =>
+  play("Synod", async (host) => {
+    for (const before of ["true", "true", "rm -r d1"]) {
+      await host.run(before);
+      for (const [i, at] of ["[::1]", "[0:0:0:0:0:0:0:1]", "[::0001]"].entries()) {
+        host.start(
+          `synod server --my-addr 127.0.0.1:$C${i} --my-paxos "${at}:$P${i}" --replica "${at}:$P0,${at}:$P1,${at}:$P2" --data-dir d${i}`,
+        );
+      }
+      await host.repeat("synod put city Paris --endpoints :$C1");
+      assert.doesNotMatch(await host.repeat("synod status --endpoints :$C1", /healthy/i), /0:1\]|0001\]/);
+      await host.stop();
+    }
   }),
 );
 

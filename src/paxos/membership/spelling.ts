@@ -1,0 +1,94 @@
+/** Servers know each other by the text of an address. A Hello can show that the others have another text for ours (PROTOCOL §4.7). */
+import { isSameAddress } from "../../base/address.js";
+import { scheduleFirstNomination } from "../liveness/election.js";
+import { currentConfiguration } from "../safety/log.js";
+import { allPeers, hasIdentity, sameCluster } from "../safety/peers.js";
+import { rosterEntry } from "../terms/configuration.js";
+import { type Address, UNASSIGNED } from "../terms/ids.js";
+import type { Header, Hello } from "../terms/message.js";
+import { notice, type Outbox } from "../terms/outbox.js";
+import { NOT_DUE, type ReplicaState } from "../terms/state.js";
+import { sorted } from "../views/explain.js";
+import { sayHello } from "./founding.js";
+import { fingerprintOf } from "./restored.js";
+import { addPeer } from "./strangers.js";
+
+export function takeSpelling(state: ReplicaState, out: Outbox, header: Header, hello: Hello): void {
+  if (hasIdentity(state)) {
+    takeListedAddress(state, out, header, hello);
+  } else if (state.options.join.length > 0) {
+    takeReservedAddress(state, out, hello);
+  } else if (state.founding.joining === null && fingerprintOf(state.durable) === undefined) {
+    takeFoundersList(state, out, header, hello);
+  }
+}
+
+/**
+ * If a member dials our address in the roster and reaches this server, that address is a spelling of the one that we were started with.
+ * We go by it from now on, and so are counted.
+ */
+function takeListedAddress(state: ReplicaState, out: Outbox, header: Header, { to }: Hello): void {
+  const { options, durable } = state;
+  const listed = rosterEntry(currentConfiguration(state), durable.replica)?.address;
+  if (listed === undefined || listed !== to || listed === options.address || !sameCluster(state, header)) {
+    return;
+  }
+  // With etcd's flags, a server that did not find itself in its list has dropped that list.
+  const given =
+    options.list.length === 1 && options.join.length === 0
+      ? currentConfiguration(state).roster.map(({ address }) => address)
+      : options.list;
+  goBy(
+    state,
+    out,
+    listed,
+    [...new Set([listed, ...given])].filter((other) => other !== options.address),
+  );
+  if (state.election.waitUntil === NOT_DUE) {
+    scheduleFirstNomination(state);
+  }
+}
+
+/** The same for a joining server, but only for an address that `member add` has reserved: stale DNS may lead a member's name here. */
+function takeReservedAddress(state: ReplicaState, out: Outbox, { to }: Hello): void {
+  const reserved = state.founding.reserved.find((address) => address === to);
+  if (reserved !== undefined) {
+    state.founding.reserved = [];
+    goBy(state, out, reserved, [reserved]);
+  }
+}
+
+/** Founders whose lists differ only in the forms of IPv6 addresses take the list of a member, or else the one that sorts last. */
+function takeFoundersList(state: ReplicaState, out: Outbox, { from }: Header, hello: Hello): void {
+  const { list, address } = state.options;
+  const theirs = list.flatMap((ours) => hello.list.find((other) => isSameAddress(ours, other)) ?? []);
+  const own = theirs[list.indexOf(address)];
+  const isAlike = hello.list.length === list.length && new Set(theirs).size === list.length;
+  const [ourText, theirText] = [sorted(list).join(), sorted(theirs).join()];
+  if (own === undefined || !isAlike || theirText === ourText || (from === UNASSIGNED && theirText < ourText)) {
+    return;
+  }
+  for (const former of list.filter((one) => !theirs.includes(one))) {
+    forget(state, out, former);
+  }
+  for (const other of theirs.filter((one) => one !== own && !state.peers.has(one))) {
+    addPeer(state, out, other);
+  }
+  goBy(state, out, own, theirs);
+}
+
+function goBy(state: ReplicaState, out: Outbox, address: Address, list: readonly Address[]): void {
+  const former = state.options.address;
+  state.options = { ...state.options, address, list };
+  forget(state, out, address);
+  if (address !== former) {
+    notice(state, out, "info", "moved", `Calls to ${address} reach this server, so it goes by that address instead of ${former}.`);
+  }
+  sayHello(state, out, allPeers(state));
+}
+
+function forget(state: ReplicaState, out: Outbox, address: Address): void {
+  if (state.peers.delete(address)) {
+    out.push({ kind: "forget", address });
+  }
+}
