@@ -8,6 +8,7 @@ import type { Logger } from "../server/logger.js";
 import type { Server } from "../server/server.js";
 
 const TEXT = "A cluster of Synod has been founded. While this file exists, a server with an empty data directory only joins it.\n";
+const RISK = "Until it exists, servers that have all lost their data found a new cluster";
 
 /** A path that cannot be read counts as marked: in doubt, a server founds nothing. */
 function isMarked(path: string): boolean {
@@ -23,6 +24,13 @@ export function obeyFoundedFile(config: ServerConfig): ServerConfig {
   return config.foundedFile !== null && isMarked(config.foundedFile) ? { ...config, foundingWaitMs: Number.POSITIVE_INFINITY } : config;
 }
 
+/** For the status. Somebody else may have to make the mark, and may remove it at any time. */
+export function foundedFileWarnings({ foundedFile: path }: ServerConfig, server: Server): readonly string[] {
+  return path === null || !server.isFounded || isMarked(path)
+    ? []
+    : [`founded_file ${path} is missing. ${RISK}. Create it; under the Helm chart, a job does so soon after each install and upgrade.`];
+}
+
 /** Makes the mark once the founding is over. An earlier mark, if it is shared, would keep a restarted founder out. Never rejects. */
 export async function writeFoundedFile({ foundedFile: path }: ServerConfig, server: Server, log: Logger): Promise<void> {
   if (path === null || isMarked(path)) {
@@ -31,8 +39,7 @@ export async function writeFoundedFile({ foundedFile: path }: ServerConfig, serv
   await until(server.clock, () => server.isFounded || server.life.phase === "ended", Number.POSITIVE_INFINITY);
   if (server.isFounded) {
     await writeFile(path, TEXT, { flush: true }).catch((error: unknown) => {
-      const risk = "Until it exists, servers that have all lost their data found a new cluster";
-      log.log("warn", "configuration", `founded_file cannot be made: ${messageOf(error)}. ${risk}.`);
+      log.log("warn", "configuration", `founded_file cannot be made: ${messageOf(error)}. ${RISK}.`);
     });
   }
 }

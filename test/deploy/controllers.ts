@@ -15,7 +15,8 @@ import { CHART, missing, output, step } from "./tools.js";
 
 /** Its chart lets servers share a node, and has no check before an upgrade. */
 const RELEASE = "63da72f3";
-const CONTROLLERS = "statefulset,job,disruption,persistentvolume-binder,pvc-protection,serviceaccount,garbagecollector,nodelifecycle";
+const CONTROLLERS =
+  "statefulset,job,disruption,persistentvolume-binder,pvc-protection,serviceaccount,garbagecollector,nodelifecycle,resourcequota";
 const SERVERS = "app.kubernetes.io/instance=synod,app.kubernetes.io/component=server";
 
 const lacking = (["helm", "kubectl", "kube-apiserver"] as const).map(missing).filter(Boolean);
@@ -183,6 +184,33 @@ await step("from the released chart straight to OnDelete", async () => {
   await helm("install --set=image=synod:9 synod", join(folder, "deploy/chart"));
   await upgrade("updateStrategy.type=OnDelete", ...(/^v3/.test(await helm("version --short")) ? [] : ["--server-side=false"]));
   return "without server-side apply";
+});
+
+await step("the founded mark, under a quota on CPU", async () => {
+  await helm("uninstall synod");
+  await kubectl("create quota cpu --hard=limits.cpu=10");
+  await until("the quota to count", async () => (await kubectl("get quota cpu -o jsonpath={.status.used}")) || null);
+  const isHelm3 = /^v3/.test(await helm("version --short"));
+  await helm("install --set=image=synod:10,resources.limits.cpu=1 synod", CHART, ...(isHelm3 ? [] : ["--server-side=false"]));
+  await awaitServers("10 10 10");
+  const keys = async () => Object.keys(JSON.parse(await kubectl("get configmap synod-founded -o json")).data ?? {});
+  const jobs = new Set<string>();
+  // These nodes run no container, so the check sets the mark for each job that has got its pod.
+  const runJob = async (): Promise<void> => {
+    const [name = ""] = /synod-founded-\w+/.exec(await helm("get manifest synod")) ?? [];
+    assert.ok(!jobs.has(name), "a job that has ended does not run again");
+    jobs.add(name);
+    await until("the job's pod", async () => (await kubectl(`get pod -l job-name=${name} -o name`)) || null);
+    await kubectl('patch configmap synod-founded -p {"data":{"founded":"yes"}}');
+  };
+  assert.deepEqual(await keys(), []);
+  await runJob();
+  await upgrade("image=synod:10", isHelm3 ? "--force" : "--force-replace");
+  assert.deepEqual(await keys(), ["kept"]);
+  await runJob();
+  await helm("rollback synod 1");
+  assert.deepEqual(await keys(), ["founded"]);
+  return "it outlasts a forced upgrade and a rollback";
 });
 
 console.log("All checks passed.");

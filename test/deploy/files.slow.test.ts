@@ -63,7 +63,7 @@ test("each pod gets its own coordinator_priority", { skip: missing("helm") }, as
   );
 });
 
-test("the job may mark only its ConfigMap, and only a marked pod gets founded_file", { skip: missing("helm") }, async (t) => {
+test("the job may mark only its ConfigMap, and either key of it is the pods' founded_file", { skip: missing("helm") }, async (t) => {
   const { StatefulSet, ConfigMap, Role, Job } = await render(["skipFoundedMark=null"]);
   const { name } = ConfigMap.metadata;
   assert.equal(ConfigMap.data, undefined, "an upgrade would reset it");
@@ -76,7 +76,9 @@ test("the job may mark only its ConfigMap, and only a marked pod gets founded_fi
   t.after(() => rmSync(folder, { recursive: true }));
   const script = containers[0].command[2].replace(mountPath, folder).replaceAll("exec synod server", "exec echo $SYNOD_FOUNDED_FILE");
   const start = async () => (await output(["sh", "-c", `POD=db-0\n${script}`])).trim();
-  assert.equal(await start(), "--replica");
+  assert.equal(await start(), `${folder}/founded --replica`);
+  writeFileSync(join(folder, "kept"), "");
+  assert.equal(await start(), `${folder}/kept --replica`);
   writeFileSync(join(folder, "founded"), "");
   assert.equal(await start(), `${folder}/founded --replica`);
 });

@@ -1,6 +1,9 @@
 {{- /*
 Lets the servers found a cluster only once. A job marks a ConfigMap when the cluster serves, and the servers take that mark as their
-founded_file. Helm does not know the mark, so upgrades keep it. The job is no hook, which would hold `helm install` until a pod is ready.
+founded_file. The job is no hook, which would hold `helm install` until a pod is ready.
+
+Either of two keys is a mark. Helm does not know `founded`, so a rollback keeps it. It writes `kept` itself, so `--force` keeps that.
+Each revision has its own job, which sets `founded` again.
 */}}
 {{- if not .Values.skipFoundedMark }}
 {{- $name := print (include "synod.name" .) "-founded" }}
@@ -9,6 +12,9 @@ founded_file. Helm does not know the mark, so upgrades keep it. The job is no ho
 apiVersion: v1
 kind: ConfigMap
 metadata: {{ $metadata }}
+{{- with (lookup "v1" "ConfigMap" .Release.Namespace $name).data }}
+data: { kept: {{ .founded | default .kept | toString | quote }} }
+{{- end }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -30,7 +36,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-{{ sha256sum $pod | trunc 8 }} # a Job cannot be changed, only replaced
+  name: {{ $name }}-{{ print $pod .Release.Revision | sha256sum | trunc 8 }} # a Job cannot be changed, only replaced
   labels: {{- include "synod.labels" . | nindent 4 }}
 spec:
   template: {{- $pod | nindent 4 }}
@@ -38,7 +44,7 @@ spec:
 
 {{- define "synod.founded" -}}
 {{- $name := include "synod.name" . }}
-{{- $resources := fromYaml "{ requests: { cpu: 10m, memory: 128Mi }, limits: { memory: 128Mi } }" -}}
+{{- $resources := fromYaml "{ requests: { cpu: 10m, memory: 128Mi }, limits: { cpu: 100m, memory: 128Mi } }" -}}
 metadata:
   labels: {{- include "synod.labels" . | nindent 4 }}
 spec:

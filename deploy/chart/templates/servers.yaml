@@ -72,7 +72,11 @@ spec:
               case $POD in *-{{ $pod }}) export SYNOD_COORDINATOR_PRIORITY={{ toString $priority | squote }} ;; esac
               {{- end }}
               mark=/etc/synod/founded/founded # see founded.yaml
+              if [ ! -e $mark ] && [ -e ${mark%/*}/kept ]; then mark=${mark%/*}/kept; fi
               if [ -e $mark ]; then export SYNOD_FOUNDED_FILE=$mark; fi
+              {{- if not .Values.skipFoundedMark }}
+              export SYNOD_FOUNDED_FILE="${SYNOD_FOUNDED_FILE:-$mark}" # so that `synod status` tells of a missing mark
+              {{- end }}
               case $POD in
                 *-[012]) exec synod server --replica "$FOUNDERS" ;;
                 *) exec synod server --join "$FOUNDERS" ;;
