@@ -53,7 +53,7 @@ export class LocalClient {
   private readonly options: LocalOptions;
   /** The connection of the call. Watchers count for it. */
   readonly caller: Caller;
-  private readonly who: Who;
+  readonly who: Who;
   /** What the call needs, if that is more than its rule says. */
   private need: { readonly right: Right; readonly keys: Keys } | undefined;
   private isCancelled = false;

@@ -59,6 +59,16 @@ async function setAlarm(server: MaintenanceBackend, { action, memberID, alarm }:
     await client.catchUp(); // a server that is cut off must not answer that there was no fence
   }
   const stands = isFence ? server.store.isFenced : server.store.stats().alarms.includes(memberID);
+  if (
+    action === Action.DEACTIVATE &&
+    alarm === AlarmType.NOSPACE &&
+    !stands &&
+    alarmsOf(server.status()).some((one) => one.alarm === alarm)
+  ) {
+    client.who.logLimit(
+      "Its alarm disarm left NOSPACE standing: the store or a disk is still full. The alarm ends by itself once there is room.",
+    );
+  }
   if (!(isFence || alarm === AlarmType.NOSPACE) || !(isRaised || (action === Action.DEACTIVATE && stands))) {
     return [];
   }
@@ -90,9 +100,9 @@ function statusFields(status: ServerStatus) {
   return {
     version: ETCD_VERSION,
     storageVersion: ETCD_VERSION,
-    // Tools divide by it, so it is never 0.
+    // Tools divide by them, and JSON leaves out a 0.
     dbSize: BigInt(Math.max(1, store.dataBytes)),
-    dbSizeInUse: BigInt(store.liveBytes),
+    dbSizeInUse: BigInt(Math.max(1, store.liveBytes)),
     dbSizeQuota: BigInt(store.quotaBytes),
     downgradeInfo: {},
     leader: leader === undefined ? 0n : memberIdOf(replica.clusterId, leader.replica),

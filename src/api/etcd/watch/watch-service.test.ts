@@ -400,3 +400,14 @@ test("a revision too large to copy reaches every watcher, whole or in fragments,
   await hearAll(live, true);
   deepEqual((await live.hear(2)).sort(), [`@${at + 1} 0 next=1`, `@${at + 1} 1 next=1`]);
 });
+
+test("after a jump of revisions, a watch from the current one is created, and one from before it is compacted", async (context) => {
+  const world = await World.start(context);
+  world.put("k=old");
+  world.apply({ kind: "skipRevisions", by: 1000 });
+  const [current, earlier] = [world.watch().begin("k", { startRevision: 1002n }), world.watch().begin("k", { startRevision: 1001n })];
+  await Promise.all([current.next(), earlier.next()]);
+  equal((await earlier.next()).canceled, true);
+  world.put("k=new");
+  equal(text((await current.next()).events[0]?.kv?.value), "new");
+});

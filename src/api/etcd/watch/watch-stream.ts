@@ -155,8 +155,11 @@ export class WatchStream {
     }
     const id = request.watchId === 0n ? this.freeId() : request.watchId;
     const { fragment, progressNotify } = request;
-    const start = numberOf(request.startRevision);
-    const resumesAt = start || server.store.revision;
+    const { revision, compactedRevision } = server.store;
+    const asked = numberOf(request.startRevision);
+    // A compaction keeps the newest revision. A jump of revisions, as by a restore, does not, but that revision has no events to miss.
+    const start = asked === revision && compactedRevision === revision ? asked + 1 : asked;
+    const resumesAt = start || revision;
     const entry: Entry = { id, idBytes: idBytes(id), interest, fragment, progressNotify, isQuiet: true, resumesAt, watcher: null };
     const watcher = server.watches.watch(interest, start, this.clientOf(entry), this.stream.caller);
     if (watcher instanceof StoreError) {

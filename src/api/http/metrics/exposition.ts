@@ -33,7 +33,9 @@ function linesOf(name: string, { labels, value }: Sample): readonly string[] {
 }
 
 function line(name: string, labels: Labels, value: number): string {
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text).replaceAll('"', '\\"')}"`);
+  // As in etcd, labels are sorted and a bucket's bound comes last: scripts search for them as text.
+  const sorted = Object.entries(labels).sort(([one], [other]) => (other === "le" || (one !== "le" && one < other) ? -1 : 1));
+  const pairs = sorted.map(([label, text]) => `${label}="${escaped(text).replaceAll('"', '\\"')}"`);
   return `${name}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value === Number.POSITIVE_INFINITY ? "+Inf" : value}`;
 }
 
