@@ -229,6 +229,8 @@ function configOf(
     clientUrls: [],
     peerUrls: [],
     allowedHosts: [],
+    strictHosts: "false",
+    gateway: "true",
     allowedOrigins: [],
     logFile: null,
     name: `n${index + 1}`,

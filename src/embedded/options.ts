@@ -23,6 +23,7 @@ const OF_ONE_SERVER = [
   "clientListen",
   "paxosListen",
   "plainListen",
+  "httpListen",
   "metricsListen",
   "metricsTlsListen",
   "clientUrls",

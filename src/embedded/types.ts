@@ -34,6 +34,10 @@ export type ClusterOptions = {
   readonly logFormat?: "auto" | "json" | "pretty";
   /** Further host names by which browsers may ask. */
   readonly allowedHosts?: readonly string[];
+  /** Whether every HTTP request without TLS must use a name in `allowedHosts`. */
+  readonly strictHosts?: boolean;
+  /** False turns the JSON API and the console off. */
+  readonly gateway?: boolean;
   /** A file that gets the log as well. */
   readonly logFile?: string;
   /** Default `pino`. With `zap`, a line of JSON has the level as a word, and `ts`, as in etcd. */
@@ -82,6 +86,10 @@ export type ClusterOptions = {
   readonly clientCrl?: string;
   /** Hosts, with commas: a client's certificate must be valid for one; default: any. */
   readonly clientCertHosts?: string;
+  /** The common names that the certificates of clients may have, with commas. */
+  readonly clientNames?: string;
+  /** The certificate that `clientCa` must admit for the JSON API to be served at a plain `httpListen`. Default: `cert`. */
+  readonly gatewayCert?: string;
   /** Needs `dataDir`. */
   readonly selfSigned?: boolean;
   /** How long a certificate of `selfSigned` is valid. */
@@ -212,6 +220,8 @@ export type ServerOptions = ClusterOptions & {
   readonly paxosListen?: readonly string[];
   /** With `cert`: addresses at which clients need neither TLS nor a certificate. */
   readonly plainListen?: readonly string[];
+  /** Addresses that serve HTTP and no gRPC. The other addresses for clients then serve only gRPC. */
+  readonly httpListen?: readonly string[];
   /** Addresses that serve only metrics and health checks, without TLS. */
   readonly metricsListen?: readonly string[];
   /** The same with the TLS and the client certificates of `myAddr`. */

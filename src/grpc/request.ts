@@ -99,6 +99,9 @@ export function readRequest(
   if (services.http !== undefined && !GRPC_CONTENT_TYPE.test(seen.contentType ?? "")) {
     return { ...refused(fields, undefined), isHttp: true, contentLength };
   }
+  if (caller.only === "http") {
+    return refused(fields, { httpStatus: HTTP_OK, status: GRPC_STATUS.UNIMPLEMENTED, message: "this address serves HTTP and no gRPC" });
+  }
   const refusal = refusalOf(seen) ?? refusalOfPage(fieldOf(fields, "origin") ?? "", caller, services.http);
   if (refusal !== undefined) {
     return refused(fields, refusal);

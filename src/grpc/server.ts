@@ -15,7 +15,7 @@ import type { PortServices } from "./http-stream.js";
 import { DEFAULT_LIMITS } from "./limits.js";
 import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";
-import { type Caller, callerOf, originOf } from "./terms/caller.js";
+import { type AddressTraits, type Caller, callerOf, originOf } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
 import { HandshakePace } from "./tls/handshake-pace.js";
 import type { TlsServer } from "./tls/server.js";
@@ -74,7 +74,7 @@ export class GrpcServer {
    * Adds an address, whose callers get `traits`; all addresses share the limits. Port 0 takes any free one.
    * Rejects with the system's error, e.g. EADDRINUSE.
    */
-  async listen(host: string, port: number, traits: Pick<Caller, "isExempt"> = {}): Promise<{ readonly port: number }> {
+  async listen(host: string, port: number, traits: AddressTraits = {}): Promise<{ readonly port: number }> {
     // Whoever may open the file of a Unix socket is a process of this machine.
     const local = socketPathOf(host) === undefined ? {} : { address: host, isLoopback: true };
     const listener = createServer((socket) => this.onSocket(socket, { ...callerOf(socket), ...local, ...traits }));
@@ -192,7 +192,7 @@ export class GrpcServer {
       const tlsServer = protocol === "tls" && socket === wire ? this.options.tls?.() : undefined;
       if (isOutdated()) {
         socket.destroy(); // the credentials changed meanwhile, so the caller must reconnect
-      } else if (protocol === "http2" && this.options.takesGrpc?.(caller) === false) {
+      } else if (protocol === "http2" && !this.takesHttp2(caller)) {
         socket.destroy();
       } else if (protocol === "http2") {
         const begin = () => this.attach(new SocketLink(socket, this.open.watch(wire)), wire, caller).onData(first.subarray(PREFACE.length));
@@ -211,6 +211,11 @@ export class GrpcServer {
     };
     socket.on("data", onData);
     socket.on("close", stop);
+  }
+
+  /** As in etcd, a plain address for HTTP closes such connections, so that balancing gRPC clients use another. */
+  private takesHttp2(caller: Caller): boolean {
+    return (caller.only !== "http" || caller.isEncrypted) && this.options.takesGrpc?.(caller) !== false;
   }
 
   /** Begins a handshake when its address may have another one. */

@@ -31,10 +31,11 @@ import { buildOf } from "../server/loop/replica-options.js";
 import { buffersWithin } from "../server/memory.js";
 import type { Server } from "../server/server.js";
 import type { Disk } from "./directory/disk.js";
-import { obeyFoundedFile, writeFoundedFile } from "./founded-file.js";
+import { foundedFileWarnings, obeyFoundedFile, writeFoundedFile } from "./founded-file.js";
+import { clientListeners, exposureOf } from "./listeners.js";
 import { WEB_FOLDER } from "./package.js";
 import type { Supervisor } from "./supervisor.js";
-import { type Credentials, exposureOf, type Ports } from "./tls/credentials.js";
+import type { Credentials, Ports } from "./tls/credentials.js";
 import { openUserParts, type UserParts } from "./user-parts.js";
 
 /** How long one server waits for another's answer to a unary call. */
@@ -170,20 +171,18 @@ export async function assemble(given: Parts): Promise<RunningServer> {
 async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Promise<void> {
   const { clientAddress, paxosAddress } = config;
   await beforeListen?.();
-  for (const { host, port } of config.plainListen) {
-    await ports.client.listen(host, port, { isExempt: true });
-  }
   for (const { host, port } of config.metricsListen) {
     await ports.metrics.listen(host, port, { isExempt: true });
   }
   for (const { host, port } of config.metricsTlsListen) {
     await ports.metrics.listen(host, port);
   }
+  for (const { host, port, traits } of clientListeners(config)) {
+    await ports.client.listen(host, port, traits);
+  }
   // The Paxos port opens last, and the server starts in the same turn of the event loop, so it misses no Hello.
-  for (const name of ["client", "paxos"] as const) {
-    for (const { host, port } of config[`${name}Listen`]) {
-      await ports[name].listen(host, port);
-    }
+  for (const { host, port } of config.paxosListen) {
+    await ports.paxos.listen(host, port);
   }
   const where = { client: clientAddress, paxos: paxosAddress, connectionsMax: config.maxConnections };
   log.log("info", "listening", `Clients connect to ${clientAddress}, servers to ${paxosAddress}.`, where);
@@ -241,7 +240,11 @@ function portsOf({ disk, config, credentials, supervisor }: Parts, server: Serve
     proofs: {
       secretFingerprints: () => credentials.secrets.map(({ fingerprint }) => fingerprint),
       tokenKey: users.jwt?.fingerprint ?? "simple tokens",
-      warnings: (isRoot: boolean) => [...users.rootPassword.warnings(isRoot), ...credentials.warnings],
+      warnings: (isRoot: boolean) => [
+        ...users.rootPassword.warnings(isRoot),
+        ...credentials.warnings,
+        ...foundedFileWarnings(config, server),
+      ],
     },
   };
   const peers = { exchange: exchangeHandler(network), messageBytesMax: PEER_MESSAGE_BYTES_MAX };

@@ -8,6 +8,7 @@ import { startupPages, startupServices } from "../api/http/startup.js";
 import { admissionOf } from "../api/services.js";
 import { GrpcServer } from "../grpc/server.js";
 import type { ServerConfig } from "../server/config.js";
+import { clientListeners } from "./listeners.js";
 import type { Credentials } from "./tls/credentials.js";
 
 /** A start that is shorter opens each port only once. */
@@ -56,11 +57,11 @@ export class StartupPort {
       http: gateway,
       takesGrpc: ({ proof, offersHttp1 }) => proof?.kind === "secret" || offersHttp1 === true,
     });
-    const exempt = [...config.plainListen, ...config.metricsListen];
     // An address that cannot be bound is reported when the server itself asks for it.
     await Promise.allSettled([
-      ...exempt.map(({ host, port: number }) => port.listen(host, number, { isExempt: true })),
-      ...[...config.clientListen, ...config.metricsTlsListen].map(({ host, port: number }) => port.listen(host, number)),
+      ...clientListeners(config).map(({ host, port: number, traits }) => port.listen(host, number, traits)),
+      ...config.metricsListen.map(({ host, port: number }) => port.listen(host, number, { isExempt: true })),
+      ...config.metricsTlsListen.map(({ host, port: number }) => port.listen(host, number)),
     ]);
     return () => {
       port.close();

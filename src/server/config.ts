@@ -20,6 +20,8 @@ export type ListenAddress = {
   readonly host: string;
   /** 1 to 65535; 0 for a Unix socket. */
   readonly port: number;
+  /** With http_listen: the one protocol that a client address serves. */
+  readonly only?: "grpc" | "http";
 };
 
 /** The values of `quorum` (PROTOCOL §1.2). */
@@ -103,6 +105,8 @@ export const SETTING_TABLE = {
   clientListen: text("addresses", "127.0.0.1:8000", "addresses or unix://PATH to listen on for clients; my_addr is then only advertised"),
   paxosListen: text("addresses", "127.0.0.1:9000", "addresses to listen on for servers; my_paxos is then only advertised"),
   plainListen: text("addresses", "127.0.0.1:8200", "addresses that stay open without TLS or a certificate when cert is set"),
+  httpListen: text("addresses", "127.0.0.1:8080", "addresses that serve HTTP and no gRPC; the other client addresses then serve only gRPC"),
+  gateway: choice(["true", "false"], "true", "whether the JSON API and the console are served; health checks and /metrics always are"),
   metricsListen: text("addresses", "127.0.0.1:8100", "addresses that serve only /metrics and health checks, without TLS"),
   metricsTlsListen: text("addresses", "127.0.0.1:8101", "like metrics_listen, but with the TLS and the client certificates of my_addr"),
   clientUrls: text("addresses", "http://localhost:8000", "URLs that this server lists for itself in etcd's MemberList; default: my_addr"),
@@ -116,6 +120,7 @@ export const SETTING_TABLE = {
     "synod.example.org",
     "further host names by which browsers may ask, such as that of a Service or Ingress",
   ),
+  strictHosts: choice(["true", "false"], "false", "whether every HTTP request without TLS must use a name in allowed_hosts"),
   allowedOrigins: text("addresses", "https://app.example.org", "origins of other websites whose pages may call the JSON API (CORS)"),
   dataDir: text("path", "./synod-data/one", "directory for the log and the snapshots"),
   dataLayout: choice(["flat", "member"], "flat", "where a new data_dir keeps its files; member: in that folder, as etcd does"),
@@ -124,7 +129,13 @@ export const SETTING_TABLE = {
   key: text("path", "/etc/synod/key.pem", "private key of cert, PEM"),
   clientCa: text("path", "/etc/synod/client-ca.pem", "CA certificates, PEM; if set, clients need a certificate signed by one of them"),
   clientCrl: text("path", "/etc/synod/client-crl.pem", "revocation lists for the certificates of clients, PEM or DER"),
+  clientNames: text("name", "api1,api2", "common names that the certificates of clients may have, with commas; default: any"),
   clientCertHosts: text("name", "api1,10.0.0.7", "hosts, with commas: a client's certificate must be valid for one; default: any"),
+  gatewayCert: text(
+    "path",
+    "/etc/synod/gateway.pem",
+    "certificate that client_ca must admit for the JSON API to be served at a plain http_listen; default: cert",
+  ),
   selfSigned: choice(["true", "false"], "false", "if cert is not set, make a certificate in the data directory, and turn on TLS"),
   selfSignedYears: number("count", [1, 1, 1000], "how long a certificate of self_signed is valid"),
   plainText: choice(["auto", "true", "false"], "auto", "whether clients may connect without TLS; auto: only while cert is not set"),
@@ -269,6 +280,10 @@ export type CertificateFiles = {
   readonly ca: string | null;
   /** Lists of the certificates that are revoked. */
   readonly crl?: string;
+  /** The common names that a client's certificate may have. */
+  readonly names?: readonly string[];
+  /** gateway_cert. */
+  readonly gatewayCert?: string;
   /** A caller's certificate must be valid for one of these host names or addresses. */
   readonly hosts?: readonly string[];
   /** Shown in calls to other servers, in place of `cert` and `key`. */
@@ -291,7 +306,7 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
 
   /** The name of this server in lists of members. It is only a label, and may change between starts. Default: `paxosAddress`. */
   readonly name: string;
-  /** client_listen, or else my_addr: where clients connect; bound as given, every interface included. */
+  /** client_listen or else my_addr, and http_listen: where clients connect; bound as given, every interface included. */
   readonly clientListen: readonly ListenAddress[];
   /**
    * The client address that is announced to other servers and to tools. Where my_addr names every interface, it is the host

@@ -68,16 +68,12 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     checkMembership(paxos, replicas);
     checkReach(replicas);
   }
-  const plainListen = listenAddresses(raw, "plain_listen", []);
-  // An address of plain_listen takes TLS too, so one that is in both lists is opened once.
-  const needsTls = ({ host, port }: ListenAddress): boolean => !plainListen.some((plain) => plain.host === host && plain.port === port);
   // A joining server has no list of its own: it gets the members from the cluster.
   const list = join.length > 0 ? [paxos] : replicas;
   return {
-    clientListen: listenAddresses(raw, "client_listen", [client]).filter(needsTls),
+    ...clientAddresses(raw, client),
     clientAddress: announced(client.address, paxos.address),
     paxosListen: listenAddresses(raw, "paxos_listen", [paxos]),
-    plainListen,
     metricsListen: listenAddresses(raw, "metrics_listen", []),
     metricsTlsListen: listenAddresses(raw, "metrics_tls_listen", []),
     clientUrls: raw.listeners("client_urls").map((one) => url("client_urls", one)),
@@ -89,6 +85,21 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     join: join.map((member) => member.address.canonical),
     warnings: [...wildcardWarnings(paxos), ...spellingWarnings(paxos, list), ...plainWarnings(raw)],
   };
+}
+
+/** An address in several lists is opened once. One of plain_listen takes TLS too. */
+function clientAddresses(raw: RawAddresses, client: Written): Pick<ServerConfig, "clientListen" | "plainListen"> {
+  const usual = listenAddresses(raw, "client_listen", [client]);
+  const plain = listenAddresses(raw, "plain_listen", []);
+  const http = listenAddresses(raw, "http_listen", []);
+  const withProtocol = (one: ListenAddress): ListenAddress =>
+    http.length === 0 ? one : { ...one, only: isAmong(one, http) ? "http" : "grpc" };
+  const all = [...usual, ...http.filter((one) => !isAmong(one, usual))];
+  return { clientListen: all.filter((one) => !isAmong(one, plain)).map(withProtocol), plainListen: plain.map(withProtocol) };
+}
+
+function isAmong({ host, port }: ListenAddress, list: readonly ListenAddress[]): boolean {
+  return list.some((other) => other.host === host && other.port === port);
 }
 
 /** Servers know each other by the text of an address, so the list's spelling of an IPv6 address wins. */
@@ -147,10 +158,12 @@ function allowedOrigin({ value, origin }: RawValue): string {
   return text;
 }
 
+/** Whether an address of http_listen lets anybody in is known only with the certificates: see main/listeners.ts. */
 function plainWarnings(raw: RawAddresses): readonly string[] {
   return raw
     .listeners("plain_listen")
     .map((one) => written("plain_listen", one))
+    .filter(({ address }) => !isAmong(address, listenAddresses(raw, "http_listen", [])))
     .filter(({ address: { host } }) => !isLoopback(host) || isWildcard(host))
     .map(
       ({ text, where }) =>

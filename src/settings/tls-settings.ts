@@ -18,6 +18,7 @@ type PathOf = (name: string) => string | undefined;
 const NEEDS = {
   client_crl: "client_ca",
   client_cert_hosts: "client_ca",
+  client_names: "client_ca",
   peer_crl: "peer_ca",
   peer_cert_hosts: "peer_ca",
   peer_names: "peer_ca",
@@ -57,9 +58,10 @@ export function tlsSettings(merged: RawSettings, scalars: ScalarSettings, path: 
     return merged.has(`${port}_ca`) ? { ...(crl && { crl }), ...(hosts && { hosts }) } : {};
   };
   const { cipherSuites, warnings } = suitesOf(merged, scalars);
+  const [names, gatewayCert] = [merged.has("client_ca") && listOf(merged, "client_names"), path("gateway_cert")];
   const idle = Object.entries(NEEDS).filter(([name, needed]) => merged.has(name) && !merged.has(needed));
   return {
-    clientCertificate: client && { ...client, ...restrictionsOf("client") },
+    clientCertificate: client && { ...client, ...restrictionsOf("client"), ...(names && { names }), ...(gatewayCert && { gatewayCert }) },
     peerCertificate: peer && {
       ...peer,
       ...restrictionsOf("peer"),
@@ -93,17 +95,21 @@ function etcdNameOf(name: string, merged: RawSettings, beside: string): string |
   return /(-file|allowed-cn|allowed-hostname)$/.test(where) ? flag : undefined;
 }
 
-/** The items of a setting with commas; null if it is not given. */
+/** The items of a setting with commas; null if it is not given. As in CSV, an item in double quotes may have commas, or be empty. */
 function listOf(merged: RawSettings, name: string): readonly string[] | null {
   const given = merged.get(name)?.[0];
-  const items = given && String(given.value).replace(/,\s*$/, "").split(",");
+  const items =
+    given &&
+    String(given.value)
+      .replace(/,\s*$/, "")
+      .split(/,(?=(?:[^"]*"[^"]*")*[^"]*$)/);
   if (items?.some((item) => item.trim() === "") === true) {
     throw new SettingError(
       `${name} '${given?.value}' (${given?.origin.where}) has an empty name`,
       settingNamed(name)?.example.slice(1, -1),
     );
   }
-  return items?.map((item) => item.trim()) ?? null;
+  return items?.map((item) => item.trim().replace(/^"(.*)"$/s, (_, inner: string) => inner.replaceAll('""', '"'))) ?? null;
 }
 
 /** A name that Synod lacks only narrows the list, so it is no reason to refuse the others. */

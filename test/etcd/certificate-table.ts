@@ -42,10 +42,10 @@ const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
 const { keyEncipherment, digitalSignature, keyCertSign } = x509.KeyUsageFlags;
 
 const raw = (id: string, hex: string, isCritical = true) => new x509.Extension(id, isCritical, Buffer.from(hex, "hex"));
-const uses = (...ids: string[]) => new x509.ExtendedKeyUsageExtension(ids);
+export const uses = (...ids: string[]) => new x509.ExtendedKeyUsageExtension(ids);
 const bits = (flags: number) => new x509.KeyUsagesExtension(flags, true);
 const isCa = (pathLength?: number) => new x509.BasicConstraintsExtension(true, pathLength, true);
-const hosts = (...names: string[]) =>
+export const hosts = (...names: string[]) =>
   new x509.SubjectAlternativeNameExtension([
     { type: "ip", value: "127.0.0.1" },
     ...names.map((value) => ({ type: "dns" as const, value })),
@@ -73,8 +73,8 @@ async function make(subject: string | x509.Name, usual: readonly x509.Extension[
   return { name, keys, by, pem: `${certificate.toString("pem")}\n` };
 }
 
-const leaf = (wish: Wish, name = "CN=alice") => make(name, [hosts(SERVER_NAME), uses(serverAuth, clientAuth)], wish);
-const ca = (name: string, wish: Wish = {}) => make(`CN=${name}`, [isCa()], wish);
+export const leaf = (wish: Wish, name = "CN=alice") => make(name, [hosts(SERVER_NAME), uses(serverAuth, clientAuth)], wish);
+export const ca = (name: string, wish: Wish = {}) => make(`CN=${name}`, [isCa()], wish);
 
 /** `made` in version 1 of X.509, which has no extensions. Its signer's key is on P-256. */
 function asVersion1(made: Made): Made {

@@ -29,7 +29,7 @@ import { formatClusterId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
 import { type Rpc, routesOf } from "../rpc/rpc.js";
 import type { Failure } from "../rpc/terms/failure.js";
-import { failure, NOT_FOUND, sendFailure, sendStatus } from "./answers.js";
+import { failure, NOT_FOUND, sendFailure, sendStatus, sendText } from "./answers.js";
 import { HttpConnection } from "./http-connection.js";
 import { exchangeOf } from "./http2-exchange.js";
 import { callByJson, noMethod } from "./json-call.js";
@@ -56,6 +56,7 @@ const UNREADABLE_STATUS: ReadonlyMap<string | undefined, number> = new Map([
   ["HPE_HEADER_OVERFLOW", 431],
 ]);
 const METHOD_NOT_ALLOWED = 405;
+const MISDIRECTED = 421;
 /** The pages that say only whether a server works. */
 const PROBE = /^\/(health|livez|readyz|version)($|\/)/;
 const BEARER = /^Bearer (\S+)$/i;
@@ -158,6 +159,11 @@ export class Gateway implements HttpHandler {
   private serve(incoming: Exchange): void {
     const { connection, headers, response } = incoming;
     const [path, query] = targetOf(incoming);
+    const closed = this.closureOf(path, headers, connection.caller);
+    if (closed !== undefined) {
+      sendText(response, closed.status, `${closed.text}\n`);
+      return;
+    }
     const page = this.pages.get(path) ?? this.files?.pageAt(path);
     const strange = this.site.refusalOf(headers, connection.caller, page !== undefined && !PROBE.test(path));
     if (strange !== undefined) {
@@ -196,6 +202,17 @@ export class Gateway implements HttpHandler {
     }
   }
 
+  /** Why the operator's settings close `path` at the address that `caller` came to. */
+  private closureOf(path: string, headers: IncomingHttpHeaders, caller: Caller): { status: number; text: string } | undefined {
+    const needsGateway = !this.pages.has(path) && this.services.starting === undefined;
+    if (caller.lackOfGateway !== undefined && (caller.only === "grpc" || needsGateway)) {
+      return { status: NOT_FOUND, text: caller.lackOfGateway };
+    }
+    return this.site.refusesHost(headers, caller)
+      ? { status: MISDIRECTED, text: "Without TLS this server answers only at a name in allowed_hosts (--host-whitelist)." }
+      : undefined;
+  }
+
   /** Answers as Node does, unless a request runs: its client would take the refusal of a later one for the answer. */
   private onUnreadable({ code }: NodeJS.ErrnoException, socket: Socket): void {
     if (socket.writable && this.connections.get(socket)?.busy !== true) {
@@ -210,8 +227,8 @@ export class Gateway implements HttpHandler {
     const connection = this.connections.get(socket);
     if (connection === undefined || !connection.isQuiet) {
       socket.destroy(); // no client pipelines an upgrade after other requests
-    } else if (!wantsWebSocket(incoming)) {
-      // Node 20 has no `shouldUpgradeCallback`.
+    } else if (!wantsWebSocket(incoming) || this.closureOf(targetOf(incoming)[0], headers, connection.caller) !== undefined) {
+      // It is served, or refused, as a plain request. Node 20 has no `shouldUpgradeCallback`.
       socket.unshift(Buffer.concat([withoutUpgrade(incoming), head]));
       this.http.emit("connection", socket);
     } else {

@@ -62,6 +62,11 @@ export class Site {
     return undefined;
   }
 
+  /** Whether strict_hosts refuses a request, be it a browser's or a program's. */
+  refusesHost({ host = "" }: IncomingHttpHeaders, { isEncrypted, hasStrictHosts }: Caller): boolean {
+    return hasStrictHosts === true && !isEncrypted && !this.isAllowed(host.toLowerCase());
+  }
+
   /** The client addresses of the members, as far as known. */
   get members(): readonly string[] {
     const { members } = this.options.server.replicaStatus();

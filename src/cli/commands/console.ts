@@ -1,9 +1,11 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
-import { badInput, CliError, EXIT, type Flags } from "#ctl";
+import { badInput, CliError, EXIT, type Flags, refusal } from "#ctl";
 import { AdminClient } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { operatorOptions } from "../client-options.js";
+
+const NOT_FOUND = 404;
 
 /** The address alone goes to stdout, so that other commands can take it. */
 export async function runConsole(flags: Flags): Promise<number> {
@@ -26,16 +28,18 @@ export async function runConsole(flags: Flags): Promise<number> {
   return EXIT.ok;
 }
 
-/** Tries plain HTTP, which a TLS-only server refuses. */
+/** Tries plain HTTP, which a TLS-only server refuses. Throws if the server's settings close the console there. */
 async function schemeOf(address: string, timeoutMs: number): Promise<"http" | "https"> {
-  try {
-    const { ok } = await fetch(`http://${address}/version`, { signal: AbortSignal.timeout(timeoutMs) });
-    return ok ? "http" : "https";
-  } catch (cause) {
+  const answer = await fetch(`http://${address}/`, { signal: AbortSignal.timeout(timeoutMs) }).catch((cause: unknown) => {
     throw new CliError(`the server gives its address as ${address}, which does not answer from here`, {
       exitCode: EXIT.badConnection,
       hint: "the command on a machine that reaches this address",
       cause,
     });
+  });
+  const text = await answer.text();
+  if (answer.status === NOT_FOUND) {
+    throw refusal(`${address} serves no console: ${JSON.stringify(text.trim())}`, "synod status");
   }
+  return answer.ok ? "http" : "https";
 }

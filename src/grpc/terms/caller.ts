@@ -31,6 +31,12 @@ export type Caller = {
   readonly isEncrypted: boolean;
   /** Whether it came to an address that the operator has exempted from TLS and certificates. */
   readonly isExempt?: boolean;
+  /** The one protocol that its address serves, if that does not serve both. */
+  readonly only?: "grpc" | "http" | undefined;
+  /** Why its address serves neither the JSON API nor the console, as a sentence. */
+  readonly lackOfGateway?: string | undefined;
+  /** Whether strict_hosts holds at its address. */
+  readonly hasStrictHosts?: boolean;
   /** Whether it came while all connections were busy, and holds one of the places that are reserved for probes and operators. */
   readonly isGuest?: boolean;
   /** Whether its TLS handshake offered HTTP/1.1. Browsers, probes and proxies do; gRPC libraries offer HTTP/2 alone. */
@@ -47,6 +53,9 @@ export type Caller = {
   /** Whether the request comes from a web page, which can send it without its user's knowledge. */
   readonly isPage?: boolean;
 };
+
+/** What an address gives to all its callers. */
+export type AddressTraits = Pick<Caller, "isExempt" | "only" | "lackOfGateway" | "hasStrictHosts">;
 
 /** The caller at the other end of `socket`, before it proved anything. An IPv4 address is written as such on a socket of both families, too. */
 export function callerOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): Caller {

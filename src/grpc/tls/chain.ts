@@ -65,6 +65,12 @@ export function verify(socket: TLSSocket, shown: Chain, trust: Trust): Chain | s
   return guarded(() => verdictOn(socket, shown, trust));
 }
 
+/** Whether `shown` has a chain to an anchor that keeps the rules of this file. It proves no key, and so admits no caller. */
+export function hasChain(shown: Chain, trust: Trust): boolean {
+  const isGood = (chain: Chain): boolean => isSigned(chain) && flawOfChain(chain, trust) === undefined;
+  return guarded(() => flawOf(shown[0], trust.use) ?? candidatesFor(shown, trust.anchors).some(isGood)) === true;
+}
+
 function verdictOn(socket: TLSSocket, shown: Chain, trust: Trust): Chain | string {
   const flaw = flawOf(shown[0], trust.use);
   if (flaw !== undefined || isRevoked(shown, trust)) {

@@ -189,7 +189,7 @@ export class TlsServer {
   private flawOf(certificate: X509Certificate): string | undefined {
     const { callerNames, callerHosts } = this.options;
     if (callerNames?.includes(commonNameOf(certificate)) === false) {
-      return `has the name ${JSON.stringify(commonNameOf(certificate))}, which is not among those allowed (peer_names)`;
+      return `has the name ${JSON.stringify(commonNameOf(certificate))}, which is not among those allowed (client_names, peer_names)`;
     }
     return callerHosts?.some((host) => namesHost(certificate, host)) === false
       ? "is valid for none of the allowed hosts (client_cert_hosts, peer_cert_hosts)"

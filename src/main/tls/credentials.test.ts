@@ -19,8 +19,9 @@ import { secretOf } from "../../grpc/tls/secret.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Logger } from "../../server/logger.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
+import { exposureOf } from "../listeners.js";
 import { CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
-import { Credentials, exposureOf } from "./credentials.js";
+import { Credentials } from "./credentials.js";
 
 const testdata = fileURLToPath(new URL("../../../../src/grpc/testdata", import.meta.url));
 const SECRET = "ab".repeat(32);
@@ -209,6 +210,9 @@ test("a server that other machines reach says what they can do there without a p
       ],
       clientCertificate,
       plainText,
+      plainListen: [],
+      gateway: "true",
+      strictHosts: "false",
     })?.replace(/\. .*/, "") ?? "";
   const open = (where: string): string => `Everybody who reaches ${where} can read and change all data`;
   assert.deepEqual(

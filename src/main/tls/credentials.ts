@@ -7,7 +7,6 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { NodeClock } from "../../adapters/node-clock.js";
 import { ClientLog } from "../../api/rpc/client-log.js";
-import { isLoopback, isWildcard, joinAddress } from "../../base/address.js";
 import type { GrpcServer } from "../../grpc/server.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Security } from "../../grpc/tls/client.js";
@@ -282,6 +281,7 @@ export class Credentials {
         secrets: this.known,
         certificate: client?.own,
         callerCa: client?.ca,
+        callerNames: config.clientCertificate?.names,
         callerHosts: config.clientCertificate?.hosts,
         revoked: client?.revoked,
         onRefused: this.clients.onRefused,
@@ -306,20 +306,6 @@ function isDistrusted({ proof }: Caller, { authorities, revoked }: Certificates)
     proof?.kind === "certificate" &&
     (!authorities.includes(proof.authority) || proof.revocationIds?.some((id) => revoked?.has(id)) === true)
   );
-}
-
-/** The warning for a my_addr that other machines can use without authentication; null if they cannot. */
-export function exposureOf(config: Pick<ServerConfig, "clientListen" | "clientCertificate" | "plainText">): string | null {
-  const { clientListen, clientCertificate, plainText } = config;
-  const open = clientListen.filter(({ host }) => !isLoopback(host) || isWildcard(host));
-  if (open.length === 0 || !(plainText || clientCertificate?.ca === null)) {
-    return null;
-  }
-  const how = plainText ? ", and the traffic is not encrypted" : "";
-  const where = open.map(({ host, port }) =>
-    isWildcard(host) ? `port ${port} on any interface of this machine` : joinAddress(host, port),
-  );
-  return `Everybody who reaches ${where.join(" or ")} can read and change all data${how}. To ask for certificates, set cert, key and client_ca. To ask for passwords, run \`synod auth enable\`.`;
 }
 
 /** Whether the settings name other servers, and only the secret can prove this one to them. */

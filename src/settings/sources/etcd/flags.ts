@@ -1,6 +1,6 @@
 /**
  * Every flag of etcd 3.4 to 3.7, and whether Synod translates, ignores or refuses it. docs/etcd/flags.md shows the same table.
- * A flag that restricts access must never be ignored, unless Synod is at least as strict without it.
+ * A flag that restricts clients must never be ignored: test/etcd/restrictions/ compares each with etcd.
  */
 import { parseDuration } from "../../../base/quantities.js";
 import { LIMITS } from "../../../server/config.js";
@@ -81,6 +81,9 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["peer-client-cert-file", mapped("peer_client_cert")],
   ["peer-client-key-file", mapped("peer_client_key")],
   ["client-cert-allowed-hostname", mapped("client_cert_hosts")],
+  ["client-cert-allowed-cn", mapped("client_names")], // etcd has it only as a key of its file
+  ["client-cert-file", mapped("gateway_cert")],
+  ["enable-grpc-gateway?", mapped("gateway")],
   ["client-crl-file", mapped("client_crl")],
   ["tls-min-version", mapped("tls_min_version")],
   ["tls-max-version", mapped("tls_max_version")],
@@ -104,6 +107,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
     initial-election-tick-advance? max-learners pre-vote? strict-reconfig-check? next-cluster-version-compatible?
 
     grpc-keepalive-min-time raft-read-timeout raft-write-timeout socket-reuse-address? socket-reuse-port? set-member-localaddr?
+    skip-client-san-verification?
 
     cluster-active-size cluster-remove-delay cluster-sync-interval max-result-buffer max-retry-attempts peer-election-timeout
     peer-heartbeat-interval retry-interval
@@ -119,14 +123,13 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ],
   ["wal-dir", warned("Synod keeps its log in the data directory, so that is the one to put on a fast disk")],
   ["enable-v2? enable-v2v3", warned("Synod serves only the v3 API, and answers /v2/ with 404")],
-  ["enable-grpc-gateway?", warned("the JSON gateway is always on, under the access rules of gRPC", is("true"))],
   ["initial-cluster-token", warned("the secret or the peer CA, and a random cluster id, keep other clusters out")],
   [
     "peer-skip-client-san-verification?",
     warned("Synod never compares a calling peer's address with its certificate; --peer-cert-allowed-cn limits the peers", is("true")),
   ],
   ["peer-auto-tls?", warned("servers always encrypt, and prove themselves by the secret that they share or by peer certificates")],
-  ["client-cert-file client-key-file", warned("the JSON gateway needs no connection to its own server")],
+  ["client-key-file", warned("the JSON gateway needs no connection to its own server")],
   ["force-new-cluster?", mapped("force_new_cluster")],
   [
     "discovery discovery-token discovery-endpoints",

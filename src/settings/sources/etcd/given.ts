@@ -28,9 +28,12 @@ export const SECURITY_WORD = /auth|cert|cipher|crl|passw|secur|ssl|tls|trust|whi
 
 const TLS_SECTIONS = ["client-transport-security", "peer-transport-security"];
 
+/** The one flag whose empty value restricts clients in etcd. */
+const SET_WHEN_EMPTY = "auth-token";
+
 const FLAG_NAMED = new Map(ETCD_FLAGS.flatMap((flag) => spellingsOf(flag).map((name) => [name, flag] as const)));
 
-const variableOf = (name: string): string => `ETCD_${name.toUpperCase().replaceAll("-", "_")}`;
+export const variableOf = (name: string): string => `ETCD_${name.toUpperCase().replaceAll("-", "_")}`;
 
 /** Reads flags as the parser hands them over. */
 export function etcdFlags(flags: Flags): Given {
@@ -65,13 +68,18 @@ export function unknownVariables(environment: Environment): readonly Value[] {
 export function etcdFile(entries: readonly FileEntry[], path: string, warn: (sentence: string) => void): Given {
   const unknown = new Map<string, Value & EtcdFlag>();
   const values = new Map<string, Value>();
-  for (const { key, text, line, isPlain } of entries.filter((entry) => entry.text !== "")) {
+  for (const { key, text, line, isPlain } of entries.filter(
+    (entry) => entry.text !== "" || (entry.key === SET_WHEN_EMPTY && !entry.isPlain),
+  )) {
     const name = flagOfKey(key.toLowerCase());
     const where = `${path} ${line}: ${key}`;
     const flag = FLAG_NAMED.get(name);
     if (flag === undefined) {
       unknown.set(name, { name, text, isSwitch: false, origin: { layer: "file", where }, rule: ruleOfUnknown(key, name) });
       continue;
+    }
+    if (/^client-transport-security\.peer-cert-allowed-/.test(key)) {
+      warn(`${where} restricts peers, and no client; the key for clients is ${name.replace("peer-cert-", "")}`);
     }
     if (values.has(name)) {
       warn(`${where} is given twice; the last value counts`);
@@ -85,11 +93,19 @@ export function etcdFile(entries: readonly FileEntry[], path: string, warn: (sen
 
 /** etcd skips an unknown key. Synod refuses one that may be a misspelt protection, or shows that the file is in Synod's own format. */
 function ruleOfUnknown(key: string, name: string): Rule {
-  const guess = nearest(name.replace(/.*\./, ""), [...FLAG_NAMED.keys()]);
+  // A key for peers in place of one for clients would drop a restriction.
+  const known = [...FLAG_NAMED.keys()].filter((flag) => !(/^client/i.test(key) && flag.startsWith("peer-")));
+  const flag = nearest(name.replace(/.*\./, ""), known);
+  const guess = key.includes(".") ? flag?.replace(/^\w+-cert-allowed-/, "allowed-") : flag;
   const remedy = guess ?? "leaving it out";
-  const reason = "etcd has no such key";
+  const reason = "Synod knows no such key";
   if (settingNamed(key) !== undefined) {
-    return { kind: "refused", reason, remedy: `${remedy}\na file in Synod's own format goes to --config`, isMet: () => false };
+    return {
+      kind: "refused",
+      reason: "etcd has no such key",
+      remedy: `${remedy}\na file in Synod's own format goes to --config`,
+      isMet: () => false,
+    };
   }
   if (SECURITY_WORD.test(`${key.toLowerCase()} ${guess} ${nearest(key.replace(/\..*/, ""), TLS_SECTIONS)}`) || guess?.endsWith("-file")) {
     return {
@@ -118,7 +134,7 @@ function typedText(text: string, { name, isSwitch }: EtcdFlag): string {
 
 /** Merges sources, and spells each switch `true` or `false`. An empty flag cancels the weaker values, as `--wal-dir=` does. */
 export function mergeGiven(weaker: Given, stronger: Given): Given {
-  const values = [...new Map([...weaker, ...stronger]).values()].filter(({ text }) => text !== "");
+  const values = [...new Map([...weaker, ...stronger]).values()].filter(({ name, text }) => text !== "" || name === SET_WHEN_EMPTY);
   return new Map(values.map((one) => [one.name, one.isSwitch ? { ...one, text: switchText(one) } : one]));
 }
 
@@ -135,6 +151,8 @@ function flagOfKey(key: string): string {
     .replace(/^(client|peer)-transport-security\.allowed-/, "$1-cert-allowed-")
     .replace(/^client-transport-security\./, "")
     .replace(/^peer-transport-security\.(peer-(?=client-cert-auth))?/, "peer-")
+    .replace(/^(client|peer)tlsinfo\.crlfile$/, "$1-crl-file")
+    .replace(/^experimental-snapshot-catch-up-/, "snapshot-catchup-")
     .replace(/^socket-options\./, "socket-")
     .replace(/^discovery-config\.(secure\.|auth\.)?/, "discovery-")
     .replace(/^discovery-keep-alive-/, "discovery-keepalive-")

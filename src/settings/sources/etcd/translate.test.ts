@@ -131,8 +131,15 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
     paxosAddress: "[0:0:0:0:0:0:0:1]:1",
     replicas: ["[0:0:0:0:0:0:0:1]:1", "[::1]:2"],
   },
-  "--log-outputs default --host-whitelist *": { logFile: null, allowedHosts: [] },
-  "--host-whitelist Etcd.example.org,::1": { allowedHosts: ["etcd.example.org", "[::1]"] },
+  "--log-outputs default --host-whitelist *": { logFile: null, allowedHosts: [], strictHosts: "false" },
+  "--host-whitelist Etcd.example.org,::1": { allowedHosts: ["etcd.example.org", "[::1]"], strictHosts: "true" },
+  "--listen-client-urls http://10.0.0.1:1 --listen-client-http-urls http://10.0.0.1:2 --advertise-client-urls http://db:2,http://db:1": {
+    clientAddress: "db:1",
+    clientListen: [
+      { host: "10.0.0.1", port: 1, only: "grpc" },
+      { host: "10.0.0.1", port: 2, only: "http" },
+    ],
+  },
 };
 for (const [line, expected] of Object.entries(TRANSLATED)) {
   test(`translated: ${line}`, () => assertGives(line, expected));
@@ -297,7 +304,8 @@ test("no line of a configuration file is skipped", () => {
   for (const yaml of ["data-dir: *d", "data-dir: !env D", "data-dir: [[d]]", "data-dir: 'd", '{"name": "a"}']) {
     assert.match(refusalOf(yaml), /etcd.yml 2: /);
   }
-  assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* etcd has no such key.* \| trusted-ca-file$/);
+  assert.match(refusalOf("client-transport-security:\n  allowed-cns: [a]"), /\| allowed-cn$/);
+  assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* Synod knows no such key.* \| trusted-ca-file$/);
   assertGives(fileFlag("cipher-suites: [TLS_RSA_WITH_AES_128_CBC_SHA]"), { cipherSuites: ["TLS_RSA_WITH_AES_128_CBC_SHA"] });
   assertGives(fileFlag("peer-transport-security:\n  allowed-cn:\n  - a\n  - b c"), { peerNames: ["a", "b c"] });
 });
@@ -312,9 +320,8 @@ test("a flag that an operator may rely on gets a sentence of its own, unless Syn
   for (const [flag, note] of Object.entries({
     "--wal-dir=w": /log in the data directory/,
     "--enable-v2": /404/,
-    "--enable-grpc-gateway=false": /always on/,
+    "--auth-token=": /etcd takes no login by password/,
     "--cors=*,https://a": /must be named.*: \* \(--cors\)\.$/,
-    "--host-whitelist=a": /browsers only/,
     "--initial-cluster-token=t": /other clusters/,
     "--peer-skip-client-san-verification=false": /never compares/,
   })) {

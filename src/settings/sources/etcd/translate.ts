@@ -127,14 +127,15 @@ function translateCors(to: Translation): void {
   );
 }
 
-/** The list is a defence against DNS rebinding, which Synod has without it. So `*` opens nothing. */
+/** `*` lifts the restriction of programs. It opens nothing to browsers, which Synod always guards against DNS rebinding. */
 function translateHostWhitelist(to: Translation): void {
-  const items = itemsOf(to.given.get("host-whitelist")).filter(({ text }) => text !== "*");
+  const list = to.given.get("host-whitelist");
+  const items = itemsOf(list);
   const hosts = items.filter(({ text }) => /^[^*/]+$/.test(text));
-  to.ignore(items.filter((item) => !hosts.includes(item)).map(asItem), "as by etcd, because no host has such a name");
+  to.ignore(items.filter((item) => item.text !== "*" && !hosts.includes(item)).map(asItem), "as by etcd, because no host has such a name");
   to.set("allowed_hosts", ...hosts);
-  for (const { origin } of hosts.slice(0, 1)) {
-    to.notes.push(`${origin.where} binds browsers only, and they may also use the address of a member. Other programs may use any name.`);
+  if (list !== undefined && !items.some(({ text }) => text === "*")) {
+    to.set("strict_hosts", { ...list, text: "true" });
   }
 }
 

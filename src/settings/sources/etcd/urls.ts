@@ -25,14 +25,17 @@ const CLIENT_FILES = { "cert-file": "cert", "key-file": "key", "trusted-ca-file"
 
 /** Sets the addresses and the TLS for clients. */
 export function translateClientUrls(to: Translation): void {
-  const listen = [to.valueOr("listen-client-urls", "http://localhost:2379"), to.given.get("listen-client-http-urls")].flatMap(urlsOf);
+  const forGrpc = urlsOf(to.valueOr("listen-client-urls", "http://localhost:2379"));
+  const forHttp = urlsOf(to.given.get("listen-client-http-urls"));
+  const listen = [...forGrpc, ...forHttp];
   const secure = listen.find(({ isTls }) => isTls);
   const isTlsOnly = secure === undefined && demandsTls(to);
   const plain = isTlsOnly ? [] : listen.filter(({ isTls }) => !isTls);
   checkPlainAllowed(to, secure === undefined ? [] : plain);
   const advertised = advertisedClientUrls(to, listen, plain);
-  // The other servers list one URL: with https if there is any.
-  const offered = advertised.length > 0 ? advertised : listen;
+  // The other servers list one URL: for gRPC, and with https if there is any.
+  const notForHttp = advertised.filter((url) => sharesPort(url, forGrpc) || !sharesPort(url, forHttp));
+  const offered = notForHttp.length > 0 ? notForHttp : forGrpc;
   const candidates = offered.some(({ isTls }) => isTls) ? offered.filter(({ isTls }) => isTls) : offered;
   const remote = candidates.filter(({ text }) => !isLoopback(splitAddress(text).host));
   const onNetwork = candidates.filter(({ text }) => socketPathOf(text) === undefined);
@@ -41,9 +44,22 @@ export function translateClientUrls(to: Translation): void {
   const listed = advertised.filter(({ text }) => !isWildcard(splitAddress(text).host));
   to.set("client_urls", ...listed.map(({ written, origin }) => ({ text: written, origin })));
   to.set("client_listen", ...onBothFamilies(listen));
+  const shared = forHttp.filter((url) => forGrpc.some(({ text }) => text === url.text));
+  to.notes.push(...shared.map((url) => `${describe(url)} is in --listen-client-urls too, which etcd refuses. It serves gRPC as well.`));
+  to.set(
+    "http_listen",
+    ...onBothFamilies(
+      forHttp.filter((url) => !shared.includes(url)),
+      listen,
+    ),
+  );
   const needsCertificate = secure ?? urlsOf(to.given.get("listen-metrics-urls")).find(({ isTls }) => isTls);
   to.set("plain_listen", ...(needsCertificate === undefined ? [] : onBothFamilies(plain, listen)));
   translateClientTls(to, needsCertificate);
+}
+
+function sharesPort(url: Url, others: readonly Url[]): boolean {
+  return others.some(({ text }) => splitAddress(text).port === splitAddress(url.text).port);
 }
 
 /** Whether Synod's own settings turn plain text off, whatever the URLs say. */
@@ -62,15 +78,14 @@ function checkPlainAllowed({ settings }: Translation, plain: readonly Url[]): vo
 /** The URLs to list. One at a port that the server does not listen on is a proxy's, and may have any scheme. */
 function advertisedClientUrls(to: Translation, listen: readonly Url[], plain: readonly Url[]): readonly Url[] {
   return urlsOf(to.given.get("advertise-client-urls")).map((url) => {
-    const hasPort = ({ text }: Url): boolean => splitAddress(text).port === splitAddress(url.text).port;
     if (url.isTls && plain.length === listen.length) {
       // Certificates show that this server was meant to speak TLS itself.
       const hasFiles = Object.keys(CLIENT_FILES).some((flag) => to.given.has(flag));
-      if (plain.some((own) => own.text === url.text || (hasFiles && hasPort(own)))) {
+      if (plain.some((own) => own.text === url.text) || (hasFiles && sharesPort(url, plain))) {
         throw new SettingError(`${describe(url)} is advertised, but the server would serve plain text`, "https in --listen-client-urls");
       }
       to.notes.push(`${describe(url)} is advertised, but --listen-client-urls has no https. That needs a proxy which ends TLS.`);
-    } else if (!url.isTls && listen.some(hasPort) && !plain.some(hasPort)) {
+    } else if (!url.isTls && sharesPort(url, listen) && !sharesPort(url, plain)) {
       to.notes.push(`${describe(url)} serves only TLS, and is listed as ${urlOf(url.text, true)}. Write that in the client URLs.`);
       return withTls(url);
     }

@@ -13,8 +13,11 @@ const JWT_OPTIONS: ReadonlyMap<string, string> = new Map([
 export function translateUsers(to: Translation): void {
   to.set("cert_users", to.valueOr("client-cert-auth", "false"));
   const { text, origin } = to.valueOr("auth-token", "simple");
+  if (text === "") {
+    to.notes.push(`${origin.where} is empty, with which etcd takes no login by password. Synod does: use users without passwords.`);
+  }
   const ttl = to.given.get("auth-token-ttl");
-  const [kind, ...words] = text.split(",");
+  const [kind, ...words] = (text || "simple").split(",");
   const options = new Map(words.map((word) => [word.split("=")[0] ?? "", word.slice(word.indexOf("=") + 1)]));
   const isWellFormed = options.size === words.length && words.every((word) => /^[^=]+=/.test(word));
   if (!isWellFormed || !(kind === "simple" || (kind === "jwt" && (options.get("sign-method") ?? "none") !== "none"))) {

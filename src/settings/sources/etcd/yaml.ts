@@ -41,6 +41,11 @@ function lineByLine(text: string, path: string, problem: string, warn: (sentence
 
 /** The line end after a block scalar is no part of a setting. */
 function fileEntry({ keys, line, value }: YamlEntry): FileEntry {
+  const key = keys.join(".");
+  // A common name may have a comma, or be empty.
+  if (!("isPlain" in value) && /^client-transport-security\.allowed-cn$/i.test(key)) {
+    return { key, line, text: value.map(({ text }) => `"${text.replaceAll('"', '""')}"`).join(), isPlain: false };
+  }
   const texts = [value].flat().map(({ text, isPlain }) => (isPlain && NULL.test(text) ? "" : text.replace(/\n$/, "")));
-  return { key: keys.join("."), line, text: texts.filter((text) => text !== "").join(","), isPlain: "isPlain" in value && value.isPlain };
+  return { key, line, text: texts.filter((text) => text !== "").join(","), isPlain: "isPlain" in value && value.isPlain };
 }
