@@ -5,10 +5,10 @@ import { lowestAddress } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
 import { clientOptions } from "../client-options.js";
-import { dialled } from "./comparing.js";
 import type { Member } from "./member.js";
 import type { Copy } from "./move.js";
 import { inFolder, type Service } from "./service.js";
+import { dialled } from "./stranger.js";
 import type { Peer, Roster, Task } from "./task.js";
 
 /** The time of one call, unless the operator sets it. It also covers a new cluster's start. */

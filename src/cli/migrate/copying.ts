@@ -17,7 +17,7 @@ import {
 } from "#ctl";
 import { toCliError } from "../failures.js";
 import { connectionFlags, liftCommand, readRoster, takenAddress } from "./cluster.js";
-import { checkDifferences, probeServer } from "./comparing.js";
+import { checkDifferences } from "./comparing.js";
 import { convert, describe, keepCopy, type Source } from "./convert.js";
 import { refuseUnaccepted } from "./differences.js";
 import { makeFolder, remove } from "./files.js";
@@ -25,6 +25,7 @@ import { clearMarks, setMark, unchecked } from "./marks.js";
 import { changesOf, type Member, planOf } from "./member.js";
 import type { Converted } from "./move.js";
 import { convertStopped, othersOf } from "./stopped.js";
+import { probeServer } from "./stranger.js";
 import { checkCanLeave } from "./synod.js";
 import type { StartCheck, Task } from "./task.js";
 
@@ -186,9 +187,7 @@ export async function verify(task: Task): Promise<readonly string[]> {
     const hint = "going on without it: copy and switch have compared the files of both stores";
     throw hasCode(error, "compacted") ? refusal("the revision of the move is compacted, and cannot be read any more", hint) : error;
   });
-  if (member.running === undefined) {
-    await compareService(task.readAgain()); // at first the server may have been starting
-  }
+  await compareService(task.readAgain()); // at first the server may have been starting
   const { clusterId, peers } = await readRoster(caller, member);
   const lost = record.copy.peers.filter((old) => !peers.some(({ address }) => address === old.address));
   if (status !== EXIT.ok || String(clusterId) === record.copy.clusterId || lost.length > 0) {
@@ -219,7 +218,7 @@ async function openSource({ member, connection, from }: Task): Promise<Source> {
 async function checkMember({ member, connection, from, to }: Task, { caller, roster }: Source): Promise<StartCheck> {
   await checkNoOtherAlarm(caller, connectionFlags(member));
   await from.checkFiles(member, roster);
-  const start = await to.checkStart(member, roster);
+  const start = await to.checkStart(member, roster, connection);
   const warning = await fenceWarning(caller);
   if (warning !== undefined) {
     warn(warning);

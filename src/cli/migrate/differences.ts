@@ -72,17 +72,22 @@ const RULES = {
   "data-dir": rule("the data directory", (one) => one.dataDir),
   "plain-text": rule("addresses without TLS", (one) => addressesFor(one, "plain text")),
   "tls-addresses": rule("addresses with TLS", (one) => addressesFor(one, "TLS", "a client certificate")),
+  "grpc-addresses": rule("client addresses without gRPC", (one) => one.withoutGrpc),
+  "json-addresses": rule("client addresses without the JSON API", (one) => one.withoutJson),
   "advertised-url": rule("the advertised client URL", (one) => one.endpoint),
   "metrics-addresses": rule("addresses for metrics", (one) => one.metricsListen.map(({ address, demand }) => `${address} (${demand})`)),
   certificate: rule("the server's certificate", (one) => one.cert, isSameFile),
   "client-ca": rule("the CA of clients", (one) => one.clientCa, isSameFile),
   "client-crl": rule("the list of revoked clients", (one) => one.clientCrl, isSameFile),
   "client-hosts": rule("required hosts in clients' certificates", (one) => one.clientHosts),
+  "client-names": rule("required names in clients' certificates", (one) => one.clientNames),
   "cert-users": rule("certificates name users (--client-cert-auth)", (one) => one.certUsers),
   "tls-versions": rule("versions of TLS", (one) => one.tlsVersions),
   "cipher-suites": rule("chosen cipher suites", (one) => one.cipherSuites),
   cors: rule("listed origins of web pages", (one) => one.origins),
   "host-whitelist": rule("listed host names", (one) => one.hosts),
+  "strict-hosts": rule("programs must use a listed host name", (one) => one.hasStrictHosts === true),
+  passwords: rule("logins by password are refused (an empty --auth-token)", (one) => one.refusesPasswords === true),
   "peer-addresses": rule("addresses for peers", (one) => one.peerListen),
   "open-peer-port": openPeerPort,
   "peer-ca": rule("the CA of peers", (one) => one.peerCa, keepsFile),
@@ -110,7 +115,7 @@ const RULES = {
 } satisfies Record<string, Rule>;
 
 /** The differences that steps find in the running server, the data and etcd's programs. */
-const FINDINGS = ["running-server", "unknown-settings", "history", "etcd-release", "lost-quorum", "later-writes"] as const;
+const FINDINGS = ["running-server", "unknown-settings", "history", "etcd-release", "etcd-start", "lost-quorum", "later-writes"] as const;
 
 export type DifferenceName = keyof typeof RULES | (typeof FINDINGS)[number];
 export type Difference = { readonly name: DifferenceName; readonly text: string };

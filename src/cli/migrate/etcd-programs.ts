@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { camelCase, type Flags, refusal, shellWord, textFlag } from "#ctl";
 import { flagOf, SETTINGS } from "../../settings/settings.js";
-import { ETCD_FLAGS, spellingsOf } from "../../settings/sources/etcd/flags.js";
+import { ETCD_FLAGS } from "../../settings/sources/etcd/flags.js";
 import { etcdFlags, etcdVariables } from "../../settings/sources/etcd/given.js";
 import { etcdFileOf, type Start } from "./service.js";
 import type { StartCheck } from "./task.js";
@@ -12,7 +12,7 @@ import type { StartCheck } from "./task.js";
 const OWN_TOOL = "--etcdutl PROGRAM\nwith the etcdutl of the etcd that you will start, or its etcdctl before 3.5";
 
 /** `minor` is the 5 of 3.5.30. */
-type Program = { readonly path: string; readonly version: string; readonly minor: number };
+export type Program = { readonly path: string; readonly version: string; readonly minor: number };
 
 /** Runs `snapshot restore` with these words. */
 export function restoreSnapshot(flags: Flags, words: readonly string[]): void {
@@ -23,8 +23,8 @@ export function restoreSnapshot(flags: Flags, words: readonly string[]): void {
   }
 }
 
-/** Throws unless etcd would take the flags of `start`. Names the programs, and finds whether they fit each other. */
-export function checkPrograms(flags: Flags, start: Start): Omit<StartCheck, "shared"> {
+/** Names the programs, and finds whether they fit each other. Gives `etcd` if there is one to try. */
+export function checkPrograms(flags: Flags, start: Start): Omit<StartCheck, "shared"> & { readonly etcd?: Program } {
   checkFlagNames(start);
   const tool = findTool(flags);
   const etcd = [join(dirname(tool.path), "etcd"), ...onPath("etcd")].map((path) => programAt(path, "--version")).find(Boolean);
@@ -39,23 +39,12 @@ export function checkPrograms(flags: Flags, start: Start): Omit<StartCheck, "sha
   // The tool of 3.4 writes the members only into the v2 store, which etcd 3.6 does not read.
   if (tool.minor > etcd.minor || (tool.minor < 5 && etcd.minor > 5)) {
     const text = `${maker}, and ${etcd.path} ${etcd.version} may not start on them; name its own tool with --etcdutl`;
-    return { differences: [{ name: "etcd-release", text }], lines: [] };
+    return { etcd, differences: [{ name: "etcd-release", text }], lines: [] };
   }
-  // etcd reads all its flags before it prints the version, and starts nothing.
-  const refused = ETCD_FLAGS.flatMap(spellingsOf).filter((name) => {
-    const value = start.flags[camelCase(name)];
-    return value !== undefined && run(etcd.path, ["--version", `--${name}=${value}`]).status !== 0;
-  });
-  if (refused.length > 0) {
-    throw refusal(
-      `${etcd.path} ${etcd.version} would not start with ${refused.map((name) => `--${name}`).join(", ")}`,
-      "-- FLAGS, with the flags of that release\nif you will start another etcd, name the tool beside it with --etcdutl",
-    );
-  }
-  return { differences: [], lines: [`${maker}, for ${etcd.path} ${etcd.version}.`] };
+  return { etcd, differences: [], lines: [`${maker}, for ${etcd.path} ${etcd.version}.`] };
 }
 
-/** What Synod takes, and no release of etcd does. */
+/** What Synod takes, and no release of etcd does. This needs no etcd on the machine. */
 function checkFlagNames(start: Start): void {
   const own = ["--config", ...SETTINGS.map(flagOf)].filter(
     (flag) => camelCase(flag.slice(2)) in start.flags && !ETCD_FLAGS.some(({ name }) => flag === `--${name}`),

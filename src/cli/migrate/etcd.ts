@@ -11,6 +11,7 @@ import { type Change, entriesOf, writerOf } from "../../etcd-file/log.js";
 import { MEMBER } from "../../main/directory/data-directory.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
 import { checkPrograms, restoreSnapshot } from "./etcd-programs.js";
+import { tryEtcd } from "./etcd-trial.js";
 import { checkSpace, isLocked } from "./files.js";
 import { databaseIn } from "./folders.js";
 import type { Member } from "./member.js";
@@ -29,15 +30,18 @@ export const ETCD: Store = {
     }
   },
 
-  async checkStart({ config, start, flags, folders: { walDir } }) {
-    const programs = checkPrograms(flags, start);
+  async checkStart(member, _roster, connection) {
+    const { config, start, flags } = member;
+    const { walDir } = member.folders;
+    const { etcd, differences, lines } = checkPrograms(flags, start);
     await checkNamedFiles(config);
     if (walDir !== undefined) {
       const place = existsSync(walDir) ? walDir : dirname(walDir);
       accessSync(place, constants.W_OK);
       checkSpace(place, 0);
     }
-    return { ...programs, shared: String(hasPeerTls(config)) };
+    const ofTrial = etcd === undefined ? [] : await tryEtcd(etcd, member, connection);
+    return { differences: [...differences, ...ofTrial], lines, shared: String(hasPeerTls(config)) };
   },
 
   async build(member, { clusterId, own, peers }, { path, summary }, directory) {

@@ -3,6 +3,7 @@ import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { decodeText, type Flags, textFlag, variable, warn } from "#ctl";
 import { isWildcard, joinAddress, socketPathOf, urlOf } from "../../base/address.js";
+import { clientListeners } from "../../main/listeners.js";
 import { readVersion } from "../../main/package.js";
 import type { ListenAddress, ServerConfig } from "../../server/config.js";
 import { SettingError } from "../../settings/raw-settings.js";
@@ -41,9 +42,12 @@ export type Reading = {
 
 /** The names that the CA files had until etcd 3.3. Only Synod still reads them. */
 const FORMER_FLAG = /^(peer-)?ca-file$/;
-/** In its file, etcd takes these only within the two sections for TLS, and only by the keys below. It has none for a CRL. */
+/** etcd has this one only in its file. */
+const FILE_ONLY = "client-cert-allowed-cn";
+/** In its file, etcd takes these only within its sections for TLS, and only by the keys below. */
 const TLS_FLAG = /cert-(file|auth|allowed)|(key|ca|crl)-file|auto-tls/;
-const TLS_KEY = /-transport-security\.((client-)?(cert|key)-file|client-cert-auth|trusted-ca-file|auto-tls|allowed-(cn|hostname))$/i;
+const TLS_KEY =
+  /-transport-security\.((client-)?(cert|key)-file|client-cert-auth|trusted-ca-file|auto-tls|allowed-(cn|hostname))$|tlsinfo\.crlfile$/i;
 
 /** Throws `SettingError` or `CliError`. */
 export function readAs(store: StoreName, start: Start): Reading {
@@ -91,7 +95,7 @@ function sourcesOfEtcd(start: Start) {
     ([name, { origin }]) =>
       ETCD_FLAGS.some((flag) => flag.name === name) &&
       !FORMER_FLAG.test(name) &&
-      (path === undefined || !TLS_FLAG.test(name) || TLS_KEY.test(origin.where)),
+      (path === undefined ? name !== FILE_ONLY : !TLS_FLAG.test(name) || TLS_KEY.test(origin.where)),
   );
   // The values go in as a file, beside which nothing else is set.
   const { settings, given } = etcdTranslator(new Map(), { configFile: "-" }, {}, () => new Map(read))(undefined);
@@ -112,6 +116,7 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
   };
   const addressOf = ({ host, port }: ListenAddress): string => whole(joinAddress(isWildcard(host) ? "0.0.0.0" : host, port));
   const at = (addresses: readonly ListenAddress[], demand: Demand) => addresses.map((one) => ({ address: addressOf(one), demand }));
+  const listeners = clientListeners(config);
   const walDir = written("wal-dir")?.text;
   const hasRetention = isSet.historyMaxAgeMs || config.historyMaxRevisions > 0;
   return {
@@ -119,12 +124,18 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
     walDir: walDir && resolve(workingDir, walDir),
     endpoint: urlOf(whole(config.clientAddress), client !== null),
     clientListen: [...at(config.clientListen, config.plainText ? "plain text" : secure), ...at(config.plainListen, "plain text")],
+    // A record of version 0.5.0 lacks these two.
+    ...({
+      withoutGrpc: listeners.filter(({ traits }) => traits.only === "http").map(addressOf),
+      withoutJson: listeners.filter(({ traits }) => traits.lackOfGateway !== undefined).map(addressOf),
+    } as Partial<Record<"withoutGrpc" | "withoutJson", readonly string[]>>),
     metricsListen: [...at(config.metricsListen, "plain text"), ...at(config.metricsTlsListen, secure)],
     peerListen: config.paxosListen.map(addressOf),
     cert: client?.cert,
     clientCa: client?.ca ?? undefined,
     clientCrl: client?.crl,
     clientHosts: client?.hosts,
+    clientNames: client?.names?.map((name) => JSON.stringify(name)),
     certUsers: secure === "a client certificate" && config.certUsers === "true",
     tlsVersions: `${config.tlsMinVersion} to ${config.tlsMaxVersion}`,
     cipherSuites: config.cipherSuites ?? undefined,
@@ -135,6 +146,8 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
     peerHosts: peer?.hosts,
     origins: [...config.allowedOrigins, ...itemsOf(written("cors")).flatMap(({ text }) => (text === "*" ? text : []))],
     hosts: config.allowedHosts,
+    hasStrictHosts: config.strictHosts === "true",
+    refusesPasswords: written("auth-token")?.text === "",
     jwtMethod: config.jwtMethod,
     jwtKey: config.jwtKey ?? undefined,
     jwtPublicKey: config.jwtPublicKey ?? undefined,

@@ -44,7 +44,7 @@ export async function convertStopped(task: Task, step: "check" | "copy"): Promis
   const { merged, store, own, stamp } = await readMerged(member);
   const { roster, everyone, differences } = await rosterOf(merged, own, member);
   await checkNoneServes(task, { clusterId: String(roster.clusterId), peers: everyone });
-  const start = await to.checkStart(member, roster);
+  const start = await to.checkStart(member, roster, task.connection);
   const summary = summaryOfStore(store);
   checkDifferences(task, summary, [...start.differences, ...differences, ...unknownSettings(member)]);
   const move = task.move.orNext();

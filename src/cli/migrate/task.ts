@@ -33,8 +33,8 @@ export type Store = {
   readonly program: string;
   /** As the old store: checks that the files are those of the running member. */
   checkFiles(member: Member, roster: Roster): Promise<void>;
-  /** As the new store: checks that a server would start. */
-  checkStart(member: Member, roster: Roster): Promise<StartCheck>;
+  /** As the new store: checks that a server would start, and serve the operator. */
+  checkStart(member: Member, roster: Roster, connection: ConnectionOptions): Promise<StartCheck>;
   /** Makes the folder `member` in `directory`. */
   build(member: Member, roster: Roster, snapshot: Snapshot, directory: string): Promise<Built>;
   /** Takes the lock that a server would take. Undefined if a server has it. */

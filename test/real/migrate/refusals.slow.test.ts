@@ -90,7 +90,7 @@ test("the way back names its tool and its etcd, and refuses what they would not 
   assert.match(await one.run(back), new RegExp(`/etcdutl ${version} makes the files, for \\S+/etcd ${version}\\.\n`));
   const withTool = (step: string, script: string, says?: string) => commandOf(step, "etcd", wrapper(one, script, says));
   await refusesEach(one, [
-    [`${back} --ca-file old --peer-ca-file old`, new RegExp(`etcd ${version} would not start with --ca-file, --peer-ca-file`)],
+    [`${back} --ca-file old --peer-ca-file old`, new RegExp(`etcd ${version} exits; it says: .* -ca-file`)],
     [`ETCD_NAME=member0 ${back}`, /would not start with ETCD_NAME beside the flag/],
     [`${back.replace("$FLAGS", "$(echo $FLAGS | sed 's/--advertise-client-urls [^ ]*//')")}`, /with --listen-client-urls alone/],
     [`${back} --quota-backend-bytes 100000`, /more than its quota/],

@@ -11,7 +11,8 @@ import { test } from "node:test";
 import * as x509 from "@peculiar/x509";
 import { Caller, KV } from "#client";
 import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { runProgram, SYNOD } from "../../support/processes.js";
+import { etcdWithAllChecks, isRecent } from "../../support/etcd.js";
+import { freePorts, runProgram, SYNOD } from "../../support/processes.js";
 import type { Kind } from "../../support/stores.js";
 import { until } from "../../support/wait.js";
 import { commandOf, type Machine, Site, skip, untyped } from "./site.js";
@@ -33,6 +34,7 @@ async function revoke(name: string): Promise<void> {
     entries: [{ serialNumber: new x509.X509Certificate(text(name)).serialNumber }],
   });
   writeFileSync(file("crl"), Buffer.from(list.rawData));
+  writeFileSync(file("crl.pem"), x509.PemConverter.encode(list.rawData, "X509 CRL"));
 }
 
 const pairOf = (user: string) => ({ ca: text("ca.crt"), cert: text(`user-${user}.crt`), key: text(`user-${user}.key`) });
@@ -58,6 +60,8 @@ type Layout = { readonly flags?: Settings; readonly variables?: Settings; readon
 const KEYS = { "cert-file": file("server-127.0.0.1.crt"), "key-file": file("server-127.0.0.1.key") };
 const CA = { "trusted-ca-file": file("client-ca.crt"), "client-cert-auth": "true" };
 const CRL = { "client-crl-file": file("crl") };
+const NAMES = { "allowed-cn": "[good]" };
+const IN_SECTION = { ...KEYS, ...CA, ...NAMES };
 
 function partsOf({ env, endpoint }: Machine): Parts {
   const plain = Object.fromEntries([...(env["FLAGS"] ?? "").matchAll(/--([\w-]+)[ =](\S+)/g)].map(([, name, value]) => [name, value]));
@@ -70,8 +74,8 @@ function partsOf({ env, endpoint }: Machine): Parts {
 
 /** Gives the words that start a store. The variables are the service's alone: the operator's shell does not have them. */
 function install(machine: Machine, { flags = {}, variables = {}, file: inFile, own = {} }: Layout): (kind: Kind) => string {
-  const section = Object.entries(inFile ?? {}).filter(([name]) => name in { ...KEYS, ...CA });
-  const outside = Object.entries(inFile ?? {}).filter(([name]) => !(name in { ...KEYS, ...CA }));
+  const section = Object.entries(inFile ?? {}).filter(([name]) => name in IN_SECTION);
+  const outside = Object.entries(inFile ?? {}).filter(([name]) => !(name in IN_SECTION));
   const lines = [...outside, ["client-transport-security", `{ ${section.map((pair) => pair.join(": ")).join(", ")} }`]];
   writeFileSync(join(machine.folder, "etcd.yaml"), lines.map((pair) => `${pair.join(": ")}\n`).join(""));
   const words = Object.entries({ ...flags, ...(inFile && { "config-file": "etcd.yaml" }) }).map(([name, value]) => `--${name}=${value}`);
@@ -102,6 +106,8 @@ const LAYOUTS: Readonly<Record<string, readonly [(parts: Parts) => Layout, toSyn
   "flags with mutual TLS and a CRL": [({ tls }) => ({ flags: { ...tls, ...CA, ...CRL } }), ["good"]],
   "variables with mutual TLS and a CRL": [({ tls }) => ({ variables: { ...tls, ...CA, ...CRL } }), ["good"]],
   "a file with mutual TLS": [({ tls }) => ({ file: { ...tls, ...CA } }), ["good revoked"]],
+  "a file with allowed-cn": [({ tls }) => ({ file: { ...tls, ...CA, ...NAMES } }), ["good"]],
+  "a list of hosts": [({ plain }) => ({ flags: { ...plain, "host-whitelist": "db.test" } }), ["plain"]],
   "flags with TLS, and the CA and the CRL in variables": [({ tls }) => ({ flags: tls, variables: { ...CA, ...CRL } }), ["good"]],
   "a file with TLS, and a unit's own data directory": [({ tls }) => ({ file: tls, variables: { "data-dir": "unused" } }), [ANY_TLS]],
   "a file with mutual TLS, and a unit's http URLs": [
@@ -292,4 +298,70 @@ test("etcd's separate addresses for gRPC and HTTP, and its socket, are found as 
   await serve(one, commandFor("etcd"), "plain");
   await one.run(`etcdctl put a 1; ${untyped("check")}`);
   await finish(one, "Synod", commandFor("Synod"), "plain");
+});
+
+test("check and verify ask a plain address for health checks for a key", { skip: skip || lacksNamespaces }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  const [port] = await freePorts(1);
+  const gateway = { "client-cert-file": file("user-good.crt"), "client-key-file": file("user-good.key") };
+  const open = install(one, { flags: { ...partsOf(one).tls, ...CA, ...gateway, "listen-client-http-urls": `http://127.0.0.1:${port}` } });
+  const closed = (command: string): string => `${command} --enable-grpc-gateway=false`;
+  await serve(one, closed(open("etcd")), "good revoked");
+  for (const to of ["Synod", "etcd"] as const) {
+    const step = (name: string): string => `${HIDDEN} ${closed(commandOf(name, to))}`;
+    await one.refuses(commandOf("check", to), /- json-addresses: /);
+    await one.refuses(`${HIDDEN} ${commandOf("check", to)}`, /serves keys to strangers by JSON, but the server does not/);
+    await one.run(`${step("check")}; ${step("copy")}`);
+    await one.server?.status("SIGKILL");
+    await one.run(step("switch"));
+    await serve(one, open(to), "good revoked");
+    await one.refuses(step("verify"), /serves no keys by JSON, but the server takes a stranger's call/);
+    await one.server?.status("SIGKILL");
+    await serve(one, closed(open(to)), "good revoked");
+    await one.run(step("verify"));
+  }
+});
+
+test("the way back starts etcd, and names each setting with which it does not serve", { skip }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  const flags: Settings = { ...partsOf(one).tls, ...CA };
+  await serve(one, install(one, { flags })("Synod"), "good revoked");
+  const secure = Object.fromEntries(Object.entries(flags).map(([name, value]) => [name, value.replace("http:", "https:")]));
+  const peers = {
+    ...secure,
+    "peer-cert-file": file("user-good.crt"),
+    "peer-key-file": file("user-good.key"),
+    "peer-trusted-ca-file": file("client-ca.crt"),
+  };
+  const ofRecent: ReadonlyArray<readonly [Layout, string, Settings?]> = [
+    [{ flags: { ...flags, "client-crl-file": file("crl.pem") } }, "--client-crl-file: .* DER"],
+    [{ flags: { ...peers, "peer-crl-file": file("crl.pem") } }, "--peer-crl-file: .* DER"],
+    [{ flags: { ...flags, "feature-gates": "LeaseCheckpointPersist=true" } }, "--feature-gates"],
+    [{ file: { ...flags, "watch-progress-notify-interval": "5s" } }, "watch-progress-notify-interval"],
+  ];
+  const cases: typeof ofRecent = [
+    ...(isRecent(etcdWithAllChecks()?.version ?? "") ? ofRecent : []),
+    [{ flags: { ...flags, "heartbeat-interval": "250" } }, "--heartbeat-interval"],
+    [{ flags: { ...flags, "log-level": "trace" } }, "--log-level"],
+    [{ flags }, "ETCD_QUOTA_BACKEND_BYTES", { ETCD_QUOTA_BACKEND_BYTES: "4GiB" }],
+    [{ flags }, "--logger|ETCD_LOGGER", { ETCD_LOGGER: "capnslog" }],
+    [{ file: { ...flags, "log-outputs": "stderr" } }, "log-outputs"],
+    [{ flags: { ...flags, "listen-metrics-urls": "http://db.test:1" } }, "db.test:1"],
+    [{ flags: { ...flags, "advertise-client-urls": "https://db.test:1" } }, "no call to db.test"],
+    [{ flags: { ...flags, "discovery-srv": "db.test" } }, "--discovery-srv"],
+  ];
+  for (const [layout, named, variables] of cases) {
+    install(one, layout);
+    await one.refuses(commandOf("check", "etcd"), new RegExp(`- etcd-start: .*(${named})`), variables);
+  }
+  const written = { "wal-dir": "log", "log-outputs": "etcd.log" };
+  for (const layout of [
+    { flags: { ...peers, ...written, "peer-crl-file": file("crl") } },
+    { file: { ...flags, ...written, "log-outputs": "[etcd.log]" } },
+  ]) {
+    install(one, layout);
+    await one.run(`${commandOf("check", "etcd")}; test ! -e log; test ! -e etcd.log; test ! -e data/member.migrate/trial`);
+  }
 });
