@@ -276,6 +276,11 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       stage.kill();
       stage.start();
       await world.pause(world.int(1, MINUTE_MS));
+    } else if (world.chance(0.5)) {
+      [stage.cluster.isDown, stage.wasCutOff] = [true, true];
+      await world.pause(world.int(1, 10_000));
+      stage.cluster.isDown = false;
+      await world.pause(world.int(1, MINUTE_MS));
     }
     bucket.failureRate = 0;
   },

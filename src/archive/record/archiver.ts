@@ -110,6 +110,7 @@ export class Archiver {
     const { timeline } = start;
     this.shared.clock.continueFrom(start.recordedMs);
     const recording = new Recording(source, start, { ...this.shared, timeline, salt: saltOf(timeline, recipients) });
+    let hasLostServer = false;
     try {
       await recording.run();
     } catch (error) {
@@ -123,10 +124,11 @@ export class Archiver {
         this.findings = { ...this.findings, moved: { timeline, clusterId: start.reading.clusterId } };
       } else {
         source.avoid();
+        hasLostServer = error instanceof StoreError;
         throw error;
       }
     } finally {
-      await this.storeRest(recording);
+      await (hasLostServer ? this.storeRestAndFollow(recording) : this.storeRest(recording));
       this.lack = recording.lack;
     }
   }
@@ -171,8 +173,42 @@ export class Archiver {
     });
   }
 
+  /** The next recording needs the bucket. While that is down, this one follows another server, so that writes keep their times. */
+  private async storeRestAndFollow(recording: Recording): Promise<void> {
+    const stored = new AbortController();
+    let following: Promise<void> | undefined;
+    try {
+      await this.storeRest(recording, () => {
+        following ??= this.followOthers(recording, stored.signal);
+      });
+    } finally {
+      stored.abort();
+      await following;
+    }
+    if (following !== undefined) {
+      await this.storeRest(recording);
+    }
+  }
+
+  /** It leaves any doubt about the history to the next recording. */
+  private async followOthers(recording: Recording, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && recording.hasRoom) {
+      let source: Source | undefined;
+      try {
+        source = await this.options.cluster.find(signal);
+        await recording.followAt(source, signal);
+      } catch (error) {
+        if (signal.aborted || !(error instanceof StoreError || error instanceof Compacted)) {
+          return;
+        }
+        source?.avoid();
+        await this.shared.clock.pause(PAUSE_MS, signal);
+      }
+    }
+  }
+
   /** The cluster may be gone for good, so what has arrived is never dropped. */
-  private async storeRest(recording: Recording): Promise<void> {
+  private async storeRest(recording: Recording, onFailure = (): void => {}): Promise<void> {
     const { stop, clock, retention } = this.shared;
     for (let failures = 0; ; failures++) {
       const isLastChance = stop.aborted;
@@ -183,6 +219,7 @@ export class Archiver {
           throw error;
         }
         this.reportOrThrow(error);
+        onFailure();
         if (failures % FAILURES_PER_RETENTION === 0) {
           await retention.apply(stop).catch((cause) => stop.aborted || this.reportOrThrow(cause));
         }

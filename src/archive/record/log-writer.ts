@@ -129,6 +129,12 @@ export class LogWriter {
     return (isStored ? this.reads.findLast(({ revision }) => revision <= this.stored.revision) : undefined) ?? this.stored.complete;
   }
 
+  /** Forgets the reads that the last watch did not reach. Gives the latest digests, by which another watch shows that it has this history. */
+  changeWatch(): readonly Link[] {
+    this.reads = this.reads.filter(({ revision }) => revision <= this.revision);
+    return [...this.digests];
+  }
+
   /** The next revision, which has just arrived. True if a part is complete, which `drain` writes. */
   add({ revision, events, leases }: RevisionEvents): boolean {
     const { timeMs } = this.now();

@@ -1,6 +1,6 @@
 /** All that rests on one watch: runs the jobs that `nextStep` asks for, which write parts, bases and the head. */
 
-import type { Source } from "#ctl";
+import { Compacted, type Source } from "#ctl";
 import type { Manifests } from "../format/bases.js";
 import { listTimelines, readBases, readTail } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";
@@ -8,7 +8,7 @@ import { parseTimeline, rivalName } from "../format/names.js";
 import { BaseKeeper, type KeeperOptions } from "./base-keeper.js";
 import { Follower } from "./follower.js";
 import { type LogOptions, LogWriter } from "./log-writer.js";
-import { readUsers } from "./reading.js";
+import { hasOlderUsers, otherCluster, readCluster, readUsers } from "./reading.js";
 import type { Retention } from "./retention.js";
 import type { RetentionRules } from "./retention-rules.js";
 import { type BaseRules, type Job, nextStep, type RecordingState } from "./schedule.js";
@@ -36,10 +36,10 @@ export type RecordingOptions = Omit<LogOptions, "askUsers"> &
 
 export class Recording {
   private readonly options: RecordingOptions;
-  private readonly source: Source;
+  private source: Source;
   private readonly start: Start;
   private readonly log: LogWriter;
-  private readonly follower: Follower;
+  private follower: Follower;
   private readonly bases: BaseKeeper;
   /** Aborts when the recording ends: with the failure of a job as its reason, if that is why. */
   private readonly ending = new AbortController();
@@ -47,6 +47,8 @@ export class Recording {
   private readonly running = new Map<Job, Promise<void>>();
   private readonly notBeforeMs: Record<Job, number> = { flush: 0, base: 0, survey: 0 };
   private baseRestMs: number;
+  /** As in `Findings`. */
+  private oldest = 0;
   private isBucketUp = true;
   private isAnnounced = false;
   private isSuperseded = false;
@@ -55,7 +57,7 @@ export class Recording {
 
   constructor(source: Source, start: Start, options: RecordingOptions) {
     const { signal } = this.ending;
-    const askUsers = () => readUsers(source, options.clock, start.reading.clusterId).catch(() => undefined);
+    const askUsers = () => readUsers(this.source, options.clock, start.reading.clusterId).catch(() => undefined);
     this.options = options;
     this.source = source;
     this.start = start;
@@ -95,6 +97,48 @@ export class Recording {
       this.source.close();
       wake();
       await Promise.allSettled([...tasks, ...this.running.values()]);
+    }
+  }
+
+  /** Whether `followAt` may add to the log. */
+  get hasRoom(): boolean {
+    return this.log.hasBegun && !this.log.isFull;
+  }
+
+  /** After `run` has lost its server: goes on filling the log from another, without the bucket. Rejects at the latest when `stop` aborts. */
+  async followAt(source: Source, stop: AbortSignal): Promise<void> {
+    const ending = new AbortController();
+    const end = (): void => {
+      ending.abort();
+      source.close();
+    };
+    let tasks: readonly Promise<never>[] = [];
+    stop.addEventListener("abort", end);
+    try {
+      stop.throwIfAborted();
+      const reading = await readCluster(source, this.options.clock);
+      const { oldest, log } = this;
+      const { usersVersion } = this.follower;
+      const links = log.changeWatch().filter(([revision]) => revision + 1 >= oldest);
+      if (
+        reading.clusterId !== this.start.reading.clusterId ||
+        reading.revision < log.revision ||
+        hasOlderUsers(reading, usersVersion) ||
+        links.length < 2
+      ) {
+        throw otherCluster(source);
+      }
+      const hooks = { signal: ending.signal, isCopying: () => false, onRead: () => (this.source = source) };
+      this.follower = new Follower(source, { ...this.start, links, reading, usersVersion, oldest }, log, { ...this.options, ...hooks });
+      tasks = [this.follower.watch(), this.follower.poll()];
+      await Promise.race(tasks);
+    } catch (error) {
+      this.oldest = error instanceof Compacted ? error.oldest : this.oldest;
+      throw error;
+    } finally {
+      stop.removeEventListener("abort", end);
+      end();
+      await Promise.allSettled(tasks);
     }
   }
 
