@@ -122,6 +122,6 @@ const NAMES: ReadonlyArray<readonly [RegExp, string]> = [
   [/remaining\(\d+s\)/g, "remaining(TIME)"],
 ];
 
-function comparable(output: string): string {
+export function comparable(output: string): string {
   return NAMES.reduce((text, [form, name]) => text.replace(form, name), output);
 }

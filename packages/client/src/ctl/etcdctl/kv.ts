@@ -27,14 +27,14 @@ export const get = storeCommand({
     ...HEX_FLAG,
   },
   formats: [...FORMATS, "table"],
-  async run({ args, flags, caller, show }) {
+  async run({ args, flags, caller, connection, show }) {
     if (isSet(flags, "printValueOnly") && textFlag(flags, "writeOut") !== "simple") {
       throw badArgument("--print-value-only works only with --write-out simple", "the command with one of the two flags");
     }
     const request = rangeOf({ args, flags });
     const response = await (isSet(flags, "stream") ? readInParts(caller, request) : caller.read(KV.range, request));
     await show(rangeResult(response, flags));
-    if (response.count === 0 && process.stdout.isTTY && !isSet(flags, "countOnly")) {
+    if (response.count === 0 && process.stdout.isTTY && !connection.isEtcdctl && !isSet(flags, "countOnly")) {
       note("Key not found.");
     }
   },

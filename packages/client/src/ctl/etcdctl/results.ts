@@ -70,14 +70,23 @@ export function txnResult(response: TxnResponse, flags: Flags): Result {
   );
   return {
     simple: () => [succeeded ? "SUCCESS" : "FAILURE", ...results.flatMap((result) => ["", ...result.simple()])],
-    json: () => goMessage({ ...response, responses: responses.map((Response) => ({ Response })) }),
+    json: () => goMessage({ ...response, responses: responses.map((one) => ({ Response: { ...one, ...withLaterNames(one) } })) }),
     fields: () => [...headerLines(header, { Succeeded: succeeded }), ...results.flatMap((result) => result.fields?.() ?? [])],
     protobuf: () => encode(TxnResponse, response),
   };
 }
 
+/** etcdctl 3.5 prints `ResponsePut`, and 3.7 `response_put`. With both, the parsers of either find their field. */
+function withLaterNames({ responseRange, responsePut, responseDeleteRange }: TxnResponse["responses"][number]): object {
+  return Object.fromEntries([
+    ["response_range", responseRange],
+    ["response_put", responsePut],
+    ["response_delete_range", responseDeleteRange],
+  ]);
+}
+
 /** The events of one response. */
-export function watchResult({ header, events }: WatchResponse, flags: Flags): Result {
+export function watchResult({ header, events, compactRevision, canceled }: WatchResponse, flags: Flags): Result {
   const fieldsOf = (event: Event): string[] => [
     ...fieldLines({ Type: typeOf(event) }),
     ...pairFields([event.prevKv], "Prev"),
@@ -86,14 +95,15 @@ export function watchResult({ header, events }: WatchResponse, flags: Flags): Re
   return {
     simple: () => events.flatMap((event) => [typeOf(event), ...pairLines([event.prevKv, event.kv], flags)]),
     json: () => ({
-      ...goMessage({ Header: header, Events: events }),
-      CompactRevision: 0,
-      Canceled: false,
+      Header: goMessage(header),
+      Events: events.map((event) => goMessage(event)),
+      CompactRevision: compactRevision,
+      Canceled: canceled,
       Created: false,
       CancelReason: "",
     }),
     fields: () => [...headerLines(header), ...events.flatMap(fieldsOf)],
-    protobuf: () => encode(WatchResponse, { header, events }),
+    protobuf: () => encode(WatchResponse, { header, events, compactRevision, canceled }),
   };
 }
 

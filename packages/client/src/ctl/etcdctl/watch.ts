@@ -63,7 +63,8 @@ async function followLines(job: Job, fail: (error: unknown) => void): Promise<ne
 /** `takeQuestion` is true once after each line `progress`. */
 async function follow(job: Job, { args, flags, afterDashes }: Input, takeQuestion = () => false): Promise<void> {
   const format = textFlag(job.flags, "writeOut");
-  const isReadable = format === "readable" || (format === "auto" && process.stdout.isTTY && !isSet(job.flags, "hex"));
+  const isForPerson = process.stdout.isTTY && !job.connection.isEtcdctl && !isSet(job.flags, "hex");
+  const isReadable = format === "readable" || (format === "auto" && isForPerson);
   const span = spanOf({ args: args.length > 0 ? args : argsFromVariables(), flags });
   const request = { ...span, startRevision: numberFlag(flags, "rev"), prevKv: isReadable || isSet(flags, "prevKv") };
   const wantsProgress = (isForAll: boolean): boolean => (isForAll ? takeQuestion() : isSet({ ...job.flags, ...flags }, "progressNotify"));
@@ -78,6 +79,9 @@ async function follow(job: Job, { args, flags, afterDashes }: Input, takeQuestio
       }
     }
   } catch (error) {
+    if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted")) {
+      await job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags));
+    }
     throw error instanceof StoreError && !isPassing(error) ? endedByServer(error) : error;
   }
 }

@@ -68,9 +68,9 @@ async function* scriptLines(): AsyncGenerator<string, undefined> {
 }
 
 /** Asks on a terminal, or takes the next line of a pipe. */
-export async function readPassword(prompt: string): Promise<string> {
+export async function readPassword(prompt: string, { mayBeEmpty = false } = {}): Promise<string> {
   const password = await (process.stdin.isTTY ? askWithoutEcho(prompt) : readLine());
-  if (!password) {
+  if (password === undefined || (password === "" && !mayBeEmpty)) {
     throw badArgument("no password was given", "NAME:PASSWORD in place of the name, or the password as a line on stdin");
   }
   return password;
