@@ -276,7 +276,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       stage.kill();
       stage.start();
       await world.pause(world.int(1, MINUTE_MS));
-    } else if (world.chance(0.5)) {
+    } else if (world.chance(0.7)) {
       [stage.cluster.isDown, stage.wasCutOff] = [true, true];
       await world.pause(world.int(1, 10_000));
       stage.cluster.isDown = false;

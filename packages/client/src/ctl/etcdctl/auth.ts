@@ -4,7 +4,7 @@ import { prefixSpan, type Span } from "../../wire/keys.js";
 import { splitUser } from "../connect/options.js";
 import { shellWord } from "../frame/as-typed.js";
 import type { Command, Group } from "../frame/command.js";
-import { badArgument, refusal } from "../frame/errors.js";
+import { badArgument } from "../frame/errors.js";
 import { type Flags, isSet, oneOf, textFlag } from "../frame/flags.js";
 import { readPassword } from "../frame/stdin.js";
 import { type Job, type StoreCommand, storeCommand } from "../job.js";
@@ -143,7 +143,7 @@ async function addUser({ args: [text = ""], flags, caller }: Job): Promise<Resul
   const separate = noPassword ? "" : textFlag(flags, "newUserPassword") || undefined;
   const [name, given] = separate === undefined ? splitUser(text) : [text, separate];
   if (name === "") {
-    throw refusal("the user name is empty", "NAME, or NAME:PASSWORD");
+    throw badArgument("the user name is empty", "NAME, or NAME:PASSWORD");
   }
   const password = given ?? (await newPassword(name, flags));
   return resultOf(await caller.writeOnce(Users.add, { name, password, options: { noPassword } }), [`User ${name} created`]);

@@ -95,8 +95,8 @@ export function watchResult({ header, events, compactRevision, canceled }: Watch
   return {
     simple: () => events.flatMap((event) => [typeOf(event), ...pairLines([event.prevKv, event.kv], flags)]),
     json: () => ({
-      Header: goMessage(header),
-      Events: events.map((event) => goMessage(event)),
+      ...goMessage({ Header: header, Events: events }),
+      ...(events.length === 0 && { Events: null }),
       CompactRevision: compactRevision,
       Canceled: canceled,
       Created: false,
