@@ -64,7 +64,9 @@ function span(ms: number): string {
 
 /** Replaces the addresses of simulated servers in `text` with their names. */
 export function withNames(text: string): string {
-  return text.replace(/127\.0\.0\.1:(9\d{3})/g, (_, port: string) => nameServer(Number(port) - FIRST_PORT));
+  return text
+    .replace(/127\.0\.0\.1:(9\d{3})/g, (_, port: string) => nameServer(Number(port) - FIRST_PORT))
+    .replace(/127\.0\.0\.1:\d{5}/g, "a client");
 }
 
 /** Makes the protocol's descriptions use the same names. */
