@@ -5,7 +5,7 @@
 import { isSameAddress, mayBeSameAddress, splitAddress } from "../../base/address.js";
 import { assert } from "../../base/assert.js";
 import { atLevel, type Configuration, isVoter, levelOf, MEMBERS_MAX, type RosterEntry, rosterEntry } from "../terms/configuration.js";
-import { type Address, EPOCHS_END, REPLICA_IDS_END, type ReplicaId, replicaId } from "../terms/ids.js";
+import { type Address, type DiskId, EPOCHS_END, REPLICA_IDS_END, type ReplicaId, replicaId } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
 
 /** `done`: the configuration is already as wanted. */
@@ -71,9 +71,9 @@ function join(
   return add(current, { address, diskId, electable: before.length === 0 ? electable : before.some((entry) => entry.electable) }, by);
 }
 
-/** The reserved addresses that may be spellings of `address`, if that is not listed itself. A Join from there is refused. */
-export function reservedLike({ roster }: Configuration, address: Address): readonly Address[] {
-  const alike = roster.filter((entry) => entry.diskId === null && mayBeAt(entry, address));
+/** The addresses that may be spellings of a new server's unlisted one: those that are reserved, or that its disk has claimed already. */
+export function reservedLike({ roster }: Configuration, address: Address, diskId: DiskId): readonly Address[] {
+  const alike = roster.filter((entry) => entry.diskId === diskId || (entry.diskId === null && mayBeAt(entry, address)));
   return roster.some((entry) => entry.address === address) ? [] : alike.map((entry) => entry.address);
 }
 

@@ -25,7 +25,7 @@ export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply:
     return;
   }
   if (reply.configuration !== null && fingerprintOf(state.durable) === undefined) {
-    state.founding.reserved = reservedLike(reply.configuration, state.options.address);
+    state.founding.reserved = reservedLike(reply.configuration, state.options.address, state.durable.diskId);
     const own = ownEntry(state, reply.configuration);
     if (own !== undefined) {
       takeIdentity(state, out, { ...reply, configuration: reply.configuration, replica: own.replica });
@@ -40,6 +40,7 @@ export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply:
     return;
   }
   const { founding } = state;
+  founding.reserved = []; // a second reply follows while there are any
   if (founding.joining === null) {
     founding.joining = { via: peer.address, listed: reply.listed };
     notice(state, out, "warn", "joining", joiningText(state) ?? "");
@@ -67,7 +68,11 @@ export function onJoin(state: ReplicaState, out: Outbox, peer: Peer, join: Join)
   }
   const isDirect = peer.address === join.address;
   const isAsker = isDirect && peer.replica === UNASSIGNED && peer.hello?.diskId === join.diskId;
-  if (isAsker && peer.hello !== null && currentConfiguration(state).roster.some((entry) => entry.diskId === join.diskId)) {
+  if (
+    isAsker &&
+    peer.hello !== null &&
+    currentConfiguration(state).roster.some(({ diskId, address }) => diskId === join.diskId && address === join.address)
+  ) {
     answerNewServer(state, out, peer, peer.hello);
     return;
   }

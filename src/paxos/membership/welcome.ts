@@ -67,7 +67,7 @@ export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, he
     !isRemoved(state) &&
     configuration.roster.some(({ address, diskId }) => address === hello.address && (diskId !== null || hello.list.length === 1));
   send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration: isMember ? configuration : null });
-  if (hello.list.length === 0 && reservedLike(configuration, hello.address).length > 0) {
+  if (hello.list.length === 0 && reservedLike(configuration, hello.address, hello.diskId).length > 0) {
     send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration }); // for spelling.ts
   }
 }
