@@ -84,7 +84,7 @@ test("the quota rises with the smallest voter's memory, and not while that voter
   deepEqual([await quotaAfter(0, 4 * GIB), await quotaAfter(1, 4 * GIB), await quotaAfter(2), await quotaAfter(2, GIB)], [31, 31, 31, 409]);
 });
 
-test("the first quota waits for a voter that is away", async () => {
+test("the first quota waits for a voter that is away, also across a restart", async () => {
   const cluster = new TestCluster(3, { isSet: UNSET, maxMemoryBytes: 2 * GIB, quorum: "majority" });
   cluster.reconfigure(2, { maxMemoryBytes: 512 * MIB });
   cluster.lose = (_from, _to, { kind }) => kind === "prepare";
@@ -97,6 +97,11 @@ test("the first quota waits for a voter that is away", async () => {
   cluster.lose = () => false;
   await cluster.run(8000);
   equal(await cluster.outcomeOf(cluster.put(0, "k", "v")), "ok");
+  for (const index of [0, 1]) {
+    cluster.kill(index);
+    await cluster.start(index);
+  }
+  await cluster.run(8000);
   await cluster.start(2);
   await cluster.run(3000);
   deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster, 2)], [157 * MIB, ""]);

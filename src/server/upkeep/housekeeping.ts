@@ -4,10 +4,12 @@
  * monotonic clock, and its samples begin afresh with each coordinator: history may be kept longer, never shorter.
  */
 
+import { LEVEL_MIN } from "../../base/levels.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { SERVER } from "../../kv/auth/model.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type Command, encodeCommand, encodeSigned } from "../../kv/operations/command.js";
+import { currentLevel } from "../../paxos/replica.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
 import type { Applier } from "../loop/applier.js";
@@ -94,9 +96,11 @@ export class Housekeeping {
 
   /** Without a setting, a new cluster gets the quota that its memory allows, and the quota rises with that. It never falls. */
   private setQuota(store: KvStore): void {
-    const { config, memory, isNew } = this.options;
+    const { config, memory, driver } = this.options;
     const { quotaBytes, quotaCountsHistory: wasNeverSet } = store.stats();
     const allowed = quotaWithin(memory.bytes);
+    // The wait for the voters may outlast a restart. Only a cluster of the first level may hold data from before there was a quota to set.
+    const isNew = this.options.isNew || (currentLevel(driver.replica) > LEVEL_MIN && store.liveBytes < allowed);
     const usual = wasNeverSet && isNew ? allowed : Math.max(quotaBytes, memory.isKnown ? allowed : 0);
     const bytes = config.isSet.quotaBytes ? config.quotaBytes : usual;
     this.awaitsMemory = wasNeverSet && isNew && !config.isSet.quotaBytes && !memory.isKnown;
