@@ -24,5 +24,6 @@ test("followMemory follows the limit both ways, but not its drift or a failed re
 
 test("followMemory never exceeds max_memory_bytes, and keeps one that exceeded the machine", () => {
   deepEqual(seen({ maxMemoryBytes: 500 }, [1000, 300, 4000]), [500, 300, 500]);
+  deepEqual(seen({ maxMemoryBytes: 1001 }, [1000, 300]), [1001, 300]); // the kernel rounds to pages
   deepEqual(seen({ maxMemoryBytes: 2000 }, [1000, 300]), [2000, 2000]);
 });

@@ -14,7 +14,7 @@ export function followMemory(
   nowMs: () => number = () => performance.now(),
 ): () => number {
   let bytes = maxMemoryBytes;
-  let dueMs = isMemorySet && bytes > readBytes() ? Number.POSITIVE_INFINITY : 0;
+  let dueMs = isMemorySet && bytes > readBytes() * (1 + CHANGE_SHARE_MIN) ? Number.POSITIVE_INFINITY : 0;
   return () => {
     if (nowMs() >= dueMs) {
       dueMs = nowMs() + READ_EVERY_MS;
