@@ -60,6 +60,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     "A named websocket",
     "A plain json",
   ),
+  "an empty --host-whitelist": row({ ...PLAIN, "host-whitelist": "" }, "A plain grpc", "A plain json"),
   "--host-whitelist with *": row({ ...PLAIN, "host-whitelist": "listed.test,*" }, "A plain json", "A anonymous json"),
   "--host-whitelist with TLS": row({ ...TLS, "host-whitelist": "listed.test" }, "A anonymous json", "A named json"),
 };

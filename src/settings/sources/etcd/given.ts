@@ -28,8 +28,8 @@ export const SECURITY_WORD = /auth|cert|cipher|crl|passw|secur|ssl|tls|trust|whi
 
 const TLS_SECTIONS = ["client-transport-security", "peer-transport-security"];
 
-/** The one flag whose empty value restricts clients in etcd. */
-const SET_WHEN_EMPTY = "auth-token";
+/** The flags whose empty value restricts clients in etcd. In its file, only the first does. */
+const SET_WHEN_EMPTY = ["auth-token", "host-whitelist"];
 
 const FLAG_NAMED = new Map(ETCD_FLAGS.flatMap((flag) => spellingsOf(flag).map((name) => [name, flag] as const)));
 
@@ -69,7 +69,7 @@ export function etcdFile(entries: readonly FileEntry[], path: string, warn: (sen
   const unknown = new Map<string, Value & EtcdFlag>();
   const values = new Map<string, Value>();
   for (const { key, text, line, isPlain } of entries.filter(
-    (entry) => entry.text !== "" || (entry.key === SET_WHEN_EMPTY && !entry.isPlain),
+    (entry) => entry.text !== "" || (entry.key === SET_WHEN_EMPTY[0] && !entry.isPlain),
   )) {
     const name = flagOfKey(key.toLowerCase());
     const where = `${path} ${line}: ${key}`;
@@ -134,7 +134,7 @@ function typedText(text: string, { name, isSwitch }: EtcdFlag): string {
 
 /** Merges sources, and spells each switch `true` or `false`. An empty flag cancels the weaker values, as `--wal-dir=` does. */
 export function mergeGiven(weaker: Given, stronger: Given): Given {
-  const values = [...new Map([...weaker, ...stronger]).values()].filter(({ name, text }) => text !== "" || name === SET_WHEN_EMPTY);
+  const values = [...new Map([...weaker, ...stronger]).values()].filter(({ name, text }) => text !== "" || SET_WHEN_EMPTY.includes(name));
   return new Map(values.map((one) => [one.name, one.isSwitch ? { ...one, text: switchText(one) } : one]));
 }
 
