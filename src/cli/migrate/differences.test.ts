@@ -83,6 +83,12 @@ const ROWS: ReadonlyArray<readonly [start: string, toSynod: string, toEtcd?: str
   [`${TLS} SYNOD_TLS_MIN_VERSION=TLS1.3`, "tls-versions"],
   [`${TLS} SYNOD_CIPHER_SUITES=TLS_RSA_WITH_AES_128_CBC_SHA`, "cipher-suites"],
   [`${TLS} SYNOD_PLAIN_LISTEN=127.0.0.1:8200`, "plain-text"],
+  [`${TLS} ETCD_CLIENT_CERT_ALLOWED_CN=api`, "client-names"],
+  [`${PLAIN} SYNOD_HTTP_LISTEN=10.0.0.1:2382`, "plain-text grpc-addresses json-addresses"],
+  ["config-file=plain.yaml ETCD_ENABLE_GRPC_GATEWAY=false", "json-addresses"],
+  [`${PLAIN} host-whitelist=a SYNOD_STRICT_HOSTS=false`, ""],
+  [`${PLAIN} SYNOD_STRICT_HOSTS=true`, "strict-hosts"],
+  [`${PLAIN} auth-token=`, "passwords"],
   [`${PLAIN} cors=*`, "cors"],
   [`${PLAIN} SYNOD_ALLOWED_ORIGINS=https://a.test SYNOD_ALLOWED_HOSTS=a.test`, "cors host-whitelist"],
   [`${PEERS} SYNOD_PEER_NAMES=a SYNOD_PEER_CERT_HOSTS=a SYNOD_PEER_CRL=crl`, "", "peer-crl peer-names peer-hosts"],
@@ -146,6 +152,6 @@ test("the manual lists each name of a difference, and a row above finds each one
   const found = ROWS.flatMap(([, there, back = ""]) => `${there} ${back}`.split(" "));
   assert.deepEqual(
     DIFFERENCE_NAMES.filter((name) => !found.includes(name)),
-    ["running-server", "unknown-settings", "history", "etcd-release", "lost-quorum", "later-writes"],
+    ["running-server", "unknown-settings", "history", "etcd-release", "etcd-start", "lost-quorum", "later-writes"],
   );
 });

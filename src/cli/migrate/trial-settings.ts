@@ -126,20 +126,20 @@ class Ports {
   private readonly holders = new Map<string, Server>();
   private readonly originals = new Map<string, string>();
 
-  /** etcd refuses to listen on a host name, so such a name becomes one that cannot exist. */
+  /** etcd refuses an empty host, and to listen on a name. For a listener, either becomes a name that cannot exist. */
   urls(list: string, isBound: boolean): string {
     return list.replace(/unix(s?):\/\/([^,]*)|(?<=:\/\/)([^,/]*):\d+/gi, (whole, tls?: string, path?: string, host = "") => {
       const original = path ?? whole;
       const holder = this.holders.get(original) ?? createServer().listen(0); // without a host, it is bound at once
       this.holders.set(original, holder);
-      const isName = isBound && !/^(localhost|\[.*|)$/.test(host) && isIP(host) === 0;
-      const address = `${isName ? "name.invalid" : "127.0.0.1"}:${(holder.address() as AddressInfo).port}`;
+      const isName = path === undefined && (host === "" || (isBound && !/^(localhost|\[.*)$/.test(host) && isIP(host) === 0));
+      const address = `${isName ? (isBound ? "name.invalid" : "") : "127.0.0.1"}:${(holder.address() as AddressInfo).port}`;
       this.originals.set(address, original);
       return path === undefined ? address : `http${tls}://${address}`;
     });
   }
 
-  readonly restored = (message: string): string => message.replace(/[\w.]+:\d+/g, (address) => this.originals.get(address) ?? address);
+  readonly restored = (message: string): string => message.replace(/[\w.]*:\d+/g, (address) => this.originals.get(address) ?? address);
 
   [Symbol.dispose](): void {
     for (const holder of this.holders.values()) {

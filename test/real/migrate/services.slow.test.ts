@@ -349,6 +349,7 @@ test("the way back starts etcd, and names each setting with which it does not se
     [{ flags }, "--logger|ETCD_LOGGER", { ETCD_LOGGER: "capnslog" }],
     [{ file: { ...flags, "log-outputs": "stderr" } }, "log-outputs"],
     [{ flags: { ...flags, "listen-metrics-urls": "http://db.test:1" } }, "db.test:1"],
+    [{ flags: { ...flags, "listen-metrics-urls": "http://:1" } }, "http://:1"],
     [{ flags: { ...flags, "advertise-client-urls": "https://db.test:1" } }, "no call to db.test"],
     [{ flags: { ...flags, "discovery-srv": "db.test" } }, "--discovery-srv"],
   ];
