@@ -27,6 +27,11 @@ test("servers with the mark of a founding found no second cluster, until it is d
     await restartEmpty();
     await cluster.awaitCoordinator();
     await until("the mark", () => existsSync(mark) || null);
+    assert.doesNotMatch((await cluster.statusOf(0)).warnings.join(), /founded_file/);
+    await until("the status to miss the mark", async () => {
+      rmSync(mark, { force: true }); // the other server may not have made it yet
+      return /founded_file .* is missing/.exec((await cluster.statusOf(0)).warnings.join());
+    });
   });
 });
 

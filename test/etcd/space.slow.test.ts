@@ -19,6 +19,7 @@ test("a full store warns, refuses, raises its alarm and recovers by a delete alo
     const status = async () => (await synod(["status", "--endpoints", cluster.endpoints.join()])).stdout;
     const alarms = () => etcdctl.run({ words: "alarm list" });
     await cluster.awaitStatus(0, "the quota is set", ({ quotaBytes }) => Number(quotaBytes) === QUOTA_BYTES);
+    await shows(/"dbSizeInUse"/, () => etcdctl.run({ words: "endpoint status -w json" }));
 
     for (const key of "abc".repeat(5)) {
       await client.put(key, VALUE);
@@ -32,6 +33,10 @@ test("a full store warns, refuses, raises its alarm and recovers by a delete alo
     await shows(/database space exceeded/, () => etcdctl.run({ words: "put d", input: VALUE }));
     await shows(/(alarm:NOSPACE.*){3}/s, alarms);
     await shows(/The store is full/, log);
+    await until("the log to explain", async () => {
+      await new Etcdctl(cluster.server(0).clientAddress).run({ words: "alarm disarm" });
+      return /alarm disarm left NOSPACE standing/.exec(await log());
+    });
     await client.put("a", VALUE);
 
     await cluster.server(1).kill();

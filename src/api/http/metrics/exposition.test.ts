@@ -13,3 +13,7 @@ test("help and labels are escaped, and infinity has a sign", () => {
     "",
   ]);
 });
+
+test("labels are sorted, and the bound of a bucket comes last", () => {
+  assert.match(textOf(gauge("x", "", [{ labels: { type: "t", le: "1", code: "c" }, value: 1 }])), /^x\{code="c",type="t",le="1"\} 1$/m);
+});
