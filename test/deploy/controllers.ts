@@ -101,7 +101,7 @@ await step("mend that pod by an upgrade", () =>
       const { metadata, status } = JSON.parse(await kubectl("get statefulset synod -o json"));
       return status.observedGeneration === metadata.generation || null;
     });
-    await kubectl("delete pod synod-0");
+    await kubectl("delete pod --wait=false synod-0");
     await awaitServers("4 3 3");
     await upgrade("updateStrategy.type=RollingUpdate");
     await awaitServers("4 4 4");
@@ -132,7 +132,7 @@ await step("skip the check with a pod down", async () => {
 await step("upgrade a cluster that is down", async () => {
   await upgrade("image=synod:6,skipUpgradeCheck=false");
   await until("the last pod to be replaced", async () => (await nodes.servers())[2]?.spec.containers[0].image === "synod:6" || null);
-  await kubectl(`delete pod -l ${SERVERS}`);
+  await kubectl(`delete pod --wait=false -l ${SERVERS}`);
   await awaitServers("6 6 6");
   return "not refused";
 });
@@ -193,7 +193,10 @@ await step("the founded mark, under a quota on CPU", async () => {
   const isHelm3 = /^v3/.test(await helm("version --short"));
   await helm("install --set=image=synod:10,resources.limits.cpu=1 synod", CHART, ...(isHelm3 ? [] : ["--server-side=false"]));
   await awaitServers("10 10 10");
-  const keys = async () => Object.keys(JSON.parse(await kubectl("get configmap synod-founded -o json")).data ?? {});
+  const keys = async () => {
+    const { data, binaryData } = JSON.parse(await kubectl("get configmap synod-founded -o json"));
+    return Object.keys({ ...data, ...binaryData });
+  };
   const jobs = new Set<string>();
   // These nodes run no container, so the check sets the mark for each job that has got its pod.
   const runJob = async (): Promise<void> => {

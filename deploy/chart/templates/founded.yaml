@@ -12,8 +12,10 @@ Each revision has its own job, which sets `founded` again.
 apiVersion: v1
 kind: ConfigMap
 metadata: {{ $metadata }}
-{{- with (lookup "v1" "ConfigMap" .Release.Namespace $name).data }}
-data: { kept: {{ .founded | default .kept | toString | quote }} }
+{{- $present := lookup "v1" "ConfigMap" .Release.Namespace $name }}
+{{- if or ($present.data).founded ($present.binaryData).kept }}
+# Not in `data`: a rollback removes the whole map.
+binaryData: { kept: {{ b64enc "The cluster was founded before this upgrade." }} }
 {{- end }}
 ---
 apiVersion: v1
