@@ -255,3 +255,10 @@ test("the network is not blamed for a server that has answered the coordinator l
   const { headline, remedy } = explain(IDS.map((id) => seen(id, [1, 2, 3, 4], { members })));
   deepEqual([headline, remedy], ["Server 5 is cut off from the others.", ""]);
 });
+
+test("the network is not blamed for a server that has just started, and has asked to join", () => {
+  const members = [1, 2, 3, 4].map((id) => seen(id, [1, 2, 3, 4]));
+  const remedyAfter = (uptimeMs: bigint) => explain([...members, seen(5, [], { uptimeMs, blocked: "It has asked to join." })]).remedy;
+  deepEqual(remedyAfter(300n), "");
+  match(remedyAfter(61_000n), /^Check the network/);
+});

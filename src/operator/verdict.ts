@@ -6,7 +6,7 @@ import { unreachable } from "../base/assert.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText } from "./differences.js";
-import type { Refusal, ServerRow } from "./gather.js";
+import { isStarting, type Refusal, type ServerRow } from "./gather.js";
 import { isOneDiskEnough, listedElsewhere } from "./members.js";
 
 export type Verdict = {
@@ -182,7 +182,7 @@ function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: 
       const known = view.members.filter(({ paxosAddress }) => servers.some((row) => row.paxosAddress === paxosAddress));
       const reasons = known.flatMap(({ absence }) => absence || []).join(" ");
       const headline = `${about(servers, "is", "are")} cut off from the others.`;
-      const isEarly = known.length > 0 && known.every(({ answeredLately }) => answeredLately);
+      const isEarly = servers.every(isStarting) || (known.length > 0 && known.every(({ answeredLately }) => answeredLately));
       return {
         headline,
         clients: WORKS_ELSEWHERE,
