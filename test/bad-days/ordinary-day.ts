@@ -1,5 +1,6 @@
 /** The row "ordinary-day": nothing breaks for long, and no load lasts. Each step resembles a harm against which Synod has a guard. */
 import { type ClientHttp2Session, connect, constants } from "node:http2";
+import { setImmediate } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { PutRequestSchema, WatchRequestSchema } from "../../src/gen/etcd/rpc_pb.js";
 import { grpcMessage } from "../support/byte-stream.js";
@@ -39,6 +40,7 @@ export async function playOrdinaryDay(day: Day): Promise<void> {
       using _ = index === second ? limit(index) : undefined;
       await awaitProbe(servers.endpoint(index), ["/readyz", "/health"]);
     }
+    await writer.holdDuring(() => day.kill(first)); // no store can answer a put that reaches a server as it is killed
     if (!(await day.replace(first))) {
       return false;
     }
@@ -64,8 +66,12 @@ async function watchBriefly({ servers, writer }: Day, index: number): Promise<vo
   let session: ClientHttp2Session | undefined;
   const open = (method: string) => {
     session =
-      session?.closed === false && !session.destroyed ? session : connect(`http://${servers.endpoint(index)}`).on("error", () => {});
-    return openCall(session, `/etcdserverpb.${method}`).on("error", () => {});
+      session?.closed === false && !session.destroyed
+        ? session
+        : connect(`http://${servers.endpoint(index)}`).on("error", ({ message }) =>
+            console.error("The connection of the watches failed:", message),
+          );
+    return openCall(session, `/etcdserverpb.${method}`).on("error", ({ message }) => console.error(`${method} failed:`, message));
   };
   const isAnswered = (stream: ReturnType<typeof open>): Promise<boolean> =>
     new Promise((resolve) => stream.once("data", () => resolve(true)).once("close", () => resolve(false)));
@@ -82,5 +88,6 @@ async function watchBriefly({ servers, writer }: Day, index: number): Promise<vo
   };
   await Promise.all(Array.from({ length: STREAMS.atOnce }, watchInTurn));
   clearInterval(puts);
+  await setImmediate(); // Node refuses a call that was opened in the same turn as the close
   session?.close();
 }

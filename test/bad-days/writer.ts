@@ -25,11 +25,12 @@ export class Writer {
   private readonly open = new Set<Promise<void>>();
   private keys = 0;
   private writes = true;
+  private isHeld = false;
 
   constructor(endpoints: readonly string[]) {
     this.client = new BalancingClient(endpoints);
     this.endpoints = endpoints;
-    this.timer = setInterval(() => this.count(this.writes ? this.put(256) : this.get()), SEND_EVERY_MS);
+    this.timer = setInterval(() => this.isHeld || this.count(this.writes ? this.put(256) : this.get()), SEND_EVERY_MS);
   }
 
   /** From now on it sends linearizable reads in place of puts. */
@@ -42,6 +43,15 @@ export class Writer {
     for (let i = 0; i < count; i++) {
       assert.ok(await this.put(valueBytes), "a large value is stored");
     }
+  }
+
+  /** Runs `work` while no call is open. */
+  async holdDuring(work: () => Promise<void>): Promise<void> {
+    this.isHeld = true;
+    await Promise.all(this.open);
+    await work();
+    await pause(SEND_EVERY_MS);
+    this.isHeld = false;
   }
 
   /** Sends no more, and waits for the open calls. */
