@@ -109,9 +109,9 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
   deepEqual([after.get("etcd_server_has_leader"), after.get("etcd_server_health_success")], [1, 1]);
   match(
     text,
-    /^grpc_server_handled_total\{grpc_type="unary",grpc_service="keyvaluestore.KeyValueStore",grpc_method="GetValue",grpc_code="NotFound"\} 1$/m,
+    /^grpc_server_handled_total\{grpc_code="NotFound",grpc_method="GetValue",grpc_service="keyvaluestore.KeyValueStore",grpc_type="unary"\} 1$/m,
   );
-  match(text, /^grpc_server_handled_total\{.*grpc_method="Watch",grpc_code="Unavailable"\} 0$/m);
+  match(text, /^grpc_server_handled_total\{grpc_code="Unavailable",grpc_method="Watch",.*\} 0$/m);
   ok((after.get("synod_history_bytes") ?? 0) > 0);
   for (const name of ["etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes"]) {
     equal(after.get(name), after.get("synod_data_bytes"), `${name} leaves the history out`);
