@@ -66,30 +66,6 @@ const ONLY_USED_BUILTINS = {
   },
 };
 
-/**
- * esbuild would load all that `#client` or `#ctl` exports as soon as one name is needed, which doubles the code of `synod/client`. This
- * plugin gives each importer a copy that has only the exports which it names.
- */
-const ONLY_USED_CLIENT = {
-  name: "only-used-client",
-  setup(plugin) {
-    const { imports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-    const namesIn = (statement) => statement.match(/\w+(?=,|\s+\}| as )/g) ?? [];
-    plugin.onResolve({ filter: /^#(client|ctl)$/ }, ({ path, importer }) => ({
-      path: relative(root, importer),
-      namespace: "client",
-      suffix: path,
-    }));
-    plugin.onLoad({ filter: /./, namespace: "client" }, ({ path, suffix }) => {
-      const entry = join(root, imports[suffix].module);
-      const used = (readFileSync(join(root, path), "utf8").match(/\{[^{}]*\} from "#\w+"/g) ?? []).flatMap(namesIn);
-      const statements = readFileSync(entry, "utf8").match(/^export [^;]*;/gm);
-      const contents = statements.filter((statement) => namesIn(statement).some((name) => used.includes(name))).join("\n");
-      return { contents, loader: "ts", resolveDir: dirname(entry) };
-    });
-  },
-};
-
 /** The libraries for S3 are a bundle of their own, as esbuild makes it: they mix both kinds of module, which `toCommonJs` cannot convert. */
 const LIBRARIES_APART = {
   name: "libraries-apart",
@@ -156,7 +132,7 @@ async function bundle(options) {
     outExtension: { ".js": ".cjs" },
     metafile: true,
     alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
-    plugins: [LIBRARIES_APART, FEW_FILES_AT_START, ONLY_USED_BUILTINS, ONLY_USED_CLIENT],
+    plugins: [LIBRARIES_APART, FEW_FILES_AT_START, ONLY_USED_BUILTINS],
   });
   const names = Object.keys(result.metafile.outputs);
   await Promise.all(names.map((name) => checkConstants(readFileSync(join(root, name), "utf8"), name)));
@@ -227,7 +203,7 @@ async function declare(entry, stem) {
   const text = declarationsOf(entry)
     .join("")
     .replace(/(?<=^export declare class .*\n)( +\[Symbol\.\w+\]: .*\n)+/gm, "") // the transpiler repeats such methods as properties
-    .replace(/^(import|export) .* from "[.#].*";\n/gm, "");
+    .replace(/^(import|export) .* from "\..*";\n/gm, "");
   writeFileSync(join(root, `${stem}.d.cts`), text);
   writeFileSync(join(root, `${stem}.d.ts`), `export * from "./${basename(stem)}.cjs";\n`);
 }

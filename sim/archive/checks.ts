@@ -1,6 +1,6 @@
 /** Reads the archive as `list` and `extract` do, loads each file, and compares it with the model. */
 import assert from "node:assert/strict";
-import { CliError } from "#ctl";
+import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
 import { UNKNOWN_TTL_SECONDS } from "../../src/archive/format/part.js";
 import { completeMsOf, readLastHeaders } from "../../src/archive/read/age.js";
 import { nextExpiry } from "../../src/archive/read/expiry.js";

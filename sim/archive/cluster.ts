@@ -1,7 +1,7 @@
 /** A cluster behind the archiver's port. It answers from the model, late, and not at all while it is down. */
 import { createHash } from "node:crypto";
-import { StoreError } from "#client";
-import { Compacted, type RevisionEvents, type Source, type SourceCluster } from "#ctl";
+import { Compacted, type RevisionEvents, type Source, type SourceCluster } from "../../packages/client/src/ctl/follow/cluster.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { usersVersion } from "../../src/archive/format/object.js";
 import { encodeFields } from "../../src/etcd-file/fields.js";
 import { fileOf } from "../../src/etcd-file/testing/files.js";

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { StoreError } from "#client";
-import { CliError, explainRequest, type Source } from "#ctl";
+import { explainRequest } from "../../packages/client/src/ctl/connect/failures.js";
+import type { Source } from "../../packages/client/src/ctl/follow/cluster.js";
+import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { BucketFailure } from "../../src/archive/bucket/failure.js";
 import { HEAD } from "../../src/archive/format/names.js";
 import { SimCluster } from "./cluster.js";

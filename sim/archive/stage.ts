@@ -1,7 +1,7 @@
 /** A cluster under load, its archivers and their bucket, and what an observer notes of them for the checks. */
 import assert from "node:assert/strict";
-import { hasCode } from "#client";
-import { CliError } from "#ctl";
+import { hasCode } from "../../packages/client/src/checks.js";
+import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
 import type { UserListing } from "../../src/kv/auth/model.js";
 import { SimBucket } from "./bucket.js";
 import { Claims } from "./claims.js";

@@ -2,7 +2,8 @@
  * The connection of a `synod` command: that of `synodctl`, plus the cluster on this machine and the cluster's secret.
  * It must never look for local servers if the user has named any.
  */
-import { type ConnectionOptions, connectionOptions, type Flags, settingLookup, textFlag, tlsOf } from "#ctl";
+import { type ConnectionOptions, connectionOptions, settingLookup, tlsOf } from "../../packages/client/src/ctl/connect/options.js";
+import { type Flags, textFlag } from "../../packages/client/src/ctl/frame/flags.js";
 import { DEFAULT_CLIENT_PORT, endpointsOfUp, findLocalServers } from "./local-cluster.js";
 
 /** `address` is the argument of `synod client`, and stands in for --endpoints. Throws a `CliError` with status 128. */

@@ -1,6 +1,7 @@
 /** Asks the user before a step that is hard to undo. */
 import { createInterface } from "node:readline/promises";
-import { CliError, EXIT, type Flags, isSet, refusal } from "#ctl";
+import { CliError, EXIT, refusal } from "../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet } from "../../packages/client/src/ctl/frame/flags.js";
 
 /** The question is `Type "WORD" to PURPOSE`. `otherwise` is the error for any other answer. */
 type Question = { readonly word: string; readonly purpose: string; readonly otherwise: string };

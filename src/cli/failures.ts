@@ -1,6 +1,8 @@
 /** Words failures for users of `synod`, with remedies that only Synod has. It must never suggest `synod recover`. */
-import { messageOf, StoreError, type StoreErrorCode } from "#client";
-import { badArgument, CliError, EXIT, explainRequest, HINTS, type Hints } from "#ctl";
+import { messageOf } from "../../packages/client/src/checks.js";
+import { explainRequest, HINTS, type Hints } from "../../packages/client/src/ctl/connect/failures.js";
+import { badArgument, CliError, EXIT } from "../../packages/client/src/ctl/frame/errors.js";
+import { StoreError, type StoreErrorCode } from "../../packages/client/src/error.js";
 import { SettingError } from "../settings/raw-settings.js";
 
 const SYNOD_HINTS: Hints = {

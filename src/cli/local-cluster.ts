@@ -4,8 +4,10 @@
  */
 import { once } from "node:events";
 import { createConnection } from "node:net";
-import { Caller, type CallerOptions, Cluster, dialled } from "#client";
-import type { Given } from "#ctl";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { type CallerOptions, dialled } from "../../packages/client/src/calls/settings.js";
+import type { Given } from "../../packages/client/src/ctl/connect/options.js";
+import { Cluster } from "../../packages/client/src/wire/etcd.js";
 
 /** The data directory of `synod up`. */
 export const DEFAULT_DATA_DIR = "./synod-data";

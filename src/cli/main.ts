@@ -1,5 +1,6 @@
 /** The entry of the command `synod`. It must import nothing heavy, so that `synod get` starts fast. */
-import { COMMANDS, runProgram } from "#ctl";
+import { COMMANDS } from "../../packages/client/src/ctl/commands.js";
+import { runProgram } from "../../packages/client/src/ctl/frame/run.js";
 import { keepThreadPoolAwake } from "../adapters/thread-pool.js";
 import { STORE_PROGRAM } from "./store-program.js";
 

@@ -2,7 +2,11 @@
  * The commands of `synod`: its own, and those that it shares with `synodctl`.
  * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
-import { badArgument, COMMANDS, CONNECTION_FLAGS, type Command, type Group, type Program, type Terms } from "#ctl";
+
+import { COMMANDS } from "../../packages/client/src/ctl/commands.js";
+import { CONNECTION_FLAGS } from "../../packages/client/src/ctl/connect/options.js";
+import type { Command, Group, Program, Terms } from "../../packages/client/src/ctl/frame/command.js";
+import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { flagOf, SETTINGS, type Setting, settingsBySubject } from "../settings/settings.js";
 import { ETCD_FLAGS, spellingsOf } from "../settings/sources/etcd/flags.js";
 import { archive } from "./archive/group.js";

@@ -2,7 +2,8 @@
  * Asks servers for their status with whatever gets in: the caller's login or certificate, else the cluster's secret. A login needs a
  * quorum, and a status is needed most without one. It must never let the secret cover up a wrong password.
  */
-import { hasServerCode, StoreError } from "#client";
+import { hasServerCode } from "../../packages/client/src/calls/call-error.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { AdminClient, type AdminOptions } from "../client/admin-client.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { NOT_PROVED } from "../grpc/tls/client.js";

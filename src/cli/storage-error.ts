@@ -1,6 +1,6 @@
 /** Words a storage failure for the user. It must never load the storage, so it recognises the error by its shape. */
 
-import { CliError } from "#ctl";
+import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
 
 /** A data directory or backup that cannot be used; undefined for any other error. */

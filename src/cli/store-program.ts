@@ -1,5 +1,7 @@
 /** `synod` with only the commands that read and write keys. Scripts call them in loops, so it must never import the other commands. */
-import { COMMANDS, CONNECTION_FLAGS, type Program } from "#ctl";
+import { COMMANDS } from "../../packages/client/src/ctl/commands.js";
+import { CONNECTION_FLAGS } from "../../packages/client/src/ctl/connect/options.js";
+import type { Program } from "../../packages/client/src/ctl/frame/command.js";
 import { readVersion } from "../main/package.js";
 import { clientOptions } from "./client-options.js";
 import { explain } from "./failures.js";

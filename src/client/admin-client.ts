@@ -9,7 +9,12 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { Caller, type CallerOptions, checkWhole, type Method, type RequestOptions, streamFromAny } from "#client";
+import type { RequestOptions } from "../../packages/client/src/api.js";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { streamFromAny } from "../../packages/client/src/calls/read-stream.js";
+import type { CallerOptions } from "../../packages/client/src/calls/settings.js";
+import { checkWhole } from "../../packages/client/src/checks.js";
+import type { Method } from "../../packages/client/src/wire/protobuf.js";
 import { LEVEL_MAX } from "../base/levels.js";
 import { Admin, type BackupPart, type StatusResponse, type TargetSchema } from "../gen/admin_pb.js";
 import { pathOf } from "../grpc/terms/path.js";

@@ -1,6 +1,7 @@
 /** What `SynodClient` needs for the Admin service. It is loaded on use, because it brings the protobuf library. */
-import { type CallerOptions, StoreError } from "#client";
-import { CliError } from "#ctl";
+import type { CallerOptions } from "../../packages/client/src/calls/settings.js";
+import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { Admin } from "../gen/admin_pb.js";
 import { operatorSecret } from "../settings/operator-secret.js";
 import { AdminClient, methodOf } from "./admin-client.js";

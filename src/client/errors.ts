@@ -1,5 +1,6 @@
 /** Gives a failure the form that the first release's client gave it. It must never call an outcome "not-applied" without proof. */
-import { hasCode, type Outcome, StoreError, type StoreErrorCode } from "#client";
+import { hasCode } from "../../packages/client/src/checks.js";
+import { type Outcome, StoreError, type StoreErrorCode } from "../../packages/client/src/error.js";
 import type { CallStatus } from "../grpc/channel.js";
 import { GRPC_STATUS, type GrpcStatus } from "../grpc/terms/status.js";
 

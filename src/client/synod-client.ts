@@ -1,17 +1,12 @@
 /** The first release's client, on today's connections and sessions. It speaks Synod's own service KeyValueStore, as it did then. */
-import {
-  boundsOf,
-  Caller,
-  type Init,
-  invalid,
-  keepAlive,
-  message,
-  method,
-  type Outcome,
-  type RequestOptions,
-  SessionWriter,
-  type WriteAttempt,
-} from "#client";
+
+import type { RequestOptions } from "../../packages/client/src/api.js";
+import { boundsOf, Caller } from "../../packages/client/src/calls/caller.js";
+import { SessionWriter, type WriteAttempt } from "../../packages/client/src/calls/session.js";
+import { invalid } from "../../packages/client/src/checks.js";
+import type { Outcome } from "../../packages/client/src/error.js";
+import { keepAlive } from "../../packages/client/src/waiting.js";
+import { type Init, message, method } from "../../packages/client/src/wire/protobuf.js";
 import { type Metadata, metadataGet } from "../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import type { AdminClient } from "./admin-client.js";

@@ -1,6 +1,9 @@
 /** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never silently use a file that others can read. */
 
-import { badArgument, badInput, type Environment, type Flags, readPath, reasonOf, textFlag, variable, warn } from "#ctl";
+import { badArgument, badInput, reasonOf } from "../../packages/client/src/ctl/frame/errors.js";
+import { type Environment, type Flags, textFlag, variable } from "../../packages/client/src/ctl/frame/flags.js";
+import { readPath } from "../../packages/client/src/ctl/input/path.js";
+import { warn } from "../../packages/client/src/ctl/output/print.js";
 import { parseSecrets } from "../grpc/tls/secret.js";
 import { isOpenToOthers, opennessText, readSecretText, SECRET_VARIABLE, usualSecretFile } from "./secret-file.js";
 

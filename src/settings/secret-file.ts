@@ -5,7 +5,9 @@
 
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { homeDirectory, reasonOf, writeWholeSync } from "#ctl";
+import { reasonOf } from "../../packages/client/src/ctl/frame/errors.js";
+import { homeDirectory } from "../../packages/client/src/ctl/input/path.js";
+import { writeWholeSync } from "../../packages/client/src/ctl/output/whole-file.js";
 import { asUtf8 } from "../base/encoding.js";
 import { parseSecrets, SECRET_BYTES, type Secret } from "../grpc/tls/secret.js";
 import { StorageFailure } from "../storage/storage-failure.js";

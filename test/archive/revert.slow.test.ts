@@ -5,8 +5,14 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { Caller, KV, Lease, type Method, prefixSpan, readPages, StoreError } from "#client";
-import { batchesOf, bytesOf, textOf } from "#ctl";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { batchesOf } from "../../packages/client/src/ctl/changes.js";
+import { bytesOf, textOf } from "../../packages/client/src/ctl/output/text.js";
+import { StoreError } from "../../packages/client/src/error.js";
+import { readPages } from "../../packages/client/src/store/reads.js";
+import { KV, Lease } from "../../packages/client/src/wire/etcd.js";
+import { prefixSpan } from "../../packages/client/src/wire/keys.js";
+import type { Method } from "../../packages/client/src/wire/protobuf.js";
 import { openBucket } from "../../src/archive/bucket/open.js";
 import { readCatalog } from "../../src/archive/format/catalog.js";
 import { resolvePoint } from "../../src/archive/read/point.js";

@@ -4,8 +4,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { Caller } from "#client";
-import { etcdCluster, serveMetrics } from "#ctl";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { etcdCluster } from "../../packages/client/src/ctl/follow/etcd-cluster.js";
+import { serveMetrics } from "../../packages/client/src/ctl/follow/metrics.js";
 import { NodeClock } from "../../src/adapters/node-clock.js";
 import { NodeRandom } from "../../src/adapters/node-random.js";
 import { BucketFailure } from "../../src/archive/bucket/failure.js";

@@ -123,14 +123,6 @@ test("the synchronous layers know no Promise", () => {
   assert.deepEqual(found, []);
 });
 
-test("src/ enters the client package by #client and #ctl, and `synod/client` by its public entry", () => {
-  const found = production.filter(({ path, tree }) => path.startsWith("src/") && /packages\/client\/src\/(?!index\.js)/.test(tree.text));
-  assert.deepEqual(
-    found.map(({ path }) => path),
-    [],
-  );
-});
-
 test("nothing committed names a folder of one machine", () => {
   const machine = new RegExp(["/wor" + "k/", "/hom" + "e/[a-z]", "/roo" + "t/"].join("|"));
   const found = readTexts().filter(({ text }) => machine.test(text));

@@ -5,7 +5,10 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { badArgument, decodeText, type Environment, homeDirectory, reasonOf } from "#ctl";
+import { badArgument, reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Environment } from "../../../packages/client/src/ctl/frame/flags.js";
+import { decodeText } from "../../../packages/client/src/ctl/input/decode.js";
+import { homeDirectory } from "../../../packages/client/src/ctl/input/path.js";
 import type { ProxySettings } from "./proxy.js";
 
 export type Keys = { readonly kind: "keys"; readonly accessKeyId: string; readonly secretAccessKey: string; readonly sessionToken: string };

@@ -1,5 +1,5 @@
 /** What every kind of bucket provides. */
-import type { Environment } from "#ctl";
+import type { Environment } from "../../../packages/client/src/ctl/frame/flags.js";
 
 export type StoredObject = { readonly name: string; readonly size: number };
 

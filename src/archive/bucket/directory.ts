@@ -2,7 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { readdir, readFile, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { reasonOf, writeWhole } from "#ctl";
+import { reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
+import { writeWhole } from "../../../packages/client/src/ctl/output/whole-file.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import type { Bucket, Receipt, StoredObject } from "./bucket.js";
 import { forEachEntry, ifMissing, walkFiles } from "./directory-walk.js";

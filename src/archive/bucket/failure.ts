@@ -1,4 +1,4 @@
-import { CliError, EXIT } from "#ctl";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 
 /** A call to a bucket has failed. Waiting may mend `unavailable`, but not `refused`, such as missing rights or a wrong name. */
 export class BucketFailure extends CliError {

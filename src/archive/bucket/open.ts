@@ -1,6 +1,6 @@
 /** Where an archive's objects are kept: a directory or S3. */
 import { fileURLToPath } from "node:url";
-import { badArgument } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Bucket, BucketOptions } from "./bucket.js";
 import { DirectoryBucket } from "./directory.js";
 

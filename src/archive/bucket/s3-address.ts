@@ -1,5 +1,5 @@
 /** Where a bucket is. AWS's library knows the hosts of AWS. At another endpoint only the addressing style counts, not AWS's rules for names. */
-import { badArgument } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
 import { messageOf } from "../../base/errors.js";
 import type { AwsSettings } from "./aws-settings.js";
 import { AwsClient } from "./libraries.js";

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { CliError, reasonOf } from "#ctl";
+import { CliError, reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
 import { present } from "../../base/assert.js";
 import { AwsRole } from "./aws-role.js";
 import { type AwsSettings, type Keys, REGION, readAwsSettings } from "./aws-settings.js";

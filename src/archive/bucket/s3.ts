@@ -1,7 +1,7 @@
 /** A bucket in S3 or a service like it. It needs PutObject, GetObject, ListObjectsV2 and DeleteObject, and no conditional write. */
 import { createHash } from "node:crypto";
 import type { ListObjectsV2Output } from "@aws-sdk/client-s3";
-import { badArgument } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Bucket, BucketOptions, Receipt, StoredObject } from "./bucket.js";
 import { BucketFailure } from "./failure.js";
 import {

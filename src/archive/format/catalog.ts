@@ -1,5 +1,5 @@
 /** What an archive holds, judged by its head, its manifests and its listing. Whether objects are whole shows only when they are read. */
-import { CliError, EXIT } from "#ctl";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Bucket } from "../bucket/bucket.js";
 import { type Base, BaseList, type Manifests, recordedMsOf } from "./bases.js";
 import { type Era, LogIndex, logPages, partsIn, type Run } from "./log-index.js";

@@ -4,8 +4,9 @@
  */
 import { readFile } from "node:fs/promises";
 import { setImmediate } from "node:timers/promises";
-import { messageOf } from "#client";
-import { badArgument, CliError, decodeText, EXIT, reasonOf } from "#ctl";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { badArgument, CliError, EXIT, reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
+import { decodeText } from "../../../packages/client/src/ctl/input/decode.js";
 
 /** Gives an age file. */
 export type Encrypt = (bytes: Uint8Array) => Promise<Uint8Array>;

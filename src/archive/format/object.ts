@@ -118,7 +118,7 @@ export class NewerFormat extends Error {
 /** `compress` gives gzip. */
 export type Packing = { readonly compress?: (content: Uint8Array) => Promise<Uint8Array>; readonly encrypt?: Encrypt | undefined };
 
-export { UNKNOWN_USERS, usersVersion } from "#ctl";
+export { UNKNOWN_USERS, usersVersion } from "../../../packages/client/src/ctl/follow/cluster.js";
 
 export function hasAuth(version: number): boolean {
   return version % 2 === 1;

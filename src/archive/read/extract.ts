@@ -2,7 +2,8 @@
 import { createHash, randomBytes } from "node:crypto";
 import { access, constants, lstat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { badArgument, CliError, fileFailure, writeWhole } from "#ctl";
+import { badArgument, CliError, fileFailure } from "../../../packages/client/src/ctl/frame/errors.js";
+import { writeWhole } from "../../../packages/client/src/ctl/output/whole-file.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { exportStore } from "../../etcd-file/export.js";
 import type { KvStore } from "../../kv/kv-store.js";

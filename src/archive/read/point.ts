@@ -1,5 +1,5 @@
 /** Finds the revision and the timeline that a user means. In doubt it refuses. */
-import { badArgument, CliError, EXIT } from "#ctl";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { formatDuration } from "../../base/quantities.js";
 import { newestTimeline, type Span, type Timeline } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";

@@ -1,5 +1,5 @@
 /** Gets the objects of an archive, and checks and decrypts them. It must never hand out a byte that no checksum has vouched for. */
-import { badArgument, CliError, EXIT } from "#ctl";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import type { Bucket } from "../bucket/open.js";
 import type { Base } from "../format/bases.js";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
-import { CliError } from "#ctl";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { importOf } from "../../etcd-file/testing/files.js";
 import type { Pair } from "../../kv/model.js";
 import { readTail } from "../format/catalog.js";

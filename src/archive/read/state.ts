@@ -4,7 +4,7 @@ import { readSync } from "node:fs";
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CliError, EXIT, fileFailure } from "#ctl";
+import { CliError, EXIT, fileFailure } from "../../../packages/client/src/ctl/frame/errors.js";
 import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { formatBytes } from "../../base/quantities.js";
 import { BoltReader } from "../../etcd-file/bolt-reader.js";

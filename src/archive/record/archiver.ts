@@ -2,8 +2,12 @@
  * The archiver: one recording after another, until it is stopped. It remembers nothing that matters, since each recording finds its start
  * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
-import { hasCode, insist, messageOf, StoreError } from "#client";
-import { badArgument, CliError, Compacted, EXIT, explainRequest, type Source, type SourceCluster } from "#ctl";
+import { hasCode, messageOf } from "../../../packages/client/src/checks.js";
+import { explainRequest } from "../../../packages/client/src/ctl/connect/failures.js";
+import { Compacted, type Source, type SourceCluster } from "../../../packages/client/src/ctl/follow/cluster.js";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { StoreError } from "../../../packages/client/src/error.js";
+import { insist } from "../../../packages/client/src/waiting.js";
 import type { LeaseId } from "../../kv/model.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";

@@ -1,7 +1,8 @@
 /** Copies a snapshot into the archive piece by piece, so that it is never whole in memory, nor in the clear on a disk. */
 import { createHash } from "node:crypto";
-import { StoreError } from "#client";
-import { CliError, EXIT, type Source } from "#ctl";
+import type { Source } from "../../../packages/client/src/ctl/follow/cluster.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { StoreError } from "../../../packages/client/src/error.js";
 import { isBolt } from "../../etcd-file/bolt-reader.js";
 import { type Extent, pieceName } from "../format/names.js";
 import { hasAuth, type ManifestHeader } from "../format/object.js";

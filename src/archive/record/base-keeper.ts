@@ -1,5 +1,5 @@
 /** Knows the base on which a recording's log rests: takes new ones, and trusts none that it has not read back. */
-import type { Source } from "#ctl";
+import type { Source } from "../../../packages/client/src/ctl/follow/cluster.js";
 import { formatBytes } from "../../base/quantities.js";
 import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";

@@ -1,5 +1,5 @@
 /** The archiver's times. The time of day may jump, which shows against the steady clock. */
-import { waitFor } from "#client";
+import { waitFor } from "../../../packages/client/src/waiting.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
 

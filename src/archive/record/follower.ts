@@ -2,8 +2,10 @@
  * One unbroken watch at one server, and the reads beside it that tell times and users. The log gets nothing before the watch has shown
  * that the cluster has the timeline's history.
  */
-import { hasCode, waitFor } from "#client";
-import { Compacted, type RevisionEvents, type Source, UnbrokenWatch } from "#ctl";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import { Compacted, type RevisionEvents, type Source } from "../../../packages/client/src/ctl/follow/cluster.js";
+import { UnbrokenWatch } from "../../../packages/client/src/ctl/follow/unbroken-watch.js";
+import { waitFor } from "../../../packages/client/src/waiting.js";
 import { parseTimeline } from "../format/names.js";
 import { hasAuth, type Link } from "../format/object.js";
 import { frameEvents, nextDigest } from "../format/part.js";

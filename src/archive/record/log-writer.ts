@@ -1,7 +1,7 @@
 /** Gathers the revisions of a timeline into parts, and writes those in order. What it has taken stays until it is written. */
 
 import { createHash } from "node:crypto";
-import type { RevisionEvents } from "#ctl";
+import type { RevisionEvents } from "../../../packages/client/src/ctl/follow/cluster.js";
 import { type LeaseId, leaseId } from "../../kv/model.js";
 import { partName } from "../format/names.js";
 import type { Cause, Link, PartHeader, Totals, UsersMark } from "../format/object.js";

@@ -1,5 +1,5 @@
 /** The archiver's metrics, in the text format of Prometheus. */
-import { metricsPage } from "#ctl";
+import { metricsPage } from "../../../packages/client/src/ctl/follow/metrics.js";
 import type { RunStatus } from "./status.js";
 
 /** The page for one scrape. */

@@ -1,6 +1,7 @@
 /** Asks a server for its revision and the version of its users, and notes when. */
-import { StoreError } from "#client";
-import type { Position, Source } from "#ctl";
+
+import type { Position, Source } from "../../../packages/client/src/ctl/follow/cluster.js";
+import { StoreError } from "../../../packages/client/src/error.js";
 import { UNKNOWN_USERS, type UsersMark } from "../format/object.js";
 import type { ArchiveClock, Moment } from "./clock.js";
 

@@ -1,6 +1,6 @@
 /** All that rests on one watch: runs the jobs that `nextStep` asks for, which write parts, bases and the head. */
 
-import { Compacted, type Source } from "#ctl";
+import { Compacted, type Source } from "../../../packages/client/src/ctl/follow/cluster.js";
 import type { Manifests } from "../format/bases.js";
 import { listTimelines, readBases, readTail } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";

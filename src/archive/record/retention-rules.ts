@@ -1,5 +1,5 @@
 /** What the operator has said about retention. The archive stores it, so a run without the flags deletes no more than the one before. */
-import { badArgument } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Bucket, listAll } from "../bucket/bucket.js";
 import { listTimelines } from "../format/catalog.js";
 import {

@@ -2,7 +2,7 @@
  * Where a recording begins: at the end of the newest timeline if the cluster still has that history, and else in a new timeline.
  * A cluster that was wiped or restored may have the same id and the same revisions, so only its events can tell.
  */
-import { badArgument } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Bucket } from "../bucket/bucket.js";
 import { recordedMsOf } from "../format/bases.js";
 import { readTail, type Timeline } from "../format/catalog.js";

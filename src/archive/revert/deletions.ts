@@ -2,8 +2,14 @@
  * Watches for deletions while a revert is planned and written. A key that was created and deleted again compares like one that was never
  * touched, so no guard of a transaction can notice it.
  */
-import { type Caller, EVENT_TYPE, messageOf, type Span, Watches, within } from "#client";
-import { CliError, EXIT, textOf } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { textOf } from "../../../packages/client/src/ctl/output/text.js";
+import { within } from "../../../packages/client/src/waiting.js";
+import { Watches } from "../../../packages/client/src/watch/watches.js";
+import { EVENT_TYPE } from "../../../packages/client/src/wire/etcd.js";
+import type { Span } from "../../../packages/client/src/wire/keys.js";
 
 /** A watch that stays behind an answered write for this long is taken for lost. */
 const BEHIND_MS_MAX = 60_000;

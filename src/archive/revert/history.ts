@@ -2,8 +2,12 @@
  * Finds out whether an archived state is of the running cluster's own past. The cluster's id does not tell: etcd derives it from its flags,
  * so a twin or a cluster that was set up anew has the same.
  */
-import { type Caller, hasCode, type KeyValue, readPages, type Span } from "#client";
-import { textOf } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import { textOf } from "../../../packages/client/src/ctl/output/text.js";
+import { readPages } from "../../../packages/client/src/store/reads.js";
+import type { KeyValue } from "../../../packages/client/src/wire/etcd.js";
+import type { Span } from "../../../packages/client/src/wire/keys.js";
 import type { Pair } from "../../kv/model.js";
 import { currentPairs, type Earlier, isSame, keysOf } from "./plan.js";
 

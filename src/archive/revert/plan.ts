@@ -1,6 +1,10 @@
 /** Compares the keys of a running cluster with an earlier state, and lists the writes that bring that state back. It writes nothing. */
-import { type Caller, hasCode, type KeyValue, Lease, readPages, type Span } from "#client";
-import { textOf } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import { textOf } from "../../../packages/client/src/ctl/output/text.js";
+import { readPages } from "../../../packages/client/src/store/reads.js";
+import { type KeyValue, Lease } from "../../../packages/client/src/wire/etcd.js";
+import type { Span } from "../../../packages/client/src/wire/keys.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { Pair } from "../../kv/model.js";
 

@@ -1,6 +1,11 @@
 /** Writes the steps of a revert in batches, each key guarded by the revision that the plan saw. It must never undo a write that came later. */
-import { type Caller, hasCode, insist, isPassing, KV, keepAlive, writtenAt } from "#client";
-import { batchesOf, bytesOf } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode, isPassing } from "../../../packages/client/src/checks.js";
+import { batchesOf } from "../../../packages/client/src/ctl/changes.js";
+import { bytesOf } from "../../../packages/client/src/ctl/output/text.js";
+import { insist, keepAlive } from "../../../packages/client/src/waiting.js";
+import { writtenAt } from "../../../packages/client/src/wire/compares.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
 import type { Deletions } from "./deletions.js";
 import { type Earlier, isSame, type Step } from "./plan.js";
 

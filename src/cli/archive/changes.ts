@@ -1,18 +1,9 @@
 /** `synod archive changes`. It prints as it reads, so `head` ends it early. */
-import {
-  badArgument,
-  bytesOf,
-  CliError,
-  clearProgress,
-  EXIT,
-  type Flags,
-  note,
-  numberFlag,
-  print,
-  printable,
-  textFlag,
-  textOf,
-} from "#ctl";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, numberFlag, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { note, print } from "../../../packages/client/src/ctl/output/print.js";
+import { clearProgress } from "../../../packages/client/src/ctl/output/progress.js";
+import { bytesOf, printable, textOf } from "../../../packages/client/src/ctl/output/text.js";
 import { type Change, changesOf } from "../../archive/read/changes.js";
 import { isoTime, timelinesNamed } from "../../archive/read/point.js";
 import { BrokenLog } from "../../archive/read/replay.js";

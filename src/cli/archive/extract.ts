@@ -1,6 +1,11 @@
 /** `synod archive extract`. */
 import { resolve } from "node:path";
-import { CliError, clearProgress, EXIT, type Flags, interruption, isSet, note, pipeFor, progressLine, show, textFlag } from "#ctl";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { interruption } from "../../../packages/client/src/ctl/frame/processes.js";
+import { pipeFor } from "../../../packages/client/src/ctl/output/pipe.js";
+import { note, show } from "../../../packages/client/src/ctl/output/print.js";
+import { clearProgress, progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { UNKNOWN_TTL_SECONDS } from "../../archive/format/part.js";
 import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/read/extract.js";
 import { describePoint, isoTime } from "../../archive/read/point.js";

@@ -1,5 +1,8 @@
 /** `synod archive list`. Monitoring reads its exit status. */
-import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#ctl";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { show } from "../../../packages/client/src/ctl/output/print.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import { type Catalog, newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
 import { completeMsOf, readLastHeaders } from "../../archive/read/age.js";
 import { repeatedTimes } from "../../archive/read/clock.js";

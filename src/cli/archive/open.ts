@@ -1,5 +1,8 @@
 /** Opens an archive for a command that reads it, as its flags say. */
-import { clearProgress, type Flags, progressLine, textFlag, warn } from "#ctl";
+
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
+import { clearProgress, progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { openBucket } from "../../archive/bucket/open.js";
 import { decryptWith } from "../../archive/format/encryption.js";
 import { SKEW_MS_MAX } from "../../archive/read/clock.js";

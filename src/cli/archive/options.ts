@@ -1,5 +1,6 @@
 /** Reads the flags that the commands of `synod archive` share. A wrong value throws a `CliError` with status 128. */
-import { badArgument, camelCase, type Flags, numberFlag, textFlag } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { camelCase, type Flags, numberFlag, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { parseSpan, parseTime } from "./times.js";
 
 /** Milliseconds since 1970 of the flag `--name`, if it was given. */

@@ -1,5 +1,6 @@
 /** Refuses a revert that is probably not what its user means. Each check throws a `CliError` with status 128. */
-import { badArgument, type Flags, isSet } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
 import { namesCluster } from "../../archive/format/names.js";
 import type { Point } from "../../archive/read/point.js";
 import { formatDuration } from "../../base/quantities.js";

@@ -1,6 +1,9 @@
 /** Refuses a state that is not of the running cluster's past, and says how far that could be checked. */
-import { type Caller, KV } from "#client";
-import { badArgument, CliError, printable, warn } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { badArgument, CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
+import { printable } from "../../../packages/client/src/ctl/output/text.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
 import { type Archived, compareHistory } from "../../archive/revert/history.js";
 import type { Earlier } from "../../archive/revert/plan.js";
 import { counted } from "../../base/quantities.js";

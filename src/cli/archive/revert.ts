@@ -1,6 +1,13 @@
 /** `synod archive revert`: plans, asks, writes and reports. It must never write before the user or --yes has confirmed. */
-import { Caller, KV, prefixSpan } from "#client";
-import { bytesOf, clearProgress, EXIT, type Flags, interruption, isSet, print, printable, progressLine, refusal, textFlag } from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { interruption } from "../../../packages/client/src/ctl/frame/processes.js";
+import { print } from "../../../packages/client/src/ctl/output/print.js";
+import { clearProgress, progressLine } from "../../../packages/client/src/ctl/output/progress.js";
+import { bytesOf, printable } from "../../../packages/client/src/ctl/output/text.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
+import { prefixSpan } from "../../../packages/client/src/wire/keys.js";
 import { describePoint } from "../../archive/read/point.js";
 import { readState } from "../../archive/read/state.js";
 import { Deletions } from "../../archive/revert/deletions.js";

@@ -1,6 +1,12 @@
 /** `synod archive run`. */
-import { Caller } from "#client";
-import { badArgument, clearProgress, EXIT, etcdCluster, type Flags, interruption, note, progressLine, serveMetrics, textFlag } from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { etcdCluster } from "../../../packages/client/src/ctl/follow/etcd-cluster.js";
+import { serveMetrics } from "../../../packages/client/src/ctl/follow/metrics.js";
+import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { interruption } from "../../../packages/client/src/ctl/frame/processes.js";
+import { note } from "../../../packages/client/src/ctl/output/print.js";
+import { clearProgress, progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { NodeClock } from "../../adapters/node-clock.js";
 import { NodeRandom } from "../../adapters/node-random.js";
 import { openBucket } from "../../archive/bucket/open.js";

@@ -1,7 +1,7 @@
 /** Tables of times and durations as people type them, read in a zone with daylight saving. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CliError } from "#ctl";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { durationFlag, pointFlag } from "./options.js";
 import { formatTime, parseTime } from "./times.js";
 

@@ -1,5 +1,5 @@
 /** Reads times as people type them and as logs print them. It must never guess, as `Date.parse` does: a text with two meanings is refused. */
-import { badArgument } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;

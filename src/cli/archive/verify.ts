@@ -1,5 +1,8 @@
 /** `synod archive verify`. */
-import { CliError, clearProgress, EXIT, type Flags, show, textFlag } from "#ctl";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { show } from "../../../packages/client/src/ctl/output/print.js";
+import { clearProgress } from "../../../packages/client/src/ctl/output/progress.js";
 import { timelinesNamed } from "../../archive/read/point.js";
 import { Damage } from "../../archive/read/reader.js";
 import { hasExpiredSince, verifyArchive } from "../../archive/read/verify.js";

@@ -5,7 +5,8 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { badInput, CliError, EXIT, reasonOf, writeWholeSync } from "#ctl";
+import { badInput, CliError, EXIT, reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
+import { writeWholeSync } from "../../../packages/client/src/ctl/output/whole-file.js";
 import { asUtf8 } from "../../base/encoding.js";
 import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
 import { makeDirectories } from "../up/directories.js";

@@ -1,5 +1,7 @@
 /** What `synod certs` prints: the files, and commands to paste. It must never print a key or a password. */
-import { asTyped, harmless, printable, renderTable, shellWord } from "#ctl";
+import { asTyped, shellWord } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { harmless, printable } from "../../../packages/client/src/ctl/output/text.js";
 import { isLoopback, joinAddress } from "../../base/address.js";
 import { DEFAULT_DATA_DIR } from "../local-cluster.js";
 import { isClusterOfUp } from "../up/state.js";

@@ -1,6 +1,11 @@
 /** `synod backup` and `synod restore`: save a running store to a file, verify such a file, and start a new cluster from it. */
 import { resolve } from "node:path";
-import { asTyped, EXIT, type Flags, interruption, isSet, type Pipe, pipeFor, progressLine } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
+import { interruption } from "../../../packages/client/src/ctl/frame/processes.js";
+import { type Pipe, pipeFor } from "../../../packages/client/src/ctl/output/pipe.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { counted } from "../../base/quantities.js";
 import { AdminClient } from "../../client/admin-client.js";
 import type { BackupFacts } from "../../main/files/last-resort.js";

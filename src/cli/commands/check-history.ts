@@ -3,20 +3,12 @@
  * must never print a verdict on a history that it did not read to the end.
  */
 import { createReadStream, writeFileSync } from "node:fs";
-import {
-  badArgument,
-  badInput,
-  CliError,
-  clearProgress,
-  decodeLines,
-  EXIT,
-  type Flags,
-  harmless,
-  renderTable,
-  showProgress,
-  strayAt,
-  textFlag,
-} from "#ctl";
+import { badArgument, badInput, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { decodeLines } from "../../../packages/client/src/ctl/input/decode.js";
+import { clearProgress, showProgress } from "../../../packages/client/src/ctl/output/progress.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { harmless, strayAt } from "../../../packages/client/src/ctl/output/text.js";
 import { codeOf, messageOf } from "../../base/errors.js";
 import { counted } from "../../base/quantities.js";
 import { byKey, checkHistory } from "../../linearizability/check.js";

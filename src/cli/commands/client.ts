@@ -1,6 +1,8 @@
 /** `synod client`: the prompt on a terminal, the same commands from a pipe without one. There a watch outlives the input, unless EXIT ends it. */
 
-import { badArgument, EXIT, type Flags, readLine } from "#ctl";
+import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { readLine } from "../../../packages/client/src/ctl/frame/stdin.js";
 import { clientOptions } from "../client-options.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { runPiped } from "../repl/piped.js";

@@ -1,6 +1,9 @@
 /** `synod config show`: every setting, its value and where the value comes from. It must never start anything. */
 
-import { badArgument, bytesFor, EXIT, type Flags, renderTable, textFlag, warn } from "#ctl";
+import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { bytesFor, warn } from "../../../packages/client/src/ctl/output/print.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import { hidePasswords } from "../../base/passwords.js";
 import { readVersion } from "../../main/package.js";
 import { SettingError } from "../../settings/raw-settings.js";

@@ -1,6 +1,7 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
-import { badInput, CliError, EXIT, type Flags, refusal } from "#ctl";
+import { badInput, CliError, EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
 import { AdminClient } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { operatorOptions } from "../client-options.js";

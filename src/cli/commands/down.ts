@@ -4,7 +4,9 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { asTyped, CliError, EXIT, type Flags, isSet, refusal } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError, EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
 import { codeOf } from "../../base/errors.js";
 import { counted } from "../../base/quantities.js";
 import { FORMAT_FILE } from "../../storage/directory/layout.js";

@@ -1,6 +1,7 @@
 /** What the commands share that read or write backups and data directories. */
 import { resolve } from "node:path";
-import { badArgument, CliError, clearProgress, EXIT, progressLine } from "#ctl";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { clearProgress, progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { storageError } from "../storage-error.js";
 
 const STDIN = ["-", "/dev/stdin", "/dev/fd/0"];

@@ -3,7 +3,10 @@
  * settled, and reports it.
  */
 
-import { asTyped, badInput, EXIT, type Flags, isSet, painter, parseTimeout, textFlag } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { badInput, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, parseTimeout, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { painter } from "../../../packages/client/src/ctl/output/table.js";
 import type { MemberChange } from "../../client/admin-client.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";

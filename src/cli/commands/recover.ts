@@ -4,7 +4,11 @@
  */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
-import { asTyped, badArgument, CliError, EXIT, type Flags, interruption, progressLine, textFlag } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { interruption } from "../../../packages/client/src/ctl/frame/processes.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { parseAddress } from "../../base/address.js";
 import { confirm } from "../confirm.js";
 import { told } from "./file-work.js";

@@ -2,8 +2,9 @@
  * Completes a server's configuration once its data directory is open. Only a server that does not know its cluster reads SRV records.
  * It must never found with a part of them: servers with lists that do not overlap would found a cluster each.
  */
-import { messageOf } from "#client";
-import { CliError, srvUrls } from "#ctl";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { srvUrls } from "../../../packages/client/src/ctl/connect/srv-records.js";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { lowestAddress } from "../../base/address.js";
 import { awaitAlias, findAlias } from "../../main/alias.js";
 import type { Disk } from "../../main/directory/disk.js";

@@ -4,7 +4,8 @@
  * certificates.
  */
 
-import { CliError, type Flags, isSet } from "#ctl";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
 import { joinAddress, socketPathOf } from "../../base/address.js";
 import type { Disk } from "../../main/directory/disk.js";
 import { readVersion } from "../../main/package.js";

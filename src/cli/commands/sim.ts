@@ -1,6 +1,7 @@
 /** `synod sim`: runs the simulator of the checkout that this command is in. It must never import the simulator. */
 import { existsSync } from "node:fs";
-import { EXIT, refusal, runChild } from "#ctl";
+import { EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { runChild } from "../../../packages/client/src/ctl/frame/processes.js";
 import { PACKAGE_ROOT } from "../../main/package.js";
 
 /** Builds the simulator, and gives it `words`. */

@@ -1,5 +1,8 @@
 /** `synod snapshot restore`: etcdutl's command. It is run on each member, and the members then form one cluster. */
-import { badArgument, EXIT, type Flags, interruption, isSet, numberFlag, progressLine, textFlag } from "#ctl";
+import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, numberFlag, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { interruption } from "../../../packages/client/src/ctl/frame/processes.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { counted } from "../../base/quantities.js";
 import { findAlias } from "../../main/alias.js";
 import { readVersion } from "../../main/package.js";

@@ -1,5 +1,10 @@
 /** `synod snapshot status`: etcdutl's command, for a file of either store. Backup jobs read its output. */
-import { EXIT, type Flags, fieldLines, framedTable, show, sizeText, textFlag } from "#ctl";
+
+import { sizeText } from "../../../packages/client/src/ctl/etcdctl/cluster.js";
+import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { fieldLines, framedTable } from "../../../packages/client/src/ctl/output/go.js";
+import { show } from "../../../packages/client/src/ctl/output/print.js";
 import { inputPath, reading, told, warn } from "./file-work.js";
 
 /** Resolves to the exit status. */

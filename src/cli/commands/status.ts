@@ -1,7 +1,11 @@
 /** `synod status`: one row for each server that can be found. The exit status is 5 unless the cluster is healthy. */
 
-import { StoreError } from "#client";
-import { asTyped, CliError, EXIT, type Flags, painter, textFlag, warn } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
+import { painter } from "../../../packages/client/src/ctl/output/table.js";
+import { StoreError } from "../../../packages/client/src/error.js";
 import { gatherStatus, probing, runs, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
 import { operatorSecret } from "../../settings/operator-secret.js";

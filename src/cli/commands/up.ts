@@ -3,7 +3,12 @@
  * It must never leave a server running when it ends, and never remove data.
  */
 
-import { asTyped, CliError, EXIT, type Flags, harmless, isSet, readLine, refusal, renderError, renderTable } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError, EXIT, refusal, renderError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
+import { readLine } from "../../../packages/client/src/ctl/frame/stdin.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { harmless } from "../../../packages/client/src/ctl/output/text.js";
 import { counted } from "../../base/quantities.js";
 import { AdminClient, type AdminOptions } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";

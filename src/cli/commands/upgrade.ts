@@ -1,5 +1,6 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
-import { EXIT, type Flags, refusal, textFlag } from "#ctl";
+import { EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { levelIn, upgradeTarget } from "../../operator/levels.js";
 import { operatorOptions } from "../client-options.js";

@@ -3,8 +3,8 @@
  * by their disks. Nothing is written for a server that never starts.
  */
 
-import { StoreError } from "#client";
-import { badInput, refusal } from "#ctl";
+import { badInput, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { StoreError } from "../../../packages/client/src/error.js";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";

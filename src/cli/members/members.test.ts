@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
-import { CliError } from "#ctl";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { FakeFailure, startFakeServer } from "../../../packages/client/src/testing/fake-server.js";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { type MemberSchema, StatusResponseSchema } from "../../gen/admin_pb.js";

@@ -3,7 +3,7 @@
  * for the server that is asked. It must never guess between two members.
  */
 
-import { badInput, type CliError } from "#ctl";
+import { badInput, type CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { canonicalOf, parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";

@@ -3,8 +3,9 @@
  * all client addresses, so it can continue if the server that it asked first is removed.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { StartWait, StoreError } from "#client";
-import type { ConnectionOptions } from "#ctl";
+import { StartWait } from "../../../packages/client/src/calls/start-wait.js";
+import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
+import { StoreError } from "../../../packages/client/src/error.js";
 import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../../client/admin-client.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { StatusClient } from "../status-client.js";

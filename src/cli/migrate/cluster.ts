@@ -1,6 +1,13 @@
 /** The running cluster, as seen through the member that is moved. */
-import { Caller, Cluster, Maintenance, messageOf } from "#client";
-import { asTyped, type ConnectionOptions, type Flags, flagsAgain, knock, refusal, settingLookup } from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { flagsAgain } from "../../../packages/client/src/ctl/connect/flags-again.js";
+import { type ConnectionOptions, settingLookup } from "../../../packages/client/src/ctl/connect/options.js";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { knock } from "../../../packages/client/src/ctl/move/ports.js";
+import { Cluster, Maintenance } from "../../../packages/client/src/wire/etcd.js";
 import { lowestAddress } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";

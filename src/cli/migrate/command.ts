@@ -1,5 +1,9 @@
 /** The words of `synod migrate`. Every start of `synod` loads this table, so it imports the steps only when they run. */
-import { badArgument, type Command, oneOf, parseWords, type Terms } from "#ctl";
+
+import type { Command, Terms } from "../../../packages/client/src/ctl/frame/command.js";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { oneOf } from "../../../packages/client/src/ctl/frame/flags.js";
+import { parseWords } from "../../../packages/client/src/ctl/frame/parse.js";
 
 const STEPS = ["check", "copy", "switch", "verify", "undo"] as const;
 

@@ -1,19 +1,15 @@
 /** Makes the new store's files from a snapshot of the running one: as a trial, and again behind the fence. */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { Caller, KV, StoreError } from "#client";
-import {
-  type ConnectionOptions,
-  hexId,
-  type Inventory,
-  progressLine,
-  refusal,
-  revisionOf,
-  saveInventory,
-  snapshotBlobs,
-  syncPath,
-  takeInventory,
-} from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
+import { snapshotBlobs } from "../../../packages/client/src/ctl/etcdctl/snapshot.js";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
+import { syncPath } from "../../../packages/client/src/ctl/output/whole-file.js";
+import { hexId, type Inventory, revisionOf, saveInventory, takeInventory } from "../../../packages/client/src/ctl/tools/inventory.js";
+import { StoreError } from "../../../packages/client/src/error.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { counted } from "../../base/quantities.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";

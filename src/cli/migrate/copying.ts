@@ -1,20 +1,14 @@
 /** The steps that talk to a running store: `check` and `copy` to the old one, `verify` to the new one. */
 import { join } from "node:path";
-import { Caller, hasCode, Maintenance } from "#client";
-import {
-  Authentication,
-  checkNoOtherAlarm,
-  compareWith,
-  EXIT,
-  fenceWarning,
-  hexId,
-  loadInventory,
-  note,
-  raiseFence,
-  readFence,
-  refusal,
-  warn,
-} from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import { Authentication } from "../../../packages/client/src/ctl/etcdctl/wire.js";
+import { EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { checkNoOtherAlarm, fenceWarning, raiseFence, readFence } from "../../../packages/client/src/ctl/move/fence.js";
+import { note, warn } from "../../../packages/client/src/ctl/output/print.js";
+import { compareWith } from "../../../packages/client/src/ctl/tools/compare.js";
+import { hexId, loadInventory } from "../../../packages/client/src/ctl/tools/inventory.js";
+import { Maintenance } from "../../../packages/client/src/wire/etcd.js";
 import { toCliError } from "../failures.js";
 import { connectionFlags, liftCommand, readRoster, takenAddress } from "./cluster.js";
 import { checkDifferences } from "./comparing.js";

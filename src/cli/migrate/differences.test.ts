@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { camelCase } from "#ctl";
+import { camelCase } from "../../../packages/client/src/ctl/frame/flags.js";
 import { temporaryFolder } from "../../base/testing/temporary-folder.js";
 import { acceptedIn, compareServices, DIFFERENCE_NAMES, refuseUnaccepted } from "./differences.js";
 import { readAs, type Start, type StoreName } from "./service.js";

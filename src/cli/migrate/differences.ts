@@ -1,6 +1,8 @@
 /** What stops a move until the operator accepts it by name: a wider access, a loss of data or history, or a refusal of today's use. */
 import { readFileSync } from "node:fs";
-import { type Flags, oneOf, refusal, warn } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, oneOf } from "../../../packages/client/src/ctl/frame/flags.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
 import { isLoopback, isWildcard, splitAddress } from "../../base/address.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { LIMITS } from "../../server/config.js";

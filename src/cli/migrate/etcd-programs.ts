@@ -2,7 +2,9 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { camelCase, type Flags, refusal, shellWord, textFlag } from "#ctl";
+import { shellWord } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { camelCase, type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { flagOf, SETTINGS } from "../../settings/settings.js";
 import { ETCD_FLAGS } from "../../settings/sources/etcd/flags.js";
 import { etcdFlags, etcdVariables } from "../../settings/sources/etcd/given.js";

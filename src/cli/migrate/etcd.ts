@@ -1,7 +1,8 @@
 /** etcd's part in a move. Its own tool makes its files, because only that knows the format of its release. */
 import { accessSync, constants, existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { progressLine, refusal } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { lockFile } from "../../adapters/file-lock.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { asksForTls, urlOf } from "../../base/address.js";

@@ -1,7 +1,8 @@
 /** File operations that outlast a power cut. They are synchronous, so that nothing comes between two renames. */
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
-import { refusal, syncPath } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { syncPath } from "../../../packages/client/src/ctl/output/whole-file.js";
 import { formatBytes } from "../../base/quantities.js";
 
 /** The names in a folder; none if it is missing, or a plain file. */

@@ -1,7 +1,7 @@
 /** Where a member's files are. All work happens beside its folder `member`, so a data directory may be a mount point or a link. */
 import { accessSync, constants, existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { reasonOf, refusal } from "#ctl";
+import { reasonOf, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
 import { holdsStore, isOfFlatStore, MEMBER } from "../../main/directory/data-directory.js";
 import { mountsIn, namesIn } from "./files.js";
 

@@ -3,8 +3,10 @@
  * lease with an id that the others can work out. Unlike a key, that makes no revision and wakes no watcher.
  */
 import { createHash } from "node:crypto";
-import { type Caller, hasCode, Lease } from "#client";
-import { warn } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
+import { Lease } from "../../../packages/client/src/wire/etcd.js";
 import type { Peer, Roster } from "./task.js";
 
 /** How long a check counts. */

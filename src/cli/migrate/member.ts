@@ -1,8 +1,12 @@
 /** The member that is moved: its old service, its new one, and its files. */
 import { existsSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { messageOf } from "#client";
-import { badArgument, type Environment, type Flags, readPath, shellWord, textFlag, warn } from "#ctl";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { shellWord } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Environment, type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { readPath } from "../../../packages/client/src/ctl/input/path.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
 import { SECRET_VARIABLE } from "../../settings/secret-file.js";
 import { SETTINGS, variableOf } from "../../settings/settings.js";
 import { etcdFlags, etcdVariables } from "../../settings/sources/etcd/given.js";

@@ -10,7 +10,8 @@
  */
 import { closeSync, constants, copyFileSync, existsSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { refusal, syncPath, writeWholeSync } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { syncPath, writeWholeSync } from "../../../packages/client/src/ctl/output/whole-file.js";
 import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
 import type { Summary } from "../../offline/state-summary.js";
 import { makeFolder, moveAll, namesIn, remove } from "./files.js";

@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { constants, existsSync, lstatSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { refusal } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
 import { checkAccess } from "./folders.js";
 import type { Member } from "./member.js";
 

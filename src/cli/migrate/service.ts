@@ -1,7 +1,9 @@
 /** What each store makes of the same flags and variables. It must never use a setting for a store that does not read it. */
 import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
-import { decodeText, type Flags, textFlag, variable, warn } from "#ctl";
+import { type Flags, textFlag, variable } from "../../../packages/client/src/ctl/frame/flags.js";
+import { decodeText } from "../../../packages/client/src/ctl/input/decode.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
 import { isWildcard, joinAddress, socketPathOf, urlOf } from "../../base/address.js";
 import { clientListeners } from "../../main/listeners.js";
 import { readVersion } from "../../main/package.js";

@@ -6,7 +6,10 @@
  * stopped.ts has the argument for a Synod that does not run.
  */
 import { rmdirSync } from "node:fs";
-import { asTyped, badArgument, EXIT, type Flags, isSet, oneOf, print, refusal, shellWord, textFlag } from "#ctl";
+import { asTyped, shellWord } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { badArgument, EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, oneOf, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { print } from "../../../packages/client/src/ctl/output/print.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { told } from "../commands/file-work.js";
 import { connectionTo, withServiceSecret } from "./cluster.js";

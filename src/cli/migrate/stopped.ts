@@ -12,8 +12,12 @@
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { idOf } from "#client";
-import { hexId, type Inventory, type Item, itemOf, progressLine, readPath, refusal, saveInventory, warn } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { readPath } from "../../../packages/client/src/ctl/input/path.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
+import { hexId, type Inventory, type Item, itemOf, saveInventory } from "../../../packages/client/src/ctl/tools/inventory.js";
+import { idOf } from "../../../packages/client/src/wire/keys.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { snapshotOf } from "../../archive/read/extract.js";

@@ -5,8 +5,11 @@
 import { request } from "node:http";
 import { type RequestOptions, request as requestByTls } from "node:https";
 import { text } from "node:stream/consumers";
-import { Caller, KV, messageOf } from "#client";
-import { type ConnectionOptions, knock } from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
+import { knock } from "../../../packages/client/src/ctl/move/ports.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
 import { socketPathOf, splitAddress, urlOf } from "../../base/address.js";
 import type { Difference } from "./differences.js";
 import type { Demand, Service } from "./service.js";

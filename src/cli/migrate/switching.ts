@@ -1,6 +1,7 @@
 /** The steps that work on the files of a stopped server: `switch` and `undo`. */
-import { messageOf } from "#client";
-import { asTyped, refusal, shellWord } from "#ctl";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { asTyped, shellWord } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
 import { checkNoneServes, liftCommand, takenAddress } from "./cluster.js";
 import { checkDifferences } from "./comparing.js";
 import { refuseUnaccepted } from "./differences.js";

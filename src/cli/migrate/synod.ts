@@ -1,6 +1,9 @@
 /** Synod's part in a move. */
 import { existsSync, realpathSync } from "node:fs";
-import { type ConnectionOptions, progressLine, reasonOf, refusal, warn } from "#ctl";
+import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
+import { reasonOf, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";

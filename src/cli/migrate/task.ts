@@ -1,5 +1,5 @@
 /** What a step works with, and what the two stores each contribute to a move. */
-import type { ConnectionOptions } from "#ctl";
+import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
 import type { Summary } from "../../offline/state-summary.js";
 import type { Difference } from "./differences.js";
 import type { Member } from "./member.js";

@@ -1,7 +1,8 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Environment, homeDirectory, variable } from "#ctl";
+import { type Environment, variable } from "../../../packages/client/src/ctl/frame/flags.js";
+import { homeDirectory } from "../../../packages/client/src/ctl/input/path.js";
 
 /** Lines kept. */
 export const HISTORY_MAX = 1000;

@@ -2,8 +2,14 @@
  * The language of the prompt: finds the command of a line, checks its words, runs it. Both the prompt and the piped mode use it,
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
-import { hasCode, KV, type StoreClient } from "#client";
-import { badInput, bytesOf, CliError, EXIT, harmless, type Line, levelLines, narrowedText, outageText, printable, readLevel } from "#ctl";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import type { StoreClient } from "../../../packages/client/src/client.js";
+import { outageText } from "../../../packages/client/src/ctl/connect/failures.js";
+import { badInput, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Line } from "../../../packages/client/src/ctl/output/print.js";
+import { bytesOf, harmless, printable } from "../../../packages/client/src/ctl/output/text.js";
+import { levelLines, narrowedText, readLevel } from "../../../packages/client/src/ctl/tools/browse.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
 import { nearestCommand } from "../../base/suggest.js";
 import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";

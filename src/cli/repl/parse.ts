@@ -1,5 +1,5 @@
 /** A line typed at the prompt, split into words. Quotes hold spaces together. It must never know a command. */
-import { type ParsedLine, splitWords } from "#ctl";
+import { type ParsedLine, splitWords } from "../../../packages/client/src/ctl/input/words.js";
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", "\\": "\\", '"': '"', "'": "'" };
 

@@ -1,6 +1,8 @@
 /** Runs commands from a pipe or file, one per line, with results on stdout and errors on stderr. It must never continue after EXIT. */
 import type { Writable } from "node:stream";
-import { bytesFor, EXIT, harmless, type Line, renderHint } from "#ctl";
+import { EXIT, renderHint } from "../../../packages/client/src/ctl/frame/errors.js";
+import { bytesFor, type Line } from "../../../packages/client/src/ctl/output/print.js";
+import { harmless } from "../../../packages/client/src/ctl/output/text.js";
 import type { Interpreter } from "./interpreter.js";
 
 export type PipedStreams = {

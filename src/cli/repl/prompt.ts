@@ -3,7 +3,8 @@
  * a line, or leaves. It must never run two lines at once.
  */
 import { clearScreenDown, createInterface, cursorTo, type Interface, moveCursor } from "node:readline";
-import { bytesFor, renderError } from "#ctl";
+import { renderError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { bytesFor } from "../../../packages/client/src/ctl/output/print.js";
 import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
 import type { Interpreter } from "./interpreter.js";
 

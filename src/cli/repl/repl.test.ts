@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { PassThrough, Readable } from "node:stream";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { decodeLines } from "#ctl";
+import { decodeLines } from "../../../packages/client/src/ctl/input/decode.js";
 import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../../packages/client/src/testing/fake-server.js";
 import { fc } from "../../base/testing/fast-check.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";

@@ -1,5 +1,6 @@
 /** The client behind a prompt. */
-import { Caller, StoreClient } from "#client";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { StoreClient } from "../../../packages/client/src/client.js";
 import type { AdminOptions } from "../../client/admin-client.js";
 
 /** How often an idle prompt looks whether the list of members is due. */

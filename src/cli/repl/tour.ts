@@ -1,6 +1,7 @@
 /** The tour of `synod client ADDR true`: fills the store with sample pairs, then shows DELETE, GET and PUT, each with its result. */
 import type { Writable } from "node:stream";
-import { bytesFor, EXIT } from "#ctl";
+import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { bytesFor } from "../../../packages/client/src/ctl/output/print.js";
 import type { Interpreter } from "./interpreter.js";
 import { quoteWord } from "./parse.js";
 

@@ -1,7 +1,9 @@
 /** The prompt's WATCH: announces the changes below one prefix, while further commands run. */
 import { EventEmitter, once } from "node:events";
-import { prefixSpan, type StoreClient } from "#client";
-import { bytesOf, harmless, readableLine } from "#ctl";
+import type { StoreClient } from "../../../packages/client/src/client.js";
+import { readableLine } from "../../../packages/client/src/ctl/etcdctl/watch.js";
+import { bytesOf, harmless } from "../../../packages/client/src/ctl/output/text.js";
+import { prefixSpan } from "../../../packages/client/src/wire/keys.js";
 import { toCliError } from "../failures.js";
 
 /** How long a write of the prompt waits for its own change to be shown. */

@@ -1,5 +1,5 @@
 /** The command lines of `synod top` and `synod du`. Their code loads when they run. */
-import type { Command } from "#ctl";
+import type { Command } from "../../../packages/client/src/ctl/frame/command.js";
 
 const tools = () => import("../commands/tools.js");
 const SHARED = { formats: ["auto", "table", "json"], connects: true };

@@ -1,7 +1,8 @@
 /** Samples from the counters of all servers. A slow server holds up no sample: it is named, and its answer counts for a later one. */
 import { setTimeout as pause } from "node:timers/promises";
-import { type Caller, hasCode, messageOf } from "#client";
-import { CliError, EXIT } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode, messageOf } from "../../../packages/client/src/checks.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { methodOf } from "../../client/admin-client.js";
 import { Admin } from "../../gen/admin_pb.js";
 import { Clients } from "../../gen/clients_pb.js";

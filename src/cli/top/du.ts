@@ -1,6 +1,16 @@
 /** `synod du`: the number and size of the keys in each folder. Synod sums them up itself; other stores have to send every value. */
-import { Caller, hasCode, idOf, KV, prefixSpan, readPages, type Span } from "#client";
-import { bytesOf, EXIT, type Flags, narrowedText, note, print, refusal, renderTable, textOf, warn, withinRights } from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import { EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { note, print, warn } from "../../../packages/client/src/ctl/output/print.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { bytesOf, textOf } from "../../../packages/client/src/ctl/output/text.js";
+import { withinRights } from "../../../packages/client/src/ctl/readable.js";
+import { narrowedText } from "../../../packages/client/src/ctl/tools/browse.js";
+import { readPages } from "../../../packages/client/src/store/reads.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
+import { idOf, prefixSpan, type Span } from "../../../packages/client/src/wire/keys.js";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.js";
 import { folderLength } from "../../base/folders.js";
 import { formatBytes } from "../../base/quantities.js";

@@ -1,5 +1,6 @@
 /** The flags that `synod top` and `synod du` share. */
-import { badArgument, type Flags, numberFlag, textFlag } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, numberFlag, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { DEPTH_MAX } from "../../base/folders.js";
 
 const DEPTH = 2;

@@ -1,7 +1,12 @@
 /** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
 import { setTimeout as pause } from "node:timers/promises";
-import { Caller, hasCode, NEVER, within } from "#client";
-import { badArgument, CliError, EXIT, type Flags, interruption, numberFlag, oneOf, parseTimeout, print, textFlag, variable } from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode } from "../../../packages/client/src/checks.js";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from "../../../packages/client/src/ctl/frame/flags.js";
+import { interruption } from "../../../packages/client/src/ctl/frame/processes.js";
+import { print } from "../../../packages/client/src/ctl/output/print.js";
+import { NEVER, within } from "../../../packages/client/src/waiting.js";
 import { GAP, ORDERS } from "../../operator/traffic.js";
 import { clientOptions } from "../client-options.js";
 import { Counters, STATUS, TRAFFIC } from "./counters.js";

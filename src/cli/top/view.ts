@@ -1,5 +1,7 @@
 /** A sample of `synod top` as a table or as JSON. It must never show a zero for what is not known, nor let a name act on the terminal. */
-import { printable, renderTextTable, textOf } from "#ctl";
+
+import { renderTextTable } from "../../../packages/client/src/ctl/output/table.js";
+import { printable, textOf } from "../../../packages/client/src/ctl/output/text.js";
 import { formatBytes } from "../../base/quantities.js";
 import { isQuiet, type Order, type RateRow, type Rates, ROWS_MAX, rateText, sumOf } from "../../operator/traffic.js";
 import type { Sample, Source } from "./source.js";

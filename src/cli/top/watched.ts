@@ -1,6 +1,11 @@
 /** Samples from a watch of all keys that the user may read. It needs only etcd's API, and sees only the writes that took effect. */
-import { type Caller, hasCode, idOf, KV, messageOf, prefixSpan, type Span, Watches } from "#client";
-import { narrowedText, withinRights } from "#ctl";
+import type { Caller } from "../../../packages/client/src/calls/caller.js";
+import { hasCode, messageOf } from "../../../packages/client/src/checks.js";
+import { withinRights } from "../../../packages/client/src/ctl/readable.js";
+import { narrowedText } from "../../../packages/client/src/ctl/tools/browse.js";
+import { Watches } from "../../../packages/client/src/watch/watches.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
+import { idOf, prefixSpan, type Span } from "../../../packages/client/src/wire/keys.js";
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { folderLength } from "../../base/folders.js";
 import { noRates, type RateRow } from "../../operator/traffic.js";

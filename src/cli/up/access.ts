@@ -3,8 +3,10 @@
  * token is made from it.
  */
 import { randomBytes } from "node:crypto";
-import { Caller } from "#client";
-import { Authentication, asTyped, shellWord, warn } from "#ctl";
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { Authentication } from "../../../packages/client/src/ctl/etcdctl/wire.js";
+import { asTyped, shellWord } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { warn } from "../../../packages/client/src/ctl/output/print.js";
 import type { AdminOptions } from "../../client/admin-client.js";
 import { readVersion } from "../../main/package.js";
 import { openSecretFile, readSecretText, usualSecretFile } from "../../settings/secret-file.js";

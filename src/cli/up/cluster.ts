@@ -3,7 +3,8 @@
  * that the user has not asked for.
  */
 
-import { asTyped, badInput } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { badInput } from "../../../packages/client/src/ctl/frame/errors.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Traced } from "../../main/supervisor.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";

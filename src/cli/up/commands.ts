@@ -1,7 +1,8 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
-import { insist } from "#client";
-import { painter, refusal } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { painter } from "../../../packages/client/src/ctl/output/table.js";
+import { insist } from "../../../packages/client/src/waiting.js";
 import type { AdminClient } from "../../client/admin-client.js";
 import { type Asker, gatherStatus, probing, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";

@@ -2,7 +2,7 @@
  * The names of a server at the prompt of `synod up`. Its number is that of its directory and its ports. Its id, which STATUS shows, is the
  * same until it joins anew, as after `synod recover`.
  */
-import { badInput } from "#ctl";
+import { badInput } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { ServerRow } from "../../operator/gather.js";
 import type { UpPlan } from "./plan.js";
 

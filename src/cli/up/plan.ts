@@ -3,7 +3,8 @@
  * servers of existing data.
  */
 import { join, resolve } from "node:path";
-import { badArgument, type Flags, isSet, textFlag } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { canonicalOf, isWildcard, joinAddress, PORT_MAX, parseAddress, parsePort } from "../../base/address.js";
 import { QUORUM_POLICIES, REPLICAS_MAX } from "../../server/config.js";
 import { quoteText } from "../../settings/sources/text-format.js";

@@ -1,6 +1,6 @@
 /** Checks that the ports are free before any server starts. It must never keep a port open. */
 import { createServer } from "node:net";
-import { refusal } from "#ctl";
+import { refusal } from "../../../packages/client/src/ctl/frame/errors.js";
 import { splitAddress } from "../../base/address.js";
 import type { UpPlan } from "./plan.js";
 

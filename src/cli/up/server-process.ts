@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { CliError, EXIT } from "#ctl";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { ApiError } from "../../api/rpc/terms/synod-errors.js";
 import { messageOf } from "../../base/errors.js";
 import { LAUNCHER } from "../../main/package.js";

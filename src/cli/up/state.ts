@@ -15,7 +15,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { CliError, EXIT, refusal, writeWholeSync } from "#ctl";
+import { CliError, EXIT, refusal } from "../../../packages/client/src/ctl/frame/errors.js";
+import { writeWholeSync } from "../../../packages/client/src/ctl/output/whole-file.js";
 import { messageOf } from "../../base/errors.js";
 import { dataDirFlag, ENDPOINTS_NAME } from "../local-cluster.js";
 import { makeDirectories } from "./directories.js";

@@ -6,7 +6,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CliError, type Flags } from "#ctl";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
 import { temporaryFolder } from "../../base/testing/temporary-folder.js";
 import { resolveServerConfig } from "../../settings/server-config.js";
 import { fromText } from "../../settings/sources/sources.js";

@@ -1,6 +1,6 @@
 /** Renders members and changes as a table, comma-separated lines or JSON. It must never ask a server. */
 
-import { type Paint, renderTable } from "#ctl";
+import { type Paint, renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { levelIn } from "../../operator/levels.js";
 import { configurationLine, memberNote, membersOf } from "../../operator/members.js";

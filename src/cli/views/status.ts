@@ -3,7 +3,8 @@
  * cluster's health.
  */
 
-import { asTyped, type Paint, renderTable, width } from "#ctl";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { type Paint, renderTable, width } from "../../../packages/client/src/ctl/output/table.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import type { ServerRow } from "../../operator/gather.js";

@@ -1,6 +1,6 @@
 /** Reads the files that hold settings. */
 import { closeSync, openSync, readSync } from "node:fs";
-import { badArgument, reasonOf } from "#ctl";
+import { badArgument, reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
 import { formatBytes } from "../../base/quantities.js";
 
 /** Two hundred times etcd's sample file. A wrong path may name a backup or a device. */

@@ -1,6 +1,7 @@
 /** Checks that the files which a server reads at its start exist, for commands that promise a start. */
 import { statSync } from "node:fs";
-import { badArgument, isInUse, reasonOf } from "#ctl";
+import { badArgument, reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
+import { isInUse } from "../../../packages/client/src/ctl/input/path.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { ResolvedConfig } from "../server-config.js";
 

@@ -1,5 +1,9 @@
 /** Gathers the layers of a server's configuration from the process: flags, argument, environment, file. It must never judge a value. */
-import { decodeText, type Environment, type Flags, isInUse, readPath, strayAt, textFlag, variable } from "#ctl";
+
+import { type Environment, type Flags, textFlag, variable } from "../../../packages/client/src/ctl/frame/flags.js";
+import { decodeText } from "../../../packages/client/src/ctl/input/decode.js";
+import { isInUse, readPath } from "../../../packages/client/src/ctl/input/path.js";
+import { strayAt } from "../../../packages/client/src/ctl/output/text.js";
 import { present } from "../../base/assert.js";
 import { openFilesMax } from "../open-files.js";
 import { merge, type RawSettings, type RawValue } from "../raw-settings.js";

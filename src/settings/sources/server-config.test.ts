@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CliError } from "#ctl";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { renderShown } from "../../cli/commands/config-show.js";
 import { startFailure } from "../../cli/commands/server.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";

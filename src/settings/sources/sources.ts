@@ -3,8 +3,9 @@
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
 
-import { messageOf } from "#client";
-import { badArgument, CliError, lineFinder } from "#ctl";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { badArgument, CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { lineFinder } from "../../../packages/client/src/ctl/input/decode.js";
 import { splitAddresses } from "../../base/address.js";
 import { nearest } from "../../base/suggest.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../raw-settings.js";

@@ -4,7 +4,7 @@
  * nested messages. It must never know a field.
  * Source: the text format language specification at protobuf.dev.
  */
-import { bytesOf, strayAt, textOf } from "#ctl";
+import { bytesOf, strayAt, textOf } from "../../../packages/client/src/ctl/output/text.js";
 import { utf8Encode } from "../../base/utf8.js";
 
 /** Counted from 1, in UTF-16 units. */

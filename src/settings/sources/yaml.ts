@@ -1,5 +1,6 @@
 /** Reads a --config that is written in YAML. Import this file dynamically, since it loads the YAML library. */
-import { badArgument, readYaml, type YamlEntry, YamlError } from "#ctl";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { readYaml, type YamlEntry, YamlError } from "../../../packages/client/src/ctl/input/yaml.js";
 import type { RawSettings, RawValue } from "../raw-settings.js";
 import { type Setting, settingNamed } from "../settings.js";
 import { NULL, readEtcdFile } from "./etcd/yaml.js";

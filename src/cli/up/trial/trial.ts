@@ -4,8 +4,9 @@
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { settingsOf } from "#client";
-import { asTyped, CliError } from "#ctl";
+import { settingsOf } from "../../../../packages/client/src/calls/settings.js";
+import { asTyped } from "../../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError } from "../../../../packages/client/src/ctl/frame/errors.js";
 import type { ApiError } from "../../../api/rpc/terms/synod-errors.js";
 import { messageOf } from "../../../base/errors.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";

@@ -4,7 +4,12 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
-import { Connection, isPassing, KV, type Method, type Settings, StoreError } from "#client";
+import { Connection } from "../../../../packages/client/src/calls/connection.js";
+import type { Settings } from "../../../../packages/client/src/calls/settings.js";
+import { isPassing } from "../../../../packages/client/src/checks.js";
+import { StoreError } from "../../../../packages/client/src/error.js";
+import { KV } from "../../../../packages/client/src/wire/etcd.js";
+import type { Method } from "../../../../packages/client/src/wire/protobuf.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 import type { TrialHistory } from "./trial-history.js";

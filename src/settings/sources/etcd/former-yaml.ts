@@ -2,7 +2,7 @@
  * etcd's file as version 0.1.0 read it: keys with a scalar or a list, in at most one level of sections. It finds the store of a server that
  * started with this reading, so it must never be corrected.
  */
-import { lineFinder } from "#ctl";
+import { lineFinder } from "../../../../packages/client/src/ctl/input/decode.js";
 import { SettingError } from "../../raw-settings.js";
 import { etcdFile, type FileEntry, type Given, isAllKnown } from "./given.js";
 

@@ -1,6 +1,7 @@
 /** Collects the values of etcd's flags from the command line, the ETCD_* variables and etcd's file. It must never translate one. */
 
-import { CliError, camelCase, type Environment, type Flags, parseSwitch } from "#ctl";
+import { CliError } from "../../../../packages/client/src/ctl/frame/errors.js";
+import { camelCase, type Environment, type Flags, parseSwitch } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { hidePasswords } from "../../../base/passwords.js";
 import { nearest } from "../../../base/suggest.js";
 import type { Origin } from "../../raw-settings.js";

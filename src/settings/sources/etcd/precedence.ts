@@ -3,7 +3,7 @@
  * ETCD_NAME regardless, and that must never start a server empty beside the data that its file names.
  */
 import { existsSync } from "node:fs";
-import { isInUse } from "#ctl";
+import { isInUse } from "../../../../packages/client/src/ctl/input/path.js";
 import type { Given } from "./given.js";
 
 /** Whether the file's directory has a member's data, and that of ETCD_DATA_DIR has no store of Synod. */

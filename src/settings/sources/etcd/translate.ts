@@ -2,7 +2,7 @@
  * Turns etcd's flags, variables and configuration file into Synod's settings, which are then checked like any others.
  * It must never drop a value without a note for the log.
  */
-import type { Environment, Flags } from "#ctl";
+import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { parseDuration } from "../../../base/quantities.js";
 import { LIMITS } from "../../../server/config.js";
 import { checkAll, type RawSettings, SettingError, throwAll } from "../../raw-settings.js";

@@ -1,5 +1,5 @@
 /** Reads a --config-file as etcd reads it. Import this file dynamically, since it loads the YAML library. */
-import { readYaml, type YamlEntry, YamlError } from "#ctl";
+import { readYaml, type YamlEntry, YamlError } from "../../../../packages/client/src/ctl/input/yaml.js";
 import { SettingError } from "../../raw-settings.js";
 import { readFormerFile } from "./former-yaml.js";
 import { etcdFile, type FileEntry, type Given, SECURITY_WORD } from "./given.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Environment, Flags } from "#ctl";
+import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { temporaryFolder } from "../../../base/testing/temporary-folder.js";
 import { toCliError } from "../../../cli/failures.js";
 import { resolveServerConfig } from "../../server-config.js";
