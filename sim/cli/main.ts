@@ -61,7 +61,7 @@ const exitCode = await ("exhaustive" in flags ? runExhaustive(flags) : runSim(fl
   if (!(error instanceof CliError)) {
     throw error;
   }
-  process.stderr.write(renderError(error, false));
+  process.stderr.write(renderError(error));
   return error.exitCode;
 });
 // An interrupted run cannot be stopped from outside, so the process ends as soon as its output is written.

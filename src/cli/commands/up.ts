@@ -133,7 +133,7 @@ async function servePipe(interpreter: Interpreter, stop: AbortSignal): Promise<n
   process.stdout.write("Running. Press Ctrl-C or send SIGTERM to stop.\n");
   const stopped = new Promise<number>((resolve) => stop.addEventListener("abort", () => resolve(EXIT.ok), { once: true }));
   const nextLine = (): Promise<string | undefined> =>
-    readLine().catch((error: unknown) => void (error instanceof CliError && process.stderr.write(renderError(error, false))));
+    readLine().catch((error: unknown) => void (error instanceof CliError && process.stderr.write(renderError(error))));
   const piped = runPiped(interpreter, { nextLine, output: process.stdout, errors: process.stderr }, stop);
   return await Promise.race([stopped, piped.then(({ isExit, exitCode }) => (isExit ? exitCode : stopped))]);
 }

@@ -113,7 +113,7 @@ export class Prompt {
     }
     if (error !== undefined) {
       const isInvalid = error.message.startsWith("Invalid command.");
-      this.options.output.write(isInvalid ? `${error.message}\nCommands: ${error.hint}\n` : renderError(error, false));
+      this.options.output.write(isInvalid ? `${error.message}\nCommands: ${error.hint}\n` : renderError(error));
     }
     if (isExit) {
       this.readline.close();

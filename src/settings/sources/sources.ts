@@ -3,7 +3,7 @@
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
 
-import { messageOf } from "../../../packages/client/src/checks.js";
+import { messageOf } from "../../base/errors.js";
 import { badArgument, CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { lineFinder } from "../../../packages/client/src/ctl/input/decode.js";
 import { splitAddresses } from "../../base/address.js";

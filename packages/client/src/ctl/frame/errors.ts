@@ -1,7 +1,6 @@
 /** A failure as the user sees it: one sentence, one thing to try, one exit status. It must never show a stack for a user's mistake. */
 import { isError } from "../../../../../src/base/errors.js";
 import { hidePasswords } from "../../../../../src/base/passwords.js";
-import { StoreError } from "../../error.js";
 import { harmless } from "../output/text.js";
 import { asTyped } from "./as-typed.js";
 
@@ -77,19 +76,8 @@ export function reasonOf(error: unknown): string {
   return String(isError(error) && "code" in error ? error.code : error);
 }
 
-/** The lines for stderr. `json` gives one line of JSON instead. */
-export function renderError(error: CliError, json: boolean): string {
-  if (json) {
-    const store = error.cause instanceof StoreError ? error.cause : undefined;
-    return `${JSON.stringify({
-      error: error.message,
-      code: store?.code ?? "cli",
-      exitCode: error.exitCode,
-      outcome: store?.outcome,
-      endpoint: store?.endpoint,
-      try: error.hint && asTyped(error.hint),
-    })}\n`;
-  }
+/** The lines for stderr. */
+export function renderError(error: CliError): string {
   return `Error: ${harmless(error.message)}\n${renderHint(error)}`;
 }
 

@@ -2,10 +2,11 @@
 
 import { collectGarbage } from "../../../../../src/base/native.js";
 import { messageOf } from "../../checks.js";
+import { StoreError } from "../../error.js";
 import { readPath } from "../input/path.js";
 import { warn } from "../output/print.js";
 import { textOf } from "../output/text.js";
-import { nameProgram } from "./as-typed.js";
+import { asTyped, nameProgram } from "./as-typed.js";
 import { allFlags, type Program, type Terms } from "./command.js";
 import { CliError, EXIT, renderError } from "./errors.js";
 import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "./flags.js";
@@ -91,9 +92,22 @@ function report(program: Program, error: unknown, words: readonly string[]): num
   const expected = error instanceof CliError ? error : program.explain(error);
   const failure = expected ?? new CliError(messageOf(error), { exitCode: EXIT.error });
   // Judged by the words, because the failure may be that they cannot be parsed.
-  process.stderr.write(renderError(failure, /(^|\0)(-w|--write-out)[=\0]?json(\0|$)/.test(words.join("\0"))));
+  const isJson = /(^|\0)(-w|--write-out)[=\0]?json(\0|$)/.test(words.join("\0"));
+  process.stderr.write(isJson ? renderAsJson(failure) : renderError(failure));
   if (expected === undefined && error instanceof Error && !("code" in error)) {
     process.stderr.write(`${error.stack}\n`);
   }
   return failure.exitCode;
+}
+
+function renderAsJson(error: CliError): string {
+  const store = error.cause instanceof StoreError ? error.cause : undefined;
+  return `${JSON.stringify({
+    error: error.message,
+    code: store?.code ?? "cli",
+    exitCode: error.exitCode,
+    outcome: store?.outcome,
+    endpoint: store?.endpoint,
+    try: error.hint && asTyped(error.hint),
+  })}\n`;
 }

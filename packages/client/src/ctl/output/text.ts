@@ -2,7 +2,6 @@
  * Keys and values as text, and back. It must never lose a byte: a byte that is not part of valid UTF-8 becomes a lone surrogate from U+DC80
  * to U+DCFF, as in Python's `surrogateescape`.
  */
-import { asBuffer } from "../../wire/keys.js";
 
 const { isUtf8 } = process.getBuiltinModule("node:buffer");
 
@@ -17,9 +16,9 @@ const LETTERS = 'abfnrtv"\\';
 /** The text of `bytes`. */
 export function textOf(bytes: Uint8Array): string {
   if (isUtf8(bytes)) {
-    return asBuffer(bytes).toString();
+    return Buffer.from(bytes).toString();
   }
-  return asBuffer(bytes)
+  return Buffer.from(bytes)
     .toString("latin1")
     .replace(SEQUENCE, (latin1) => {
       const sequence = Buffer.from(latin1, "latin1");
@@ -41,7 +40,7 @@ export function strayAt(text: string): number {
 
 /** Every byte as `\x41`. */
 export function hexOf(bytes: Uint8Array): string {
-  return asBuffer(bytes).toString("hex").replace(/../g, "\\x$&");
+  return Buffer.from(bytes).toString("hex").replace(/../g, "\\x$&");
 }
 
 /** A key or value on one line, with all that is invisible escaped. That includes a space at either end. */
