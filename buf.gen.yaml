@@ -1,7 +1,7 @@
 version: v2
 plugins:
   - local: protoc-gen-es
-    out: src/gen
+    out: src/api/gen
     opt:
       - target=ts
       - import_extension=js

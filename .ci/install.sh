@@ -39,7 +39,7 @@ install_from_conda_forge() {
     echo "Could not install minio: the tests of versions, locks and encryption skip" >&2
   command -v actionlint || micromamba create -y -q -p "$scratch/actionlint" -c conda-forge actionlint ||
     echo "Could not install actionlint: the test of the workflow skips" >&2
-  [ -z "$full" ] || go -C test/peer list -m || micromamba create -y -q -p "$scratch/go" -c conda-forge go-nocgo ||
+  [ -z "$full" ] || go -C test/support/peer list -m || micromamba create -y -q -p "$scratch/go" -c conda-forge go-nocgo ||
     echo "Could not install a current Go" >&2
   command -v helm && command -v docker-compose ||
     micromamba create -y -q -p "$scratch/conda" -c conda-forge kubernetes-helm docker-compose ||

@@ -122,7 +122,8 @@ async function playScenarios(): Promise<void> {
   const all: Played[] = [];
   for (const name of ["Kubernetes", "Patroni"]) {
     const script = name.toLowerCase();
-    const on = (store: string): Promise<string> => run(`test/real/${script}.js`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
+    const on = (store: string): Promise<string> =>
+      run(`test/tools/real/${script}.js`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
     const [ours, theirs] = name === "Patroni" ? await bothOf(on("synod"), on("etcd")) : [await on("synod"), await on("etcd")];
     const files = [`${script}-synod-node${Number.parseInt(synod.node?.version ?? "", 10)}.txt`, `${script}-etcd.txt`] as const;
     all.push({ name, synod: ours, etcd: theirs, files });

@@ -4,7 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { connect } from "../packages/client/src/index.js";
+import { connect } from "../src/client/index.js";
 import { measuredSynod } from "../test/support/measured.js";
 import { MACHINE_TEXT, tableOf, writeResult } from "../test/support/page.js";
 import { ROOT } from "../test/support/processes.js";
@@ -19,7 +19,7 @@ async function round(): Promise<readonly Timing[]> {
   const timings: Timing[] = [];
   const note = (step: string, since: number): void => void timings.push([step, performance.now() - since]);
   const beforeImport = performance.now();
-  const { startServer }: typeof import("../src/embedded/index.js") = await import(import.meta.resolve("synod"));
+  const { startServer }: typeof import("../src/main/embedded/index.js") = await import(import.meta.resolve("synod"));
   note("import", beforeImport);
   for (let i = 0; i < STARTS; i++) {
     const start = i === 0 ? "first start" : "later start";

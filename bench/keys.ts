@@ -1,7 +1,7 @@
 /** Writes, reads and deletes numbered keys at one server through etcd's API. It must never take a wrong answer for a success. */
 import { equal } from "node:assert/strict";
 import { create, toBinary } from "@bufbuild/protobuf";
-import * as wire from "../src/gen/etcd/rpc_pb.js";
+import * as wire from "../src/api/gen/etcd/rpc_pb.js";
 import { connect } from "../src/grpc/client.js";
 import { ApiClient } from "../test/support/api-client.js";
 

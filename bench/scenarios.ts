@@ -1,4 +1,4 @@
-/** The results of the scenarios of test/real/, from their printed outputs. Pure. */
+/** The results of the scenarios of test/tools/real/, from their printed outputs. Pure. */
 import { tableOf } from "../test/support/page.js";
 import { ratioText } from "./chart.js";
 

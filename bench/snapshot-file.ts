@@ -7,7 +7,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { KV } from "../src/gen/etcd/rpc_pb.js";
+import { KV } from "../src/api/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../test/support/api-client.js";
 import { etcdToCompare } from "../test/support/etcd.js";
 import { fail, flagsOf, numberOf } from "../test/support/flags.js";

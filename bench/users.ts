@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { hashSync } from "bcryptjs";
-import { Auth, KV, Maintenance } from "../src/gen/etcd/rpc_pb.js";
+import { Auth, KV, Maintenance } from "../src/api/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../test/support/api-client.js";
 import { flagsOf } from "../test/support/flags.js";
 import { MACHINE_TEXT, tableOf, writeResult } from "../test/support/page.js";

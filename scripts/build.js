@@ -22,10 +22,10 @@ const FOR_BROWSERS = {
   jsxImportSource: "preact",
 };
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
-const MODULES = { index: "src/embedded/index.ts", client: "src/client/index.ts" };
-const CLIENT = "packages/client/src/index.ts";
-const LOADER = "packages/client/src/ctl/loader.ts";
-const LIBRARIES = "src/archive/bucket/libraries.ts";
+const MODULES = { index: "src/main/embedded/index.ts", client: "src/main/client-entry/index.ts" };
+const CLIENT = "src/client/index.ts";
+const LOADER = "src/tools/programs/loader.ts";
+const LIBRARIES = "src/tools/archive/bucket/libraries.ts";
 const CLIENT_DIST = "packages/client/dist";
 
 /**
@@ -35,15 +35,15 @@ const CLIENT_DIST = "packages/client/dist";
 const FEW_FILES_AT_START = {
   name: "few-files-at-start",
   setup(plugin) {
-    const cli = join(root, "src", "cli");
+    const tools = join(root, "src", "tools");
     plugin.onResolve({ filter: /^\./ }, ({ kind, path, resolveDir }) =>
-      kind === "dynamic-import" && (resolveDir + sep).startsWith(cli + sep)
-        ? { path: relative(cli, join(resolveDir, path)), namespace: "lazy" }
+      kind === "dynamic-import" && (resolveDir + sep).startsWith(tools + sep)
+        ? { path: relative(tools, join(resolveDir, path)), namespace: "lazy" }
         : undefined,
     );
     plugin.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
-      contents: `import "./store-program.js"; export * from ${JSON.stringify(`./${path}`)};`,
-      resolveDir: cli,
+      contents: `import "./programs/store-program.js"; export * from ${JSON.stringify(`./${path}`)};`,
+      resolveDir: tools,
     }));
   },
 };
@@ -78,13 +78,16 @@ const LIBRARIES_APART = {
 
 /** Makes dist/synod: the program behind `bin/synod`, and the two modules. */
 export async function buildCommand() {
-  const apart = { libraries: { "s3-libraries": LIBRARIES }, threads: ["src/adapters/bcrypt-worker.ts", "src/adapters/sha256-worker.ts"] };
-  await buildPackage("dist/synod", "src/cli/main.ts", MODULES, apart);
+  const apart = {
+    libraries: { "s3-libraries": LIBRARIES },
+    threads: ["src/main/adapters/bcrypt-worker.ts", "src/main/adapters/sha256-worker.ts"],
+  };
+  await buildPackage("dist/synod", "src/tools/programs/synod.ts", MODULES, { ...apart, plugins: [LIBRARIES_APART, FEW_FILES_AT_START] });
 }
 
 /** Makes packages/client/dist: the program behind `synodctl`, and the library. */
 export async function buildClient() {
-  await buildPackage(CLIENT_DIST, "packages/client/src/ctl/main.ts", { index: CLIENT });
+  await buildPackage(CLIENT_DIST, "src/tools/programs/synodctl.ts", { index: CLIENT });
   cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
 }
 
@@ -92,12 +95,12 @@ export async function buildClient() {
  * The program is CommonJS, because Node 20 can cache the compiled code of nothing else. So are the modules, because Jest loads nothing else.
  * The two share no file: that would split the code of `synod get` into more files.
  */
-async function buildPackage(outdir, program, modules, { libraries = {}, threads = [] } = {}) {
+async function buildPackage(outdir, program, modules, { libraries = {}, threads = [], plugins = [] } = {}) {
   const commonJs = { ...COMMON, outdir, outExtension: { ".js": ".cjs" }, format: "cjs", metafile: true };
   rmSync(join(root, outdir), { recursive: true, force: true, maxRetries: 3 }); // a running command may write its cache there
   const inputs = await Promise.all([
     bundle({ entryPoints: modules, outdir, entryNames: "module-[name]", chunkNames: "module-[name]-[hash]" }),
-    bundle({ entryPoints: { main: program }, outdir }),
+    bundle({ entryPoints: { main: program }, outdir }, plugins),
     build({ ...COMMON, entryPoints: threads, outdir, bundle: true, metafile: true }),
     build({ ...commonJs, entryPoints: { loader: LOADER } }),
     // The loader has no `import()`.
@@ -123,7 +126,7 @@ function writeEntries(outdir, name, exports) {
 }
 
 /** Makes one file for each entry and each `import()`, and the files that they share. Libraries are bundled too: few files load faster. */
-async function bundle(options) {
+async function bundle(options, plugins = []) {
   const result = await build({
     ...COMMON,
     ...options,
@@ -132,7 +135,7 @@ async function bundle(options) {
     outExtension: { ".js": ".cjs" },
     metafile: true,
     alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
-    plugins: [LIBRARIES_APART, FEW_FILES_AT_START, ONLY_USED_BUILTINS],
+    plugins: [...plugins, ONLY_USED_BUILTINS],
   });
   const names = Object.keys(result.metafile.outputs);
   await Promise.all(names.map((name) => checkConstants(readFileSync(join(root, name), "utf8"), name)));
@@ -235,7 +238,7 @@ export async function buildSimulator() {
 
 /** Makes every source, test and benchmark a file of its own at the same place below dist/. */
 export async function transpile() {
-  const folders = ["src", "packages/client/src", "sim", "test", "bench"];
+  const folders = ["src", "sim", "test", "bench"];
   for (const folder of folders) {
     rmSync(join(root, "dist", folder), { recursive: true, force: true });
   }

@@ -12,10 +12,10 @@ const STABLE = /^v?\d+(\.\d+)*$/;
 
 /** The files with pins. Each pattern captures a name and a version. Go's other modules follow these. */
 export const PIN_FILES = {
-  "test/clients/go/go.mod": /^(?:\t|require )(go\.etcd\.io\/etcd\/client\/v3|k8s\.io\/apiserver) (\S+)/gm,
-  "test/clients/python/requirements.txt": /^([\w.-]+)(?:\[.*\])?==(\S+)/gm,
-  "test/clients/java/pom.xml": /<dependency>.*?<artifactId>(.*?)<.*?<version>(.*?)</gs,
-  "test/peer/go.mod": /^(?:\t|require )(go\.etcd\.io\/etcd\/server\/v3) (\S+)/gm,
+  "test/client/languages/go/go.mod": /^(?:\t|require )(go\.etcd\.io\/etcd\/client\/v3|k8s\.io\/apiserver) (\S+)/gm,
+  "test/client/languages/python/requirements.txt": /^([\w.-]+)(?:\[.*\])?==(\S+)/gm,
+  "test/client/languages/java/pom.xml": /<dependency>.*?<artifactId>(.*?)<.*?<version>(.*?)</gs,
+  "test/support/peer/go.mod": /^(?:\t|require )(go\.etcd\.io\/etcd\/server\/v3) (\S+)/gm,
 };
 
 /** The pins of one of `PIN_FILES`, as `{ file, name, version }`. */

@@ -14,8 +14,8 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const notes = join(root, "sim", "mutants");
 
 /** Checks must not share the planted bug, so these files import the checked layers unchanged. */
-const CHECKS = ["sim/checkers/", "sim/model/", "src/linearizability/", "src/paxos/invariants/cluster.ts"];
-const CHECKED = ["src/paxos/", "src/kv/", "src/storage/", "src/server/", "src/offline/"];
+const CHECKS = ["sim/checkers/", "sim/model/", "src/tools/common/linearizability/", "src/paxos/invariants/cluster.ts"];
+const CHECKED = ["src/paxos/", "src/core/kv/", "src/core/storage/", "src/core/server/", "src/core/offline/"];
 /** A check and its callers must agree what a violation is. */
 const SHARED = ["src/paxos/invariants/cluster.ts"];
 const isWithin = (places, path) => places.some((place) => relative(root, path).startsWith(place));
@@ -27,7 +27,7 @@ function readSources() {
     return sources;
   }
   sources = new Map(
-    ["src", "sim", "packages/client/src"]
+    ["src", "sim"]
       .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(root, folder, name)))
       .filter((path) => path.endsWith(".ts") && !/\.test\.ts$|\btesting\b/.test(path))
       .map((path) => [path, readFileSync(path, "utf8")]),
@@ -79,7 +79,8 @@ function fail(message) {
 /** The file that a bug's `test` names, such as paxos/learner. */
 export function testFileOf(test) {
   const [folder, file] = test.split("/");
-  const found = [join("src", folder), join("packages", folder, "src"), folder]
+  const found = ["src", "src/core", "src/main", "."]
+    .map((parent) => join(parent, folder))
     .filter((path) => existsSync(join(root, path)))
     .flatMap((path) => readdirSync(join(root, path), { recursive: true }).map((name) => join(path, name)))
     .find((path) => basename(path) === `${file}.test.ts`);

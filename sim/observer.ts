@@ -3,12 +3,12 @@
  * stops the run by throwing a Violation.
  */
 
-import type { Operation as KvOperation, OperationResult } from "../src/kv/model.js";
-import type { Operation } from "../src/linearizability/operation.js";
+import type { Operation as KvOperation, OperationResult } from "../src/core/kv/model.js";
 import type { Effect, Event } from "../src/paxos/terms/effect.js";
 import type { Address } from "../src/paxos/terms/ids.js";
 import type { Header, Message } from "../src/paxos/terms/message.js";
 import type { WalRecord } from "../src/paxos/terms/record.js";
+import type { Operation } from "../src/tools/common/linearizability/operation.js";
 import type { Fault } from "./scenario/faults.js";
 
 /** A broken invariant. A shrunk run must fail with the same `invariant`. */

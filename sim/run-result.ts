@@ -1,4 +1,4 @@
-import type { Operation } from "../src/linearizability/operation.js";
+import type { Operation } from "../src/tools/common/linearizability/operation.js";
 import type { Failure } from "./cluster/monitor.js";
 import type { Tally } from "./engine/tally.js";
 import type { Observer } from "./observer.js";

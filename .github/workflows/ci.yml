@@ -67,6 +67,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: test/clients/go/go.mod
+          go-version-file: test/client/languages/go/go.mod
           cache: false
       - run: node scripts/newer-clients.js

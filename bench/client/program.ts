@@ -2,7 +2,7 @@
  * One measurement of one client library, in a new process: `program.js LIBRARY ENTRY ENDPOINTS`. It prints its figures as JSON. It must
  * import nothing before the library, whose import it times.
  */
-import type * as Ours from "../../packages/client/src/index.js";
+import type * as Ours from "../../src/client/index.js";
 
 /** The figures of one process. */
 export type Figures = Readonly<

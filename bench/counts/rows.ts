@@ -1,7 +1,7 @@
 /** The work whose cost is counted. Each call goes to the coordinator when all servers sleep, and its answer is checked. */
 import assert from "node:assert/strict";
 import { create, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import { Compare_CompareTarget, KV, Lease, Watch } from "../../src/gen/etcd/rpc_pb.js";
+import { Compare_CompareTarget, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
 import type { Channel } from "../../src/grpc/channel.js";
 import type { Lockstep } from "./lockstep.js";
 

@@ -7,13 +7,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { Caller } from "../../packages/client/src/calls/caller.js";
-import { StoreClient } from "../../packages/client/src/client.js";
-import { waitForAgreement } from "../../src/cli/up/agreement.js";
-import { Cluster } from "../../src/cli/up/cluster.js";
-import { planUp, type UpPlan } from "../../src/cli/up/plan.js";
-import { checkPortsFree } from "../../src/cli/up/ports.js";
-import { AdminClient } from "../../src/client/admin-client.js";
+import { Caller } from "../../src/client/calls/caller.js";
+import { StoreClient } from "../../src/client/client.js";
+import { AdminClient } from "../../src/main/client-entry/admin-client.js";
+import { waitForAgreement } from "../../src/tools/up/agreement.js";
+import { Cluster } from "../../src/tools/up/cluster.js";
+import { planUp, type UpPlan } from "../../src/tools/up/plan.js";
+import { checkPortsFree } from "../../src/tools/up/ports.js";
 import type { Run, Write } from "./summary.js";
 
 /** The course of the experiment. Milliseconds from the first recorded write. */

@@ -1,6 +1,6 @@
 /** The rows of `npm run bench -- distance`. Each gets a new cluster. */
 import { rmSync } from "node:fs";
-import { KV } from "../../src/gen/etcd/rpc_pb.js";
+import { KV } from "../../src/api/gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import { ApiClient } from "../../test/support/api-client.js";
 import { BalancingClient } from "../../test/support/balancing-client.js";

@@ -1,7 +1,7 @@
 /** Three servers of one store with links between them, and a client next to each. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { KV } from "../../src/gen/etcd/rpc_pb.js";
+import { KV } from "../../src/api/gen/etcd/rpc_pb.js";
 import { ApiCalls } from "../../test/support/api-client.js";
 import type { CutNetwork } from "../../test/support/cut-network.js";
 import { type Links, PERFECT, type Shape } from "../../test/support/links/links.js";

@@ -2,9 +2,10 @@
  * The floods of docs/reference/access.md as bytes: what one connection sends first, and what it goes on to send. Knows nothing of sockets
  * and time.
  */
+
+import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "../../src/grpc/http2/frames.js";
+import { HpackEncoder } from "../../src/grpc/http2/hpack-encoder.js";
 import { compressedMessage, gzipOfZeros } from "../../src/grpc/testing/wire.js";
-import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "../../src/http2/frames.js";
-import { HpackEncoder } from "../../src/http2/hpack-encoder.js";
 import type { Api } from "../load/messages.js";
 import { bytesField, grpcMessage } from "../load/protobuf.js";
 

@@ -1,5 +1,5 @@
 /** A client that asks for little: it holds a lease and a watch, and puts and gets one small key. It must never repeat a call. */
-import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
+import { KV, Lease } from "../../src/api/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../../test/support/api-client.js";
 
 const KEY = Buffer.from("polite");

@@ -4,7 +4,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { KV, RangeRequestSchema } from "../../src/gen/etcd/rpc_pb.js";
+import { KV, RangeRequestSchema } from "../../src/api/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../../test/support/api-client.js";
 import { ApiServer } from "../../test/support/api-server.js";
 import { freePorts } from "../../test/support/processes.js";

@@ -3,7 +3,7 @@
  * benchmark needs of a client, and does it cheaply, since it shares the machine with the servers. Never dials again and never retries.
  */
 import type { Socket } from "node:net";
-import { FrameReader, type FrameSink, frameFlags, frameStream, frameType } from "../../src/http2/frame-reader.js";
+import { FrameReader, type FrameSink, frameFlags, frameStream, frameType } from "../../src/grpc/http2/frame-reader.js";
 import {
   encodeFrame,
   encodeSettings,
@@ -19,10 +19,10 @@ import {
   WINDOW_MAX,
   writeFrameHeader,
   writeU32,
-} from "../../src/http2/frames.js";
-import { HpackDecoder } from "../../src/http2/hpack-decoder.js";
-import { HpackEncoder, RepeatedBlock } from "../../src/http2/hpack-encoder.js";
-import { readSettings } from "../../src/http2/peer-settings.js";
+} from "../../src/grpc/http2/frames.js";
+import { HpackDecoder } from "../../src/grpc/http2/hpack-decoder.js";
+import { HpackEncoder, RepeatedBlock } from "../../src/grpc/http2/hpack-encoder.js";
+import { readSettings } from "../../src/grpc/http2/peer-settings.js";
 import type { Call } from "./call.js";
 import { Deadlines } from "./deadlines.js";
 import type { Job } from "./job.js";

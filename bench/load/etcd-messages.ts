@@ -1,6 +1,6 @@
 /** Calls that only etcd's API has, as bytes: the transaction by which Kubernetes updates an object, a checked get, a range of all keys. */
 import { fromBinary } from "@bufbuild/protobuf";
-import { RangeResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
+import { RangeResponseSchema } from "../../src/api/gen/etcd/rpc_pb.js";
 import type { Call, Method } from "./call.js";
 import { APIS, FIRST_KEY, firstValue, Gets, KEY_PREFIX, Template } from "./messages.js";
 import { bytesField, Cursor, grpcMessage, numberField, WIRE_VARINT, wideField, writeWide } from "./protobuf.js";

@@ -1,6 +1,6 @@
 /** Renews leases as fast as the server answers: one stream a connection, as etcd's clients have it, with some leases on it. */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { LeaseGrantRequestSchema, LeaseGrantResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
+import { LeaseGrantRequestSchema, LeaseGrantResponseSchema } from "../../src/api/gen/etcd/rpc_pb.js";
 import type { Channel, ClientStream } from "../../src/grpc/channel.js";
 import type { Job } from "./job.js";
 import type { Load } from "./load.js";

@@ -4,7 +4,7 @@
  * timed.
  */
 import { create, toBinary } from "@bufbuild/protobuf";
-import { WatchRequestSchema } from "../../src/gen/etcd/rpc_pb.js";
+import { WatchRequestSchema } from "../../src/api/gen/etcd/rpc_pb.js";
 import type { Channel } from "../../src/grpc/channel.js";
 import type { Call } from "./call.js";
 import { CallLoad } from "./call-load.js";

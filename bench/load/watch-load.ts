@@ -3,8 +3,8 @@
  * from sending the put to the arrival of the event. Both know the put's revision, which tells what belongs together.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { Event } from "../../src/gen/etcd/data_pb.js";
-import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
+import type { Event } from "../../src/api/gen/etcd/data_pb.js";
+import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/api/gen/etcd/rpc_pb.js";
 import type { Channel } from "../../src/grpc/channel.js";
 import { CallLoad } from "./call-load.js";
 import type { Job } from "./job.js";

@@ -3,12 +3,12 @@
  * that does not answer. It must never repeat a write by itself: without an answer, nobody knows whether it happened.
  */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { Admin } from "../../src/api/gen/admin_pb.js";
+import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
 import { parseAddress } from "../../src/base/address.js";
-import { Admin } from "../../src/gen/admin_pb.js";
-import { Auth } from "../../src/gen/etcd/rpc_pb.js";
-import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/operator/gather.js";
-import { type Health, judge } from "../../src/operator/health.js";
-import { membersOf } from "../../src/operator/members.js";
+import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/tools/common/operator/gather.js";
+import { type Health, judge } from "../../src/tools/common/operator/health.js";
+import { membersOf } from "../../src/tools/common/operator/members.js";
 import { CallError, CODE, needsLogin, refusalOf } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { type CallOptions, callAt } from "./http-call.js";

@@ -2,7 +2,7 @@
  * The newest status of each server. A server that is late keeps its last status, and its request goes on. It counts as down once the request
  * fails, or once the servers that do answer have lost it too.
  */
-import type { StatusResponse } from "../../src/gen/admin_pb.js";
+import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
 import { CallError, CODE } from "./call-error.js";
 import { atMost } from "./patience.js";
 

@@ -1,8 +1,8 @@
 /** The form that stands in place of the page while the servers want a login. It must never keep the password. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
 import { messageOf } from "../../src/base/errors.js";
-import { Auth } from "../../src/gen/etcd/rpc_pb.js";
 import { CallError, refusalOf } from "../members/call-error.js";
 import type { Members } from "../members/members.js";
 

@@ -7,22 +7,22 @@ export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Quick unit tests share a process, in which their code is loaded and compiled once. The first pattern that matches names it. */
 const SHARED = {
-  "unit tests of sim/, paxos/ and kv/": /^(sim|src\/(paxos|kv|linearizability|etcd-file))\//,
-  "unit tests of server/, api/ and storage/": /^src\/(server|api|storage|offline)\//,
-  "other unit tests": /^(src|packages|console)\//,
+  "unit tests of sim/, paxos/ and kv/": /^(sim|src\/(paxos|core\/(kv|etcd-file)|tools\/common\/linearizability))\//,
+  "unit tests of server/, api/ and storage/": /^src\/(core\/(server|storage|offline)|api|main\/http)\//,
+  "other unit tests": /^(src|console)\//,
 };
 /** A file that changes its process, ends it, or has hooks or mocks for every test in it, runs alone. */
 const NEEDS_OWN_PROCESS = /\bprocess\.(env\b[^\n;]*\] = |env, |chdir|exit|on\b|once\b|argv)|^(before|beforeEach|afterEach)\(|^mock\./m;
 /** These start real servers, and run when no compiler or simulation does. */
-const WITH_SERVERS = /^(test\/(?!house\/|package\/|releases\/surface\/)|src\/(cli|main)\/.*\.slow\.)/;
+const WITH_SERVERS = /^(test\/(?!release\/(house|package|surface)\/)|src\/(tools\/(?!archive)|main\/(?!adapters)).*\.slow\.)/;
 
 /** The tests that `.ci/run` repeats with other versions, by the flag that chooses them. */
 export const GROUPS = {
   // What lies directly on Node's sockets, HTTP, TLS, files, threads, processes and loader.
   "--node-apis":
-    /^(src\/(adapters|api\/http|grpc|http2|main)\/|test\/(archive\/bucket-proxy|ctl\/exit|embedded\/guest|package\/compile-cache|cluster\/(json-gateway|tls-versions|up)\.))/,
+    /^(src\/(grpc\/|main\/(?!settings))|test\/\w+\/(archive\/bucket-proxy|commands\/exit|embedded\/guest|package\/compile-cache|cluster\/(json-gateway|tls-versions|up)\.))/,
   // What carries data or scripts over from etcd, or back.
-  "--moves": /^test\/(real\/migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session|runbooks\/(runbooks|flags|discovery))\.)/,
+  "--moves": /^test\/\w+\/(migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session|runbooks\/(runbooks|flags|discovery))\.)/,
 };
 
 const isSlow = (file) => file.endsWith(".slow.test.ts");
@@ -45,7 +45,7 @@ export function onlyInFull() {
 
 /** The sources of the tests to run, and how many more a full run would have. `tier` is "quick", "slow" or "all". */
 export function testFiles({ tier, patterns, isShort, group }) {
-  const chosen = ["test", "src", "packages", "console-logic", "sim"]
+  const chosen = ["test", "src", "console-logic", "sim"]
     .flatMap((folder) => readdirSync(join(ROOT, "dist", folder), { recursive: true }).map((name) => join("dist", folder, name)))
     .filter((path) => path.endsWith(".test.js") && patterns.every((pattern) => path.includes(pattern)))
     .map((path) => sourceOf(join(ROOT, path)))

@@ -3,11 +3,11 @@
  * flow control. A unary call is a stream with one message each way. Nothing that a dead process sends may reach the client.
  */
 import { concatBytes, EMPTY_BYTES } from "../../src/base/bytes.js";
+import type { Clock } from "../../src/core/ports/clock.js";
 import type { Caller } from "../../src/grpc/terms/caller.js";
 import type { Metadata } from "../../src/grpc/terms/metadata.js";
 import type { CancelReason, Outflow, ServerStream } from "../../src/grpc/terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../src/grpc/terms/status.js";
-import type { Clock } from "../../src/ports/clock.js";
 import { type Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 

@@ -2,8 +2,8 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, toBinary } from "@bufbuild/protobuf";
+import { KV, RangeResponseSchema, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
 import { concatBytes } from "../../src/base/bytes.js";
-import { KV, RangeResponseSchema, Watch } from "../../src/gen/etcd/rpc_pb.js";
 import { pathOf } from "../../src/grpc/terms/path.js";
 import type { OutflowSink, StreamHandler, UnaryHandler } from "../../src/grpc/terms/service.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";

@@ -4,12 +4,12 @@ import { Passwords } from "../../src/api/rpc/auth/passwords.js";
 import { spareTokens } from "../../src/api/rpc/auth/spare-tokens.js";
 import { startUsers } from "../../src/api/rpc/auth/users.js";
 import { type ClientServices, clientServices, type ServicesOptions } from "../../src/api/services.js";
+import type { Random } from "../../src/core/ports/random.js";
+import type { Server } from "../../src/core/server/server.js";
+import type { ServerConfig } from "../../src/core/server/terms/config.js";
+import type { Logger } from "../../src/core/server/terms/logger.js";
 import type { Secret } from "../../src/grpc/terms/caller.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import type { Random } from "../../src/ports/random.js";
-import type { ServerConfig } from "../../src/server/config.js";
-import type { Logger } from "../../src/server/logger.js";
-import type { Server } from "../../src/server/server.js";
 import { SimCrypto } from "../engine/crypto.js";
 
 /** All servers have the same secret. */

@@ -1,7 +1,7 @@
 /** A bucket that is slow, fails, loses answers, and may refuse to replace objects or keep their versions. */
-import type { Bucket } from "../../src/archive/bucket/bucket.js";
-import { BucketFailure } from "../../src/archive/bucket/failure.js";
-import { MemoryBucket } from "../../src/archive/testing/memory-bucket.js";
+import type { Bucket } from "../../src/tools/archive/bucket/bucket.js";
+import { BucketFailure } from "../../src/tools/archive/bucket/failure.js";
+import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.js";
 import type { World } from "./world.js";
 
 export const TRAVEL_MS_MAX = 40;

@@ -1,19 +1,19 @@
 /** Reads the archive as `list` and `extract` do, loads each file, and compares it with the model. */
 import assert from "node:assert/strict";
-import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
-import { UNKNOWN_TTL_SECONDS } from "../../src/archive/format/part.js";
-import { completeMsOf, readLastHeaders } from "../../src/archive/read/age.js";
-import { nextExpiry } from "../../src/archive/read/expiry.js";
-import { snapshotOf } from "../../src/archive/read/extract.js";
-import { resolvePoint, type Wanted } from "../../src/archive/read/point.js";
-import { type ArchiveReader, openArchive } from "../../src/archive/read/reader.js";
-import { readKeys } from "../../src/archive/read/state.js";
-import { chooseUsers } from "../../src/archive/read/users.js";
-import { verifyArchive } from "../../src/archive/read/verify.js";
-import { MemoryBucket } from "../../src/archive/testing/memory-bucket.js";
-import { importOf } from "../../src/etcd-file/testing/files.js";
-import type { UserListing } from "../../src/kv/auth/model.js";
-import { NO_LEASE, type Pair } from "../../src/kv/model.js";
+import { importOf } from "../../src/core/etcd-file/testing/files.js";
+import type { UserListing } from "../../src/core/kv/auth/model.js";
+import { NO_LEASE, type Pair } from "../../src/core/kv/model.js";
+import { CliError } from "../../src/terminal/errors.js";
+import { UNKNOWN_TTL_SECONDS } from "../../src/tools/archive/format/part.js";
+import { completeMsOf, readLastHeaders } from "../../src/tools/archive/read/age.js";
+import { nextExpiry } from "../../src/tools/archive/read/expiry.js";
+import { snapshotOf } from "../../src/tools/archive/read/extract.js";
+import { resolvePoint, type Wanted } from "../../src/tools/archive/read/point.js";
+import { type ArchiveReader, openArchive } from "../../src/tools/archive/read/reader.js";
+import { readKeys } from "../../src/tools/archive/read/state.js";
+import { chooseUsers } from "../../src/tools/archive/read/users.js";
+import { verifyArchive } from "../../src/tools/archive/read/verify.js";
+import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.js";
 import type { History } from "./history.js";
 import { CALM_MS, type Sight, type Stage } from "./stage.js";
 

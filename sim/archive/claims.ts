@@ -4,11 +4,19 @@
  */
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
-import { expireName, HEAD, manifestName, type ParsedName, parseKeep, parseName, parseTimeline } from "../../src/archive/format/names.js";
-import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/archive/format/object.js";
-import { decodePart } from "../../src/archive/format/part.js";
-import { metricsText } from "../../src/archive/record/metrics.js";
-import type { RunStatus } from "../../src/archive/record/status.js";
+import {
+  expireName,
+  HEAD,
+  manifestName,
+  type ParsedName,
+  parseKeep,
+  parseName,
+  parseTimeline,
+} from "../../src/tools/archive/format/names.js";
+import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/tools/archive/format/object.js";
+import { decodePart } from "../../src/tools/archive/format/part.js";
+import { metricsText } from "../../src/tools/archive/record/metrics.js";
+import type { RunStatus } from "../../src/tools/archive/record/status.js";
 import type { Contents } from "./contents.js";
 import type { History } from "./history.js";
 import type { World } from "./world.js";

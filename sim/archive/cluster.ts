@@ -1,12 +1,12 @@
 /** A cluster behind the archiver's port. It answers from the model, late, and not at all while it is down. */
 import { createHash } from "node:crypto";
-import { Compacted, type RevisionEvents, type Source, type SourceCluster } from "../../packages/client/src/ctl/follow/cluster.js";
-import { StoreError } from "../../packages/client/src/error.js";
-import { usersVersion } from "../../src/archive/format/object.js";
-import { encodeFields } from "../../src/etcd-file/fields.js";
-import { fileOf } from "../../src/etcd-file/testing/files.js";
-import { leaseId, NO_LEASE, type Pair } from "../../src/kv/model.js";
-import { Store } from "../../src/kv/store.js";
+import { StoreError } from "../../src/client/error.js";
+import { encodeFields } from "../../src/core/etcd-file/fields.js";
+import { fileOf } from "../../src/core/etcd-file/testing/files.js";
+import { leaseId, NO_LEASE, type Pair } from "../../src/core/kv/model.js";
+import { Store } from "../../src/core/kv/store.js";
+import { usersVersion } from "../../src/tools/archive/format/object.js";
+import { Compacted, type RevisionEvents, type Source, type SourceCluster } from "../../src/tools/common/follow/cluster.js";
 import type { History } from "./history.js";
 import type { World } from "./world.js";
 

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { explainRequest } from "../../packages/client/src/ctl/connect/failures.js";
-import type { Source } from "../../packages/client/src/ctl/follow/cluster.js";
-import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
-import { StoreError } from "../../packages/client/src/error.js";
-import { BucketFailure } from "../../src/archive/bucket/failure.js";
-import { HEAD } from "../../src/archive/format/names.js";
+import { StoreError } from "../../src/client/error.js";
+import { CliError } from "../../src/terminal/errors.js";
+import { BucketFailure } from "../../src/tools/archive/bucket/failure.js";
+import { HEAD } from "../../src/tools/archive/format/names.js";
+import { explainRequest } from "../../src/tools/common/connect/failures.js";
+import type { Source } from "../../src/tools/common/follow/cluster.js";
 import { SimCluster } from "./cluster.js";
 import { History } from "./history.js";
 import { MINUTE_MS, Stage } from "./stage.js";

@@ -1,6 +1,6 @@
 /** What goes wrong, and what an operator then does. Each begins and ends with archivers that run. */
 import assert from "node:assert/strict";
-import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
+import { CliError } from "../../src/terminal/errors.js";
 import { TRAVEL_MS_MAX } from "./bucket.js";
 import { checkList, checkNewest, extract, isOlder, readArchive } from "./checks.js";
 import { SimCluster } from "./cluster.js";

@@ -1,7 +1,7 @@
 /** The model: every revision, lease and change of users of one life of a cluster, in plain lists. */
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
-import type { UserListing } from "../../src/kv/auth/model.js";
-import { type LeaseId, leaseId, NO_LEASE, type Pair, revision } from "../../src/kv/model.js";
+import type { UserListing } from "../../src/core/kv/auth/model.js";
+import { type LeaseId, leaseId, NO_LEASE, type Pair, revision } from "../../src/core/kv/model.js";
 import type { World } from "./world.js";
 
 const ROOT = { name: "root", passwordHash: EMPTY_BYTES, noPassword: true, roles: ["root"] };

@@ -1,6 +1,6 @@
 /** One run of the real archiver on simulated ports. After a kill, nothing that it waits for happens. */
 import { gzipSync } from "node:zlib";
-import { Archiver, type RunOptions } from "../../src/archive/record/archiver.js";
+import { Archiver, type RunOptions } from "../../src/tools/archive/record/archiver.js";
 import type { SimBucket } from "./bucket.js";
 import type { Claims } from "./claims.js";
 import type { SimCluster } from "./cluster.js";

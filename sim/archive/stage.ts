@@ -1,8 +1,8 @@
 /** A cluster under load, its archivers and their bucket, and what an observer notes of them for the checks. */
 import assert from "node:assert/strict";
-import { hasCode } from "../../packages/client/src/checks.js";
-import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
-import type { UserListing } from "../../src/kv/auth/model.js";
+import { hasCode } from "../../src/client/checks.js";
+import type { UserListing } from "../../src/core/kv/auth/model.js";
+import { CliError } from "../../src/terminal/errors.js";
 import { SimBucket } from "./bucket.js";
 import { Claims } from "./claims.js";
 import { SimCluster } from "./cluster.js";

@@ -2,7 +2,7 @@
  * Checks the directory that a forced recovery creates (PROTOCOL §4.7). It must hold the reported log, an entry that skips revisions, and
  * one that makes the new replica the only voter. The checks follow the specification, never the tool's code.
  */
-import type { Merged } from "../../src/offline/merge.js";
+import type { Merged } from "../../src/core/offline/merge.js";
 import { type History, historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import { formatBallot } from "../../src/paxos/terms/ballot.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";

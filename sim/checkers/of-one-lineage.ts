@@ -2,11 +2,12 @@
  * Hides the servers of other lineages from a checker. After a forced recovery they may still run, and they follow a different log. Clients'
  * requests and answers pass unfiltered.
  */
-import type { Operation } from "../../src/linearizability/operation.js";
+
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import type { Exchange, Observer } from "../observer.js";
 
 /** Passes on only the events of the servers that `belongs` selects. */

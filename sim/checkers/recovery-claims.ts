@@ -5,7 +5,7 @@
  * - never replace a value that may be decided with one that is not;
  * - refuse only when it has to.
  */
-import type { Merged } from "../../src/offline/merge.js";
+import type { Merged } from "../../src/core/offline/merge.js";
 import { chosenVotes, type History } from "../../src/paxos/invariants/cluster.js";
 import { type Ballot, compareBallots } from "../../src/paxos/terms/ballot.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";

@@ -1,6 +1,7 @@
 /** One number for a whole run: equal runs have equal hashes (invariant 31), whatever machine and runtime they ran on. */
-import type { Operation } from "../../src/linearizability/operation.js";
+
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import type { Observer } from "../observer.js";
 
 const PRIME_A = 0x01000193;

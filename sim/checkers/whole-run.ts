@@ -1,7 +1,7 @@
 /** The checks at the end of a run: the answers against the log, the final state of every server, and linearizability. */
-import { checkHistory } from "../../src/linearizability/check.js";
-import { explain } from "../../src/linearizability/explain.js";
-import type { Operation } from "../../src/linearizability/operation.js";
+import { checkHistory } from "../../src/tools/common/linearizability/check.js";
+import { explain } from "../../src/tools/common/linearizability/explain.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { Violation } from "../observer.js";
 import type { Clients } from "../workload/clients.js";

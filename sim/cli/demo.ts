@@ -1,5 +1,5 @@
 /** `npm run sim -- --demo`: the same schedule under the unsafe rule, which is a planted bug, and under the real one. */
-import { EXIT } from "../../packages/client/src/ctl/frame/errors.js";
+import { EXIT } from "../../src/terminal/errors.js";
 import type { DemoName, QuorumRule } from "./options.js";
 import { drain, loadSimulator } from "./simulator.js";
 

@@ -1,7 +1,8 @@
 /** `npm run sim -- --exhaustive`: runs every schedule of one family, or of all, at their full bounds. */
-import { badArgument, EXIT } from "../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, textFlag } from "../../packages/client/src/ctl/frame/flags.js";
+
 import { nearest } from "../../src/base/suggest.js";
+import { badArgument, EXIT } from "../../src/terminal/errors.js";
+import { type Flags, textFlag } from "../../src/terminal/flags.js";
 import * as real from "../exhaustive/families.js";
 import { loadPlanted, SIM } from "./simulator.js";
 

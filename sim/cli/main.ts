@@ -3,7 +3,7 @@
  * The product must never import it.
  */
 import { Command } from "commander";
-import { CliError, EXIT, renderError } from "../../packages/client/src/ctl/frame/errors.js";
+import { CliError, EXIT, renderError } from "../../src/terminal/errors.js";
 import { runExhaustive } from "./exhaustive.js";
 import { runSim } from "./run.js";
 import { SIM } from "./simulator.js";

@@ -1,8 +1,8 @@
 /** Parses and checks the flags of `npm run sim`. Every error names the flag and the allowed values. It must start nothing. */
 import { resolve } from "node:path";
-import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, isSet, textFlag } from "../../packages/client/src/ctl/frame/flags.js";
 import { nearest } from "../../src/base/suggest.js";
+import { badArgument } from "../../src/terminal/errors.js";
+import { type Flags, isSet, textFlag } from "../../src/terminal/flags.js";
 import { STORY_NAMES, type StoryName } from "../demos/stories.js";
 import {
   ATTACKS,

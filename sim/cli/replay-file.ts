@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { z } from "zod";
-import { CliError, EXIT } from "../../packages/client/src/ctl/frame/errors.js";
+import { CliError, EXIT } from "../../src/terminal/errors.js";
 import { FAULT_KINDS, type FaultKind } from "../scenario/faults.js";
 import { NEW_BUILD, OLD_BUILDS, RUNBOOKS, type Scenario } from "../scenario/scenario.js";
 

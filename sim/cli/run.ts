@@ -1,7 +1,7 @@
 /** Runs a batch, a replay, a story or a demonstration for `npm run sim`, prints the results and chooses the exit status. */
 
-import { EXIT } from "../../packages/client/src/ctl/frame/errors.js";
-import type { Flags } from "../../packages/client/src/ctl/frame/flags.js";
+import { EXIT } from "../../src/terminal/errors.js";
+import type { Flags } from "../../src/terminal/flags.js";
 import { type BatchTotals, newTotals } from "../batch.js";
 import { recordStory } from "../demos/stories.js";
 import { Recorder } from "../narrate/recorder.js";

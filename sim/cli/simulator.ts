@@ -3,9 +3,9 @@
  * the copy when it is asked for.
  */
 import { pathToFileURL } from "node:url";
-import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { nearest } from "../../src/base/suggest.js";
 import { PACKAGE_ROOT } from "../../src/main/package.js";
+import { badArgument } from "../../src/terminal/errors.js";
 import * as real from "../simulator.js";
 
 /** The module sim/simulator.ts, with or without a planted bug. */

@@ -1,5 +1,5 @@
 /** Formats what a batch of seeds covered, and says whether that was enough. Pure. */
-import { width } from "../../packages/client/src/ctl/output/table.js";
+import { width } from "../../src/terminal/output/table.js";
 import type { BatchTotals } from "../batch.js";
 import { COVERAGE_SEEDS_MIN, missingCoverage, overusedExcuses } from "../checkers/coverage.js";
 import { nameInvariant } from "../narrate/words.js";

@@ -3,9 +3,9 @@
  * checked.
  */
 import { unreachable } from "../../src/base/assert.js";
+import type { ChangeOutcome } from "../../src/core/server/requests/changes.js";
 import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { MembershipChange } from "../../src/paxos/terms/message.js";
-import type { ChangeOutcome } from "../../src/server/requests/changes.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import type { MemberFault, Victim } from "../scenario/faults.js";

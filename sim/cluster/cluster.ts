@@ -4,13 +4,13 @@
  */
 import { present } from "../../src/base/assert.js";
 import { nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { type Caller, NOBODY, OPERATOR } from "../../src/kv/auth/model.js";
-import { SESSION_LIMITS } from "../../src/kv/sessions/session-table.js";
+import { type Caller, NOBODY, OPERATOR } from "../../src/core/kv/auth/model.js";
+import { SESSION_LIMITS } from "../../src/core/kv/sessions/session-table.js";
+import type { Server } from "../../src/core/server/server.js";
+import { LIMITS, type ServerConfig } from "../../src/core/server/terms/config.js";
 import type { History } from "../../src/paxos/invariants/cluster.js";
 import { isActiveCoordinator } from "../../src/paxos/replica.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
-import { LIMITS, type ServerConfig } from "../../src/server/config.js";
-import type { Server } from "../../src/server/server.js";
 import { OfOneLineage } from "../checkers/of-one-lineage.js";
 import { ProtocolChecker } from "../checkers/paxos/protocol.js";
 import { SimDisk } from "../disk/sim-disk.js";

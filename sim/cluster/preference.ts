@@ -2,8 +2,9 @@
  * Checks `coordinator_priority` (PROTOCOL §2.6). It goes by the scenario's priorities and faults, and must never ask a server whom it
  * takes to be fit.
  */
-import type { Operation } from "../../src/linearizability/operation.js";
+
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 import { serverAddresses } from "../scenario/addresses.js";

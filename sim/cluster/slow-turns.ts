@@ -1,5 +1,5 @@
 import { nextChance, type Prng } from "../../src/base/prng.js";
-import type { Clock } from "../../src/ports/clock.js";
+import type { Clock } from "../../src/core/ports/clock.js";
 
 const SLOW_CHANCE = 0.2;
 

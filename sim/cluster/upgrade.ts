@@ -3,7 +3,7 @@
  * no pinned directory, and reads nothing of the new level.
  */
 import { utf8Encode } from "../../src/base/utf8.js";
-import type { Command } from "../../src/kv/operations/command.js";
+import type { Command } from "../../src/core/kv/operations/command.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 import { LevelChecker, OldBuild } from "../checkers/levels.js";

@@ -2,12 +2,13 @@
  * Narrates a demonstration for readers who do not know the protocol: faults, elections, decisions and the first disagreement. It must
  * change nothing.
  */
-import type { Input, Operation } from "../../src/linearizability/operation.js";
+
 import { formatBallot } from "../../src/paxos/terms/ballot.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
 import { describeBatch } from "../../src/paxos/views/describe.js";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
 import { describeAnswer, describeInput, describeTime, NAMING, nameServer, nameServers, withNames } from "../narrate/words.js";
 import type { Observer } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";

@@ -4,9 +4,9 @@
  */
 import { unreachable } from "../../src/base/assert.js";
 import { seedPrng, splitPrng } from "../../src/base/prng.js";
-import { newFound } from "../../src/kv/model.js";
-import { checkHistory } from "../../src/linearizability/check.js";
-import type { Operation } from "../../src/linearizability/operation.js";
+import { newFound } from "../../src/core/kv/model.js";
+import { checkHistory } from "../../src/tools/common/linearizability/check.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import { ApiClient } from "../api/client.js";
 import { Cluster } from "../cluster/cluster.js";
 import type { Failure } from "../cluster/monitor.js";

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";
-import { StorageFailure } from "../../src/storage/storage-failure.js";
-import { accept } from "../../src/storage/testing/storage-world.js";
+import { StorageFailure } from "../../src/core/storage/storage-failure.js";
+import { accept } from "../../src/core/storage/testing/storage-world.js";
 import type { DiskFault } from "../scenario/faults.js";
 import { Inode } from "./inode.js";
 import { fingerprint, pause, StorageRun } from "./testing/storage-run.js";

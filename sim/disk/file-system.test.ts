@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { File } from "../../src/ports/file.js";
-import { fileSystemConformance } from "../../src/storage/testing/file-system-conformance.js";
+import type { File } from "../../src/core/ports/file.js";
+import { fileSystemConformance } from "../../src/core/storage/testing/file-system-conformance.js";
 import { TestDisk } from "../testing/test-disk.js";
 import { type Life, StorageRun } from "./testing/storage-run.js";
 

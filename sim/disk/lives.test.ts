@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
 import { sized } from "../../src/base/testing/run-settings.js";
-import { StorageFailure } from "../../src/storage/storage-failure.js";
+import { StorageFailure } from "../../src/core/storage/storage-failure.js";
 import { Tally } from "../engine/tally.js";
 import type { DiskFault } from "../scenario/faults.js";
 import { type Life, StorageRun } from "./testing/storage-run.js";

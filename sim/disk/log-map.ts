@@ -1,9 +1,9 @@
 /**
  * Locates the log's segment headers, batches and seals on a disk, so that faults damage only what checksums can detect. It must only read.
  */
-import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "../../src/storage/wal/batch-header.js";
-import { alignUp } from "../../src/storage/wal/block.js";
-import { decodeSegmentHeader, type SegmentHeader } from "../../src/storage/wal/segment-header.js";
+import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "../../src/core/storage/wal/batch-header.js";
+import { alignUp } from "../../src/core/storage/wal/block.js";
+import { decodeSegmentHeader, type SegmentHeader } from "../../src/core/storage/wal/segment-header.js";
 import type { Inode } from "./inode.js";
 
 /** One header, batch or seal: `bytes` of it from `position`, padding left out where it is known. */

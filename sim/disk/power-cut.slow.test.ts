@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextChance, nextInt, seedPrng } from "../../src/base/prng.js";
-import { StorageFailure } from "../../src/storage/storage-failure.js";
+import { StorageFailure } from "../../src/core/storage/storage-failure.js";
 import { Tally } from "../engine/tally.js";
 import { StorageRun } from "./testing/storage-run.js";
 

@@ -3,7 +3,7 @@
  * process gets no answer. It keeps nothing of its own but which files are open.
  */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { DirectoryLock, File, FileSystem, OpenMode, OpenOptions } from "../../src/ports/file.js";
+import type { DirectoryLock, File, FileSystem, OpenMode, OpenOptions } from "../../src/core/ports/file.js";
 import type { Boundary, Host } from "../engine/host.js";
 import { attempt, DiskError } from "./disk-error.js";
 import { Inode, PAGE_BYTES } from "./inode.js";

@@ -3,8 +3,8 @@ import { toBase64 } from "../../src/base/base64.js";
 import { concatBytes } from "../../src/base/bytes.js";
 import { crc32 } from "../../src/base/native.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import type { Clock } from "../../src/ports/clock.js";
-import type { Crypto } from "../../src/ports/crypto.js";
+import type { Clock } from "../../src/core/ports/clock.js";
+import type { Crypto } from "../../src/core/ports/crypto.js";
 
 const BCRYPT_MS = 20;
 /** Version and cost, and 22 characters of salt. */

@@ -1,9 +1,9 @@
 /**
- * The reference model: the store, written a second time and as plainly as possible. The property tests of src/kv and the
+ * The reference model: the store, written a second time and as plainly as possible. The property tests of src/core/kv and the
  * simulator's checkers compare the real store with it. It shares types and limits with the store, and must never share logic.
  */
-import { NOBODY } from "../../src/kv/auth/model.js";
-import type { KvError, KvErrorKind } from "../../src/kv/error.js";
+import { NOBODY } from "../../src/core/kv/auth/model.js";
+import type { KvError, KvErrorKind } from "../../src/core/kv/error.js";
 import {
   LEASE_OVERHEAD_BYTES,
   LEASE_TTL_SECONDS_MAX,
@@ -11,8 +11,8 @@ import {
   QUOTA_SHARE_HIGH,
   SESSION_OUTSTANDING_MAX,
   TXN_OPERATIONS_MAX,
-} from "../../src/kv/limits.js";
-import type { Operation } from "../../src/kv/model.js";
+} from "../../src/core/kv/limits.js";
+import type { Operation } from "../../src/core/kv/model.js";
 import {
   type DeleteRangeRequest,
   type LeaseId,
@@ -25,9 +25,9 @@ import {
   type Revision,
   type SessionId,
   type TxnRequest,
-} from "../../src/kv/model.js";
-import type { Command, GrantLease, Signature } from "../../src/kv/operations/command.js";
-import type { Reply } from "../../src/kv/operations/reply.js";
+} from "../../src/core/kv/model.js";
+import type { Command, GrantLease, Signature } from "../../src/core/kv/operations/command.js";
+import type { Reply } from "../../src/core/kv/operations/reply.js";
 import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.js";
 import { Users } from "./users.js";
 import { nameOf, Versions, weightOf } from "./versions.js";

@@ -1,6 +1,6 @@
 /** The rules of the reference model that need no state: which requests are well formed, and how pairs are compared and selected. */
 import { compareBytes } from "../../src/base/bytes.js";
-import type { KvError, KvErrorKind } from "../../src/kv/error.js";
+import type { KvError, KvErrorKind } from "../../src/core/kv/error.js";
 import type {
   Compare,
   DeleteRangeRequest,
@@ -10,7 +10,7 @@ import type {
   RangeRequest,
   RangeResult,
   TxnRequest,
-} from "../../src/kv/model.js";
+} from "../../src/core/kv/model.js";
 import { hasOpenEnd, inRange, nameOf } from "./versions.js";
 
 /** Thrown to refuse a request; the model then takes back what the request did. */

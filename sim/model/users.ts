@@ -1,9 +1,18 @@
 /** Users, roles and tokens in the reference model: lists that are searched, and no merged ranges. */
 import { byteString } from "../../src/base/bytes.js";
-import { type Access, type AuthChange, FIRST_USER, NOBODY, OPERATOR, type Permission, SERVER, STRANGER } from "../../src/kv/auth/model.js";
-import type { KvErrorKind } from "../../src/kv/error.js";
-import type { LeaseId, Operation } from "../../src/kv/model.js";
-import type { Command, Signature } from "../../src/kv/operations/command.js";
+import {
+  type Access,
+  type AuthChange,
+  FIRST_USER,
+  NOBODY,
+  OPERATOR,
+  type Permission,
+  SERVER,
+  STRANGER,
+} from "../../src/core/kv/auth/model.js";
+import type { KvErrorKind } from "../../src/core/kv/error.js";
+import type { LeaseId, Operation } from "../../src/core/kv/model.js";
+import type { Command, Signature } from "../../src/core/kv/operations/command.js";
 import { Refused } from "./rules.js";
 
 export type User = {

@@ -2,12 +2,13 @@
  * Writes the trace of a run, one line for each event. The pulse (Pings, Pongs, Hellos, ticks) is left out by default. It must change
  * nothing, and never judge a run.
  */
-import type { Input, Operation } from "../../src/linearizability/operation.js";
+
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
 import { describeEffect, describeEvent, describeMessage, describeRecord } from "../../src/paxos/views/describe.js";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
 import type { Observer } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";
 import { Lines, type LinesOptions } from "./lines.js";

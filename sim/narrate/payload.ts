@@ -2,9 +2,9 @@
 import { unreachable } from "../../src/base/assert.js";
 import { MalformedBytes, toHex } from "../../src/base/bytes.js";
 import { utf8Decode } from "../../src/base/utf8.js";
-import { type Compare, NO_SESSION, type Operation } from "../../src/kv/model.js";
-import { BatchCursor } from "../../src/kv/operations/batch.js";
-import { type Command, decodeCommand } from "../../src/kv/operations/command.js";
+import { type Compare, NO_SESSION, type Operation } from "../../src/core/kv/model.js";
+import { BatchCursor } from "../../src/core/kv/operations/batch.js";
+import { type Command, decodeCommand } from "../../src/core/kv/operations/command.js";
 
 /** Commands of one payload that are told; the others are counted. */
 const COMMANDS_MAX = 4;

@@ -2,12 +2,13 @@
  * A narrator that keeps its sentences as the steps of a recording. Of a long run it keeps one stretch whole, and only the landmarks of the
  * rest, so that memory and the page stay small.
  */
-import type { Input, Operation } from "../../src/linearizability/operation.js";
+
 import { formatBallot } from "../../src/paxos/terms/ballot.js";
 import type { Effect } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
 import type { Failure } from "../cluster/monitor.js";
 import type { Fault } from "../scenario/faults.js";
 import { Flights } from "./flights.js";

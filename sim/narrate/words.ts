@@ -3,8 +3,8 @@
  * by src/paxos/views/describe.ts. Servers are called n1, n2, ... and clients c0, c1, ...
  */
 import { unreachable } from "../../src/base/assert.js";
-import type { Input, Operation } from "../../src/linearizability/operation.js";
 import type { Naming } from "../../src/paxos/views/describe.js";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
 import { FIRST_PORT } from "../scenario/addresses.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Slowness } from "../scenario/scenario.js";

@@ -1,8 +1,8 @@
-/** One connection from a server to a peer, from its dial to its end. The production link (`src/links`) sends on it. */
+/** One connection from a server to a peer, from its dial to its end. The production link (`src/core/links`) sends on it. */
 import type { Build } from "../../src/base/levels.js";
-import type { InboundStream, PeerLinks } from "../../src/links/peer-links.js";
-import type { TimerHandle } from "../../src/ports/clock.js";
-import type { Dial, OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/ports/peer-transport.js";
+import type { InboundStream, PeerLinks } from "../../src/core/links/peer-links.js";
+import type { TimerHandle } from "../../src/core/ports/clock.js";
+import type { Dial, OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/core/ports/peer-transport.js";
 import type { Host } from "../engine/host.js";
 
 /** One life of a server that can be dialled. */

@@ -1,7 +1,7 @@
 /** Clusters with default settings on links that have a speed. Time is virtual, so rates and waits are the same in every run. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { ServerConfig } from "../../src/server/config.js";
+import type { ServerConfig } from "../../src/core/server/terms/config.js";
 import { TestCluster } from "../testing/test-cluster.js";
 
 const MB = 1_000_000;

@@ -5,7 +5,7 @@
 import { MalformedBytes } from "../../src/base/bytes.js";
 import { LEVEL_MIN } from "../../src/base/levels.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { InboundStream } from "../../src/links/peer-links.js";
+import type { InboundStream } from "../../src/core/links/peer-links.js";
 import { decodeEnvelope, type Envelope, encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import { clusterId, diskId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { Hello, Message } from "../../src/paxos/terms/message.js";

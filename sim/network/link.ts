@@ -4,10 +4,10 @@
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { InboundStream } from "../../src/links/peer-links.js";
+import type { InboundStream } from "../../src/core/links/peer-links.js";
+import type { Refusal, StreamEnd } from "../../src/core/ports/peer-transport.js";
 import { decodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import type { Message } from "../../src/paxos/terms/message.js";
-import type { Refusal, StreamEnd } from "../../src/ports/peer-transport.js";
 import type { Engine } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
 import type { Speeds } from "../scenario/scenario.js";

@@ -1,7 +1,7 @@
 /** Each fault of the network by itself, begun and ended by hand on servers that ping each other, and faults that overlap. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { REDIAL_MS_LAST } from "../../src/links/peer-link.js";
+import { REDIAL_MS_LAST } from "../../src/core/links/peer-link.js";
 import type { Disguise, Links, NetworkFault } from "../scenario/faults.js";
 import { bulk, connected, hello, numbers, pair, ping, type TestNetwork } from "./testing/test-network.js";
 

@@ -4,12 +4,12 @@
  */
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
 import type { Build } from "../../src/base/levels.js";
-import { PeerLinks, type PeerLinksOptions } from "../../src/links/peer-links.js";
+import { PeerLinks, type PeerLinksOptions } from "../../src/core/links/peer-links.js";
+import type { Clock } from "../../src/core/ports/clock.js";
+import type { PeerEvents } from "../../src/core/ports/peer-network.js";
+import type { PeerTransport } from "../../src/core/ports/peer-transport.js";
 import { encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Clock } from "../../src/ports/clock.js";
-import type { PeerEvents } from "../../src/ports/peer-network.js";
-import type { PeerTransport } from "../../src/ports/peer-transport.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 import { Connection, type Receiver } from "./connection.js";

@@ -4,9 +4,9 @@
  */
 import { assert, present } from "../../src/base/assert.js";
 import { type Prng, splitPrng } from "../../src/base/prng.js";
+import type { PeerNetwork } from "../../src/core/ports/peer-network.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
-import type { PeerNetwork } from "../../src/ports/peer-network.js";
 import type { Engine } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";

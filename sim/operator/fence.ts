@@ -1,8 +1,9 @@
 /** The fence goes up amid puts and expiring leases, stays through crashes and elections, and is lifted. No revision may follow it. */
+
+import { AlarmRequest_AlarmAction as Action, AlarmType, KV, Lease, Maintenance } from "../../src/api/gen/etcd/rpc_pb.js";
 import { FENCE_ID } from "../../src/base/fence.js";
 import { nextInt } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import { AlarmRequest_AlarmAction as Action, AlarmType, KV, Lease, Maintenance } from "../../src/gen/etcd/rpc_pb.js";
 import { revisionOf } from "../api/client.js";
 import { Violation } from "../observer.js";
 import { pick, shuffled } from "../scenario/random.js";

@@ -1,7 +1,8 @@
 /** The runbooks of docs/operate/, step by step. Each ends when the probes say so, and the next may begin at once. */
+
+import { AlarmRequest_AlarmAction as Action, AlarmType, Cluster, Maintenance, type Member } from "../../src/api/gen/etcd/rpc_pb.js";
 import { concatBytes } from "../../src/base/bytes.js";
 import { nextChance, nextInt, splitPrng } from "../../src/base/prng.js";
-import { AlarmRequest_AlarmAction as Action, AlarmType, Cluster, Maintenance, type Member } from "../../src/gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import { revisionOf } from "../api/client.js";

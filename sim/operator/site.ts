@@ -3,12 +3,12 @@
  * the engine, so only one may be under way.
  */
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { Maintenance } from "../../src/api/gen/etcd/rpc_pb.js";
 import { nextChance, type Prng } from "../../src/base/prng.js";
-import { Maintenance } from "../../src/gen/etcd/rpc_pb.js";
+import type { Server } from "../../src/core/server/server.js";
+import { memberToJoin } from "../../src/core/server/start/start.js";
+import { LIMITS } from "../../src/core/server/terms/config.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
-import { LIMITS } from "../../src/server/config.js";
-import { memberToJoin } from "../../src/server/lifecycle/start.js";
-import type { Server } from "../../src/server/server.js";
 import { ApiClient, type Result } from "../api/client.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { DIRECTORY, type Machine } from "../cluster/machine.js";

@@ -2,11 +2,12 @@
  * Callers without the secret, in a cluster that was founded with a root password. Whatever the runbooks do, no server serves a stranger or
  * a token from before a restore, and root's password stays valid (docs/reference/access.md).
  */
+
+import { Auth, KV } from "../../src/api/gen/etcd/rpc_pb.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import { Auth, KV } from "../../src/gen/etcd/rpc_pb.js";
+import { errorText } from "../../src/core/kv/error.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { errorText } from "../../src/kv/error.js";
 import { ApiClient, PLAIN_CALLER } from "../api/client.js";
 import { simPasswordHash } from "../engine/crypto.js";
 import { Violation } from "../observer.js";

@@ -3,11 +3,11 @@
  * probes there. Each answer is held to the manual.
  */
 import { flawOf, PROBES } from "../../src/api/etcd/probes.js";
+import { KV, type ResponseHeader, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import { utf8Decode, utf8Encode } from "../../src/base/utf8.js";
-import { KV, type ResponseHeader, Watch } from "../../src/gen/etcd/rpc_pb.js";
-import type { Operation } from "../../src/linearizability/operation.js";
-import type { Server } from "../../src/server/server.js";
+import type { Server } from "../../src/core/server/server.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import { ApiClient, type Result } from "../api/client.js";
 import { OneHistory } from "../checkers/store/one-history.js";
 import type { Cluster } from "../cluster/cluster.js";

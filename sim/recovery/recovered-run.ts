@@ -5,9 +5,9 @@
 
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Operation } from "../../src/linearizability/operation.js";
 import { historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import { levelIn } from "../checkers/levels.js";
 import { configurationBefore, logOfNewLineage, votersToBe } from "../checkers/new-lineage.js";
 import { OfOneLineage } from "../checkers/of-one-lineage.js";

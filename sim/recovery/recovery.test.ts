@@ -2,7 +2,7 @@
 import { equal, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { ZERO_HASH } from "../../src/base/hash64.js";
-import type { Merged } from "../../src/offline/merge.js";
+import type { Merged } from "../../src/core/offline/merge.js";
 import { checkApply, checkSynced, createHistory, type History, historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import { ballot } from "../../src/paxos/terms/ballot.js";
 import { type Batch, commandsBatch } from "../../src/paxos/terms/batch.js";

@@ -4,15 +4,15 @@
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, nextU32, type Prng, splitPrng } from "../../src/base/prng.js";
-import { prepareRecovery, type Recovery, RecoveryRefused } from "../../src/offline/forced-recovery.js";
-import type { Merged } from "../../src/offline/merge.js";
-import { recoveryReport } from "../../src/offline/recovery-report.js";
-import { restoreFounder } from "../../src/offline/restored-founder.js";
+import { prepareRecovery, type Recovery, RecoveryRefused } from "../../src/core/offline/forced-recovery.js";
+import type { Merged } from "../../src/core/offline/merge.js";
+import { recoveryReport } from "../../src/core/offline/recovery-report.js";
+import { restoreFounder } from "../../src/core/offline/restored-founder.js";
+import type { FileSystem } from "../../src/core/ports/file.js";
+import type { Random } from "../../src/core/ports/random.js";
+import { readDirectory } from "../../src/core/storage/directory/read-directory.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Durable } from "../../src/paxos/terms/record.js";
-import type { FileSystem } from "../../src/ports/file.js";
-import type { Random } from "../../src/ports/random.js";
-import { readDirectory } from "../../src/storage/directory/read-directory.js";
 import { MachineClock } from "../cluster/machine-clock.js";
 import { SimDisk } from "../disk/sim-disk.js";
 import { SimFileSystem } from "../disk/sim-file-system.js";

@@ -4,7 +4,7 @@
  */
 
 import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
-import { SESSIONS_MAX } from "../../src/kv/limits.js";
+import { SESSIONS_MAX } from "../../src/core/kv/limits.js";
 import { drawFault } from "./draw-fault.js";
 import { FAULT_KINDS, type Fault, type FaultKind } from "./faults.js";
 import type { Frame } from "./frame.js";

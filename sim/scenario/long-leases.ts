@@ -1,6 +1,6 @@
 /** Adds holders of long leases to a scenario, and many changes of coordinator (PROTOCOL §5.3, rules L7 to L9). */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { LeaseTiming } from "../../src/kv/leases/beats.js";
+import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
 import type { Fault } from "./faults.js";
 import { range } from "./random.js";
 import { OLD_BUILDS, type Scenario } from "./scenario.js";

@@ -1,6 +1,6 @@
 /** Draws what an operator does in a run: a few runbooks of the manual, in any order, amid the faults of a swarm. */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { SESSIONS_MAX } from "../../src/kv/limits.js";
+import { SESSIONS_MAX } from "../../src/core/kv/limits.js";
 import type { Fault, FaultKind } from "./faults.js";
 import { modeOf, only } from "./policies.js";
 import { pick, range, shuffled } from "./random.js";

@@ -1,7 +1,7 @@
 /**
  * The complete description of a run: the same scenario gives the same run. It must hold only plain values, so that it can be saved as JSON.
  */
-import type { LeaseTiming } from "../../src/kv/leases/beats.js";
+import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
 import type { QuorumPolicy } from "../../src/paxos/terms/configuration.js";
 import type { Fault } from "./faults.js";
 

@@ -1,5 +1,5 @@
 /** Proposes simpler variants of a scenario: fewer clients, keys or servers, ordinary settings, shorter faults. It must run none of them. */
-import { SESSIONS_MAX } from "../../src/kv/limits.js";
+import { SESSIONS_MAX } from "../../src/core/kv/limits.js";
 import type { Fault, Links } from "../scenario/faults.js";
 import { modeOf, only } from "../scenario/policies.js";
 import type { Scenario, Settings, Speeds, Workload } from "../scenario/scenario.js";

@@ -1,5 +1,5 @@
 /** The simulator's virtual time as a Clock for unit tests. It stands still until the test moves it, and never reads the real time. */
-import type { Clock, TimerHandle } from "../../src/ports/clock.js";
+import type { Clock, TimerHandle } from "../../src/core/ports/clock.js";
 import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import { drain } from "./drain.js";
 

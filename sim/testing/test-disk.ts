@@ -1,6 +1,6 @@
 /** The simulator's disk for unit tests. Operations take no time, so a test simply awaits them; everything else is SimDisk's. */
 import { seedPrng } from "../../src/base/prng.js";
-import type { FileSystem } from "../../src/ports/file.js";
+import type { FileSystem } from "../../src/core/ports/file.js";
 import { SimDisk } from "../disk/sim-disk.js";
 import { SimFileSystem } from "../disk/sim-file-system.js";
 import { Engine, type Scheduled } from "../engine/engine.js";

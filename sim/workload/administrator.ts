@@ -1,9 +1,10 @@
 /** An operator who holds the secret. It turns users on under running clients, and keeps changing their rights and passwords. */
+
+import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
 import { toBase64 } from "../../src/base/base64.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import { Auth } from "../../src/gen/etcd/rpc_pb.js";
-import { prefixEnd } from "../../src/kv/model.js";
+import { prefixEnd } from "../../src/core/kv/model.js";
 import type { ApiClient } from "../api/client.js";
 import { TENANT } from "../checkers/store/replay.js";
 import { simPasswordHash } from "../engine/crypto.js";

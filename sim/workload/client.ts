@@ -5,7 +5,7 @@
 import { assert } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import type { Metadata } from "../../src/grpc/terms/metadata.js";
-import type { Input, Operation } from "../../src/linearizability/operation.js";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
 import type { ApiClient, Options } from "../api/client.js";
 import type { Engine } from "../engine/engine.js";
 import { type Exchange, Violation } from "../observer.js";

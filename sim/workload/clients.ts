@@ -3,7 +3,7 @@
  * lost. Every operation is told to the observers and kept in the history.
  */
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Operation } from "../../src/linearizability/operation.js";
+import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import { ApiClient, type Servers } from "../api/client.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";

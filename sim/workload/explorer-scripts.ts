@@ -1,17 +1,17 @@
 /** The explorer's requests, and the checks of their answers. A call without a script gets an empty request. */
 
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { Admin } from "../../src/api/gen/admin_pb.js";
+import { Clients } from "../../src/api/gen/clients_pb.js";
+import { Election, type LeaderResponse } from "../../src/api/gen/etcd/election_pb.js";
+import { ServerReflection } from "../../src/api/gen/etcd/reflection_pb.js";
+import { Auth, KV, Lease, Maintenance, Cluster as Members } from "../../src/api/gen/etcd/rpc_pb.js";
+import { Keyspace } from "../../src/api/gen/keyspace_pb.js";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
+import { Recording } from "../../src/api/gen/recording_pb.js";
 import { nextChance, nextInt, nextU32, type Prng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import { Admin } from "../../src/gen/admin_pb.js";
-import { Clients } from "../../src/gen/clients_pb.js";
-import { Election, type LeaderResponse } from "../../src/gen/etcd/election_pb.js";
-import { ServerReflection } from "../../src/gen/etcd/reflection_pb.js";
-import { Auth, KV, Lease, Maintenance, Cluster as Members } from "../../src/gen/etcd/rpc_pb.js";
-import { Keyspace } from "../../src/gen/keyspace_pb.js";
-import { KeyValueStore } from "../../src/gen/keyvaluestore_pb.js";
-import { Recording } from "../../src/gen/recording_pb.js";
-import { FIRST_KEY, OPEN_END, prefixEnd } from "../../src/kv/model.js";
+import { FIRST_KEY, OPEN_END, prefixEnd } from "../../src/core/kv/model.js";
 import { formatClusterId } from "../../src/paxos/terms/ids.js";
 import { type Method, revisionOf } from "../api/client.js";
 import { isEqual, show } from "../checkers/store/answers.js";

@@ -5,10 +5,10 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { seedPrng } from "../../src/base/prng.js";
-import { type LeaseId, revision } from "../../src/kv/model.js";
-import type { Command } from "../../src/kv/operations/command.js";
-import type { LeaseWaiter } from "../../src/server/lease/lease-calls.js";
-import type { WriteWaiter } from "../../src/server/requests/write.js";
+import { type LeaseId, revision } from "../../src/core/kv/model.js";
+import type { Command } from "../../src/core/kv/operations/command.js";
+import type { LeaseWaiter } from "../../src/core/server/lease/lease-calls.js";
+import type { WriteWaiter } from "../../src/core/server/requests/write.js";
 import { LeaseChecker } from "../checkers/store/leases.js";
 import { Replay } from "../checkers/store/replay.js";
 import type { Cluster } from "../cluster/cluster.js";

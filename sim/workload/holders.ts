@@ -3,9 +3,9 @@
  * request, on a clock up to 1 % off, and stops relying on it 2 % early (PROTOCOL §5.3, rule L5).
  */
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { LeaseTiming } from "../../src/kv/leases/beats.js";
-import { type LeaseId, leaseId } from "../../src/kv/model.js";
-import { END_LATE_MS, END_LATE_SHARE } from "../../src/server/lease/lease-clock.js";
+import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
+import { type LeaseId, leaseId } from "../../src/core/kv/model.js";
+import { END_LATE_MS, END_LATE_SHARE } from "../../src/core/server/lease/lease-clock.js";
 import { ApiClient } from "../api/client.js";
 import { LeaseChecker } from "../checkers/store/leases.js";
 import { LOCK, type Replay } from "../checkers/store/replay.js";

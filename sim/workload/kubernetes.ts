@@ -3,12 +3,12 @@
  * from there, and a compactor. Every answer is checked against the log, and so is the cache at each revision that it claims to have.
  */
 
+import { KV, Watch, type WatchResponse } from "../../src/api/gen/etcd/rpc_pb.js";
 import { concatBytes } from "../../src/base/bytes.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import { KV, Watch, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
+import { type Operation, type OperationResult, type Pair, prefixEnd } from "../../src/core/kv/model.js";
 import type { Metadata } from "../../src/grpc/terms/metadata.js";
-import { type Operation, type OperationResult, type Pair, prefixEnd } from "../../src/kv/model.js";
 import { ApiClient, type Options, revisionOf } from "../api/client.js";
 import { isEqual, show } from "../checkers/store/answers.js";
 import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.js";

@@ -1,9 +1,9 @@
 /** Turns the operations of the store's data model into calls of etcd's KV service, and the responses back, by the generated code. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { KeyValue } from "../../src/api/gen/etcd/data_pb.js";
+import * as wire from "../../src/api/gen/etcd/rpc_pb.js";
 import { present } from "../../src/base/assert.js";
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
-import type { KeyValue } from "../../src/gen/etcd/data_pb.js";
-import * as wire from "../../src/gen/etcd/rpc_pb.js";
 import {
   type Compare,
   leaseId,
@@ -13,7 +13,7 @@ import {
   type RangeRequest,
   revision,
   type TxnRequest,
-} from "../../src/kv/model.js";
+} from "../../src/core/kv/model.js";
 import { type ApiClient, type Options, type Result, revisionOf } from "../api/client.js";
 
 /** `isStale`: its ranges are serializable. */

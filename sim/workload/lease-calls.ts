@@ -1,9 +1,10 @@
 /** The calls of a lease's holder, through etcd's Lease and Lock services. Each result is undefined if no answer of use came in time. */
+
+import { Lock } from "../../src/api/gen/etcd/lock_pb.js";
+import { Lease, type LeaseKeepAliveResponse } from "../../src/api/gen/etcd/rpc_pb.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import { Lock } from "../../src/gen/etcd/lock_pb.js";
-import { Lease, type LeaseKeepAliveResponse } from "../../src/gen/etcd/rpc_pb.js";
-import { errorText } from "../../src/kv/error.js";
-import { type LeaseId, prefixEnd } from "../../src/kv/model.js";
+import { errorText } from "../../src/core/kv/error.js";
+import { type LeaseId, prefixEnd } from "../../src/core/kv/model.js";
 import { type ApiClient, revisionOf, type Stream } from "../api/client.js";
 import { isEqual, show } from "../checkers/store/answers.js";
 import type { Replay } from "../checkers/store/replay.js";

@@ -3,8 +3,8 @@
  * and revision, so ranges and transactions stand in the same history as single operations. A read of the past has no parts.
  */
 import { compareBytes, equalBytes } from "../../src/base/bytes.js";
-import type { DeleteRangeRequest, Operation, OperationResult, RangeRequest, RangeResult } from "../../src/kv/model.js";
-import type { Input, Output } from "../../src/linearizability/operation.js";
+import type { DeleteRangeRequest, Operation, OperationResult, RangeRequest, RangeResult } from "../../src/core/kv/model.js";
+import type { Input, Output } from "../../src/tools/common/linearizability/operation.js";
 import type { Request } from "./kv-messages.js";
 import { labelOf } from "./texts.js";
 

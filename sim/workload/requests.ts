@@ -1,7 +1,7 @@
 /** Draws the requests of one client. Most name one key; the others are ranges and transactions with the options of etcd's API. */
 import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
-import { type Compare, type Operation, type PutOperation, prefixEnd, type RangeOperation } from "../../src/kv/model.js";
-import type { Input } from "../../src/linearizability/operation.js";
+import { type Compare, type Operation, type PutOperation, prefixEnd, type RangeOperation } from "../../src/core/kv/model.js";
+import type { Input } from "../../src/tools/common/linearizability/operation.js";
 import { pick } from "../scenario/random.js";
 import type { Request } from "./kv-messages.js";
 import type { Key, Part } from "./parts.js";

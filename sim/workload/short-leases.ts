@@ -2,10 +2,10 @@
  * The calls of a lease's holder, made in the server's process and past its API. The API lengthens a lease until it outlasts an election,
  * which would hide a broken rule of PROTOCOL §5.3 from all but the rarest runs.
  */
-import type { LeaseId } from "../../src/kv/model.js";
-import type { Command } from "../../src/kv/operations/command.js";
-import type { Reply } from "../../src/kv/operations/reply.js";
-import type { Server } from "../../src/server/server.js";
+import type { LeaseId } from "../../src/core/kv/model.js";
+import type { Command } from "../../src/core/kv/operations/command.js";
+import type { Reply } from "../../src/core/kv/operations/reply.js";
+import type { Server } from "../../src/core/server/server.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { creation, type LeaseCalls, type Visit } from "./lease-calls.js";

@@ -3,18 +3,18 @@
  * have ended, and without any, so that the checks see what a server makes of them.
  */
 
+import { Admin } from "../../src/api/gen/admin_pb.js";
+import { Lock } from "../../src/api/gen/etcd/lock_pb.js";
+import { Auth, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
 import { toBase64 } from "../../src/base/base64.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
-import { Admin } from "../../src/gen/admin_pb.js";
-import { Lock } from "../../src/gen/etcd/lock_pb.js";
-import { Auth, Lease, Watch } from "../../src/gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../src/gen/keyvaluestore_pb.js";
+import { errorText } from "../../src/core/kv/error.js";
+import { leaseId, type Operation, type OperationResult, prefixEnd } from "../../src/core/kv/model.js";
+import type { Command } from "../../src/core/kv/operations/command.js";
 import type { Metadata } from "../../src/grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { errorText } from "../../src/kv/error.js";
-import { leaseId, type Operation, type OperationResult, prefixEnd } from "../../src/kv/model.js";
-import type { Command } from "../../src/kv/operations/command.js";
 import { type ApiClient, type Failure, type Options, type Result, revisionOf } from "../api/client.js";
 import { demandAnswer, show } from "../checkers/store/answers.js";
 import { type Replay, TENANT } from "../checkers/store/replay.js";

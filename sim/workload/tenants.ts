@@ -1,8 +1,8 @@
 /** Runs the users of one cluster and their administrator, and feeds the checks of rights and of the audit log. */
 import { nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { KvStore } from "../../src/kv/kv-store.js";
-import type { Command } from "../../src/kv/operations/command.js";
-import type { Reply } from "../../src/kv/operations/reply.js";
+import type { KvStore } from "../../src/core/kv/kv-store.js";
+import type { Command } from "../../src/core/kv/operations/command.js";
+import type { Reply } from "../../src/core/kv/operations/reply.js";
 import type { Event } from "../../src/paxos/terms/effect.js";
 import { ApiClient, PLAIN_CALLER } from "../api/client.js";
 import { AuditChecker, AuditTrail } from "../checkers/store/audit.js";

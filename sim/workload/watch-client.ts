@@ -3,11 +3,16 @@
  * stalls, changes servers, cancels watchers and requests progress. Every response is checked against the log.
  */
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Event_EventType, type Event as WireEvent } from "../../src/api/gen/etcd/data_pb.js";
+import {
+  WatchCreateRequest_FilterType as Filter,
+  Watch,
+  type WatchRequestSchema,
+  type WatchResponse,
+} from "../../src/api/gen/etcd/rpc_pb.js";
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { Event_EventType, type Event as WireEvent } from "../../src/gen/etcd/data_pb.js";
-import { WatchCreateRequest_FilterType as Filter, Watch, type WatchRequestSchema, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
-import { type HistoryEvent, OPEN_END, prefixEnd } from "../../src/kv/model.js";
+import { type HistoryEvent, OPEN_END, prefixEnd } from "../../src/core/kv/model.js";
 import { ApiClient, demandShown, revisionOf, type Stream } from "../api/client.js";
 import type { Replay } from "../checkers/store/replay.js";
 import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.js";

@@ -1,15 +1,15 @@
 /** The calls and limits of each of the two ports of a server. */
 
-import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
+import type { Random } from "../core/ports/random.js";
+import type { Server } from "../core/server/server.js";
+import { REPLICAS_MAX, type ServerConfig } from "../core/server/terms/config.js";
+import { StoreError } from "../core/server/terms/store-error.js";
 import { CallCounts } from "../grpc/terms/call-counts.js";
 import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/terms/service.js";
 import { SharedIntake } from "../grpc/terms/shared-intake.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
-import type { Random } from "../ports/random.js";
-import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
-import { StoreError } from "../server/requests/store-error.js";
-import type { Server } from "../server/server.js";
 import { etcdServices } from "./etcd/services.js";
+import { KeyValueStore, MultiPaxos } from "./gen/keyvaluestore_pb.js";
 import { type Admission, type BarOptions, barAt } from "./rpc/access.js";
 import type { Users } from "./rpc/auth/users.js";
 import { ClientLog } from "./rpc/client-log.js";

@@ -1,5 +1,5 @@
-/** The entry of `synod/client`: that of `synod-client`, and the deprecated exports of the first release (docs/reference/client-api.md). */
-export * from "../../packages/client/src/index.js";
-export * from "./addresses.js";
-export type * from "./messages.js";
-export * from "./synod-client.js";
+/** The entry of `synod-client`. It must export nothing that is not meant to stay. */
+export type * from "./api.js";
+export * from "./codecs.js";
+export * from "./connect.js";
+export * from "./error.js";

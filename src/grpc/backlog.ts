@@ -3,7 +3,7 @@
  * can bring thousands of them, so they run a few in each turn of the event loop, in order.
  */
 import { Queue } from "../base/queue.js";
-import type { SessionPort } from "../http2/session.js";
+import type { SessionPort } from "./http2/session.js";
 
 /** No further task begins in a turn after this long. */
 const TURN_MS = 1;

@@ -3,13 +3,13 @@
  * sent, and must never retry: whether a call may be made again is its owner's to know.
  */
 import { assert } from "../base/assert.js";
-import { ERROR, PREFACE, SETTING, STREAM_ID_MAX, WINDOW_MAX } from "../http2/frames.js";
-import type { HeaderFields } from "../http2/hpack-decoder.js";
-import { RecentStreams } from "../http2/recent-streams.js";
-import { Session, type SessionPort, type SessionRole } from "../http2/session.js";
 import type { CallOptions, CallStatus, ClientStream, ClientStreamEvents, UnaryReply } from "./channel.js";
 import { ClientCall, type ClientCallHost, localEnd } from "./client-call.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
+import { ERROR, PREFACE, SETTING, STREAM_ID_MAX, WINDOW_MAX } from "./http2/frames.js";
+import type { HeaderFields } from "./http2/hpack-decoder.js";
+import { RecentStreams } from "./http2/recent-streams.js";
+import { Session, type SessionPort, type SessionRole } from "./http2/session.js";
 import { appendMetadata } from "./terms/metadata.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { formatTimeout } from "./timeout.js";

@@ -2,9 +2,9 @@
 import type { LookupAddress } from "node:dns";
 import { isIP } from "node:net";
 import { joinAddress, socketPathOf } from "../base/address.js";
-import { SocketLink } from "../http2/socket-link.js";
 import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.js";
 import { ClientConnection, type ClientOwner } from "./client-connection.js";
+import { SocketLink } from "./http2/socket-link.js";
 import { whenLate } from "./patience.js";
 import { openSocket, type Route } from "./tls/client.js";
 

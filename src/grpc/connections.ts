@@ -7,8 +7,8 @@
  */
 
 import type { Socket } from "node:net";
-import { ERROR } from "../http2/frames.js";
-import type { LinkWatcher } from "../http2/socket-link.js";
+import { ERROR } from "./http2/frames.js";
+import type { LinkWatcher } from "./http2/socket-link.js";
 import type { KeepAlive } from "./keep-alive.js";
 import { type Caller, callerOf, originOf } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { encodeFrame, FRAME } from "../http2/frames.js";
+import { encodeFrame, FRAME } from "./http2/frames.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
 import { compressedMessage, dataFrame, grpcMessage, gzipOfZeros, messagesOf, requestFields, u32, WireClient } from "./testing/wire.js";

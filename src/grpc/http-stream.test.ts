@@ -2,8 +2,8 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { ERROR, encodeFrame, FLAG, FRAME } from "../http2/frames.js";
 import type { HttpStream } from "./http-stream.js";
+import { ERROR, encodeFrame, FLAG, FRAME } from "./http2/frames.js";
 import { testServices } from "./testing/services.js";
 import { dataFrame, HTTP_FIELDS, u32, WireClient } from "./testing/wire.js";
 

@@ -2,13 +2,14 @@
  * An HTTP/2 stream whose request is not gRPC. It gathers the body under the limits of its connection, hands the whole request to the port's
  * HTTP handler, and carries the response.
  */
-import { ERROR } from "../http2/frames.js";
-import { Gather } from "../http2/gather.js";
-import type { HeaderFields } from "../http2/hpack-decoder.js";
-import { SendQueue } from "../http2/sender.js";
-import { RECEIVE_STREAM_WINDOW } from "../http2/session.js";
+
 import { Gzipped } from "./gzipped.js";
 import type { HttpFlows } from "./http-flows.js";
+import { ERROR } from "./http2/frames.js";
+import { Gather } from "./http2/gather.js";
+import type { HeaderFields } from "./http2/hpack-decoder.js";
+import { SendQueue } from "./http2/sender.js";
+import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
 import type { Origins, RequestHead } from "./request.js";
 import type { End } from "./response-fields.js";
 import type { CallHost } from "./server-call.js";

@@ -1,7 +1,7 @@
 /** The server's pings, tick by tick. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { encodeFrame, FLAG, FRAME } from "../http2/frames.js";
+import { encodeFrame, FLAG, FRAME } from "./http2/frames.js";
 import { testServices } from "./testing/services.js";
 import { WireClient } from "./testing/wire.js";
 

@@ -1,5 +1,5 @@
 /** Pings a client that has been silent, so that proxies keep its connection and a dead one is noticed. */
-import type { Session } from "../http2/session.js";
+import type { Session } from "./http2/session.js";
 import type { GrpcLimits } from "./terms/limits.js";
 
 export class KeepAlive {

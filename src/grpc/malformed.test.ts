@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes } from "../base/bytes.js";
-import { CONTROL_BUDGET, LATER_CANCEL_COST, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "../http2/flood-guard.js";
-import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, readU32, SETTING } from "../http2/frames.js";
-import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX, OUTPUT_BYTES_PAUSE, RECEIVE_FRAME_BYTES_MAX } from "../http2/session.js";
+import { CONTROL_BUDGET, LATER_CANCEL_COST, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "./http2/flood-guard.js";
+import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, readU32, SETTING } from "./http2/frames.js";
+import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX, OUTPUT_BYTES_PAUSE, RECEIVE_FRAME_BYTES_MAX } from "./http2/session.js";
 import { DEFAULT_LIMITS } from "./limits.js";
 import { testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, messagesOf, REQUEST_FIELDS, requestFields, u32, WireClient } from "./testing/wire.js";

@@ -4,7 +4,7 @@
  */
 
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
-import { Gather } from "../http2/gather.js";
+import { Gather } from "./http2/gather.js";
 import type { Rejection } from "./terms/service.js";
 import { GRPC_STATUS } from "./terms/status.js";
 

@@ -2,7 +2,7 @@
  * A request's decoded header block, checked against RFC 9113 §8 and the gRPC specification, and matched with a handler.
  * One such value serves every call with the same block, so it must never hold anything of a single call.
  */
-import type { HeaderFields } from "../http2/hpack-decoder.js";
+import type { HeaderFields } from "./http2/hpack-decoder.js";
 import { MethodCounts } from "./terms/call-counts.js";
 import type { Caller } from "./terms/caller.js";
 import { EMPTY_METADATA, fieldOf, type Metadata, metadataFromFields } from "./terms/metadata.js";

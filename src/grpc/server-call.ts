@@ -5,12 +5,12 @@
 
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { Queue } from "../base/queue.js";
-import { ERROR, readU32 } from "../http2/frames.js";
-import { SendQueue } from "../http2/sender.js";
-import { RECEIVE_STREAM_WINDOW, type Session } from "../http2/session.js";
 import type { Backlog } from "./backlog.js";
 import type { Deadlines } from "./deadlines.js";
 import { Gzipped } from "./gzipped.js";
+import { ERROR, readU32 } from "./http2/frames.js";
+import { SendQueue } from "./http2/sender.js";
+import { RECEIVE_STREAM_WINDOW, type Session } from "./http2/session.js";
 import type { Intake } from "./intake.js";
 import { MessageReader, tooLarge } from "./message-reader.js";
 import { type RequestHead, requestMetadata } from "./request.js";

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes } from "../base/bytes.js";
-import { ERROR, encodeFrame, FLAG, FRAME, readU32 } from "../http2/frames.js";
-import { RECENT_STREAMS_MAX } from "../http2/recent-streams.js";
+import { ERROR, encodeFrame, FLAG, FRAME, readU32 } from "./http2/frames.js";
+import { RECENT_STREAMS_MAX } from "./http2/recent-streams.js";
 import { STATUS_MESSAGE_CHARACTERS_MAX } from "./response-fields.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";

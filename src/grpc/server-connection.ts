@@ -6,8 +6,12 @@
 
 import { assert } from "../base/assert.js";
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
-import { LATER_CANCEL_COST } from "../http2/flood-guard.js";
-import { frameFlags, frameStream, frameType } from "../http2/frame-reader.js";
+import { Backlog } from "./backlog.js";
+import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
+import { HttpFlows } from "./http-flows.js";
+import { HttpStream, type PortServices } from "./http-stream.js";
+import { LATER_CANCEL_COST } from "./http2/flood-guard.js";
+import { frameFlags, frameStream, frameType } from "./http2/frame-reader.js";
 import {
   ERROR,
   FLAG,
@@ -19,14 +23,10 @@ import {
   STREAM_ID_MAX,
   WINDOW_DEFAULT,
   WINDOW_MAX,
-} from "../http2/frames.js";
-import type { HeaderFields } from "../http2/hpack-decoder.js";
-import { RecentStreams } from "../http2/recent-streams.js";
-import { RECEIVE_FRAME_BYTES_MAX, RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "../http2/session.js";
-import { Backlog } from "./backlog.js";
-import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
-import { HttpFlows } from "./http-flows.js";
-import { HttpStream, type PortServices } from "./http-stream.js";
+} from "./http2/frames.js";
+import type { HeaderFields } from "./http2/hpack-decoder.js";
+import { RecentStreams } from "./http2/recent-streams.js";
+import { RECEIVE_FRAME_BYTES_MAX, RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "./http2/session.js";
 import { Intake } from "./intake.js";
 import { KeepAlive } from "./keep-alive.js";
 import { OpenCalls } from "./open-calls.js";

@@ -5,13 +5,13 @@
 
 import { createServer, type Server, type Socket } from "node:net";
 import { socketPathOf } from "../base/address.js";
-import { PREFACE } from "../http2/frames.js";
-import { sniffProtocol } from "../http2/sniff.js";
-import { SocketLink } from "../http2/socket-link.js";
 import { bind } from "./bind.js";
 import { Connections, type Conversation } from "./connections.js";
 import { HeldHandshakes } from "./held-handshakes.js";
 import type { PortServices } from "./http-stream.js";
+import { PREFACE } from "./http2/frames.js";
+import { sniffProtocol } from "./http2/sniff.js";
+import { SocketLink } from "./http2/socket-link.js";
 import { DEFAULT_LIMITS } from "./limits.js";
 import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";

@@ -4,10 +4,10 @@
  */
 
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
-import { copySmall, FLAG, FRAME, FRAME_HEADER_BYTES, WINDOW_MAX, writeFrameHeader, writeU32 } from "../http2/frames.js";
-import { RepeatedBlock } from "../http2/hpack-encoder.js";
-import { SendQueue } from "../http2/sender.js";
-import type { Session } from "../http2/session.js";
+import { copySmall, FLAG, FRAME, FRAME_HEADER_BYTES, WINDOW_MAX, writeFrameHeader, writeU32 } from "./http2/frames.js";
+import { RepeatedBlock } from "./http2/hpack-encoder.js";
+import { SendQueue } from "./http2/sender.js";
+import type { Session } from "./http2/session.js";
 import { type End, OK_HEADERS, OK_TRAILERS, trailerFields, trailersOnlyFields } from "./response-fields.js";
 import type { Outflow } from "./terms/service.js";
 

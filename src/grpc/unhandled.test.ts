@@ -1,7 +1,7 @@
 /** The server's errors for requests that no handler has seen (`Unhandled`), with frames written and read by hand. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FRAME } from "../http2/frames.js";
+import { FRAME } from "./http2/frames.js";
 import type { Unhandled } from "./terms/service.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";

@@ -2,10 +2,10 @@
 import { statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { messageOf } from "../base/errors.js";
-import type { ServerConfig } from "../server/config.js";
-import { until } from "../server/lifecycle/waiting.js";
-import type { Logger } from "../server/logger.js";
-import type { Server } from "../server/server.js";
+import { until } from "../core/server/lifecycle/waiting.js";
+import type { Server } from "../core/server/server.js";
+import type { ServerConfig } from "../core/server/terms/config.js";
+import type { Logger } from "../core/server/terms/logger.js";
 
 const TEXT = "A cluster of Synod has been founded. While this file exists, a server with an empty data directory only joins it.\n";
 const RISK = "Until it exists, servers that have all lost their data found a new cluster";

@@ -1,9 +1,9 @@
 /** What each address for clients serves, and to whom. The server, its startup port and `synod migrate` all go by this. */
 import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
+import type { CertificateFiles, ListenAddress, ServerConfig } from "../core/server/terms/config.js";
 import type { AddressTraits } from "../grpc/terms/caller.js";
 import { certificatesIn, hasChain } from "../grpc/tls/chain.js";
-import type { CertificateFiles, ListenAddress, ServerConfig } from "../server/config.js";
-import { readSecretText } from "../settings/secret-file.js";
+import { readSecretText } from "./settings/secret-file.js";
 import { CLIENT_SETTINGS, readCertificates } from "./tls/certificate-files.js";
 
 export type Listener = { readonly host: string; readonly port: number; readonly traits: AddressTraits };

@@ -2,8 +2,8 @@
 
 import { writeSync } from "node:fs";
 import type { LogCode } from "../base/log-codes.js";
-import type { LogLevel, ServerConfig } from "../server/config.js";
-import type { LogFields, Logger } from "../server/logger.js";
+import type { LogLevel, ServerConfig } from "../core/server/terms/config.js";
+import type { LogFields, Logger } from "../core/server/terms/logger.js";
 import { withEtcdReady } from "./etcd-ready.js";
 import { append, rotateIfFull } from "./log-file.js";
 

@@ -2,11 +2,12 @@
  * A server that has its process to itself, as under `synod server`: it logs on stderr, takes an uncaught exception for a bug of its own,
  * and may kill the process. An embedded server must never do any of this.
  */
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import type { ServerConfig } from "../server/config.js";
-import type { Logger } from "../server/logger.js";
-import { StorageFailure } from "../storage/storage-failure.js";
+
+import type { ServerConfig } from "../core/server/terms/config.js";
+import type { Logger } from "../core/server/terms/logger.js";
+import { StorageFailure } from "../core/storage/storage-failure.js";
+import { NodeFileSystem } from "./adapters/node-file-system.js";
+import { NodeRandom } from "./adapters/node-random.js";
 import { assemble, type RunningServer } from "./assemble.js";
 import { type Disk, openDisk } from "./directory/disk.js";
 import { type StartServer, startRejoining } from "./directory/rejoin.js";

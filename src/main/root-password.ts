@@ -5,10 +5,10 @@
 import { isBcryptHash, type Passwords } from "../api/rpc/auth/passwords.js";
 import { MICROS_A_MILLI } from "../base/time.js";
 import { utf8Decode } from "../base/utf8.js";
-import type { Auth } from "../kv/auth/auth-table.js";
-import { ROOT } from "../kv/auth/model.js";
-import type { Logger } from "../server/logger.js";
-import type { Server } from "../server/server.js";
+import type { Auth } from "../core/kv/auth/auth-table.js";
+import { ROOT } from "../core/kv/auth/model.js";
+import type { Server } from "../core/server/server.js";
+import type { Logger } from "../core/server/terms/logger.js";
 
 /** The time for one read, and the pause before the next one. */
 const READ_MS = 5000;

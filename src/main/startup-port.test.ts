@@ -1,6 +1,6 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { isKept } from "../server/testing/is-kept.js";
+import { isKept } from "../core/server/testing/is-kept.js";
 import { StartupPort } from "./startup-port.js";
 
 test("a closed port lets go of the store whose progress it told", async () => {

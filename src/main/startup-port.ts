@@ -2,12 +2,13 @@
  * Holds a server's client addresses during a long start, so that a supervisor does not take it for dead. It takes gRPC clients only with the
  * secret: etcd's clients send calls to every server that they can connect to, and do not repeat a refused write elsewhere.
  */
-import { NodeClock } from "../adapters/node-clock.js";
-import { Gateway } from "../api/http/gateway.js";
-import { startupPages, startupServices } from "../api/http/startup.js";
+
 import { admissionOf } from "../api/services.js";
+import type { ServerConfig } from "../core/server/terms/config.js";
 import { GrpcServer } from "../grpc/server.js";
-import type { ServerConfig } from "../server/config.js";
+import { NodeClock } from "./adapters/node-clock.js";
+import { Gateway } from "./http/gateway.js";
+import { startupPages, startupServices } from "./http/startup.js";
 import { clientListeners } from "./listeners.js";
 import type { Credentials } from "./tls/credentials.js";
 

@@ -2,16 +2,17 @@
  * A server's private IPC channel to the `synod up` that started it. It receives the faults that users try out, and forwards their calls. A
  * server that was started in another way has no channel, so it can never be given a fault. All faults end when `synod up` does.
  */
-import { CutNetwork } from "../adapters/cut-network.js";
-import { SlowDisk } from "../adapters/slow-disk.js";
+
 import type { ApiError } from "../api/rpc/terms/synod-errors.js";
 import type { TrialCall } from "../api/synod/trial-service.js";
 import type { LogCode } from "../base/log-codes.js";
+import type { FileSystem } from "../core/ports/file.js";
+import type { PeerNetwork } from "../core/ports/peer-network.js";
+import type { LogLevel } from "../core/server/terms/config.js";
+import type { Logger } from "../core/server/terms/logger.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
-import type { FileSystem } from "../ports/file.js";
-import type { PeerNetwork } from "../ports/peer-network.js";
-import type { LogLevel } from "../server/config.js";
-import type { Logger } from "../server/logger.js";
+import { CutNetwork } from "./adapters/cut-network.js";
+import { SlowDisk } from "./adapters/slow-disk.js";
 
 /** Set by `synod up` for its servers, which then wait for its first message. */
 export const UP_VARIABLE = "SYNOD_UP";

@@ -5,7 +5,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { writeSync } from "node:fs";
-import type { Logger } from "../server/logger.js";
+import type { Logger } from "../core/server/terms/logger.js";
 import type { RunningServer } from "./assemble.js";
 
 /** The server stands still while `systemd-notify` runs. */

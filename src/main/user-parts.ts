@@ -2,19 +2,19 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { appendFile } from "node:fs/promises";
-import type { Jwt } from "../adapters/jwt.js";
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeCrypto } from "../adapters/node-crypto.js";
-import { NodeRandom } from "../adapters/node-random.js";
 import { Audit } from "../api/rpc/audit/audit.js";
 import { PASSWORD_BYTES_MAX, Passwords } from "../api/rpc/auth/passwords.js";
 import type { UsersOptions } from "../api/rpc/auth/users.js";
 import { messageOf } from "../base/errors.js";
-import type { ServerConfig } from "../server/config.js";
-import type { Logger } from "../server/logger.js";
-import { SettingError } from "../settings/raw-settings.js";
-import { readSecretText } from "../settings/secret-file.js";
+import type { ServerConfig } from "../core/server/terms/config.js";
+import type { Logger } from "../core/server/terms/logger.js";
+import type { Jwt } from "./adapters/jwt.js";
+import { NodeClock } from "./adapters/node-clock.js";
+import { NodeCrypto } from "./adapters/node-crypto.js";
+import { NodeRandom } from "./adapters/node-random.js";
 import { RootPasswordCheck } from "./root-password.js";
+import { SettingError } from "./settings/raw-settings.js";
+import { readSecretText } from "./settings/secret-file.js";
 
 /** `rootPasswordHash`: only for a server that may found a cluster. */
 export type UserParts = Pick<UsersOptions, "passwords" | "audit" | "random" | "crypto"> & {
@@ -57,7 +57,7 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
     attempt(setting, () => (method.startsWith("HS") ? readFileSync(path) : Buffer.from(readSecretText(path))));
   const privateKey = jwtKey === null ? null : await read("jwt_key", jwtKey);
   const publicKey = jwtPublicKey === null ? null : await read("jwt_public_key", jwtPublicKey);
-  const { Jwt } = await import("../adapters/jwt.js");
+  const { Jwt } = await import("./adapters/jwt.js");
   const remedy = `one pair of keys for ${method}, without a passphrase; docs/reference/access.md shows how to make it`;
   return attempt([jwtKey, jwtPublicKey].filter(Boolean).join(" with "), () => Jwt.open({ method, privateKey, publicKey }), remedy);
 }

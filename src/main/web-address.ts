@@ -1,6 +1,7 @@
 /** The address at which a browser shows the cluster, with the token that lets the page change something. */
-import { makeToken, TOKEN_MS } from "../api/http/token.js";
+
 import { parseSecrets } from "../grpc/tls/secret.js";
+import { makeToken, TOKEN_MS } from "./http/token.js";
 
 /**
  * The address for the server at `origin`, such as `http://127.0.0.1:8000`; `secretText` is the content of a secret file. The token follows

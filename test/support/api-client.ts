@@ -12,8 +12,14 @@ import {
   toBinary,
   toJson,
 } from "@bufbuild/protobuf";
+import {
+  Watch,
+  type WatchCreateRequest,
+  WatchRequestSchema,
+  type WatchResponse,
+  WatchResponseSchema,
+} from "../../src/api/gen/etcd/rpc_pb.js";
 import { splitAddress } from "../../src/base/address.js";
-import { Watch, type WatchCreateRequest, WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
 import type { CallStatus, Channel, ClientStream, UnaryReply } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
 import type { Metadata } from "../../src/grpc/terms/metadata.js";

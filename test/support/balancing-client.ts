@@ -18,8 +18,8 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
+import { KV } from "../../src/api/gen/etcd/rpc_pb.js";
 import { splitAddress } from "../../src/base/address.js";
-import { KV } from "../../src/gen/etcd/rpc_pb.js";
 import { grpcMessage } from "./byte-stream.js";
 import { openCall } from "./http2-call.js";
 import { pause } from "./wait.js";

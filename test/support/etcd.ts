@@ -24,7 +24,7 @@ export const LACKS_ETCD = etcdAt("etcd") === null && "etcd is not installed (Deb
 
 /**
  * The etcd that Synod is measured against: the program that SYNOD_ETCD names, or the one on the PATH if it is 3.7 or newer, or the one
- * of test/peer, which Go builds. Without one it says why and returns null.
+ * of test/support/peer, which Go builds. Without one it says why and returns null.
  */
 export function etcdToCompare(): Etcd | null {
   const { SYNOD_ETCD: named } = process.env;

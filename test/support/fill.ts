@@ -1,7 +1,7 @@
 /** Fills a store with keys of one shape, in scattered order. All begin with "k". */
 import { setTimeout as sleep } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { TxnRequestSchema } from "../../src/gen/etcd/rpc_pb.js";
+import { TxnRequestSchema } from "../../src/api/gen/etcd/rpc_pb.js";
 import { type CallResult, RawChannel } from "./grpc-call.js";
 
 const WRITERS = 8;

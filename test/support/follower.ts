@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { EventSchema } from "../../src/api/gen/etcd/data_pb.js";
+import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/api/gen/etcd/rpc_pb.js";
 import { splitAddress } from "../../src/base/address.js";
 import { crc32c } from "../../src/base/crc32c.js";
-import { EventSchema } from "../../src/gen/etcd/data_pb.js";
-import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
 import type { Channel } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
 import { until } from "./wait.js";

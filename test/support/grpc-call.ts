@@ -1,7 +1,6 @@
 /** Calls by path and bytes through @grpc/grpc-js: what no typed client would send, and the bare status that comes back. */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type ChannelCredentials, Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
-import { splitAddress } from "../../src/base/address.js";
 import {
   ElectCoordinatorRequestSchema,
   EmptyMessageSchema,
@@ -9,7 +8,8 @@ import {
   GetRequestSchema,
   GetResponseSchema,
   PutRequestSchema,
-} from "../../src/gen/keyvaluestore_pb.js";
+} from "../../src/api/gen/keyvaluestore_pb.js";
+import { splitAddress } from "../../src/base/address.js";
 import type { Channel } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
 import { metadataGet } from "../../src/grpc/terms/metadata.js";

@@ -3,7 +3,7 @@
  * of every write whether it was acknowledged, may have happened, or did not; afterwards the store must agree.
  */
 import assert from "node:assert/strict";
-import { type Client, type ConnectOptions, connect, StoreError } from "../../packages/client/src/index.js";
+import { type Client, type ConnectOptions, connect, StoreError } from "../../src/client/index.js";
 import { eachOf, pause, until } from "./wait.js";
 
 /** Between a failed write and the next: nobody needs a client that spins. */

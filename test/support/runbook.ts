@@ -1,5 +1,5 @@
 /** etcd's runbook for changing members, on either store, as an operator's script follows it: each step is repeated until it succeeds. */
-import { Cluster } from "../../src/gen/etcd/rpc_pb.js";
+import { Cluster } from "../../src/api/gen/etcd/rpc_pb.js";
 import { ApiClient } from "./api-client.js";
 import { askHttp } from "./http-ask.js";
 import { pause, until, within } from "./wait.js";

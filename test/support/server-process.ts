@@ -1,8 +1,8 @@
 /** One server as a test sees it: its addresses, folder, log and, while it runs, its process. Started by the command line a user types. */
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
-import type { AdminClient } from "../../src/client/admin-client.js";
-import type { StatusResponse } from "../../src/gen/admin_pb.js";
+import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
+import type { AdminClient } from "../../src/main/client-entry/admin-client.js";
 import { type Elsewhere, type Ending, ending, startSynod } from "./processes.js";
 import { within } from "./wait.js";
 

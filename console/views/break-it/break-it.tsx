@@ -1,7 +1,7 @@
 /** Dares people to make the cluster lose a write: faults for servers on this machine, and a client that checks every answer meanwhile. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { Trial } from "../../../src/gen/trial_pb.js";
+import { Trial } from "../../../src/api/gen/trial_pb.js";
 import { CallError, CODE } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
 import { usePoll } from "../../members/poll.js";

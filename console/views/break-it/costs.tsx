@@ -1,8 +1,8 @@
 /** Shows the cost of each fault, and exports the equivalent commands and the client's history. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { type Cost, Trial } from "../../../src/api/gen/trial_pb.js";
 import { messageOf } from "../../../src/base/errors.js";
-import { type Cost, Trial } from "../../../src/gen/trial_pb.js";
 import { useMembers } from "../../members/context.js";
 import type { Members } from "../../members/members.js";
 import { timeOfDay } from "../../parts/format.js";

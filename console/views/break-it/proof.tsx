@@ -1,6 +1,6 @@
 /** The writing client's results so far, in four figures. "Lost" comes from the checker, and is shown only once a write was checked. */
 import type { JSX } from "preact";
-import type { Writes } from "../../../src/gen/trial_pb.js";
+import type { Writes } from "../../../src/api/gen/trial_pb.js";
 import { countText, duration } from "../../parts/format.js";
 
 export function Proof({ writes }: { readonly writes: Writes | undefined }): JSX.Element {

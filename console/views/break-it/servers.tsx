@@ -1,6 +1,6 @@
 /** A row of buttons for each server, some for all of them, and whether a quorum is left. */
 import type { JSX } from "preact";
-import type { ProgressResponse, Reach, TrialServer } from "../../../src/gen/trial_pb.js";
+import type { ProgressResponse, Reach, TrialServer } from "../../../src/api/gen/trial_pb.js";
 import { Pebbles } from "../../parts/pebbles.js";
 import { type Part, ServerGlyph } from "../../parts/server-glyph.js";
 import { choicesOf, type Fault, isBroken, presetsOf } from "./presets.js";

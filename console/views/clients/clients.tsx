@@ -1,6 +1,6 @@
 /** The load, locks, watches and leases of all servers' clients. Servers are polled only while the view is visible. */
 import type { JSX } from "preact";
-import { Clients } from "../../../src/gen/clients_pb.js";
+import { Clients } from "../../../src/api/gen/clients_pb.js";
 import { useCluster, useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
 import { NeedsRoot } from "../../parts/read-only.js";

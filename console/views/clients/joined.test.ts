@@ -2,7 +2,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { ListClientsResponseSchema } from "../../../src/gen/clients_pb.js";
+import { ListClientsResponseSchema } from "../../../src/api/gen/clients_pb.js";
 import { claimText, joined, rangeText, waitingText } from "./joined.js";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));

@@ -1,5 +1,5 @@
 /** The answers of all servers as one, and its parts as people read them. Pure. */
-import type { LeaseEntry, ListClientsResponse, LockClaim, LockEntry, WatchEntry } from "../../../src/gen/clients_pb.js";
+import type { LeaseEntry, ListClientsResponse, LockClaim, LockEntry, WatchEntry } from "../../../src/api/gen/clients_pb.js";
 import { countText } from "../../parts/format.js";
 import { nameOf, textOf } from "../../parts/key-name.js";
 

@@ -1,6 +1,6 @@
 /** Leases, and the keys that end with them. */
 import type { JSX } from "preact";
-import type { LeaseEntry } from "../../../src/gen/clients_pb.js";
+import type { LeaseEntry } from "../../../src/api/gen/clients_pb.js";
 import { countText } from "../../parts/format.js";
 import { bytesText, type ClientsNow, leaseText } from "./joined.js";
 import { TimeLeft } from "./time-left.js";

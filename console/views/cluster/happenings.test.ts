@@ -2,7 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { HappeningSchema } from "../../../src/gen/recording_pb.js";
+import { HappeningSchema } from "../../../src/api/gen/recording_pb.js";
 import { namedBy, newestOf } from "./happenings.js";
 
 const at = (atMs: number, text: string) => create(HappeningSchema, { atMs: BigInt(atMs), text });

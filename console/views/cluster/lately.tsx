@@ -1,6 +1,6 @@
 /** Recent events, as the servers logged them. */
 import type { JSX } from "preact";
-import { type Happening, Recording } from "../../../src/gen/recording_pb.js";
+import { type Happening, Recording } from "../../../src/api/gen/recording_pb.js";
 import { useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
 import { timeOfDay } from "../../parts/format.js";

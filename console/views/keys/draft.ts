@@ -2,8 +2,9 @@
  * A pending edit. It is written, reviewed, and saved only over the version that it is based on.
  * It must never overwrite a value that its author has not seen.
  */
+
+import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { equalBytes } from "../../../src/base/bytes.js";
-import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../src/gen/etcd/rpc_pb.js";
 import type { Members } from "../../members/members.js";
 import { bytesOf, type KeyName } from "../../parts/key-name.js";
 import type { Version } from "./key-log.js";

@@ -2,9 +2,9 @@
  * Everything that happens to one key, as it happens: its history, and a watch from there on. When the server behind the page dies, the watch goes
  * on at another one from the last revision, so that no version is missed. A hidden tab watches nothing: browsers allow few connections to a host.
  */
-import type { Event } from "../../../src/gen/etcd/data_pb.js";
-import { Watch } from "../../../src/gen/etcd/rpc_pb.js";
-import { Keyspace } from "../../../src/gen/keyspace_pb.js";
+import type { Event } from "../../../src/api/gen/etcd/data_pb.js";
+import { Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
 import { isDenied } from "../../members/call-error.js";
 import type { Members } from "../../members/members.js";
 import { pause, visible } from "../../members/poll.js";

@@ -1,8 +1,8 @@
 /** The right half: one key with its value, its history, and the change that somebody prepares. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
 import { utf8Decode } from "../../../src/base/utf8.js";
-import { Keyspace } from "../../../src/gen/keyspace_pb.js";
 import { isDenied } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
 import { countText, sizeText, whenText } from "../../parts/format.js";

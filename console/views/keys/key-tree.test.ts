@@ -2,8 +2,8 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
+import { ListPrefixResponseSchema } from "../../../src/api/gen/keyspace_pb.js";
 import { utf8Decode, utf8Encode } from "../../../src/base/utf8.js";
-import { ListPrefixResponseSchema } from "../../../src/gen/keyspace_pb.js";
 import type { Members } from "../../members/members.js";
 import { KeyTree } from "./key-tree.js";
 

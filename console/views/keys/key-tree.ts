@@ -2,7 +2,7 @@
  * Loads the tree of keys as far as somebody looks, and keeps the visible rows fresh. It must cost a server next to nothing: an unchanged store is
  * asked for nothing more, and after an answer that took long it rests longer.
  */
-import { Keyspace } from "../../../src/gen/keyspace_pb.js";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
 import type { Members } from "../../members/members.js";
 import { pause } from "../../members/poll.js";
 import { bytesOf, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";

@@ -1,5 +1,5 @@
 /** A search over all keys of the store, part by part, until all are searched or enough is found. */
-import { Keyspace } from "../../../src/gen/keyspace_pb.js";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
 import type { Members } from "../../members/members.js";
 import { bytesOf, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
 import { type Entry, entryOf } from "./tree.js";

@@ -2,8 +2,8 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { Event_EventType, EventSchema } from "../../../src/gen/etcd/data_pb.js";
-import { HistoryResponseSchema } from "../../../src/gen/keyspace_pb.js";
+import { Event_EventType, EventSchema } from "../../../src/api/gen/etcd/data_pb.js";
+import { HistoryResponseSchema } from "../../../src/api/gen/keyspace_pb.js";
 import { type KeyName, ROOT } from "../../parts/key-name.js";
 import { logOf, withEvents } from "./key-log.js";
 import { type Entry, type Listing, merged, rowsOf, stretchesOf } from "./tree.js";

@@ -2,7 +2,7 @@
  * The keys as a tree of folders, of which the page has loaded a part. Pure: answers of the server go in, rows come out.
  * It must never lose a place: a newer answer replaces just the stretch of keys that it covers.
  */
-import type { KeyEntry } from "../../../src/gen/keyspace_pb.js";
+import type { KeyEntry } from "../../../src/api/gen/keyspace_pb.js";
 import { joined, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
 
 /** A key, or a folder with the sums of its keys. */

@@ -1,6 +1,6 @@
 /** How long the leases of the keys in view have left. It asks seldom and counts down between: a lease that is kept alive is renewed often. */
 import { useEffect, useState } from "preact/hooks";
-import { Lease } from "../../../src/gen/etcd/rpc_pb.js";
+import { Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { useMembers } from "../../members/context.js";
 import { usePoll } from "../../members/poll.js";
 

@@ -1,9 +1,9 @@
 /** How a further server comes in: the command for its machine, made for this cluster as it is now. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { StatusResponse } from "../../../src/gen/admin_pb.js";
-import { isLocal, joinCommand } from "../../../src/operator/join-command.js";
-import { promotesByItself } from "../../../src/operator/members.js";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
+import { isLocal, joinCommand } from "../../../src/tools/common/operator/join-command.js";
+import { promotesByItself } from "../../../src/tools/common/operator/members.js";
 
 export function Addition({ view }: { readonly view: StatusResponse }): JSX.Element {
   const [copied, setCopied] = useState("");

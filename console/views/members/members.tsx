@@ -4,8 +4,8 @@
  */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { newest } from "../../../src/operator/diagnosis.js";
-import { configurationLine, membersOf } from "../../../src/operator/members.js";
+import { newest } from "../../../src/tools/common/operator/diagnosis.js";
+import { configurationLine, membersOf } from "../../../src/tools/common/operator/members.js";
 import { useCluster } from "../../members/context.js";
 import { NeedsRoot, ReadOnly } from "../../parts/read-only.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";

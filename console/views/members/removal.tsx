@@ -1,8 +1,8 @@
 /** The consequences of removing a member, and the button that does it. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { Member, StatusResponse } from "../../../src/gen/admin_pb.js";
-import { removalLines } from "../../../src/operator/removal.js";
+import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
+import { removalLines } from "../../../src/tools/common/operator/removal.js";
 
 type Props = {
   readonly view: StatusResponse;

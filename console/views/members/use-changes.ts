@@ -1,7 +1,7 @@
 /** The calls that change the members. Each is made once, for the members that the person saw: a server that knows newer ones refuses. */
 import { useState } from "preact/hooks";
+import { Admin, type ChangeMembersRequest, type Member, type StatusResponse } from "../../../src/api/gen/admin_pb.js";
 import { messageOf } from "../../../src/base/errors.js";
-import { Admin, type ChangeMembersRequest, type Member, type StatusResponse } from "../../../src/gen/admin_pb.js";
 import { CallError } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
 

@@ -1,6 +1,6 @@
 /** The users and roles, as far as the page may read them, and their rights in words. */
-import { type Permission, Permission_Type } from "../../../src/gen/etcd/auth_pb.js";
-import { Auth } from "../../../src/gen/etcd/rpc_pb.js";
+import { type Permission, Permission_Type } from "../../../src/api/gen/etcd/auth_pb.js";
+import { Auth } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { CallError } from "../../members/call-error.js";
 import { ROOT_ROLE } from "../../members/identity.js";
 import type { Members } from "../../members/members.js";

@@ -2,9 +2,9 @@
 import { readTxnRequest } from "../../../src/api/etcd/kv/kv-requests.js";
 import { FENCE_ID } from "../../../src/base/fence.js";
 import { FieldReader } from "../../../src/base/field-reader.js";
-import { errorText } from "../../../src/kv/error.js";
-import { leaseId, type OperationResult, type TxnResult } from "../../../src/kv/model.js";
-import { checkTxn } from "../../../src/kv/operations/txn-check.js";
+import { errorText } from "../../../src/core/kv/error.js";
+import { leaseId, type OperationResult, type TxnResult } from "../../../src/core/kv/model.js";
+import { checkTxn } from "../../../src/core/kv/operations/txn-check.js";
 import type { SimCluster } from "./cluster.js";
 import { FENCED, refusal, type SimStore } from "./store.js";
 

@@ -1,11 +1,11 @@
 /** The mirror's port to one store: calls that take time, fail over, and get lost as those of a real `Caller` do. */
-import { isPassing } from "../../../packages/client/src/checks.js";
-import { Compacted, type RevisionEvents, type Source } from "../../../packages/client/src/ctl/follow/cluster.js";
-import type { Calls } from "../../../packages/client/src/ctl/move/ports.js";
-import { StoreError } from "../../../packages/client/src/error.js";
-import { KV } from "../../../packages/client/src/wire/etcd.js";
-import { encode, type Message, type Method } from "../../../packages/client/src/wire/protobuf.js";
-import { FIRST_KEY } from "../../../src/kv/model.js";
+import { isPassing } from "../../../src/client/checks.js";
+import { StoreError } from "../../../src/client/error.js";
+import { KV } from "../../../src/client/wire/etcd.js";
+import { encode, type Message, type Method } from "../../../src/client/wire/protobuf.js";
+import { FIRST_KEY } from "../../../src/core/kv/model.js";
+import { Compacted, type RevisionEvents, type Source } from "../../../src/tools/common/follow/cluster.js";
+import type { Calls } from "../../../src/tools/mirror/ports.js";
 import type { World } from "../world.js";
 import { ANSWERS, LOCAL, type Request } from "./answers.js";
 import type { Member, Network } from "./cluster.js";

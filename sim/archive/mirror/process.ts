@@ -1,9 +1,10 @@
 /** One run of the real mirror on simulated ports. After its end, nothing that it waits for happens. */
-import { mirrorExactly } from "../../../packages/client/src/ctl/move/exact.js";
-import type { PACE } from "../../../packages/client/src/ctl/move/mirror.js";
-import type { Ports } from "../../../packages/client/src/ctl/move/ports.js";
-import { mirrorMetrics, newMirrorStatus } from "../../../packages/client/src/ctl/move/status.js";
-import { NEVER } from "../../../packages/client/src/waiting.js";
+
+import { NEVER } from "../../../src/client/waiting.js";
+import { mirrorExactly } from "../../../src/tools/mirror/exact.js";
+import type { PACE } from "../../../src/tools/mirror/mirror.js";
+import type { Ports } from "../../../src/tools/mirror/ports.js";
+import { mirrorMetrics, newMirrorStatus } from "../../../src/tools/mirror/status.js";
 import { type Host, SimCaller } from "./caller.js";
 import type { SimCluster } from "./cluster.js";
 

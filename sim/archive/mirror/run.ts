@@ -1,7 +1,7 @@
 /** One seed: an operator moves a cluster by the manual, more or less, while faults come. A stop must have a cause in the story. */
 import assert from "node:assert/strict";
-import { PACE } from "../../../packages/client/src/ctl/move/mirror.js";
-import { StoreError } from "../../../packages/client/src/error.js";
+import { StoreError } from "../../../src/client/error.js";
+import { PACE } from "../../../src/tools/mirror/mirror.js";
 import { GRAVE, PASSING } from "./faults.js";
 import { keepWriting } from "./load.js";
 import { Stage, type Tally } from "./stage.js";

@@ -1,7 +1,8 @@
 /** Two clusters, a mirror between them, and the moves that an operator and the clients can make. Every claim goes to the judge. */
-import { PACE } from "../../../packages/client/src/ctl/move/mirror.js";
-import { leaseId } from "../../../src/kv/model.js";
-import { bytes } from "../../../src/kv/testing/kit.js";
+
+import { leaseId } from "../../../src/core/kv/model.js";
+import { bytes } from "../../../src/core/kv/testing/kit.js";
+import { PACE } from "../../../src/tools/mirror/mirror.js";
 import { World } from "../world.js";
 import { type Member, Network, SimCluster } from "./cluster.js";
 import { Judge } from "./judge.js";

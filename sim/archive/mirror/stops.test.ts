@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { StoreError, type StoreErrorCode } from "../../../packages/client/src/error.js";
-import { FIRST_KEY, leaseId } from "../../../src/kv/model.js";
-import { bytes } from "../../../src/kv/testing/kit.js";
+import { StoreError, type StoreErrorCode } from "../../../src/client/error.js";
+import { FIRST_KEY, leaseId } from "../../../src/core/kv/model.js";
+import { bytes } from "../../../src/core/kv/testing/kit.js";
 import { type Member, SimCluster } from "./cluster.js";
 import { Stage } from "./stage.js";
 import { SimStore } from "./store.js";
 
-const SOURCES = new URL("../../../../packages/client/src/ctl/move/", import.meta.url);
+const SOURCES = new URL("../../../../src/tools/mirror/", import.meta.url);
 const STEP_MS = 75_000;
 
 /** How far the move has come when the cause strikes. */

@@ -1,16 +1,16 @@
 /** One cluster's data: the real state machine, with etcd's rules around it. It notes who made each revision, for the judge. */
 
-import { codeOfText } from "../../../packages/client/src/calls/call-error.js";
-import type { RevisionEvents } from "../../../packages/client/src/ctl/follow/cluster.js";
-import { StoreError } from "../../../packages/client/src/error.js";
-import { Event } from "../../../packages/client/src/wire/etcd.js";
-import { encode } from "../../../packages/client/src/wire/protobuf.js";
-import { errorText } from "../../../src/kv/error.js";
-import { FIRST_KEY, type LeaseId, leaseId, type Pair } from "../../../src/kv/model.js";
-import type { Command } from "../../../src/kv/operations/command.js";
-import type { Reply } from "../../../src/kv/operations/reply.js";
-import { Store } from "../../../src/kv/store.js";
-import { eventsOf, keysOfLease, run } from "../../../src/kv/testing/kit.js";
+import { codeOfText } from "../../../src/client/calls/call-error.js";
+import { StoreError } from "../../../src/client/error.js";
+import { Event } from "../../../src/client/wire/etcd.js";
+import { encode } from "../../../src/client/wire/protobuf.js";
+import { errorText } from "../../../src/core/kv/error.js";
+import { FIRST_KEY, type LeaseId, leaseId, type Pair } from "../../../src/core/kv/model.js";
+import type { Command } from "../../../src/core/kv/operations/command.js";
+import type { Reply } from "../../../src/core/kv/operations/reply.js";
+import { Store } from "../../../src/core/kv/store.js";
+import { eventsOf, keysOfLease, run } from "../../../src/core/kv/testing/kit.js";
+import type { RevisionEvents } from "../../../src/tools/common/follow/cluster.js";
 import type { World } from "../world.js";
 
 export type Author = "client" | "mirror" | "expiry";

@@ -3,7 +3,6 @@
  * replicas write, send and decide, across restarts. It must never change a replica.
  */
 import { present } from "../../../src/base/assert.js";
-import type { Operation } from "../../../src/linearizability/operation.js";
 import {
   checkActivation,
   checkAlarms,
@@ -34,6 +33,7 @@ import type { Effect, Event, PledgeSend } from "../../../src/paxos/terms/effect.
 import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
 import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/paxos/terms/message.js";
 import { applyRecord, copyDurable, type Durable, durableDecided, lastStored, type WalRecord } from "../../../src/paxos/terms/record.js";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
 import type { Tally } from "../../engine/tally.js";
 import { type Observer, Violation } from "../../observer.js";
 import type { Policy } from "../../scenario/scenario.js";

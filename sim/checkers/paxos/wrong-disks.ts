@@ -2,10 +2,11 @@
  * Checks that a server with a restored disk or a diverged log is neither counted nor read, and that intact disks raise no alarm (PROTOCOL
  * §7.1, invariants 41 to 43). It must never change a replica.
  */
-import type { Operation } from "../../../src/linearizability/operation.js";
+
 import type { ReplicaState } from "../../../src/paxos/replica.js";
 import type { Effect } from "../../../src/paxos/terms/effect.js";
 import type { ReplicaId, Slot } from "../../../src/paxos/terms/ids.js";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
 import type { Tally } from "../../engine/tally.js";
 import { Violation } from "../../observer.js";
 import type { DiskPast } from "./recovered.js";

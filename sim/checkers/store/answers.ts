@@ -1,7 +1,7 @@
 /** Checks the whole of an answer against the reference model: every pair with its revisions, the order, the counts and previous values. */
 import { equalBytes } from "../../../src/base/bytes.js";
-import type { Operation, OperationResult, RangeRequest, Revision } from "../../../src/kv/model.js";
-import { encodeCommand } from "../../../src/kv/operations/command.js";
+import type { Operation, OperationResult, RangeRequest, Revision } from "../../../src/core/kv/model.js";
+import { encodeCommand } from "../../../src/core/kv/operations/command.js";
 import { select } from "../../model/rules.js";
 import { type Exchange, Violation } from "../../observer.js";
 import { labelOf } from "../../workload/texts.js";

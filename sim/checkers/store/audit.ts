@@ -3,8 +3,8 @@
  * omitted by a life that has applied it, unless that life caught up by a snapshot.
  */
 import { utf8Encode } from "../../../src/base/utf8.js";
-import type { Command } from "../../../src/kv/operations/command.js";
-import type { Reply } from "../../../src/kv/operations/reply.js";
+import type { Command } from "../../../src/core/kv/operations/command.js";
+import type { Reply } from "../../../src/core/kv/operations/reply.js";
 import type { Origin } from "../../model/model.js";
 import { inRange, nameOf, type Version } from "../../model/versions.js";
 import { Violation } from "../../observer.js";

@@ -2,9 +2,9 @@
  * Checks that nothing is lost (invariant 22). After the healing, the answers and the state of every server of the core must match the log.
  */
 import { equalBytes } from "../../../src/base/bytes.js";
-import type { KvStore } from "../../../src/kv/kv-store.js";
-import { FIRST_KEY, OPEN_END, type Pair } from "../../../src/kv/model.js";
-import type { Operation } from "../../../src/linearizability/operation.js";
+import type { KvStore } from "../../../src/core/kv/kv-store.js";
+import { FIRST_KEY, OPEN_END, type Pair } from "../../../src/core/kv/model.js";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
 import type { Model } from "../../model/model.js";
 import { describeOperation } from "../../narrate/words.js";
 import { Violation } from "../../observer.js";

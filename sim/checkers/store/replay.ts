@@ -1,11 +1,11 @@
 /** Replays the decided log in the reference model, and reports the results by the labels that clients use. It never looks at a server. */
 import { assert } from "../../../src/base/assert.js";
-import { NOBODY } from "../../../src/kv/auth/model.js";
-import { SESSIONS_MAX } from "../../../src/kv/limits.js";
-import type { Operation, OperationResult } from "../../../src/kv/model.js";
-import { BatchCursor } from "../../../src/kv/operations/batch.js";
-import { type Command, decodeCommand, readSignature } from "../../../src/kv/operations/command.js";
-import type { Reply } from "../../../src/kv/operations/reply.js";
+import { NOBODY } from "../../../src/core/kv/auth/model.js";
+import { SESSIONS_MAX } from "../../../src/core/kv/limits.js";
+import type { Operation, OperationResult } from "../../../src/core/kv/model.js";
+import { BatchCursor } from "../../../src/core/kv/operations/batch.js";
+import { type Command, decodeCommand, readSignature } from "../../../src/core/kv/operations/command.js";
+import type { Reply } from "../../../src/core/kv/operations/reply.js";
 import { Model, type Origin } from "../../model/model.js";
 import { labelOf } from "../../workload/texts.js";
 

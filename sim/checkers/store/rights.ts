@@ -2,8 +2,8 @@
  * No answer, event or lock by an ended right or proof, and no refusal of one that holds (docs/reference/access.md). It judges by the
  * users of the decided log: a verdict must be right for some state between what the server had to know when it was asked, and the answer.
  */
-import type { Command } from "../../../src/kv/operations/command.js";
-import type { Reply } from "../../../src/kv/operations/reply.js";
+import type { Command } from "../../../src/core/kv/operations/command.js";
+import type { Reply } from "../../../src/core/kv/operations/reply.js";
 import { simPasswordHash } from "../../engine/crypto.js";
 import type { Origin } from "../../model/model.js";
 import type { User, Users } from "../../model/users.js";

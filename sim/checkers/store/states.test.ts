@@ -1,8 +1,8 @@
 /** The checks that compare a store with the log, and stores with each other, find each difference that is made on purpose. */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "../../../src/kv/operations/command.js";
-import { Store } from "../../../src/kv/store.js";
+import type { Command } from "../../../src/core/kv/operations/command.js";
+import { Store } from "../../../src/core/kv/store.js";
 import type { Engine } from "../../engine/engine.js";
 import { checkEnd } from "./durability.js";
 import { type Execution, Replay } from "./replay.js";

@@ -3,7 +3,7 @@
  * compares the hashes of snapshots. It must change nothing.
  */
 import type { Hash64 } from "../../../src/base/hash64.js";
-import type { KvStore } from "../../../src/kv/kv-store.js";
+import type { KvStore } from "../../../src/core/kv/kv-store.js";
 import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
 import type { Engine } from "../../engine/engine.js";
 import { seconds } from "../../narrate/words.js";

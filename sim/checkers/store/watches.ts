@@ -1,5 +1,5 @@
 /** Checks a watcher's events against the log: every change of its keys, once, in order, and in whole revisions (PROTOCOL §5.4). */
-import type { HistoryEvent } from "../../../src/kv/model.js";
+import type { HistoryEvent } from "../../../src/core/kv/model.js";
 import { nameOf } from "../../model/versions.js";
 import { Violation } from "../../observer.js";
 import { labelOf } from "../../workload/texts.js";

@@ -3,8 +3,8 @@
  */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "../../../src/kv/operations/command.js";
-import type { Input, Operation, Output } from "../../../src/linearizability/operation.js";
+import type { Command } from "../../../src/core/kv/operations/command.js";
+import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.js";
 import type { Violation } from "../../observer.js";
 import { applyEffect, cas, type Entry, payloadOf, put, register, remove } from "./testing/log.js";
 import { WitnessChecker } from "./witness.js";

@@ -6,10 +6,10 @@
  * - A write runs at most once, between request and answer, and never if it was reported as failed.
  */
 
-import { SESSIONS_MAX } from "../../../src/kv/limits.js";
-import type { Input, Operation, Output } from "../../../src/linearizability/operation.js";
+import { SESSIONS_MAX } from "../../../src/core/kv/limits.js";
 import type { Batch } from "../../../src/paxos/terms/batch.js";
 import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
+import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.js";
 import { describeInput, describeOperation, seconds } from "../../narrate/words.js";
 import { type Exchange, type Observer, Violation } from "../../observer.js";
 import { NEW_BUILD } from "../../scenario/scenario.js";

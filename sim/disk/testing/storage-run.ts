@@ -5,15 +5,10 @@
 import assert from "node:assert/strict";
 import { hashBytes } from "../../../src/base/hash64.js";
 import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../../src/base/prng.js";
-import { ballot } from "../../../src/paxos/terms/ballot.js";
-import { commandsBatch } from "../../../src/paxos/terms/batch.js";
-import { slot } from "../../../src/paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../src/paxos/terms/message.js";
-import type { WalRecord } from "../../../src/paxos/terms/record.js";
-import type { Clock } from "../../../src/ports/clock.js";
-import type { FileSystem } from "../../../src/ports/file.js";
-import { openStorage, type Storage } from "../../../src/storage/storage.js";
-import { StorageFailure } from "../../../src/storage/storage-failure.js";
+import type { Clock } from "../../../src/core/ports/clock.js";
+import type { FileSystem } from "../../../src/core/ports/file.js";
+import { openStorage, type Storage } from "../../../src/core/storage/storage.js";
+import { StorageFailure } from "../../../src/core/storage/storage-failure.js";
 import {
   accept,
   checkSnapshot,
@@ -29,7 +24,12 @@ import {
   takeSnapshot,
   textOf,
   trimTo,
-} from "../../../src/storage/testing/storage-world.js";
+} from "../../../src/core/storage/testing/storage-world.js";
+import { ballot } from "../../../src/paxos/terms/ballot.js";
+import { commandsBatch } from "../../../src/paxos/terms/batch.js";
+import { slot } from "../../../src/paxos/terms/ids.js";
+import type { SnapshotMeta } from "../../../src/paxos/terms/message.js";
+import type { WalRecord } from "../../../src/paxos/terms/record.js";
 import { MachineClock } from "../../cluster/machine-clock.js";
 import { Engine } from "../../engine/engine.js";
 import { type CrashPlan, Host } from "../../engine/host.js";

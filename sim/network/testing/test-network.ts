@@ -4,9 +4,9 @@
  */
 import { present } from "../../../src/base/assert.js";
 import { seedPrng, splitPrng } from "../../../src/base/prng.js";
+import type { PeerNetwork } from "../../../src/core/ports/peer-network.js";
 import { type Address, address, clusterId, diskId, replicaId, slot } from "../../../src/paxos/terms/ids.js";
 import { EMPTY_BEGINNING, type Header, type Hello, type Message, PEER_VERSION, type Ping } from "../../../src/paxos/terms/message.js";
-import type { PeerNetwork } from "../../../src/ports/peer-network.js";
 import { Engine } from "../../engine/engine.js";
 import { type CrashPlan, Host } from "../../engine/host.js";
 import { Tally } from "../../engine/tally.js";

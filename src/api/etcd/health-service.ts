@@ -3,14 +3,14 @@
  * With one it reports whether requests can be answered now, for load balancers. A missing quorum must never cause a restart.
  */
 
+import type { Server } from "../../core/server/server.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import {
   Health,
   HealthCheckRequestSchema,
   HealthCheckResponseSchema,
   HealthCheckResponse_ServingStatus as Status,
-} from "../../gen/etcd/health_pb.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import type { Server } from "../../server/server.js";
+} from "../gen/etcd/health_pb.js";
 import type { RawStreamHandler } from "../rpc/calls.js";
 import { SERVICE_NAMES } from "../rpc/catalog.js";
 import { type CallOptions, serverStream } from "../rpc/handlers.js";

@@ -1,8 +1,8 @@
 /** A read whose first slice has to wait for other long work, while the store is written and compacted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Store } from "../../kv/store.js";
-import { bytes, put, run } from "../../kv/testing/kit.js";
+import { Store } from "../../core/kv/store.js";
+import { bytes, put, run } from "../../core/kv/testing/kit.js";
 import { turnsOf } from "../rpc/turns.js";
 import { LocalClient, type LocalOptions } from "./local-client.js";
 import { LockQueue } from "./lock/lock-queue.js";

@@ -4,12 +4,12 @@
  * `/health` says whether requests are answered, and no alarm stands in the way.
  */
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { AlarmType } from "../../gen/etcd/rpc_pb.js";
-import { AWAITS_VOTE } from "../../server/knowledge.js";
-import { endsWithin } from "../../server/lifecycle/waiting.js";
-import { PROBE_MS } from "../../server/requests/probe.js";
-import type { StoreError } from "../../server/requests/store-error.js";
-import type { Server } from "../../server/server.js";
+import { AWAITS_VOTE } from "../../core/server/knowledge.js";
+import { endsWithin } from "../../core/server/lifecycle/waiting.js";
+import { PROBE_MS } from "../../core/server/requests/probe.js";
+import type { Server } from "../../core/server/server.js";
+import type { StoreError } from "../../core/server/terms/store-error.js";
+import { AlarmType } from "../gen/etcd/rpc_pb.js";
 import { ofStoreError } from "../rpc/terms/etcd-errors.js";
 import { alarmsOf } from "./maintenance/maintenance-service.js";
 

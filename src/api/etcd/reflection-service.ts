@@ -3,14 +3,14 @@
 import { type DescFile, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { nestedTypes } from "@bufbuild/protobuf/reflect";
 import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
+import type { StreamHandler } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import {
   ServerReflection,
   type ServerReflectionRequest,
   ServerReflectionRequestSchema,
   ServerReflectionResponseSchema,
-} from "../../gen/etcd/reflection_pb.js";
-import type { StreamHandler } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
+} from "../gen/etcd/reflection_pb.js";
 import { FILES, SERVICE_NAMES } from "../rpc/catalog.js";
 import { answering } from "../rpc/handlers.js";
 import { decode, encode } from "../rpc/messages.js";

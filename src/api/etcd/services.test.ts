@@ -7,24 +7,20 @@ import { setImmediate } from "node:timers/promises";
 import { create, createFileRegistry, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { NodeClock } from "../../adapters/node-clock.js";
 import { present } from "../../base/assert.js";
-import {
-  HealthCheckResponse_ServingStatus as Health,
-  HealthCheckRequestSchema,
-  HealthCheckResponseSchema,
-} from "../../gen/etcd/health_pb.js";
-import { ServerReflectionRequestSchema, ServerReflectionResponseSchema } from "../../gen/etcd/reflection_pb.js";
-import * as wire from "../../gen/etcd/rpc_pb.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { buffersWithin } from "../../core/server/terms/memory.js";
+import { randomOf } from "../../core/server/testing/random-of.js";
 import { connect } from "../../grpc/client.js";
 import { GrpcServer } from "../../grpc/server.js";
 import { callerOf } from "../../grpc/terms/caller.js";
 import type { Handlers, ServerStream } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { NodeClock } from "../../main/adapters/node-clock.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
-import type { ServerConfig } from "../../server/config.js";
-import { buffersWithin } from "../../server/memory.js";
-import { randomOf } from "../../server/testing/random-of.js";
+import { HealthCheckResponse_ServingStatus as Health, HealthCheckRequestSchema, HealthCheckResponseSchema } from "../gen/etcd/health_pb.js";
+import { ServerReflectionRequestSchema, ServerReflectionResponseSchema } from "../gen/etcd/reflection_pb.js";
+import * as wire from "../gen/etcd/rpc_pb.js";
 import { Gate } from "../rpc/gate.js";
 import { BackupStreams } from "../rpc/long/backup-streams.js";
 import { handlersOf } from "../testing/handlers.js";

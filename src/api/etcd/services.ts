@@ -1,9 +1,9 @@
 /** etcd's API and its neighbours, health checks and reflection, on my_addr. */
 
-import type { Random } from "../../ports/random.js";
-import type { ServerConfig } from "../../server/config.js";
-import { ETCD_ELECTION_MS } from "../../server/requests/wait-policy.js";
-import type { Server } from "../../server/server.js";
+import type { Random } from "../../core/ports/random.js";
+import type { Server } from "../../core/server/server.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { ETCD_ELECTION_MS } from "../../core/server/terms/wait-policy.js";
 import type { Users } from "../rpc/auth/users.js";
 import type { RawHandler } from "../rpc/calls.js";
 import { fail } from "../rpc/handlers.js";

@@ -3,9 +3,9 @@
  * Clients then move to another server; otherwise they would wait here for ever.
  */
 
+import type { Server } from "../../core/server/server.js";
+import type { WaitPolicy } from "../../core/server/terms/wait-policy.js";
 import type { ServerStream } from "../../grpc/terms/service.js";
-import type { WaitPolicy } from "../../server/requests/wait-policy.js";
-import type { Server } from "../../server/server.js";
 import { CUT_OFF, NO_LEADER, stopped } from "../rpc/terms/etcd-errors.js";
 import type { Failure } from "../rpc/terms/failure.js";
 import { Poller } from "../rpc/terms/timers.js";

@@ -2,8 +2,8 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MalformedBytes } from "../../base/bytes.js";
 import { utf8Encode } from "../../base/utf8.js";
-import { Auth, Lease } from "../../gen/etcd/rpc_pb.js";
-import { PERMISSION_TYPES } from "../../kv/auth/codec.js";
+import { PERMISSION_TYPES } from "../../core/kv/auth/codec.js";
+import { Auth, Lease } from "../gen/etcd/rpc_pb.js";
 import { type About, hexOf } from "./audit/writes.js";
 import { isProved } from "./lapse.js";
 import { decode } from "./messages.js";

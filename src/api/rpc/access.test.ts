@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Admin } from "../../gen/admin_pb.js";
-import { Clients } from "../../gen/clients_pb.js";
-import { Election } from "../../gen/etcd/election_pb.js";
-import { Lock } from "../../gen/etcd/lock_pb.js";
-import * as wire from "../../gen/etcd/rpc_pb.js";
-import { Keyspace } from "../../gen/keyspace_pb.js";
-import { KeyValueStore, MultiPaxos } from "../../gen/keyvaluestore_pb.js";
-import { Recording } from "../../gen/recording_pb.js";
 import { type Caller, callerOf } from "../../grpc/terms/caller.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { Admin } from "../gen/admin_pb.js";
+import { Clients } from "../gen/clients_pb.js";
+import { Election } from "../gen/etcd/election_pb.js";
+import { Lock } from "../gen/etcd/lock_pb.js";
+import * as wire from "../gen/etcd/rpc_pb.js";
+import { Keyspace } from "../gen/keyspace_pb.js";
+import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
+import { Recording } from "../gen/recording_pb.js";
 import { declaredCalls } from "../testing/table.js";
 import { type AdminFrom, type Admission, barAt, refusalOfSecrets } from "./access.js";
 

@@ -1,10 +1,10 @@
 /** The access rules. Each call names one where it is declared (`rpc.ts`). The connection establishes what a caller has proved. */
 
+import { checkRoot, checkUser } from "../../core/kv/auth/rights.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { GrpcServices } from "../../grpc/terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { checkRoot, checkUser } from "../../kv/auth/rights.js";
-import type { ServerConfig } from "../../server/config.js";
 
 /**
  * | rule        | while users are off                          | while they are on                   |

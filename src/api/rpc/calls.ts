@@ -1,15 +1,15 @@
 /** A unary call behind the gate, and the waiters through which a read or a write answers it exactly once. */
 
 import { MICROS_A_MILLI } from "../../base/time.js";
+import type { Reply } from "../../core/kv/operations/reply.js";
+import type { ReadWaiter } from "../../core/server/requests/reads.js";
+import type { WriteWaiter } from "../../core/server/requests/write.js";
+import type { Server } from "../../core/server/server.js";
+import { LIMITS } from "../../core/server/terms/config.js";
+import type { StoreError } from "../../core/server/terms/store-error.js";
+import type { Wait, WaitPolicy } from "../../core/server/terms/wait-policy.js";
 import type { Responder, ServerStream } from "../../grpc/terms/service.js";
-import type { Reply } from "../../kv/operations/reply.js";
 import type { Micros } from "../../paxos/terms/ids.js";
-import { LIMITS } from "../../server/config.js";
-import type { ReadWaiter } from "../../server/requests/reads.js";
-import type { StoreError } from "../../server/requests/store-error.js";
-import type { Wait, WaitPolicy } from "../../server/requests/wait-policy.js";
-import type { WriteWaiter } from "../../server/requests/write.js";
-import type { Server } from "../../server/server.js";
 import type { Asked } from "./client-log.js";
 import type { LongAnswer } from "./long/long-answer.js";
 import type { Failure, Wording } from "./terms/failure.js";

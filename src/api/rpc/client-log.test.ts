@@ -1,7 +1,7 @@
-/** Which clients the log names, and how often. test/cluster/client-log has real servers. */
+/** Which clients the log names, and how often. test/server/cluster/client-log has real servers. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { LINES_MAX } from "../../server/monitors/limited-log.js";
+import { LINES_MAX } from "../../core/server/monitors/limited-log.js";
 import { ClientLog } from "./client-log.js";
 
 function harness(slowCallMs = 100) {

@@ -4,13 +4,13 @@
  */
 import { formatBytes } from "../../base/quantities.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
+import type { RangeEnd } from "../../core/kv/model.js";
+import { decodeCommand } from "../../core/kv/operations/command.js";
+import type { Clock } from "../../core/ports/clock.js";
+import { LimitedLog } from "../../core/server/monitors/limited-log.js";
+import type { Logger } from "../../core/server/terms/logger.js";
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import type { RangeEnd } from "../../kv/model.js";
-import { decodeCommand } from "../../kv/operations/command.js";
 import type { Micros } from "../../paxos/terms/ids.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Logger } from "../../server/logger.js";
-import { LimitedLog } from "../../server/monitors/limited-log.js";
 import { firstRangeOf } from "./audit/writes.js";
 
 /** Longer keys are cut. */

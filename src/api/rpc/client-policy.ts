@@ -2,10 +2,10 @@
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MalformedBytes } from "../../base/bytes.js";
+import type { Knowledge, Stage } from "../../core/server/knowledge.js";
+import type { StoreErrorCode } from "../../core/server/terms/store-error.js";
+import type { WaitPolicy } from "../../core/server/terms/wait-policy.js";
 import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import type { Knowledge, Stage } from "../../server/knowledge.js";
-import type { StoreErrorCode } from "../../server/requests/store-error.js";
-import type { WaitPolicy } from "../../server/requests/wait-policy.js";
 import { Refusal } from "./terms/etcd-errors.js";
 
 /** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */

@@ -3,7 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { FieldReader } from "../../base/field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter, int64Bytes } from "../../base/field-writer.js";
-import { LeaseRevokeRequestSchema } from "../../gen/etcd/rpc_pb.js";
+import { LeaseRevokeRequestSchema } from "../gen/etcd/rpc_pb.js";
 import { encode } from "./messages.js";
 
 test("each power of two, its neighbours and their negatives have protobuf's bytes, and come back", () => {

@@ -2,20 +2,20 @@
 
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { NodeClock } from "../../adapters/node-clock.js";
-import { Admin } from "../../gen/admin_pb.js";
-import { KV, Lease, Maintenance, Watch } from "../../gen/etcd/rpc_pb.js";
+import { Store } from "../../core/kv/store.js";
+import { storeWith } from "../../core/kv/testing/users.js";
+import type { ReadWaiter } from "../../core/server/requests/reads.js";
+import { buffersWithin } from "../../core/server/terms/memory.js";
+import { StoreError } from "../../core/server/terms/store-error.js";
 import { callerOf } from "../../grpc/terms/caller.js";
 import type { ServerStream } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { Store } from "../../kv/store.js";
-import { storeWith } from "../../kv/testing/users.js";
+import { NodeClock } from "../../main/adapters/node-clock.js";
 import { address } from "../../paxos/terms/ids.js";
-import { buffersWithin } from "../../server/memory.js";
-import type { ReadWaiter } from "../../server/requests/reads.js";
-import { StoreError } from "../../server/requests/store-error.js";
 import { aboutTxn } from "../etcd/kv/kv-service.js";
 import { callBytes } from "../etcd/testing/store-backend.js";
+import { Admin } from "../gen/admin_pb.js";
+import { KV, Lease, Maintenance, Watch } from "../gen/etcd/rpc_pb.js";
 import type { AuditEntry } from "./audit/audit.js";
 import { Gate } from "./gate.js";
 import { raw, streaming } from "./rpc.js";

@@ -6,15 +6,15 @@
 
 import type { Budget } from "../../base/budgets.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
+import { NOBODY } from "../../core/kv/auth/model.js";
+import type { ReadWaiter } from "../../core/server/requests/reads.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { StoreError } from "../../core/server/terms/store-error.js";
+import { lacksLeader } from "../../core/server/terms/wait-policy.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { NOBODY } from "../../kv/auth/model.js";
-import type { ServerConfig } from "../../server/config.js";
-import type { ReadWaiter } from "../../server/requests/reads.js";
-import { StoreError } from "../../server/requests/store-error.js";
-import { lacksLeader } from "../../server/requests/wait-policy.js";
 import { aboutRequest } from "./about-request.js";
 import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
 import { deadlineOf } from "./calls.js";

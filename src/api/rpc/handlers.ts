@@ -1,10 +1,10 @@
 /** How calls begin and end, whatever they ask for. */
 
 import { MalformedBytes } from "../../base/bytes.js";
+import type { Server } from "../../core/server/server.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
 import type { Responder, ServerStream } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import type { ServerConfig } from "../../server/config.js";
-import type { Server } from "../../server/server.js";
 import { type Call, deadlineOf, OWN_WORDING, type RawHandler, type RawStreamHandler, REQUEST_MS_MAX } from "./calls.js";
 import { checkLapse, isProved } from "./lapse.js";
 import { ETCD_WORDING, Refusal } from "./terms/etcd-errors.js";

@@ -2,9 +2,10 @@
  * The end of a stream or a waiting call whose proof was good when it began. A lost right is final, but a client whose proof has lapsed may
  * have a password. It logs in and resumes only after UNAVAILABLE; the text stays that of the refusal, by which clients drop their token.
  */
+
+import { NOBODY } from "../../core/kv/auth/model.js";
+import { checkUser } from "../../core/kv/auth/rights.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { NOBODY } from "../../kv/auth/model.js";
-import { checkUser } from "../../kv/auth/rights.js";
 import { refusal } from "./terms/etcd-errors.js";
 import type { Failure } from "./terms/failure.js";
 import type { Who } from "./who.js";

@@ -2,9 +2,9 @@
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import type { LeaseUserSchema } from "../../gen/clients_pb.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import type { LeaseId } from "../../kv/model.js";
+import type { KvStore } from "../../core/kv/kv-store.js";
+import type { LeaseId } from "../../core/kv/model.js";
+import type { LeaseUserSchema } from "../gen/clients_pb.js";
 import { type Clocked, perServer } from "./per-server.js";
 
 /** Above this the oldest entry goes. Its next renewal brings it back. */

@@ -1,7 +1,7 @@
 import type { DescMessage, DescMethod, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import type { Stage } from "../../core/server/knowledge.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import type { GrpcStatus } from "../../grpc/terms/status.js";
-import type { Stage } from "../../server/knowledge.js";
 import type { Rule } from "./access.js";
 import type { About } from "./audit/writes.js";
 import type { Call, RawHandler, RawStreamHandler } from "./calls.js";

@@ -5,11 +5,11 @@
  */
 
 import { equalInConstantTime } from "../../base/bytes.js";
+import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.js";
+import { type SessionId, sessionId } from "../../core/kv/model.js";
+import type { WriteNumber } from "../../core/server/requests/write.js";
+import type { Server } from "../../core/server/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../kv/limits.js";
-import { type SessionId, sessionId } from "../../kv/model.js";
-import type { WriteNumber } from "../../server/requests/write.js";
-import type { Server } from "../../server/server.js";
 import { type ApiError, SESSION_EXPIRED } from "./terms/synod-errors.js";
 
 const MARK_BYTES = 8;

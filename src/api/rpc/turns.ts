@@ -1,6 +1,6 @@
 /** Long work in turns: a little of it in each turn of the event loop, so that no other request waits for long. */
 
-import type { Clock } from "../../ports/clock.js";
+import type { Clock } from "../../core/ports/clock.js";
 import { perServer } from "./per-server.js";
 
 /** For all work together in one turn of the event loop. */

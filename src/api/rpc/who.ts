@@ -4,20 +4,20 @@
  */
 
 import { MICROS_A_MILLI } from "../../base/time.js";
+import type { Auth } from "../../core/kv/auth/auth-table.js";
+import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../core/kv/auth/model.js";
+import { ALL_KEYS, type Ranges } from "../../core/kv/auth/ranges.js";
+import { checkRange, checkUser } from "../../core/kv/auth/rights.js";
+import { type KvError, kvError } from "../../core/kv/error.js";
+import type { RangeEnd } from "../../core/kv/model.js";
+import type { Command } from "../../core/kv/operations/command.js";
+import type { WriteNumber, WriteWaiter } from "../../core/server/requests/write.js";
+import type { Server } from "../../core/server/server.js";
+import type { WaitPolicy } from "../../core/server/terms/wait-policy.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { GrpcStatus } from "../../grpc/terms/status.js";
-import type { Auth } from "../../kv/auth/auth-table.js";
-import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../kv/auth/model.js";
-import { ALL_KEYS, type Ranges } from "../../kv/auth/ranges.js";
-import { checkRange, checkUser } from "../../kv/auth/rights.js";
-import { type KvError, kvError } from "../../kv/error.js";
-import type { RangeEnd } from "../../kv/model.js";
-import type { Command } from "../../kv/operations/command.js";
 import type { Micros } from "../../paxos/terms/ids.js";
-import type { WaitPolicy } from "../../server/requests/wait-policy.js";
-import type { WriteNumber, WriteWaiter } from "../../server/requests/write.js";
-import type { Server } from "../../server/server.js";
 import { type Rule, rightOf } from "./access.js";
 import type { Audit } from "./audit/audit.js";
 import { type About, audited } from "./audit/writes.js";

@@ -3,14 +3,14 @@
 import { create } from "@bufbuild/protobuf";
 import { canonicalOf } from "../../base/address.js";
 import { LEVEL_MAX } from "../../base/levels.js";
-import { Admin, type StatusResponse, StatusResponseSchema } from "../../gen/admin_pb.js";
-import { NOBODY } from "../../kv/auth/model.js";
-import { checkRoot } from "../../kv/auth/rights.js";
+import { NOBODY } from "../../core/kv/auth/model.js";
+import { checkRoot } from "../../core/kv/auth/rights.js";
+import { PROBE_MS } from "../../core/server/requests/probe.js";
+import type { Server } from "../../core/server/server.js";
+import type { ServerStatus } from "../../core/server/status.js";
 import { formatBallot } from "../../paxos/terms/ballot.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
-import { PROBE_MS } from "../../server/requests/probe.js";
-import type { Server } from "../../server/server.js";
-import type { ServerStatus } from "../../server/status.js";
+import { Admin, type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
 import { cold, type Rpc } from "../rpc/rpc.js";
 import type { Who } from "../rpc/who.js";
 

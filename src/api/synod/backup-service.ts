@@ -3,11 +3,11 @@
 import { LEVEL_MIN } from "../../base/levels.js";
 import { sha256 } from "../../base/native.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { Admin, BackupPartSchema, BackupRequestSchema } from "../../gen/admin_pb.js";
+import type { Server } from "../../core/server/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { atLevel, type Configuration, encodeConfiguration, levelOf } from "../../paxos/terms/configuration.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
-import type { Server } from "../../server/server.js";
+import { Admin, BackupPartSchema, BackupRequestSchema } from "../gen/admin_pb.js";
 import { REQUEST_MS_MAX } from "../rpc/calls.js";
 import { serverStream } from "../rpc/handlers.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "../rpc/long/backup-streams.js";

@@ -2,9 +2,9 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { assert } from "../../base/assert.js";
-import { CompareAndSetResponseSchema } from "../../gen/keyvaluestore_pb.js";
-import type { Compare, TxnRequest } from "../../kv/model.js";
-import type { Reply } from "../../kv/operations/reply.js";
+import type { Compare, TxnRequest } from "../../core/kv/model.js";
+import type { Reply } from "../../core/kv/operations/reply.js";
+import { CompareAndSetResponseSchema } from "../gen/keyvaluestore_pb.js";
 import { LENIENT } from "../rpc/messages.js";
 
 /** Stores `value` if the key has `expected`, or does not exist where that is undefined; otherwise reads its current value. */

@@ -1,11 +1,11 @@
 /** The choice of a coordinator by an operator: checks the successor, and asks the server that has to give way. Two calls use it, one on each port. */
 
-import { MultiPaxos } from "../../gen/keyvaluestore_pb.js";
+import type { Server } from "../../core/server/server.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import type { Address } from "../../paxos/terms/ids.js";
-import type { Server } from "../../server/server.js";
+import { MultiPaxos } from "../gen/keyvaluestore_pb.js";
 import { encode } from "../rpc/messages.js";
 import type { ApiError } from "../rpc/terms/synod-errors.js";
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { CompareAndSetRequestSchema, GetResponseSchema, PutRequestSchema } from "../../gen/keyvaluestore_pb.js";
+import { CompareAndSetRequestSchema, GetResponseSchema, PutRequestSchema } from "../gen/keyvaluestore_pb.js";
 import { decodeKeyValue, encodeSlice } from "./key-value-codec.js";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);

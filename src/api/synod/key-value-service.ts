@@ -5,11 +5,11 @@
 
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { isUtf8 } from "../../base/native.js";
+import { newFound } from "../../core/kv/model.js";
+import type { Command } from "../../core/kv/operations/command.js";
+import type { Reply } from "../../core/kv/operations/reply.js";
+import type { Server } from "../../core/server/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { newFound } from "../../kv/model.js";
-import type { Command } from "../../kv/operations/command.js";
-import type { Reply } from "../../kv/operations/reply.js";
-import type { Server } from "../../server/server.js";
 import { type Call, type RawHandler, ReadCall, refuseWrite, WriteCall } from "../rpc/calls.js";
 import { valuesIn } from "../rpc/long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../rpc/long/long-answer.js";

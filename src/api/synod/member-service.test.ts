@@ -3,19 +3,14 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import {
-  ChangeMembersRequestSchema,
-  ChangeMembersResponseSchema,
-  HandoverRequestSchema,
-  HandoverResponseSchema,
-} from "../../gen/admin_pb.js";
+import type { ChangeOutcome } from "../../core/server/requests/changes.js";
 import { callerOf } from "../../grpc/terms/caller.js";
 import type { Responder, UnaryHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Address, address, clusterId, replicaId, slot } from "../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../paxos/terms/message.js";
 import type { Member } from "../../paxos/views/status.js";
-import type { ChangeOutcome } from "../../server/requests/changes.js";
+import { ChangeMembersRequestSchema, ChangeMembersResponseSchema, HandoverRequestSchema, HandoverResponseSchema } from "../gen/admin_pb.js";
 import { handlersOf } from "../testing/handlers.js";
 import { type MemberServiceOptions, memberService } from "./member-service.js";
 

@@ -4,11 +4,11 @@
  */
 
 import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
-import { Admin, type ChangeMembersRequest } from "../../gen/admin_pb.js";
+import type { Server } from "../../core/server/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Address, address as addressOf, replicaId } from "../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../paxos/terms/message.js";
-import type { Server } from "../../server/server.js";
+import { Admin, type ChangeMembersRequest } from "../gen/admin_pb.js";
 import type { Call } from "../rpc/calls.js";
 import { cold, type Rpc } from "../rpc/rpc.js";
 import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.js";

@@ -2,13 +2,13 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { ElectCoordinatorRequestSchema } from "../../gen/keyvaluestore_pb.js";
 import type { UnaryReply } from "../../grpc/channel.js";
 import { callerOf } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { Responder } from "../../grpc/terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import { type Address, address, replicaId } from "../../paxos/terms/ids.js";
+import { ElectCoordinatorRequestSchema } from "../gen/keyvaluestore_pb.js";
 import { encode } from "../rpc/messages.js";
 import { handlersOf } from "../testing/handlers.js";
 import type { ElectServer } from "./elect.js";

@@ -1,10 +1,10 @@
 /** The calls of the service MultiPaxos that an operator may make by hand. The stream of the protocol itself is the network adapter's. */
 
 import { EMPTY_BYTES } from "../../base/bytes.js";
-import { MultiPaxos } from "../../gen/keyvaluestore_pb.js";
 import { metadataGet } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { address as addressOf } from "../../paxos/terms/ids.js";
+import { MultiPaxos } from "../gen/keyvaluestore_pb.js";
 import { cold, type Rpc, raw } from "../rpc/rpc.js";
 import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.js";
 import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, successorProblem } from "./elect.js";

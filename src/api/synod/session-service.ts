@@ -4,11 +4,11 @@
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.js";
-import { CloseSessionRequestSchema, KeyValueStore, RegisterSessionResponseSchema } from "../../gen/keyvaluestore_pb.js";
-import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../kv/limits.js";
-import type { Reply } from "../../kv/operations/reply.js";
-import type { Random } from "../../ports/random.js";
-import type { Server } from "../../server/server.js";
+import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.js";
+import type { Reply } from "../../core/kv/operations/reply.js";
+import type { Random } from "../../core/ports/random.js";
+import type { Server } from "../../core/server/server.js";
+import { CloseSessionRequestSchema, KeyValueStore, RegisterSessionResponseSchema } from "../gen/keyvaluestore_pb.js";
 import { type Call, type RawHandler, refuseWrite, WriteCall } from "../rpc/calls.js";
 import { decodeOr, encode } from "../rpc/messages.js";
 import { type Rpc, raw } from "../rpc/rpc.js";

@@ -1,7 +1,8 @@
 /** Which cluster an operator's call is meant for: `synod status` shows it, and the call names it. */
-import type { Target } from "../../gen/admin_pb.js";
+
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type ClusterId, formatClusterId } from "../../paxos/terms/ids.js";
+import type { Target } from "../gen/admin_pb.js";
 import type { ApiError } from "../rpc/terms/synod-errors.js";
 
 /** The cluster as this server knows it; no configuration before the founding. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Caller, callerOf } from "../../grpc/terms/caller.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type Outcome, UnaryCall } from "../http/unary-call.js";
+import { type Outcome, UnaryCall } from "../../main/http/unary-call.js";
 import { barAt } from "../rpc/access.js";
 import type { ApiError } from "../rpc/terms/synod-errors.js";
 import { handlersOf } from "../testing/handlers.js";

@@ -3,9 +3,9 @@
  * Programs on other machines are turned away, whatever they can prove: breaking a cluster is for the local user only.
  */
 
-import { Trial } from "../../gen/trial_pb.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { Trial } from "../gen/trial_pb.js";
 import { type Rpc, raw } from "../rpc/rpc.js";
 import type { ApiError } from "../rpc/terms/synod-errors.js";
 

@@ -1,10 +1,10 @@
 /** The handlers of calls without the gate before them, as they behave while users are off. */
 
-import { NodeClock } from "../../adapters/node-clock.js";
+import { AuthTable } from "../../core/kv/auth/auth-table.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { Handlers, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
-import { AuthTable } from "../../kv/auth/auth-table.js";
+import { NodeClock } from "../../main/adapters/node-clock.js";
 import { unaryStarter } from "../rpc/handlers.js";
 import type { Rpc } from "../rpc/rpc.js";
 import { ANONYMOUS } from "../rpc/terms/identity.js";

@@ -1,7 +1,7 @@
 /** The declared calls of both ports, for tests that go through all of them. */
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import type { ServerConfig } from "../../server/config.js";
-import { randomOf } from "../../server/testing/random-of.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { randomOf } from "../../core/server/testing/random-of.js";
 import type { Rpc } from "../rpc/rpc.js";
 import { clientRpcs, paxosRpcs, type ServicesOptions } from "../services.js";
 import { usersOf } from "./users-of.js";

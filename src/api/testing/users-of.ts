@@ -1,10 +1,10 @@
-import { NodeClock } from "../../adapters/node-clock.js";
-import { NodeCrypto } from "../../adapters/node-crypto.js";
-import { NodeRandom } from "../../adapters/node-random.js";
+import type { Server } from "../../core/server/server.js";
+import { LIMITS, type ServerConfig } from "../../core/server/terms/config.js";
+import { SILENT_LOGGER } from "../../core/server/terms/logger.js";
 import { secretOf } from "../../grpc/tls/secret.js";
-import { LIMITS, type ServerConfig } from "../../server/config.js";
-import { SILENT_LOGGER } from "../../server/logger.js";
-import type { Server } from "../../server/server.js";
+import { NodeClock } from "../../main/adapters/node-clock.js";
+import { NodeCrypto } from "../../main/adapters/node-crypto.js";
+import { NodeRandom } from "../../main/adapters/node-random.js";
 import { Audit } from "../rpc/audit/audit.js";
 import { Passwords } from "../rpc/auth/passwords.js";
 import { startUsers, type Users, type UsersOptions } from "../rpc/auth/users.js";

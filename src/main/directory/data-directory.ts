@@ -4,10 +4,10 @@
  */
 
 import { codeOf } from "../../base/errors.js";
-import type { FileSystem } from "../../ports/file.js";
-import type { ServerConfig } from "../../server/config.js";
-import { writeAt } from "../../storage/directory/layout.js";
-import { failureOfPlace, StorageFailure } from "../../storage/storage-failure.js";
+import type { FileSystem } from "../../core/ports/file.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { writeAt } from "../../core/storage/directory/layout.js";
+import { failureOfPlace, StorageFailure } from "../../core/storage/storage-failure.js";
 
 export const MEMBER = "member";
 /** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */

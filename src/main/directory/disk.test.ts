@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { NodeFileSystem } from "../../adapters/node-file-system.js";
-import { resolveServerConfig } from "../../settings/server-config.js";
-import { readSources } from "../../settings/sources/read-sources.js";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
+import { resolveServerConfig } from "../settings/server-config.js";
+import { readSources } from "../settings/sources/read-sources.js";
 import { openDisk } from "./disk.js";
 
 function directoryWith(t: TestContext, ...files: string[]): string {

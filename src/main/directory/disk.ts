@@ -1,18 +1,18 @@
 /** Opens the data directory of a server and finds out which server it belongs to. It must never start anything. */
 
-import { Collector } from "../../adapters/collector.js";
-import { followMemory } from "../../adapters/memory-reading.js";
-import { NodeClock } from "../../adapters/node-clock.js";
-import { NodeRandom } from "../../adapters/node-random.js";
+import type { FileSystem } from "../../core/ports/file.js";
+import type { MemoryLimit } from "../../core/ports/memory-limit.js";
+import { newestConfiguration, ownerOf } from "../../core/server/start/directory-checks.js";
+import { EarlyReplay, type EarlyReplayOptions } from "../../core/server/start/early-replay.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { BLOCK_BYTES } from "../../core/storage/limits.js";
+import { openStorage, type Storage } from "../../core/storage/storage.js";
+import { failureOf, type StorageFailure } from "../../core/storage/storage-failure.js";
 import { UNASSIGNED } from "../../paxos/terms/ids.js";
-import type { FileSystem } from "../../ports/file.js";
-import type { MemoryLimit } from "../../ports/memory-limit.js";
-import type { ServerConfig } from "../../server/config.js";
-import { newestConfiguration, ownerOf } from "../../server/lifecycle/directory-checks.js";
-import { EarlyReplay, type EarlyReplayOptions } from "../../server/lifecycle/early-replay.js";
-import { BLOCK_BYTES } from "../../storage/limits.js";
-import { openStorage, type Storage } from "../../storage/storage.js";
-import { failureOf, type StorageFailure } from "../../storage/storage-failure.js";
+import { Collector } from "../adapters/collector.js";
+import { followMemory } from "../adapters/memory-reading.js";
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeRandom } from "../adapters/node-random.js";
 import { findStore, guard, refuseMistaken, refusePartial } from "./data-directory.js";
 import { takeEtcdData } from "./etcd-data.js";
 import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";

@@ -2,14 +2,15 @@
  * etcd's files in a data directory. Those that its `snapshot restore` has just made are converted, and set aside. Any others are refused
  * and never touched, not even by a lock: once etcd has run, its database may lack writes that only its log has.
  */
-import { NodeClock } from "../../adapters/node-clock.js";
-import { NodeRandom } from "../../adapters/node-random.js";
+
 import { lowestAddress } from "../../base/address.js";
-import type { RestoredMember } from "../../etcd-file/restored-log.js";
+import type { RestoredMember } from "../../core/etcd-file/restored-log.js";
+import type { FileSystem } from "../../core/ports/file.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { address } from "../../paxos/terms/ids.js";
-import type { FileSystem } from "../../ports/file.js";
-import type { ServerConfig } from "../../server/config.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeRandom } from "../adapters/node-random.js";
 import { GUARDS_EXPECTED, guardMember, holdsStore, MEMBER, namesIn } from "./data-directory.js";
 import { BUILT, OLD, replaceFiles } from "./force-new-cluster.js";
 
@@ -54,8 +55,8 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
         "Nothing was changed. Move a running etcd with `synod migrate` (docs/etcd/migration.md), or its snapshot with `synod snapshot restore`.",
     });
   }
-  const { restoreFounder } = await import("../../offline/restored-founder.js");
-  const { NO_CHECKSUM } = await import("../../offline/etcd-snapshot.js");
+  const { restoreFounder } = await import("../../core/offline/restored-founder.js");
+  const { NO_CHECKSUM } = await import("../../core/offline/etcd-snapshot.js");
   const isListed = members.map(({ name, peerUrls }) => `${name}=${peerUrls}`).join() !== DEFAULT_LIST;
   const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom(), memoryBytesMax: config.maxMemoryBytes };
   // etcd's tool has verified the checksum, and cut it off.
@@ -71,7 +72,7 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
 }
 
 async function readMembers(fileSystem: FileSystem, folder: string): Promise<readonly RestoredMember[] | undefined> {
-  const { restoredMembers } = await import("../../etcd-file/restored-log.js");
+  const { restoredMembers } = await import("../../core/etcd-file/restored-log.js");
   const file = await fileSystem.open(`${folder}/${FIRST_LOG}`, { mode: "read", durable: false });
   return restoredMembers(await file.read(0, LOG_BYTES_MAX).finally(() => file.close()));
 }

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { finishForcing, replaceFiles } from "./force-new-cluster.js";
 
 const NAMES = ["synod-format", "wal-00000001.log"];

@@ -3,13 +3,13 @@
  * left in a manifest, and would then split the cluster that has grown again. The old files are kept.
  */
 import { mkdir, rm } from "node:fs/promises";
-import { NodeClock } from "../../adapters/node-clock.js";
-import { NodeRandom } from "../../adapters/node-random.js";
+import type { FileSystem } from "../../core/ports/file.js";
+import { whileHeld } from "../../core/storage/directory/held-directory.js";
+import { listContent, removeIfThere } from "../../core/storage/directory/layout.js";
+import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { address } from "../../paxos/terms/ids.js";
-import type { FileSystem } from "../../ports/file.js";
-import { whileHeld } from "../../storage/directory/held-directory.js";
-import { listContent, removeIfThere } from "../../storage/directory/layout.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeRandom } from "../adapters/node-random.js";
 
 /** Exists while every start since the last one without the setting has had it. */
 export const USED_FILE = "force-new-cluster.used";
@@ -24,7 +24,7 @@ const STORE_FILE = /^(synod-format(\.tmp)?|ballast|wal-\d+\.log|snapshot-(\d+\.s
 
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string): Promise<string> {
-  const { prepareRecovery, RecoveryRefused } = await import("../../offline/forced-recovery.js");
+  const { prepareRecovery, RecoveryRefused } = await import("../../core/offline/forced-recovery.js");
   const { merged, skip, warnings } = await replaceFiles(fileSystem, directory, async (to, held) => {
     const tools = { fileSystem: held, clock: new NodeClock(), random: new NodeRandom() };
     const recovery = await prepareRecovery({ ...tools, from: [directory], to, address: address(owner), isAlone: true }).catch((error) => {

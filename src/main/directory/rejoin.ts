@@ -2,14 +2,15 @@
  * Lets a server that founded a second cluster join the first by itself, if no client has changed anything in it (PROTOCOL §4.8).
  * A disk takes one identity, so the server stops, sets its files aside and starts on new ones. It must never delete a file.
  */
-import { NodeClock } from "../../adapters/node-clock.js";
-import { NodeRandom } from "../../adapters/node-random.js";
-import type { FileSystem } from "../../ports/file.js";
-import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
-import { memberToJoin } from "../../server/lifecycle/start.js";
-import type { Logger } from "../../server/logger.js";
-import type { Server } from "../../server/server.js";
-import { openStorage } from "../../storage/storage.js";
+
+import type { FileSystem } from "../../core/ports/file.js";
+import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
+import type { Server } from "../../core/server/server.js";
+import { memberToJoin } from "../../core/server/start/start.js";
+import type { Logger } from "../../core/server/terms/logger.js";
+import { openStorage } from "../../core/storage/storage.js";
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeRandom } from "../adapters/node-random.js";
 import type { Ending, RunningServer } from "../assemble.js";
 import { findStore } from "./data-directory.js";
 import { OLD, replaceFiles } from "./force-new-cluster.js";

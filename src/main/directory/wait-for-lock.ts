@@ -1,7 +1,7 @@
 /** Lets a server wait for the process that has its data directory, as a successor on a shared volume must. */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Logger } from "../../server/logger.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
+import type { Logger } from "../../core/server/terms/logger.js";
+import { StorageFailure } from "../../core/storage/storage-failure.js";
 import type { Disk } from "./disk.js";
 
 /** Each attempt starts a process. */

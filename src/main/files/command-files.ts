@@ -5,8 +5,8 @@
 import { existsSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
 import { dirname } from "node:path";
-import { NodeFileSystem } from "../../adapters/node-file-system.js";
-import type { File, OpenOptions } from "../../ports/file.js";
+import type { File, OpenOptions } from "../../core/ports/file.js";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { openUnpacked } from "./unpack.js";
 
 /** The listeners get the bytes so far. */

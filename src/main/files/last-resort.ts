@@ -2,15 +2,11 @@
  * Connects backup, restore and forced recovery to this machine's files and randomness, for the command line. It must never start a server.
  */
 
-import { NodeClock } from "../../adapters/node-clock.js";
-import { NodeFileSystem } from "../../adapters/node-file-system.js";
-import { NodeRandom } from "../../adapters/node-random.js";
+import type { BackupPart } from "../../api/gen/admin_pb.js";
 import { ByteReader } from "../../base/bytes.js";
 import { hash64, lowWord } from "../../base/hash64.js";
-import type { BackupPart } from "../../gen/admin_pb.js";
-import { freeMemoryBytes, machineMemoryBytes } from "../../grpc/machine-memory.js";
-import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../../kv/limits.js";
-import { type Checked, type CheckOptions, checkSaved, NEWER } from "../../offline/backup-check.js";
+import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../../core/kv/limits.js";
+import { type Checked, type CheckOptions, checkSaved, NEWER } from "../../core/offline/backup-check.js";
 import {
   aboutBackup,
   BackupBroken,
@@ -21,16 +17,20 @@ import {
   type Saved,
   streamBackup,
   writeBackup,
-} from "../../offline/backup-file.js";
-import { type OpenOptions, statusOfEtcdSnapshot } from "../../offline/etcd-snapshot.js";
-import { prepareRecovery, type Recovery, type Tools } from "../../offline/forced-recovery.js";
-import { recoveryReport } from "../../offline/recovery-report.js";
-import { type FounderOptions, type RestoredFounder, restoreFounder } from "../../offline/restored-founder.js";
-import type { RevisionSkip } from "../../offline/revision-skip.js";
+} from "../../core/offline/backup-file.js";
+import { type OpenOptions, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.js";
+import { prepareRecovery, type Recovery, type Tools } from "../../core/offline/forced-recovery.js";
+import { recoveryReport } from "../../core/offline/recovery-report.js";
+import { type FounderOptions, type RestoredFounder, restoreFounder } from "../../core/offline/restored-founder.js";
+import type { RevisionSkip } from "../../core/offline/revision-skip.js";
+import { refuseOccupied } from "../../core/storage/directory/new-directory.js";
+import { failureOf } from "../../core/storage/storage-failure.js";
+import { freeMemoryBytes, machineMemoryBytes } from "../../grpc/machine-memory.js";
 import { readConfiguration } from "../../paxos/terms/configuration.js";
 import { address as addressOf, formatClusterId, slot as slotOf } from "../../paxos/terms/ids.js";
-import { refuseOccupied } from "../../storage/directory/new-directory.js";
-import { failureOf } from "../../storage/storage-failure.js";
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
+import { NodeRandom } from "../adapters/node-random.js";
 import { findStore, guard, MEMBER } from "../directory/data-directory.js";
 import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
 

@@ -4,7 +4,7 @@ import { pipeline, type Transform } from "node:stream";
 import type { ZlibOptions } from "node:zlib";
 import { MalformedBytes } from "../../base/bytes.js";
 import { codeOf } from "../../base/errors.js";
-import type { File } from "../../ports/file.js";
+import type { File } from "../../core/ports/file.js";
 
 const PIECE_BYTES = 1024 * 1024;
 /** What Linux buffers in a pipe. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { openUnpacked } from "./unpack.js";
 
 /** It begins as a backup does. */

@@ -9,12 +9,12 @@ import { join } from "node:path";
 import { createGunzip } from "node:zlib";
 import { codeOf } from "../../base/errors.js";
 import { formatBytes } from "../../base/quantities.js";
-import { isBolt } from "../../etcd-file/bolt-reader.js";
-import { notABackup } from "../../offline/backup-file.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import { writeAt } from "../../storage/directory/layout.js";
-import { isMarked } from "../../storage/snapshots/snapshot-file.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
+import { isBolt } from "../../core/etcd-file/bolt-reader.js";
+import { notABackup } from "../../core/offline/backup-file.js";
+import type { File, FileSystem } from "../../core/ports/file.js";
+import { writeAt } from "../../core/storage/directory/layout.js";
+import { isMarked } from "../../core/storage/snapshots/snapshot-file.js";
+import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { piecesOf, piecesOfPipe, through } from "./pieces.js";
 
 /** A few bytes of gzip can hold any amount. A temporary file takes at most this much, and at most half of its disk's free space. */

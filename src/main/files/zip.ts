@@ -4,7 +4,7 @@ import { crc32, createInflateRaw } from "node:zlib";
 import { type Entry, fromRandomAccessReaderPromise, RandomAccessReader } from "yauzl";
 import { MalformedBytes } from "../../base/bytes.js";
 import { isError } from "../../base/errors.js";
-import type { File } from "../../ports/file.js";
+import type { File } from "../../core/ports/file.js";
 import { piecesOf, through } from "./pieces.js";
 
 const STORED = 0;

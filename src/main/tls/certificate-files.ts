@@ -7,13 +7,13 @@ import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { messageOf } from "../../base/errors.js";
 import { pemProblem } from "../../base/pem.js";
+import type { CertificateFiles } from "../../core/server/terms/config.js";
+import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { PEM_CERTIFICATE } from "../../grpc/tls/chain.js";
 import type { KeyPair } from "../../grpc/tls/client.js";
 import { type Revoked, revokedInDer, revokedInPem } from "../../grpc/tls/revocation.js";
-import type { CertificateFiles } from "../../server/config.js";
-import { readSecretText } from "../../settings/secret-file.js";
-import { ETCD_FILE_FLAGS } from "../../settings/tls-settings.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
+import { readSecretText } from "../settings/secret-file.js";
+import { ETCD_FILE_FLAGS } from "../settings/tls-settings.js";
 
 export type Certificates = {
   readonly own: KeyPair;

@@ -5,17 +5,18 @@
  */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { NodeClock } from "../../adapters/node-clock.js";
 import { ClientLog } from "../../api/rpc/client-log.js";
+import type { Random } from "../../core/ports/random.js";
+import type { CertificateFiles, ServerConfig } from "../../core/server/terms/config.js";
+import type { Logger } from "../../core/server/terms/logger.js";
+import { StorageFailure } from "../../core/storage/storage-failure.js";
 import type { GrpcServer } from "../../grpc/server.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Security } from "../../grpc/tls/client.js";
 import type { TlsPolicy } from "../../grpc/tls/policy.js";
 import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../../grpc/tls/secret.js";
 import { TlsServer } from "../../grpc/tls/server.js";
-import type { Random } from "../../ports/random.js";
-import type { CertificateFiles, ServerConfig } from "../../server/config.js";
-import type { Logger } from "../../server/logger.js";
+import { NodeClock } from "../adapters/node-clock.js";
 import {
   ExposedSecret,
   exposureOfSecret,
@@ -24,8 +25,7 @@ import {
   openSecretFile,
   readSecretFile,
   usualSecretFile,
-} from "../../settings/secret-file.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
+} from "../settings/secret-file.js";
 import { type Certificates, CLIENT_SETTINGS, type Dates, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
 import { type Following, type FollowOptions, follow } from "./follow.js";
 

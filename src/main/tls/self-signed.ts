@@ -3,10 +3,10 @@ import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { isWildcard, splitAddress } from "../../base/address.js";
+import type { CertificateFiles, ServerConfig } from "../../core/server/terms/config.js";
+import type { Logger } from "../../core/server/terms/logger.js";
+import { failureOf } from "../../core/storage/storage-failure.js";
 import { namesHost } from "../../grpc/tls/certificate.js";
-import type { CertificateFiles, ServerConfig } from "../../server/config.js";
-import type { Logger } from "../../server/logger.js";
-import { failureOf } from "../../storage/storage-failure.js";
 import { CLIENT_SETTINGS, expiryText, readCertificates } from "./certificate-files.js";
 
 const YEAR_MS = 365 * 24 * 3_600_000;

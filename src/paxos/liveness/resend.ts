@@ -1,7 +1,7 @@
 /**
  * Resends Prepare and Propose to voters that have not replied: after max(20 ms, 4 round trips), doubling up to a second.
  * After Nack(failing) the wait is 2 ms, doubling up to 50. All messages are idempotent, so a needless resend does no harm.
- * The link drops one whose first copy is still under way (src/links/pacer.ts).
+ * The link drops one whose first copy is still under way (src/core/links/pacer.ts).
  */
 
 import { currentConfiguration, informPart } from "../safety/log.js";

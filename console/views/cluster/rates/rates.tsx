@@ -1,6 +1,6 @@
 /** How many writes clients made in the last two minutes, how long they took, and where none was answered. */
 import type { JSX } from "preact";
-import { Recording } from "../../../../src/gen/recording_pb.js";
+import { Recording } from "../../../../src/api/gen/recording_pb.js";
 import { useMembers } from "../../../members/context.js";
 import { useNews } from "../../../members/news.js";
 import { countText, duration } from "../../../parts/format.js";

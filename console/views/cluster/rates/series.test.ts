@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { ObserveResponseSchema } from "../../../../src/gen/recording_pb.js";
+import { ObserveResponseSchema } from "../../../../src/api/gen/recording_pb.js";
 import { added, lastSecond, pointOf, ratesOf, seriesOf } from "./series.js";
 
 const observed = (init: MessageInitShape<typeof ObserveResponseSchema>) => create(ObserveResponseSchema, init);

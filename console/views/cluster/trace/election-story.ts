@@ -1,5 +1,5 @@
 /** How a server took over, from the moment it missed the coordinator to the first write after it, told step by step. */
-import type { TraceResponse } from "../../../../src/gen/recording_pb.js";
+import type { TraceResponse } from "../../../../src/api/gen/recording_pb.js";
 import { duration } from "../../../parts/format.js";
 import { arrowsOf, disksOf, type Mark, type Picture, type Scene, type Seen, type Step, sceneOf } from "./picture.js";
 import { majorityOf } from "./write-story.js";

@@ -1,6 +1,6 @@
 /** Asks the members for the records behind a picture. It must never ask again while nobody needs a newer one: writes are recorded only then. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Recording, type TraceRequestSchema, type TraceResponse } from "../../../../src/gen/recording_pb.js";
+import { Recording, type TraceRequestSchema, type TraceResponse } from "../../../../src/api/gen/recording_pb.js";
 import type { Cluster, Members } from "../../../members/members.js";
 import { electionStory } from "./election-story.js";
 import type { Picture } from "./picture.js";

@@ -1,9 +1,9 @@
 /** A button that sends one write through the cluster, so that an idle cluster has something to show. It must never change a key. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../src/api/gen/etcd/rpc_pb.js";
 import { messageOf } from "../../../../src/base/errors.js";
 import { utf8Encode } from "../../../../src/base/utf8.js";
-import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../src/gen/etcd/rpc_pb.js";
 import { useMembers } from "../../../members/context.js";
 
 const key = utf8Encode("synod-console-test");

@@ -1,5 +1,5 @@
 /** One batch of writes, from the first request to the answers, told step by step for somebody who has never read of Paxos. */
-import type { TraceResponse } from "../../../../src/gen/recording_pb.js";
+import type { TraceResponse } from "../../../../src/api/gen/recording_pb.js";
 import { countText, duration } from "../../../parts/format.js";
 import { arrowsOf, disksOf, type Mark, type Picture, type Scene, type Seen, type Step, sceneOf } from "./picture.js";
 

@@ -1,8 +1,8 @@
 /** Decided logs written by hand, for tests of what reads them: commands under sessions, one batch a slot. */
 import { EMPTY_BYTES } from "../../../../src/base/bytes.js";
-import { NO_SESSION, type SessionId } from "../../../../src/kv/model.js";
-import { BatchBuilder } from "../../../../src/kv/operations/batch.js";
-import { type Command, encodeCommand } from "../../../../src/kv/operations/command.js";
+import { NO_SESSION, type SessionId } from "../../../../src/core/kv/model.js";
+import { BatchBuilder } from "../../../../src/core/kv/operations/batch.js";
+import { type Command, encodeCommand } from "../../../../src/core/kv/operations/command.js";
 import { commandsBatch } from "../../../../src/paxos/terms/batch.js";
 import type { Effect, Event } from "../../../../src/paxos/terms/effect.js";
 import type { Slot } from "../../../../src/paxos/terms/ids.js";

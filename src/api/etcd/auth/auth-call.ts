@@ -1,14 +1,14 @@
 /** The steps that the calls of the Auth service are made of. Each rejects with a Refusal. */
 
 import { assert } from "../../../base/assert.js";
+import { type AuthChange, NOBODY, type Caller as UserId } from "../../../core/kv/auth/model.js";
+import type { Reply } from "../../../core/kv/operations/reply.js";
+import type { Random } from "../../../core/ports/random.js";
+import type { ReadWaiter } from "../../../core/server/requests/reads.js";
+import type { Server } from "../../../core/server/server.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
+import { StoreError } from "../../../core/server/terms/store-error.js";
 import { originOf } from "../../../grpc/terms/caller.js";
-import { type AuthChange, NOBODY, type Caller as UserId } from "../../../kv/auth/model.js";
-import type { Reply } from "../../../kv/operations/reply.js";
-import type { Random } from "../../../ports/random.js";
-import type { ServerConfig } from "../../../server/config.js";
-import type { ReadWaiter } from "../../../server/requests/reads.js";
-import { StoreError } from "../../../server/requests/store-error.js";
-import type { Server } from "../../../server/server.js";
 import type { Sender } from "../../rpc/auth/passwords.js";
 import type { Users } from "../../rpc/auth/users.js";
 import type { Call } from "../../rpc/calls.js";

@@ -1,7 +1,7 @@
 /** The login: a name and a password become a token. */
 import { utf8Decode } from "../../../base/utf8.js";
+import type { User } from "../../../core/kv/auth/model.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { User } from "../../../kv/auth/model.js";
 import { isBcryptHash } from "../../rpc/auth/passwords.js";
 import { Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
 import type { AuthCall } from "./auth-call.js";

@@ -1,13 +1,13 @@
-/** etcd's calls about members at whole servers in virtual time: the cases with dead servers. test/etcd runs the runbooks with etcdctl. */
+/** etcd's calls about members at whole servers in virtual time: the cases with dead servers. test/client/etcd runs the runbooks with etcdctl. */
 
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
-import { Cluster, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../../grpc/terms/path.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
+import { Cluster, Maintenance } from "../../gen/etcd/rpc_pb.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { memberIdOf } from "../header.js";
 import { callUnary } from "../testing/store-backend.js";

@@ -1,9 +1,9 @@
 import { isSameAddress } from "../../../base/address.js";
-import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../../gen/etcd/rpc_pb.js";
+import type { Server } from "../../../core/server/server.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
 import type { Address } from "../../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../../paxos/terms/message.js";
-import type { ServerConfig } from "../../../server/config.js";
-import type { Server } from "../../../server/server.js";
+import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../gen/etcd/rpc_pb.js";
 import { decode } from "../../rpc/messages.js";
 import type { Rpc, RpcOptions } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";

@@ -1,9 +1,9 @@
 /** Translates between the roster and etcd's members. A member that has joined must never look unstarted, because tools remove those. */
 import { asksForTls, lowestAddress, urlOf } from "../../../base/address.js";
+import type { Server } from "../../../core/server/server.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
 import type { Caller } from "../../../grpc/terms/caller.js";
 import { type Address, address } from "../../../paxos/terms/ids.js";
-import type { ServerConfig } from "../../../server/config.js";
-import type { Server } from "../../../server/server.js";
 import { memberIdOf } from "../header.js";
 import { refused } from "./refusals.js";
 

@@ -1,6 +1,7 @@
 /** The refusals of calls about members. Tools compare etcd's texts, so a reason in our words must never be added to one. */
+
+import { StoreError } from "../../../core/server/terms/store-error.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { StoreError } from "../../../server/requests/store-error.js";
 import { detail, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
 import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
 

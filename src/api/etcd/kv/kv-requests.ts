@@ -1,11 +1,11 @@
 /**
  * Requests of etcd's KV service, read by hand as operations of the state machine: they are the hot path. Only what the state machine cannot
- * express is refused here; the other rules are in src/kv/operations/txn-check.ts. Byte fields stay views into the message.
+ * express is refused here; the other rules are in src/core/kv/operations/txn-check.ts. Byte fields stay views into the message.
  */
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { bytesTag, type FieldReader, numberTag } from "../../../base/field-reader.js";
-import type { KvErrorKind } from "../../../kv/error.js";
-import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
+import type { KvErrorKind } from "../../../core/kv/error.js";
+import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
 import {
   type Compare,
   type CompareResult,
@@ -19,9 +19,9 @@ import {
   type SortOrder,
   type SortTarget,
   type TxnOperation,
-} from "../../../kv/model.js";
-import { withEnd } from "../../../kv/operations/operation-codec.js";
-import type { Flaws } from "../../../kv/operations/txn-check.js";
+} from "../../../core/kv/model.js";
+import { withEnd } from "../../../core/kv/operations/operation-codec.js";
+import type { Flaws } from "../../../core/kv/operations/txn-check.js";
 import { refusal } from "../../rpc/terms/etcd-errors.js";
 
 /** Positions are etcd's numbers. */

@@ -2,8 +2,8 @@
 
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
-import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../kv/model.js";
-import type { Server } from "../../../server/server.js";
+import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../core/kv/model.js";
+import type { Server } from "../../../core/server/server.js";
 import { pairsIn } from "../../rpc/long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
 import { pairBytesMax, pairsBytesMax, writeFound, writePair, writePairs } from "../../rpc/long/pair-codec.js";

@@ -6,11 +6,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
-import * as wire from "../../../gen/etcd/rpc_pb.js";
+import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
+import { sessionId } from "../../../core/kv/model.js";
 import type { Metadata } from "../../../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
-import { sessionId } from "../../../kv/model.js";
+import * as wire from "../../gen/etcd/rpc_pb.js";
 import { SessionTokens } from "../../rpc/session-token.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { callBytes, callUnary, type Ended, StoreBackend } from "../testing/store-backend.js";

@@ -4,12 +4,9 @@
  */
 
 import { FieldReader } from "../../../base/field-reader.js";
-import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../../gen/etcd/rpc_pb.js";
-import type { ServerStream } from "../../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { checkCommand } from "../../../kv/auth/rights.js";
-import { isKvError, type KvError, kvError } from "../../../kv/error.js";
-import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
+import { checkCommand } from "../../../core/kv/auth/rights.js";
+import { isKvError, type KvError, kvError } from "../../../core/kv/error.js";
+import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
 import {
   newFound,
   type Operation,
@@ -17,15 +14,18 @@ import {
   type RangeOperation,
   type RangeRequest,
   type TxnRequest,
-} from "../../../kv/model.js";
-import type { Command } from "../../../kv/operations/command.js";
-import type { Reply } from "../../../kv/operations/reply.js";
-import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn-check.js";
-import type { ServerConfig } from "../../../server/config.js";
-import { Arena } from "../../../server/requests/arena.js";
-import type { ReadWaiter } from "../../../server/requests/reads.js";
-import type { WriteNumber } from "../../../server/requests/write.js";
-import type { Server } from "../../../server/server.js";
+} from "../../../core/kv/model.js";
+import type { Command } from "../../../core/kv/operations/command.js";
+import type { Reply } from "../../../core/kv/operations/reply.js";
+import { checkDeleteRange, checkPut, checkTxn } from "../../../core/kv/operations/txn-check.js";
+import { Arena } from "../../../core/server/requests/arena.js";
+import type { ReadWaiter } from "../../../core/server/requests/reads.js";
+import type { WriteNumber } from "../../../core/server/requests/write.js";
+import type { Server } from "../../../core/server/server.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
+import type { ServerStream } from "../../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../gen/etcd/rpc_pb.js";
 import { type About, aboutOperation } from "../../rpc/audit/writes.js";
 import { type Call, deadlineOf, REQUEST_MS_MAX, ReadCall, WriteCall } from "../../rpc/calls.js";
 import { type CallOptions, fail, failStream, serverStream } from "../../rpc/handlers.js";

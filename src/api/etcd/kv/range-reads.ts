@@ -1,6 +1,6 @@
 /** Ranges as long answers: whole, or as a stream of parts. */
-import type { PinnedRange } from "../../../kv/kv-store.js";
-import type { Server } from "../../../server/server.js";
+import type { PinnedRange } from "../../../core/kv/kv-store.js";
+import type { Server } from "../../../core/server/server.js";
 import type { Call } from "../../rpc/calls.js";
 import { pairsIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";

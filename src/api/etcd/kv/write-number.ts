@@ -4,8 +4,8 @@
  */
 
 import { fromBase64 } from "../../../base/base64.js";
+import type { WriteNumber } from "../../../core/server/requests/write.js";
 import { type Metadata, type MetadataValue, metadataGet } from "../../../grpc/terms/metadata.js";
-import type { WriteNumber } from "../../../server/requests/write.js";
 import type { SessionTokens } from "../../rpc/session-token.js";
 import { readWriteNumber } from "../../rpc/session-token.js";
 import { Refusal } from "../../rpc/terms/etcd-errors.js";

@@ -3,9 +3,9 @@
  * coordinator began counting. A late answer therefore renews the lease first, and reports the time left from that. So does a call that may
  * be a retry, because the time of its grant is unknown. Like any renewal, this needs the right to write the lease's keys.
  */
-import type { Reply } from "../../../kv/operations/reply.js";
-import { StoreError } from "../../../server/requests/store-error.js";
-import type { Server } from "../../../server/server.js";
+import type { Reply } from "../../../core/kv/operations/reply.js";
+import type { Server } from "../../../core/server/server.js";
+import { StoreError } from "../../../core/server/terms/store-error.js";
 import { type Call, WriteCall } from "../../rpc/calls.js";
 import { fail } from "../../rpc/handlers.js";
 import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";

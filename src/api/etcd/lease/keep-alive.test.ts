@@ -2,13 +2,13 @@
 
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { NodeClock } from "../../../adapters/node-clock.js";
+import { OPERATOR } from "../../../core/kv/auth/model.js";
+import { leaseId } from "../../../core/kv/model.js";
+import { bytes } from "../../../core/kv/testing/kit.js";
+import { idOf, permit, runAs, storeWith } from "../../../core/kv/testing/users.js";
+import type { ReadWaiter } from "../../../core/server/requests/reads.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { OPERATOR } from "../../../kv/auth/model.js";
-import { leaseId } from "../../../kv/model.js";
-import { bytes } from "../../../kv/testing/kit.js";
-import { idOf, permit, runAs, storeWith } from "../../../kv/testing/users.js";
-import type { ReadWaiter } from "../../../server/requests/reads.js";
+import { NodeClock } from "../../../main/adapters/node-clock.js";
 import { ANONYMOUS } from "../../rpc/terms/identity.js";
 import { Who } from "../../rpc/who.js";
 import { keepAliveHandler } from "./keep-alive.js";

@@ -6,13 +6,13 @@
 
 import { FieldReader, numberTag } from "../../../base/field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
+import { hasAllKeys } from "../../../core/kv/auth/rights.js";
+import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
+import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.js";
+import type { Server } from "../../../core/server/server.js";
+import { StoreError } from "../../../core/server/terms/store-error.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
-import { hasAllKeys } from "../../../kv/auth/rights.js";
-import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
-import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
-import { StoreError } from "../../../server/requests/store-error.js";
-import type { Server } from "../../../server/server.js";
 import { deadlineOf, type RawStreamHandler } from "../../rpc/calls.js";
 import { answering, type CallOptions, failStream } from "../../rpc/handlers.js";
 import { checkLapse } from "../../rpc/lapse.js";

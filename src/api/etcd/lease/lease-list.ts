@@ -1,8 +1,8 @@
 /** Long answers about leases: all leases of one moment, in the order of their grants, and the keys of one. There may be a million. */
 
 import { fieldBytes, int64Bytes } from "../../../base/field-writer.js";
-import type { LeaseKeys } from "../../../kv/kv-store.js";
-import type { Server } from "../../../server/server.js";
+import type { LeaseKeys } from "../../../core/kv/kv-store.js";
+import type { Server } from "../../../core/server/server.js";
 import { keysIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, items, message, type Part } from "../../rpc/long/parts.js";

@@ -1,19 +1,19 @@
 /**
  * etcd's Lease service over a real state machine, with the coordinator's part played by the test: etcd's answers, codes and texts, and
- * renewals whose answers keep the order of their requests. Whole servers are in test/cluster/leases.slow.test.ts.
+ * renewals whose answers keep the order of their requests. Whole servers are in test/server/cluster/leases.slow.test.ts.
  */
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
-import * as wire from "../../../gen/etcd/rpc_pb.js";
+import { SESSION_SECRET_BYTES } from "../../../core/kv/limits.js";
+import { type LeaseId, sessionId } from "../../../core/kv/model.js";
+import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.js";
+import { StoreError } from "../../../core/server/terms/store-error.js";
 import { callerOf } from "../../../grpc/terms/caller.js";
 import type { Metadata } from "../../../grpc/terms/metadata.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
-import { SESSION_SECRET_BYTES } from "../../../kv/limits.js";
-import { type LeaseId, sessionId } from "../../../kv/model.js";
-import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
-import { StoreError } from "../../../server/requests/store-error.js";
+import * as wire from "../../gen/etcd/rpc_pb.js";
 import { SessionTokens } from "../../rpc/session-token.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { callUnary, StoreBackend } from "../testing/store-backend.js";

@@ -4,15 +4,15 @@
  */
 
 import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
-import * as wire from "../../../gen/etcd/rpc_pb.js";
-import { LEASE_TTL_SECONDS_MAX } from "../../../kv/limits.js";
-import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
-import type { Reply } from "../../../kv/operations/reply.js";
-import type { Random } from "../../../ports/random.js";
-import type { ServerConfig } from "../../../server/config.js";
-import { drawNonce } from "../../../server/draws.js";
-import type { WriteNumber } from "../../../server/requests/write.js";
-import type { Server } from "../../../server/server.js";
+import { LEASE_TTL_SECONDS_MAX } from "../../../core/kv/limits.js";
+import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
+import type { Reply } from "../../../core/kv/operations/reply.js";
+import type { Random } from "../../../core/ports/random.js";
+import type { WriteNumber } from "../../../core/server/requests/write.js";
+import type { Server } from "../../../core/server/server.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
+import { drawNonce } from "../../../core/server/terms/draws.js";
+import * as wire from "../../gen/etcd/rpc_pb.js";
 import { type Call, ReadCall, WriteCall } from "../../rpc/calls.js";
 import { fail } from "../../rpc/handlers.js";
 import { noteLeaseUser } from "../../rpc/lease-users.js";

@@ -4,7 +4,7 @@
  */
 
 import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
-import { END_LATE_MS } from "../../../server/lease/lease-clock.js";
+import { END_LATE_MS } from "../../../core/server/lease/lease-clock.js";
 
 /** Whether an answer delayed by `micros` could promise time that has already passed. */
 export function isLate(micros: number): boolean {

@@ -3,10 +3,10 @@
  * A waiting call must never keep a value, which may be large.
  */
 
-import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../../gen/etcd/election_pb.js";
+import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../core/kv/model.js";
+import type { Reply } from "../../../core/kv/operations/reply.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
-import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../kv/model.js";
-import type { Reply } from "../../../kv/operations/reply.js";
+import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../gen/etcd/election_pb.js";
 import { failureOf, serverStream } from "../../rpc/handlers.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";

@@ -1,9 +1,9 @@
 /** etcd's Lock service. The server queues on its client's behalf; it must never renew the client's lease. */
 
 import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { Lock } from "../../../gen/etcd/lock_pb.js";
-import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
-import type { Random } from "../../../ports/random.js";
+import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
+import type { Random } from "../../../core/ports/random.js";
+import { Lock } from "../../gen/etcd/lock_pb.js";
 import type { Rpc } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";
 import { drawLeaseId } from "../lease/lease-service.js";

@@ -4,9 +4,9 @@
  */
 
 import { crc32 } from "../../../base/native.js";
-import { Maintenance } from "../../../gen/etcd/rpc_pb.js";
-import { FIRST_KEY, type Found, OPEN_END, REVISION_NOW } from "../../../kv/model.js";
-import { HASH_SEED, ItemHasher } from "../../../kv/versions/state-hash.js";
+import { FIRST_KEY, type Found, OPEN_END, REVISION_NOW } from "../../../core/kv/model.js";
+import { HASH_SEED, ItemHasher } from "../../../core/kv/versions/state-hash.js";
+import { Maintenance } from "../../gen/etcd/rpc_pb.js";
 import { numberOf } from "../../rpc/messages.js";
 import type { Rpc } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";

@@ -1,12 +1,12 @@
 /** Status, Alarm and Defragment of etcd's Maintenance service. They answer without a quorum, unless they change an alarm. */
 
 import { FENCE_ID } from "../../../base/fence.js";
-import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
+import { checkRoot } from "../../../core/kv/auth/rights.js";
+import type { Server } from "../../../core/server/server.js";
+import type { ServerStatus } from "../../../core/server/status.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { checkRoot } from "../../../kv/auth/rights.js";
-import type { ServerConfig } from "../../../server/config.js";
-import type { Server } from "../../../server/server.js";
-import type { ServerStatus } from "../../../server/status.js";
+import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../gen/etcd/rpc_pb.js";
 import { cold, type Rpc } from "../../rpc/rpc.js";
 import { ofKvError, Refusal } from "../../rpc/terms/etcd-errors.js";
 import { headerOf, memberIdOf } from "../header.js";

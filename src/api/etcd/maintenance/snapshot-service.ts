@@ -6,12 +6,12 @@
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { rulesOf } from "../../../base/levels.js";
 import { sha256 } from "../../../base/native.js";
-import { exportStore } from "../../../etcd-file/export.js";
-import { Maintenance, SnapshotResponseSchema } from "../../../gen/etcd/rpc_pb.js";
-import type { HistoryImage } from "../../../kv/kv-store.js";
-import { SNAPSHOT_CHUNK_BYTES } from "../../../kv/limits.js";
-import type { Revision } from "../../../kv/model.js";
-import type { Server } from "../../../server/server.js";
+import { exportStore } from "../../../core/etcd-file/export.js";
+import type { HistoryImage } from "../../../core/kv/kv-store.js";
+import { SNAPSHOT_CHUNK_BYTES } from "../../../core/kv/limits.js";
+import type { Revision } from "../../../core/kv/model.js";
+import type { Server } from "../../../core/server/server.js";
+import { Maintenance, SnapshotResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.js";
 import { deadlineOf } from "../../rpc/calls.js";
 import { type CallOptions, serverStream } from "../../rpc/handlers.js";

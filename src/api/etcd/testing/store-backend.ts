@@ -2,20 +2,20 @@
 
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { NodeClock } from "../../../adapters/node-clock.js";
 import { LEVEL_MAX } from "../../../base/levels.js";
+import { NO_SESSION } from "../../../core/kv/model.js";
+import { BatchBuilder } from "../../../core/kv/operations/batch.js";
+import { type Command, encodeCommand } from "../../../core/kv/operations/command.js";
+import type { Reply } from "../../../core/kv/operations/reply.js";
+import { Store } from "../../../core/kv/store.js";
+import type { Clock } from "../../../core/ports/clock.js";
+import type { ReadWaiter } from "../../../core/server/requests/reads.js";
+import type { WriteNumber, WriteWaiter } from "../../../core/server/requests/write.js";
 import { type Caller, callerOf } from "../../../grpc/terms/caller.js";
 import type { Metadata } from "../../../grpc/terms/metadata.js";
 import type { Responder, UnaryHandler } from "../../../grpc/terms/service.js";
-import { NO_SESSION } from "../../../kv/model.js";
-import { BatchBuilder } from "../../../kv/operations/batch.js";
-import { type Command, encodeCommand } from "../../../kv/operations/command.js";
-import type { Reply } from "../../../kv/operations/reply.js";
-import { Store } from "../../../kv/store.js";
+import { NodeClock } from "../../../main/adapters/node-clock.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
-import type { Clock } from "../../../ports/clock.js";
-import type { ReadWaiter } from "../../../server/requests/reads.js";
-import type { WriteNumber, WriteWaiter } from "../../../server/requests/write.js";
 import { gather } from "../../rpc/long/outflows.js";
 import type { Failure } from "../../rpc/terms/failure.js";
 

@@ -2,10 +2,10 @@
 import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
-import { WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
-import type { PinnedPairs } from "../../../kv/kv-store.js";
-import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../kv/model.js";
-import type { Server } from "../../../server/server.js";
+import type { PinnedPairs } from "../../../core/kv/kv-store.js";
+import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../core/kv/model.js";
+import type { Server } from "../../../core/server/server.js";
+import { WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import { eventsIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
 import { EVENT, pairBytesMax, writePair } from "../../rpc/long/pair-codec.js";

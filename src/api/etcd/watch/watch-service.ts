@@ -1,8 +1,8 @@
 /** etcd's Watch service: every call is a stream with watchers of its own (`watch-stream.ts`). */
 
-import { Watch } from "../../../gen/etcd/rpc_pb.js";
-import type { Random } from "../../../ports/random.js";
-import type { ServerConfig } from "../../../server/config.js";
+import type { Random } from "../../../core/ports/random.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
+import { Watch } from "../../gen/etcd/rpc_pb.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";
 import type { StreamGuard } from "../stream-guard.js";
 import { WatchResponses } from "./watch-responses.js";

@@ -4,15 +4,15 @@
  */
 
 import { compareBytes } from "../../../base/bytes.js";
-import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../../gen/etcd/rpc_pb.js";
+import { errorText } from "../../../core/kv/error.js";
+import { FIRST_KEY, type HistoryEvent, isOpenEnd, type Revision } from "../../../core/kv/model.js";
+import type { TimerHandle } from "../../../core/ports/clock.js";
+import type { Server } from "../../../core/server/server.js";
+import { StoreError } from "../../../core/server/terms/store-error.js";
+import type { Interest } from "../../../core/server/watch/interest.js";
+import type { WatchClient, Watcher } from "../../../core/server/watch/watcher.js";
 import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
-import { errorText } from "../../../kv/error.js";
-import { FIRST_KEY, type HistoryEvent, isOpenEnd, type Revision } from "../../../kv/model.js";
-import type { TimerHandle } from "../../../ports/clock.js";
-import { StoreError } from "../../../server/requests/store-error.js";
-import type { Server } from "../../../server/server.js";
-import type { Interest } from "../../../server/watch/interest.js";
-import type { WatchClient, Watcher } from "../../../server/watch/watcher.js";
+import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../gen/etcd/rpc_pb.js";
 import { failureOf } from "../../rpc/handlers.js";
 import { checkLapse, isProved } from "../../rpc/lapse.js";
 import { outflowOf } from "../../rpc/long/outflows.js";

@@ -2,7 +2,7 @@
 
 import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { NodeClock } from "../../../adapters/node-clock.js";
+import { NodeClock } from "../../../main/adapters/node-clock.js";
 import { Allowance, BURST_BYTES, HOSTS_MAX } from "./allowance.js";
 import { Audit, FIELD_LENGTH_MAX, OMITTED_TOLD_MS, WAITING_CHARACTERS_MAX } from "./audit.js";
 

@@ -4,9 +4,9 @@
  */
 import { toBase64 } from "../../../base/base64.js";
 import { utf8Decode } from "../../../base/utf8.js";
+import type { Clock, TimerHandle } from "../../../core/ports/clock.js";
+import type { Logger } from "../../../core/server/terms/logger.js";
 import type { Caller } from "../../../grpc/terms/caller.js";
-import type { Clock, TimerHandle } from "../../../ports/clock.js";
-import type { Logger } from "../../../server/logger.js";
 import { Allowance } from "./allowance.js";
 
 /** Lines wait for a slow disk up to this many characters. Refusals, which anybody can cause, get only half of that. */

@@ -1,8 +1,9 @@
 /** Changes of users and roles as the audit log shows them. Password hashes stay out. */
-import { Auth } from "../../../gen/etcd/rpc_pb.js";
+
+import { type AuthChange, OPERATOR } from "../../../core/kv/auth/model.js";
+import type { Server } from "../../../core/server/server.js";
 import { pathOf } from "../../../grpc/terms/path.js";
-import { type AuthChange, OPERATOR } from "../../../kv/auth/model.js";
-import type { Server } from "../../../server/server.js";
+import { Auth } from "../../gen/etcd/rpc_pb.js";
 import { SECRET_HOLDER } from "../terms/identity.js";
 import type { Audit, AuditEntry } from "./audit.js";
 import { auditExpiries } from "./writes.js";

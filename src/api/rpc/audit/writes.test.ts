@@ -6,17 +6,17 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { NodeClock } from "../../../adapters/node-clock.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { nextInt, seedPrng } from "../../../base/prng.js";
 import { sized } from "../../../base/testing/run-settings.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
-import { kvError } from "../../../kv/error.js";
-import { FIRST_KEY, leaseId, OPEN_END, type Operation, type SessionId } from "../../../kv/model.js";
-import type { Command } from "../../../kv/operations/command.js";
-import type { Reply } from "../../../kv/operations/reply.js";
-import { SILENT_LOGGER } from "../../../server/logger.js";
-import type { WriteNumber } from "../../../server/requests/write.js";
+import { kvError } from "../../../core/kv/error.js";
+import { FIRST_KEY, leaseId, OPEN_END, type Operation, type SessionId } from "../../../core/kv/model.js";
+import type { Command } from "../../../core/kv/operations/command.js";
+import type { Reply } from "../../../core/kv/operations/reply.js";
+import type { WriteNumber } from "../../../core/server/requests/write.js";
+import { SILENT_LOGGER } from "../../../core/server/terms/logger.js";
+import { NodeClock } from "../../../main/adapters/node-clock.js";
 import { Audit } from "./audit.js";
 import { auditExpiries, audited, LEASE_KEYS_MAX } from "./writes.js";
 

@@ -3,15 +3,15 @@
  * A write counts as made only by the call whose own command the state machine ran.
  */
 
-import type { Auth } from "../../../kv/auth/auth-table.js";
-import type { Access, Caller as UserId } from "../../../kv/auth/model.js";
-import { checkRange } from "../../../kv/auth/rights.js";
-import { errorText, type KvError, type KvErrorKind } from "../../../kv/error.js";
-import { NO_LEASE, type Operation, type OperationResult, type RangeEnd } from "../../../kv/model.js";
-import { type Command, decodeCommand } from "../../../kv/operations/command.js";
-import type { Execution, Reply } from "../../../kv/operations/reply.js";
-import type { WriteNumber, WriteWaiter } from "../../../server/requests/write.js";
-import type { Server } from "../../../server/server.js";
+import type { Auth } from "../../../core/kv/auth/auth-table.js";
+import type { Access, Caller as UserId } from "../../../core/kv/auth/model.js";
+import { checkRange } from "../../../core/kv/auth/rights.js";
+import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.js";
+import { NO_LEASE, type Operation, type OperationResult, type RangeEnd } from "../../../core/kv/model.js";
+import { type Command, decodeCommand } from "../../../core/kv/operations/command.js";
+import type { Execution, Reply } from "../../../core/kv/operations/reply.js";
+import type { WriteNumber, WriteWaiter } from "../../../core/server/requests/write.js";
+import type { Server } from "../../../core/server/server.js";
 import type { Audit, AuditEntry, Span } from "./audit.js";
 
 /** The fields of a line that differ within a call. */

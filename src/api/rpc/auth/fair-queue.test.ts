@@ -2,7 +2,7 @@
 
 import { ok } from "node:assert/strict";
 import { test } from "node:test";
-import { NodeClock } from "../../../adapters/node-clock.js";
+import { NodeClock } from "../../../main/adapters/node-clock.js";
 import { Lanes } from "./fair-queue.js";
 
 test("the tasks of a caller who has left cost one look each, and let other work in", async (t) => {

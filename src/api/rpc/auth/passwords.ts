@@ -6,11 +6,11 @@
 import { toBase64 } from "../../../base/base64.js";
 import { equalInConstantTime } from "../../../base/bytes.js";
 import { utf8Encode } from "../../../base/utf8.js";
+import type { Clock } from "../../../core/ports/clock.js";
+import type { Crypto } from "../../../core/ports/crypto.js";
+import type { Random } from "../../../core/ports/random.js";
+import { StoreError } from "../../../core/server/terms/store-error.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { Clock } from "../../../ports/clock.js";
-import type { Crypto } from "../../../ports/crypto.js";
-import type { Random } from "../../../ports/random.js";
-import { StoreError } from "../../../server/requests/store-error.js";
 import { ofStoreError, Refusal } from "../terms/etcd-errors.js";
 import { Lanes, type Party, RoundRobin } from "./fair-queue.js";
 import { remember } from "./remember.js";

@@ -7,9 +7,9 @@ import { present } from "../../../base/assert.js";
 import { fromBase64, toBase64Url } from "../../../base/base64.js";
 import { equalInConstantTime } from "../../../base/bytes.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
+import type { Clock } from "../../../core/ports/clock.js";
+import type { Claims, Crypto, TokenSigner } from "../../../core/ports/crypto.js";
 import type { Secret } from "../../../grpc/terms/caller.js";
-import type { Clock } from "../../../ports/clock.js";
-import type { Claims, Crypto, TokenSigner } from "../../../ports/crypto.js";
 
 /** Separates these tokens from the other uses of the secret. */
 const PURPOSE = "synod spare token\0";

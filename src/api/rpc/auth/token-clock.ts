@@ -5,9 +5,9 @@
  */
 
 import { MICROS_A_MILLI } from "../../../base/time.js";
-import { SERVER } from "../../../kv/auth/model.js";
-import { LIMITS } from "../../../server/config.js";
-import type { Server } from "../../../server/server.js";
+import { SERVER } from "../../../core/kv/auth/model.js";
+import type { Server } from "../../../core/server/server.js";
+import { LIMITS } from "../../../core/server/terms/config.js";
 
 const TICKS_A_TTL = 10;
 const TICK_MS_MIN = 250;

@@ -1,10 +1,10 @@
 /** All that one server keeps for users besides the replicated state. */
 
+import type { Crypto, TokenSigner } from "../../../core/ports/crypto.js";
+import type { Random } from "../../../core/ports/random.js";
+import type { Server } from "../../../core/server/server.js";
+import type { ServerConfig } from "../../../core/server/terms/config.js";
 import type { Secret } from "../../../grpc/terms/caller.js";
-import type { Crypto, TokenSigner } from "../../../ports/crypto.js";
-import type { Random } from "../../../ports/random.js";
-import type { ServerConfig } from "../../../server/config.js";
-import type { Server } from "../../../server/server.js";
 import type { Audit } from "../audit/audit.js";
 import { auditChanges } from "../audit/changes.js";
 import { every } from "../terms/timers.js";

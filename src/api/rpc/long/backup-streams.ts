@@ -4,17 +4,17 @@
  */
 
 import { LONG_SLICE_UNITS } from "../../../base/slices.js";
+import type { KvStore } from "../../../core/kv/kv-store.js";
+import type { TimerHandle } from "../../../core/ports/clock.js";
+import type { ReadWaiter } from "../../../core/server/requests/reads.js";
+import type { Server } from "../../../core/server/server.js";
+import type { Backup } from "../../../core/server/snapshots/backup.js";
+import type { StoreError } from "../../../core/server/terms/store-error.js";
+import type { Wait, WaitPolicy } from "../../../core/server/terms/wait-policy.js";
 import type { Metadata } from "../../../grpc/terms/metadata.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { KvStore } from "../../../kv/kv-store.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
-import type { TimerHandle } from "../../../ports/clock.js";
-import type { ReadWaiter } from "../../../server/requests/reads.js";
-import type { StoreError } from "../../../server/requests/store-error.js";
-import type { Wait, WaitPolicy } from "../../../server/requests/wait-policy.js";
-import type { Server } from "../../../server/server.js";
-import type { Backup } from "../../../server/snapshots/backup.js";
 import type { ApiError } from "../terms/synod-errors.js";
 import type { Who } from "../who.js";
 

@@ -1,7 +1,7 @@
 /** Pairs, keys and events of the store as the items of long answers. A long value is spread over pieces, and found anew for each. */
 
 import { fieldBytes, int64Bytes, numberBytes } from "../../../base/field-writer.js";
-import { type Found, newFound, type PairList } from "../../../kv/model.js";
+import { type Found, newFound, type PairList } from "../../../core/kv/model.js";
 import { EVENT, PAIR, writeFound } from "./pair-codec.js";
 import type { Form } from "./parts.js";
 import { piece, WHOLE_BYTES_MAX, type Writing } from "./piece.js";

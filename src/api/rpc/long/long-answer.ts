@@ -7,9 +7,9 @@
 import { assert } from "../../../base/assert.js";
 import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.js";
 import { uncleared } from "../../../base/native.js";
+import type { Pin } from "../../../core/kv/model.js";
 import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { Pin } from "../../../kv/model.js";
 import type { Asked } from "../client-log.js";
 import { type Clocked, perServer } from "../per-server.js";
 import { OUTCOME_TRAILERS } from "../terms/synod-errors.js";

@@ -1,7 +1,7 @@
 /** Pairs as etcd's KeyValue messages, by hand: a range may have very many of them. */
 
 import { FIELD_BYTES_MAX, type FieldWriter } from "../../../base/field-writer.js";
-import type { Found, Pair } from "../../../kv/model.js";
+import type { Found, Pair } from "../../../core/kv/model.js";
 
 /** The fields of mvccpb.KeyValue. */
 export const PAIR = { key: 1, createRevision: 2, modRevision: 3, version: 4, value: 5, lease: 6 } as const;

@@ -5,7 +5,7 @@
 import { present } from "../../../base/assert.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { fieldBytes } from "../../../base/field-writer.js";
-import type { PairList } from "../../../kv/model.js";
+import type { PairList } from "../../../core/kv/model.js";
 import { piece, type Writing } from "./piece.js";
 
 /** Items between two yields. */

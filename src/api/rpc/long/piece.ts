@@ -2,7 +2,7 @@
 
 import { FieldWriter } from "../../../base/field-writer.js";
 import { messagePrefix } from "../../../base/message-prefix.js";
-import { KEY_BYTES_MAX } from "../../../kv/limits.js";
+import { KEY_BYTES_MAX } from "../../../core/kv/limits.js";
 
 /** Below the size from which the allocator asks the system for fresh pages each time. */
 export const PIECE_BYTES_MAX = 120 * 1024;

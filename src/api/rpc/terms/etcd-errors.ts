@@ -2,10 +2,11 @@
  * Refusals of etcd's API.
  * Go's client compares the whole text, so nothing may be added to it; further details go into the trailer `synod-detail`.
  */
+
+import { errorText, type KvError, type KvErrorKind, kvError } from "../../../core/kv/error.js";
+import type { StoreError } from "../../../core/server/terms/store-error.js";
 import type { Metadata } from "../../../grpc/terms/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
-import { errorText, type KvError, type KvErrorKind, kvError } from "../../../kv/error.js";
-import type { StoreError } from "../../../server/requests/store-error.js";
 import type { Failure, Wording } from "./failure.js";
 import { type ApiError, codeOf, ofKvError as inOwnWords, STATUS_OF_AUTH, trailersOf } from "./synod-errors.js";
 

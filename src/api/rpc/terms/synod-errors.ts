@@ -1,9 +1,10 @@
 /** Expected errors as gRPC statuses. Each text says what is wrong, what is allowed, and whether a write may have happened. */
+
+import { type AuthErrorKind, isAuthError } from "../../../core/kv/auth/errors.js";
+import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.js";
+import type { Obstacle, StoreError } from "../../../core/server/terms/store-error.js";
 import type { Metadata } from "../../../grpc/terms/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
-import { type AuthErrorKind, isAuthError } from "../../../kv/auth/errors.js";
-import { errorText, type KvError, type KvErrorKind } from "../../../kv/error.js";
-import type { Obstacle, StoreError } from "../../../server/requests/store-error.js";
 import type { Failure } from "./failure.js";
 
 /** A quota of 0 in a refusal stands for this. */

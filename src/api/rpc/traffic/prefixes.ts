@@ -5,9 +5,9 @@
 import { byteString } from "../../../base/bytes.js";
 import { folderLength } from "../../../base/folders.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
+import type { Clock } from "../../../core/ports/clock.js";
 import type { Tally } from "../../../grpc/terms/service.js";
 import type { GrpcStatus } from "../../../grpc/terms/status.js";
-import type { Clock } from "../../../ports/clock.js";
 import { type Account, addCall, isRefusal } from "./account.js";
 import { Ledger } from "./ledger.js";
 import { type Kind, keyOf, type MethodKind } from "./requests.js";

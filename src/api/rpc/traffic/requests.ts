@@ -2,8 +2,8 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
 import { bytesTag, FieldReader } from "../../../base/field-reader.js";
-import { KV } from "../../../gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../../gen/keyvaluestore_pb.js";
+import { KV } from "../../gen/etcd/rpc_pb.js";
+import { KeyValueStore } from "../../gen/keyvaluestore_pb.js";
 
 /** `other`: leases, locks, logins, status and all else. */
 export type Kind = "read" | "write" | "other";

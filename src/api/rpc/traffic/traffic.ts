@@ -1,6 +1,7 @@
 /** Who loads this server: the gate reports each call, and the connection reports its answer. Nothing here is replicated. */
+
+import type { Clock } from "../../../core/ports/clock.js";
 import type { Responder, ServerStream } from "../../../grpc/terms/service.js";
-import type { Clock } from "../../../ports/clock.js";
 import { perServer } from "../per-server.js";
 import { Account } from "./account.js";
 import { Ledger } from "./ledger.js";

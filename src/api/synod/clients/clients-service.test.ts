@@ -3,10 +3,10 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Clients } from "../../../gen/clients_pb.js";
-import { leaseId, revision } from "../../../kv/model.js";
-import { Watcher } from "../../../server/watch/watcher.js";
+import { leaseId, revision } from "../../../core/kv/model.js";
+import { Watcher } from "../../../core/server/watch/watcher.js";
 import { callUnary, StoreBackend } from "../../etcd/testing/store-backend.js";
+import { Clients } from "../../gen/clients_pb.js";
 import { noteLeaseUser } from "../../rpc/lease-users.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { clientsService } from "./clients-service.js";

@@ -4,8 +4,8 @@
  */
 
 import { concatBytes } from "../../../base/bytes.js";
-import { Clients } from "../../../gen/clients_pb.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import { Clients } from "../../gen/clients_pb.js";
 import type { RawHandler } from "../../rpc/calls.js";
 import { leaseUsers } from "../../rpc/lease-users.js";
 import { decodeOr, encode } from "../../rpc/messages.js";

@@ -7,11 +7,11 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { byteString, equalBytes } from "../../../base/bytes.js";
 import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
 import { utf8Encode } from "../../../base/utf8.js";
-import { type LeaseEntrySchema, ListClientsResponseSchema, type LockClaimSchema } from "../../../gen/clients_pb.js";
-import type { KvStore, RangeScan } from "../../../kv/kv-store.js";
-import type { Lease } from "../../../kv/leases/lease-table.js";
-import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../../kv/model.js";
-import type { Server } from "../../../server/server.js";
+import type { KvStore, RangeScan } from "../../../core/kv/kv-store.js";
+import type { Lease } from "../../../core/kv/leases/lease-table.js";
+import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../../core/kv/model.js";
+import type { Server } from "../../../core/server/server.js";
+import { type LeaseEntrySchema, ListClientsResponseSchema, type LockClaimSchema } from "../../gen/clients_pb.js";
 import { encode } from "../../rpc/messages.js";
 import { cut } from "./cut.js";
 

@@ -1,8 +1,8 @@
 /** The call Traffic: this server's counts by caller or by prefix. Its client makes rates of two answers. */
 import { DEPTH_MAX } from "../../../base/folders.js";
 import { utf8Encode } from "../../../base/utf8.js";
-import { Clients } from "../../../gen/clients_pb.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import { Clients } from "../../gen/clients_pb.js";
 import type { Clocked } from "../../rpc/per-server.js";
 import { cold, type Rpc } from "../../rpc/rpc.js";
 import { refuseIf } from "../../rpc/terms/etcd-errors.js";

@@ -1,8 +1,8 @@
 /** The watches at this server, those that lag first. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { ListClientsResponseSchema, WatchEntrySchema } from "../../../gen/clients_pb.js";
-import type { Server } from "../../../server/server.js";
-import type { Watcher } from "../../../server/watch/watcher.js";
+import type { Server } from "../../../core/server/server.js";
+import type { Watcher } from "../../../core/server/watch/watcher.js";
+import type { ListClientsResponseSchema, WatchEntrySchema } from "../../gen/clients_pb.js";
 import { cut } from "./cut.js";
 
 const WATCHES_MAX = 100;

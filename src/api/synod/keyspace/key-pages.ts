@@ -4,9 +4,9 @@
  */
 
 import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { KeyEntry } from "../../../gen/keyspace_pb.js";
-import type { Ranges } from "../../../kv/auth/ranges.js";
-import type { KeyWalk, KvStore } from "../../../kv/kv-store.js";
+import type { Ranges } from "../../../core/kv/auth/ranges.js";
+import type { KeyWalk, KvStore } from "../../../core/kv/kv-store.js";
+import type { KeyEntry } from "../../gen/keyspace_pb.js";
 import { walkWithin } from "./walk-within.js";
 
 /** An entry of an answer. */

@@ -6,12 +6,12 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { type KeyEntry, Keyspace } from "../../../gen/keyspace_pb.js";
+import { ALL_KEYS } from "../../../core/kv/auth/ranges.js";
+import { leaseId } from "../../../core/kv/model.js";
+import { StoreError } from "../../../core/server/terms/store-error.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { ALL_KEYS } from "../../../kv/auth/ranges.js";
-import { leaseId } from "../../../kv/model.js";
-import { StoreError } from "../../../server/requests/store-error.js";
 import { callBytes, callUnary, StoreBackend } from "../../etcd/testing/store-backend.js";
+import { type KeyEntry, Keyspace } from "../../gen/keyspace_pb.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { keyspaceService } from "./keyspace-service.js";
 import { FOLDER_KEYS_MAX } from "./prefix-page.js";

@@ -4,11 +4,11 @@
  */
 
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Keyspace } from "../../../gen/keyspace_pb.js";
-import { ALL_KEYS, type Ranges } from "../../../kv/auth/ranges.js";
-import type { ReadWaiter } from "../../../server/requests/reads.js";
-import type { StoreError } from "../../../server/requests/store-error.js";
-import type { Server } from "../../../server/server.js";
+import { ALL_KEYS, type Ranges } from "../../../core/kv/auth/ranges.js";
+import type { ReadWaiter } from "../../../core/server/requests/reads.js";
+import type { Server } from "../../../core/server/server.js";
+import type { StoreError } from "../../../core/server/terms/store-error.js";
+import { Keyspace } from "../../gen/keyspace_pb.js";
 import { numberOf } from "../../rpc/messages.js";
 import { cold, type Rpc } from "../../rpc/rpc.js";
 import { Refusal } from "../../rpc/terms/etcd-errors.js";

@@ -2,8 +2,8 @@
  * Lists the children of a prefix like a directory: a key without a further "/" is its own entry, and the others are grouped by folder.
  * A very large folder is only partly counted, and the walk skips the rest of it.
  */
-import type { KeyWalk } from "../../../kv/kv-store.js";
-import { FIRST_KEY, prefixEnd } from "../../../kv/model.js";
+import type { KeyWalk } from "../../../core/kv/kv-store.js";
+import { FIRST_KEY, prefixEnd } from "../../../core/kv/model.js";
 import { entryOf, KeyPage, keyOf, type PageOptions } from "./key-pages.js";
 
 const SLASH = 0x2f;

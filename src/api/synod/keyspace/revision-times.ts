@@ -4,7 +4,7 @@
  */
 
 import { partitionPoint } from "../../../base/arrays.js";
-import type { Server } from "../../../server/server.js";
+import type { Server } from "../../../core/server/server.js";
 import { every } from "../../rpc/terms/timers.js";
 
 const NOTE_EVERY_MS = 1000;

@@ -1,6 +1,6 @@
 /** The keys that contain a text, out of all keys. */
-import type { KeyWalk } from "../../../kv/kv-store.js";
-import { FIRST_KEY, OPEN_END } from "../../../kv/model.js";
+import type { KeyWalk } from "../../../core/kv/kv-store.js";
+import { FIRST_KEY, OPEN_END } from "../../../core/kv/model.js";
 import { Pattern } from "./contains.js";
 import { entryOf, KeyPage, keyOf, type PageOptions } from "./key-pages.js";
 

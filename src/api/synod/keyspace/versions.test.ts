@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Store } from "../../../kv/store.js";
-import { bytes, put, run } from "../../../kv/testing/kit.js";
+import { Store } from "../../../core/kv/store.js";
+import { bytes, put, run } from "../../../core/kv/testing/kit.js";
 import { readVersions } from "./versions.js";
 
 test("the versions of an answer keep their values when later writes reuse the store's memory", () => {

@@ -1,7 +1,7 @@
 /** The versions of one key for an answer: bounded by their number and by their bytes, so that a key with large values takes several answers. */
 import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { HistoryResponse, KeyVersion } from "../../../gen/keyspace_pb.js";
-import type { KvStore } from "../../../kv/kv-store.js";
+import type { KvStore } from "../../../core/kv/kv-store.js";
+import type { HistoryResponse, KeyVersion } from "../../gen/keyspace_pb.js";
 import type { RevisionTimes } from "./revision-times.js";
 
 const VERSIONS_MAX = 100;

@@ -3,8 +3,8 @@
  * folder has the answer to each.
  */
 
-import { Recording } from "../../../gen/recording_pb.js";
-import type { Server } from "../../../server/server.js";
+import type { Server } from "../../../core/server/server.js";
+import { Recording } from "../../gen/recording_pb.js";
 import { cold, type Rpc } from "../../rpc/rpc.js";
 import { chronicle } from "./chronicle.js";
 import { observation } from "./observation.js";

@@ -1,5 +1,0 @@
-/** The entry of `synod-client`. It must export nothing that is not meant to stay. */
-export type * from "./api.js";
-export * from "./codecs.js";
-export * from "./connect.js";
-export * from "./error.js";

@@ -1,0 +1,233 @@
+/**
+ * Makes the calls of one client: bounds them, queues them, logs in, fails over and reports them. It knows methods but not their meaning.
+ * It must never apply a write twice.
+ */
+import { parseAddress } from "../../base/address.js";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import type { RequestOptions } from "../api.js";
+import { invalid, isPassing } from "../checks.js";
+import { StoreError } from "../error.js";
+import { type Bounds, keepAlive, NEVER, within } from "../waiting.js";
+import { Cluster } from "../wire/etcd.js";
+import type { Method } from "../wire/protobuf.js";
+import { type Proofs, withDenial } from "./denial.js";
+import { Login } from "./login.js";
+import { OwnCluster } from "./own-cluster.js";
+import { type RequestKind, Servers } from "./servers.js";
+import { SessionWriter, type WriteAttempt } from "./session.js";
+import { type CallerOptions, checkMs, dialled, type Settings, settingsOf } from "./settings.js";
+import { StartWait } from "./start-wait.js";
+import { Turnstile } from "./turnstile.js";
+
+/** The public options of a request, and two more for requests that the client makes by itself. */
+export type CallOptions = RequestOptions & {
+  /** A deadline that several calls share, in place of `timeoutMs`; see `boundsOf`. */
+  readonly endsAt?: number;
+  /** The call does not keep the process alive, and does not queue behind the user's requests. */
+  readonly isBackground?: boolean;
+};
+
+/** How a call finds its server: by failover, in a session, or at one address. */
+type Route = RequestKind | "session" | { readonly endpoint: string };
+
+/** The longest time that `close` waits for the store. Milliseconds. */
+export const CLOSE_MS = 1000;
+/** Enough to fill a server's batches, and well below the 5,000 at which etcd refuses. */
+const IN_FLIGHT_MAX = 1024;
+const DISCOVER_EVERY_MS = 30_000;
+/** After no answer, or one from a server that has just started and lacks the addresses of some members. */
+const DISCOVER_SOON_MS = 1000;
+
+/** Checks the options and starts their clock. Without `timeoutMs` there is no common deadline: each call gets the client's timeout. */
+export function boundsOf(options: CallOptions): Bounds {
+  if (typeof options !== "object" || options === null || "aborted" in options) {
+    throw invalid("options", options, "an object such as { signal } or { ttlSeconds }");
+  }
+  const { endsAt, timeoutMs, signal } = options;
+  if (signal !== undefined && typeof signal?.throwIfAborted !== "function") {
+    throw invalid("signal", signal, "an AbortSignal");
+  }
+  return { endsAt: endsAt ?? (timeoutMs === undefined ? NEVER : performance.now() + checkMs("timeoutMs", timeoutMs)), signal };
+}
+
+/** Calls reject with a `StoreError`, or with the reason of their signal. */
+export class Caller {
+  readonly settings: Settings;
+  readonly servers: Servers;
+  readonly login: Login | undefined;
+  readonly proofs: Proofs;
+  readonly startWait: StartWait;
+  /** The client addresses of the members, as `learnMembers` last heard them. */
+  members: readonly string[] = [];
+  private readonly discovers: boolean;
+  private readonly sessions: SessionWriter;
+  private readonly turnstile = new Turnstile(IN_FLIGHT_MAX);
+  private beforeWrites: Promise<unknown> | undefined;
+  private discoverAt = 0;
+
+  /** Throws a `StoreError` if an endpoint or option is wrong. Connects with the first call. */
+  constructor(endpoints: string | readonly string[], options: CallerOptions = {}) {
+    this.settings = settingsOf(endpoints, options);
+    this.servers = new Servers(this.settings, options.follows && new OwnCluster(options.follows.clusterId));
+    this.startWait = new StartWait(options);
+    this.sessions = new SessionWriter(this.servers, () => this.login?.token.value ?? EMPTY_METADATA);
+    this.login = options.login === undefined ? undefined : new Login(this.servers, options.login);
+    this.proofs = { user: options.login?.user, security: this.settings.security };
+    this.discovers = options.discover === true || options.follows !== undefined;
+  }
+
+  /** The server that the next call asks first. */
+  get endpoint(): string {
+    return this.servers.endpoint;
+  }
+
+  /** All servers, as they are dialled. */
+  get endpoints(): readonly string[] {
+    return this.servers.endpoints;
+  }
+
+  /** Whether writes go in a session now, which only Synod gives. */
+  get hasSession(): boolean {
+    return this.sessions.isOpen;
+  }
+
+  /** A call that changes no data. Any server may be asked, any number of times. */
+  read<I, O>(method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
+    return this.call("read", method, request, options);
+  }
+
+  /** A write that Synod applies once however often it is sent. etcd has no sessions, so there it is `writeOnce`. */
+  write<I, O>(method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
+    return this.call("session", method, request, options);
+  }
+
+  /** A write that goes to another server only if it provably had no effect. */
+  writeOnce<I, O>(method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
+    return this.call("once", method, request, options);
+  }
+
+  /** A write whose second arrival changes nothing, however late it comes. */
+  writeIdempotent<I, O>(method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
+    return this.call("repeatable", method, request, options);
+  }
+
+  /** One call to one server, which need not be among the client's. It does not wait for that server to start. */
+  async at<I, O>(endpoint: string, method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
+    return await this.call({ endpoint: dialled(endpoint) }, method, request, options);
+  }
+
+  /** Gives the client's timeout to bounds that have no deadline. */
+  withDeadline(bounds: Bounds): Bounds {
+    return bounds.endsAt === NEVER ? { ...bounds, endsAt: performance.now() + this.settings.timeoutMs } : bounds;
+  }
+
+  /** Makes later writes wait until `read` is over. A new watch finds its starting revision this way before the next write can pass it. */
+  holdWritesFor(read: Promise<unknown>): void {
+    const over: Promise<void> = Promise.allSettled([this.beforeWrites, read]).then(() => {
+      this.beforeWrites = this.beforeWrites === over ? undefined : this.beforeWrites;
+    });
+    this.beforeWrites = over;
+  }
+
+  /** Asks for the members in the background, if that is due. A client that discovers servers does so by itself after its calls. */
+  learnMembers(): void {
+    if (performance.now() >= this.discoverAt) {
+      this.discoverAt = NEVER;
+      void this.discover()
+        .catch((error: unknown) => !isPassing(error)) // `observe` has heard of it, and the known servers stay
+        .then((isSettled) => {
+          this.discoverAt = performance.now() + (isSettled ? DISCOVER_EVERY_MS : DISCOVER_SOON_MS);
+        });
+    }
+  }
+
+  /** Ends the session and disconnects for good. Never rejects: a store that does not answer forgets the session by itself. */
+  async close(endsAt: number = performance.now() + CLOSE_MS): Promise<void> {
+    await keepAlive(this.sessions.end({ endsAt })).catch(() => undefined);
+    this.servers.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private async call<I, O>(route: Route, method: Method<I, O>, request: I, options: CallOptions): Promise<O> {
+    const given = boundsOf(options);
+    given.signal?.throwIfAborted();
+    const message = method.encode(request);
+    const held = route === "read" || typeof route === "object" ? undefined : this.beforeWrites;
+    const trail = { calledAt: performance.now(), endpoint: this.endpoint, attempts: 0 };
+    const attempt: WriteAttempt<O> = (connection, share, metadata) => {
+      trail.endpoint = connection.endpoint;
+      trail.attempts++;
+      return connection.unary(method, message, share, metadata);
+    };
+    const send = (bounds: Bounds): Promise<O> =>
+      held === undefined
+        ? this.sendLoggedIn(route, attempt, bounds)
+        : within(held, bounds, "the start of a watch").then(() => this.sendLoggedIn(route, attempt, bounds));
+    const isBackground = options.isBackground === true;
+    try {
+      const response = await (isBackground || typeof route === "object"
+        ? this.schedule(send, given, isBackground)
+        : this.startWait.run(() => this.schedule(send, given, false), given));
+      this.report(method.path, trail);
+      if (this.discovers) {
+        this.learnMembers();
+      }
+      return response;
+    } catch (error) {
+      this.report(method.path, trail, error instanceof StoreError ? error : new StoreError("aborted", { code: "cancelled" }, error));
+      given.signal?.throwIfAborted();
+      throw withDenial(error, this.proofs, method.path, request);
+    }
+  }
+
+  private schedule<O>(send: (bounds: Bounds) => Promise<O>, given: Bounds, isBackground: boolean): Promise<O> {
+    return isBackground ? send(this.withDeadline(given)) : keepAlive(this.turnstile.run(send, given, this.settings.timeoutMs));
+  }
+
+  private sendLoggedIn<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds): Promise<O> {
+    if (this.login === undefined) {
+      return this.send(route, attempt, bounds);
+    }
+    const sendWith = (token: Metadata): Promise<O> =>
+      this.send(route, (connection, share, metadata) => attempt(connection, share, [...token, ...metadata]), bounds);
+    return this.login.run(sendWith, bounds);
+  }
+
+  private send<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds): Promise<O> {
+    if (route === "session") {
+      return this.sessions.write(attempt, bounds);
+    }
+    if (typeof route === "object") {
+      return attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, EMPTY_METADATA);
+    }
+    return this.servers.ask(route, (connection, share) => attempt(connection, share, EMPTY_METADATA), bounds);
+  }
+
+  private report(path: string, { calledAt, endpoint, attempts }: Trail, error?: StoreError): void {
+    this.settings.observe?.({
+      kind: "request",
+      method: path.slice(path.lastIndexOf("/") + 1),
+      endpoint,
+      durationMs: performance.now() - calledAt,
+      attempts,
+      ...(error === undefined ? {} : { error }),
+    });
+  }
+
+  /** Resolves with whether the list was complete. */
+  private async discover(): Promise<boolean> {
+    const members = (await this.read(Cluster.memberList, {}, { isBackground: true })).members.filter(({ isLearner }) => !isLearner);
+    const addresses = members.flatMap(({ clientUrls }) => clientUrls).map((url) => parseAddress(url, { allowScheme: true }));
+    this.members = addresses.flatMap((address) => ("problem" in address ? [] : address.canonical));
+    if (this.discovers) {
+      this.servers.discovered(this.members);
+    }
+    return members.every(({ clientUrls }) => clientUrls.length > 0);
+  }
+}
+
+/** Where a call has been, for `observe`. */
+type Trail = { readonly calledAt: number; readonly endpoint: string; readonly attempts: number };

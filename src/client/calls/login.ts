@@ -1,0 +1,74 @@
+/** Logs in to a store with users, and again when the token has expired. It must never put the password into an error. */
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import type { ConnectOptions } from "../api.js";
+import { invalid, messageOf } from "../checks.js";
+import { StoreError } from "../error.js";
+import { type Bounds, within } from "../waiting.js";
+import { Auth } from "../wire/etcd.js";
+import { hasServerCode } from "./call-error.js";
+import type { Servers } from "./servers.js";
+import { type CallerOptions, isToken } from "./settings.js";
+import { Shared } from "./shared.js";
+
+type Credentials = NonNullable<ConnectOptions["login"]>;
+
+export class Login {
+  /** The metadata that calls carry; empty while the store has authentication turned off. */
+  readonly token: Shared<Metadata>;
+
+  constructor(servers: Servers, login: NonNullable<CallerOptions["login"]>) {
+    this.token = new Shared<Metadata>("the login", (bounds) =>
+      isToken(login) ? Promise.resolve([["token", login.token]]) : authenticate(servers, login, bounds),
+    );
+  }
+
+  /** Runs `send` with a token, and once more with a new one if that was refused. */
+  async run<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds): Promise<T> {
+    const token = await this.token.get(bounds);
+    try {
+      return await send(token);
+    } catch (error) {
+      if (!(error instanceof StoreError && error.code === "unauthenticated" && error.outcome === "not-applied")) {
+        throw error;
+      }
+      this.token.forget(token);
+      return await send(await this.token.get(bounds));
+    }
+  }
+}
+
+async function authenticate(servers: Servers, credentials: Credentials, bounds: Bounds): Promise<Metadata> {
+  const request = Auth.authenticate.encode({
+    name: credentials.user,
+    password: await within(passwordOf(credentials), bounds, "the password"),
+  });
+  try {
+    const { token } = await servers.ask("read", (connection, share) => connection.unary(Auth.authenticate, request, share), bounds);
+    if (!/^[\x20-\x7e]*$/.test(token)) {
+      throw new StoreError("the server sent a token that is not plain text", { code: "internal" });
+    }
+    return [["token", token]];
+  } catch (error) {
+    if (hasServerCode(error, "auth-not-enabled")) {
+      return EMPTY_METADATA;
+    }
+    if (error instanceof StoreError && error.code === "unavailable") {
+      // To the server a login begins with a read, which the user has not asked for.
+      throw new StoreError(error.message.replace("The read was", "The login was"), error, error.cause);
+    }
+    throw error;
+  }
+}
+
+async function passwordOf({ password }: Credentials): Promise<string> {
+  let text: unknown;
+  try {
+    text = typeof password === "function" ? await password() : password;
+  } catch (error) {
+    throw new StoreError(`the password function failed: ${messageOf(error)}`, { code: "unauthenticated" }, error);
+  }
+  if (typeof text !== "string") {
+    throw invalid("the type of login.password", typeof text, "a string, or a function that returns one");
+  }
+  return text;
+}

@@ -1,0 +1,89 @@
+/** A call with one request and many responses, such as a backup. Responses that nobody has asked for yet stay with the server. */
+import type { CallStatus } from "../../grpc/channel.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { StoreError } from "../error.js";
+import { type Bounds, keepAlive, waitFor } from "../waiting.js";
+import type { Method } from "../wire/protobuf.js";
+import { fromCallStatus } from "./call-error.js";
+import { boundsOf, type Caller, type CallOptions } from "./caller.js";
+import type { Connection } from "./connection.js";
+
+/** `silenceMs`: how long each response may take. */
+type Limits = { readonly silenceMs: number; readonly signal?: AbortSignal | undefined };
+
+/** The responses of the first server that sends one. A later failure ends the loop: another server's responses would not fit. */
+export async function* streamFromAny<I, O>(
+  caller: Caller,
+  method: Method<I, O>,
+  request: I,
+  options: CallOptions & Limits,
+): AsyncGenerator<O, void> {
+  const given = boundsOf(options);
+  const begin = async (connection: Connection, metadata?: Metadata) => {
+    const rest = readStream(connection, method, request, { ...options, metadata });
+    return { first: await rest.next(), rest };
+  };
+  const logInAndAsk = () => {
+    const bounds = caller.withDeadline(given);
+    const ask = (token?: Metadata) => caller.servers.ask("read", (connection) => begin(connection, token), bounds);
+    return caller.login?.run(ask, bounds) ?? ask();
+  };
+  const { first, rest } = await keepAlive(caller.startWait.run(logInAndAsk, given));
+  try {
+    if (first.done !== true) {
+      yield first.value;
+      yield* rest;
+    }
+  } finally {
+    await rest.return(); // a reader may stop at the first, and nothing else ends the call then
+  }
+}
+
+/** Yields the responses, each of which may take `silenceMs`. Leaving the loop ends the call. */
+export async function* readStream<I, O>(
+  connection: Connection,
+  method: Method<I, O>,
+  request: I,
+  { silenceMs, signal, metadata }: Limits & { readonly metadata?: Metadata | undefined },
+): AsyncGenerator<O, void> {
+  const { endpoint } = connection;
+  const message = method.encode(request);
+  connection.checkSize(message);
+  const bounds = (): Bounds => ({ endsAt: performance.now() + silenceMs, signal });
+  const arrived: Array<Uint8Array | CallStatus> = [];
+  let wake = (): void => {};
+  const arrive = (item: Uint8Array | CallStatus): void => {
+    arrived.push(item);
+    wake();
+  };
+  const onArrival = (listener: () => void): void => {
+    wake = listener;
+  };
+  const { stream } = await keepAlive(connection.open(method.path, { onMessage: arrive, onEnd: arrive }, bounds(), metadata));
+  try {
+    stream.send(message);
+    stream.halfClose();
+    for (;;) {
+      if (arrived.length === 0) {
+        stream.resume();
+        await keepAlive(waitFor(bounds(), onArrival));
+        stream.pause();
+      }
+      signal?.throwIfAborted();
+      const item = arrived.shift();
+      if (item === undefined) {
+        throw new StoreError(`${endpoint} sent nothing for ${silenceMs} ms`, { code: "timeout", endpoint });
+      }
+      if (item instanceof Uint8Array) {
+        yield connection.decode(method, item);
+      } else if (item.status === GRPC_STATUS.OK) {
+        return;
+      } else {
+        throw fromCallStatus(item, endpoint);
+      }
+    }
+  } finally {
+    stream.cancel();
+  }
+}

@@ -1,0 +1,81 @@
+/** Turns a client's options into the proofs that it shows and demands. Node's TLS is loaded only when it is used. */
+import { asUtf8 } from "../../base/encoding.js";
+import { pemProblem } from "../../base/pem.js";
+import type { Security } from "../../grpc/tls/client.js";
+import { parseSecrets } from "../../grpc/tls/secret.js";
+import type { ConnectOptions, TlsOptions } from "../api.js";
+import { invalid, messageOf } from "../checks.js";
+import { StoreError } from "../error.js";
+import { checkFields, TLS } from "../fields.js";
+
+/** Undefined means plain text. A function is asked for each new connection. */
+export type SecuritySource = Security | undefined | (() => Promise<Security>);
+
+/** Throws a `StoreError` if the secret or a certificate cannot be used. A secret wins over certificates. */
+export function securityOf(tls: ConnectOptions["tls"], secret?: string): SecuritySource {
+  if (secret !== undefined) {
+    const secrets = parseSecrets(secret);
+    if (typeof secrets === "string") {
+      throw unusable(`secret is not the text of a secret file: ${secrets}`);
+    }
+    return { kind: "secret", secrets };
+  }
+  if (typeof tls !== "function") {
+    return tls === undefined ? undefined : byCertificate(tls);
+  }
+  return async () => {
+    try {
+      return byCertificate(await tls());
+    } catch (error) {
+      // Files that are being renewed may be fine a moment later, so watches and leases keep trying.
+      throw new StoreError(`the tls function failed: ${messageOf(error)}`, { code: "connection" }, error);
+    }
+  };
+}
+
+function byCertificate(options: TlsOptions): Security {
+  checkFields(TLS, options);
+  if (typeof options.insecureSkipVerify === "string" && /^(0|f|false|no|off)$/i.test(options.insecureSkipVerify)) {
+    throw invalid("tls.insecureSkipVerify", options.insecureSkipVerify, "true or false, not text");
+  }
+  const [ca, cert, key] = [options.ca, options.cert, options.key].map(pemOf);
+  if ((cert === undefined) !== (key === undefined)) {
+    throw unusable(`tls.${cert === undefined ? "key" : "cert"} is given alone; expected a certificate with its key`);
+  }
+  if (ca !== undefined && !/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/.test(ca)) {
+    throw unusable("tls.ca holds no certificate in PEM form");
+  }
+  try {
+    process.getBuiltinModule("node:tls").createSecureContext({ ca, cert, key });
+  } catch (error) {
+    throw unusable(whyUnusable(cert ?? "", key ?? "", messageOf(error)));
+  }
+  const own = cert === undefined || key === undefined ? undefined : { cert, key };
+  return { kind: "certificate", ca, own, serverName: options.serverName, trustsAnyone: options.insecureSkipVerify };
+}
+
+/** Takes the encodings and line ends that the commands take. OpenSSL skips a certificate whose lines end in CR. */
+function pemOf(given: string | Uint8Array | undefined): string | undefined {
+  try {
+    const text = given instanceof Uint8Array ? Buffer.from(asUtf8(given)).toString() : given;
+    return typeof text === "string" ? text.replace(/\r\n?/g, "\n") : text;
+  } catch (error) {
+    throw unusable(`a certificate or key in tls cannot be read: ${messageOf(error)}`);
+  }
+}
+
+/** `reason` is OpenSSL's. */
+function whyUnusable(cert: string, key: string, reason: string): string {
+  const [ofCert, ofKey] = [pemProblem(cert, "certificate"), pemProblem(key, "private key")];
+  if (ofCert !== undefined) {
+    return pemProblem(key, "certificate") === undefined ? "tls.cert and tls.key are swapped" : `tls.cert cannot be used: ${ofCert}`;
+  }
+  if (ofKey !== undefined) {
+    return `tls.key cannot be used: ${ofKey}`;
+  }
+  return `tls.cert and tls.key cannot be used: ${reason.replace(/^error:.*:/, "")}`;
+}
+
+function unusable(message: string): StoreError {
+  return new StoreError(message, { code: "invalid-argument" });
+}

@@ -1,0 +1,159 @@
+/**
+ * The client's side of exactly-once writes (PROTOCOL §5.1). Each write gets a number in a session, and is repeated under that number until
+ * it is answered. A write must never get a second number unless the first provably had no effect.
+ */
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import { hasCode } from "../checks.js";
+import { StoreError } from "../error.js";
+import { type Bounds, backOff } from "../waiting.js";
+import { Sessions } from "../wire/sessions.js";
+import type { AttemptBounds, Connection } from "./connection.js";
+import type { Attempt, Servers } from "./servers.js";
+import { Shared } from "./shared.js";
+
+/** One attempt of a write, with the metadata that it has to carry. */
+export type WriteAttempt<T> = (connection: Connection, bounds: AttemptBounds, metadata: Metadata) => Promise<T>;
+
+/** A write gives up after this many new sessions that all expired before it was applied. */
+export const RENEWALS_MAX = 3;
+/** A server without a leader refuses such a call at once, so the call can safely go to the next server. */
+export const NEEDS_LEADER: Metadata = [["hasleader", "true"]];
+
+/** One session, and the numbers that are in use. */
+class Session {
+  /** In base64. */
+  readonly token: string;
+  private readonly outstandingMax: number;
+  /** Numbers that may still be repeated. */
+  private readonly open = new Set<number>();
+  private next = 1;
+  private firstUnacked = 1;
+
+  constructor(token: Uint8Array, outstandingMax: number) {
+    this.token = Buffer.from(token).toString("base64");
+    this.outstandingMax = outstandingMax;
+  }
+
+  /** A new number; undefined while the oldest unanswered one is too far behind. */
+  take(): number | undefined {
+    if (this.next - this.firstUnacked >= this.outstandingMax) {
+      return undefined;
+    }
+    this.open.add(this.next);
+    return this.next++;
+  }
+
+  /** The write was answered or given up. */
+  drop(seq: number): void {
+    this.open.delete(seq);
+    while (this.firstUnacked < this.next && !this.open.has(this.firstUnacked)) {
+      this.firstUnacked++;
+    }
+  }
+
+  metadataOf(seq: number): Metadata {
+    return [
+      ["synod-session", this.token],
+      ["synod-seq", String(seq)],
+      ["synod-first-unacked", String(this.firstUnacked)],
+    ];
+  }
+}
+
+/** Sends the writes of one client so that none is applied twice. */
+export class SessionWriter {
+  private readonly servers: Servers;
+  private readonly token: () => Metadata;
+  /** "none": the servers have no sessions. This is how the client tells etcd from Synod. */
+  private readonly session = new Shared<Session | "none">("a session", (bounds) => this.register(bounds));
+
+  /** `token`: that of the current login. A session belongs to the user who registered it. */
+  constructor(servers: Servers, token = (): Metadata => EMPTY_METADATA) {
+    this.servers = servers;
+    this.token = token;
+  }
+
+  get isOpen(): boolean {
+    return this.session.value instanceof Session;
+  }
+
+  /** The first write registers the session. */
+  async write<T>(attempt: WriteAttempt<T>, bounds: Bounds): Promise<T> {
+    for (let renewals = 0; ; renewals++) {
+      const session = this.session.value ?? (await this.session.get(bounds));
+      if (session === "none") {
+        return await this.servers.ask("once", (connection, share) => attempt(connection, share, NEEDS_LEADER), bounds);
+      }
+      const seq = session.take() ?? (await waitForNumber(session, bounds));
+      const send: Attempt<T> = (connection, share) => attempt(connection, share, session.metadataOf(seq));
+      try {
+        return await this.servers.ask("repeatable", send, bounds, this.requireSessions);
+      } catch (error) {
+        if (!(error instanceof StoreError && error.code === "session-expired")) {
+          throw error;
+        }
+        this.session.forget(session);
+        if (error.outcome === "unknown" || renewals === RENEWALS_MAX || performance.now() >= bounds.endsAt) {
+          throw error;
+        }
+      } finally {
+        session.drop(seq);
+      }
+    }
+  }
+
+  /** Tells the store that it may forget the session. Writes under way fail. */
+  async end(bounds: Bounds): Promise<void> {
+    const session = this.session.value;
+    if (session instanceof Session) {
+      this.session.forget(session);
+      const request = Sessions.close.encode({ session: Buffer.from(session.token, "base64") });
+      await this.servers.ask("read", (connection, share) => connection.unary(Sessions.close, request, share, this.token()), bounds);
+    }
+  }
+
+  /** An etcd may have taken over Synod's address, and would apply a repeated write again. Closing no session tells the two apart. */
+  private readonly requireSessions: Attempt<void> = async (connection, bounds) => {
+    try {
+      await connection.unary(Sessions.close, Sessions.close.encode({}), bounds, this.token());
+    } catch (error) {
+      if (hasCode(error, "unsupported")) {
+        const { endpoint } = connection;
+        throw new StoreError(`${endpoint} no longer has sessions, so the write was not repeated`, { code: "session-expired", endpoint });
+      }
+      if (!hasCode(error, "invalid-argument")) {
+        throw error;
+      }
+    }
+  };
+
+  private async register(bounds: Bounds): Promise<Session | "none"> {
+    const request = Sessions.register.encode({});
+    try {
+      const answer = await this.servers.ask(
+        "read",
+        (connection, share) => connection.unary(Sessions.register, request, share, this.token()),
+        bounds,
+      );
+      return new Session(answer.session, answer.outstandingMax);
+    } catch (error) {
+      if (hasCode(error, "unsupported")) {
+        return "none";
+      }
+      throw error;
+    }
+  }
+}
+
+/** Polls, because this is rare: one write must hang while thousands of later ones are answered. */
+async function waitForNumber(session: Session, bounds: Bounds): Promise<number> {
+  while (performance.now() < bounds.endsAt) {
+    await backOff(0, bounds);
+    bounds.signal?.throwIfAborted();
+    const seq = session.take();
+    if (seq !== undefined) {
+      return seq;
+    }
+  }
+  throw new StoreError("too many writes of this client wait for their answers", { code: "busy" });
+}

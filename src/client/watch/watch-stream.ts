@@ -1,0 +1,202 @@
+/** One Watch call at one server, which carries all watches of a client. It must never move a watcher past a change that it did not get. */
+import type { Metadata } from "../../grpc/terms/metadata.js";
+import { codeOfText, fromCallStatus } from "../calls/call-error.js";
+import type { Connection, OpenStream } from "../calls/connection.js";
+import { NEEDS_LEADER } from "../calls/session.js";
+import { hasCode } from "../checks.js";
+import { StoreError } from "../error.js";
+import type { Bounds } from "../waiting.js";
+import { Maintenance, Watch, type WatchRequest, type WatchResponse } from "../wire/etcd.js";
+import type { Watcher } from "./watcher.js";
+
+/** The id in a response that speaks for all watchers. */
+const ALL_WATCHERS = -1;
+
+/** A watcher at this server. The server's answer to its creation fills in the rest. */
+type Registration = { readonly watcher: Watcher; id?: number; createdAt?: number };
+
+/** A stream's messages to its owner. */
+export type StreamEvents = {
+  readonly onCreated: (watcher: Watcher) => void;
+  /** The server refused or ended the watcher. */
+  readonly onCanceled: (watcher: Watcher, error: StoreError) => void;
+};
+
+/**
+ * Whether this version of etcd has two fixes. Earlier ones may answer a progress request before events that it covers (etcd#15220), and
+ * skip a deletion at the revision of a compaction (etcd#18089).
+ */
+export function hasSoundWatches(version: string): boolean {
+  const [major = 0, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
+  return major > 3 || (major === 3 && (minor > 5 || (minor === 5 && patch >= 16) || (minor === 4 && patch >= 34)));
+}
+
+export class WatchStream {
+  readonly endpoint: string;
+  /** The `performance.now` of the last event or progress. Creations do not count: a server that applies nothing still answers them. */
+  heardAt = performance.now();
+  private readonly connection: Connection;
+  private readonly events: StreamEvents;
+  private readonly controller = new AbortController();
+  private call: OpenStream | undefined;
+  private isSound = false;
+  private readonly registrations = new Map<Watcher, Registration>();
+  private readonly byId = new Map<number, Registration>();
+  /** The server answers creations in this order. */
+  private readonly unanswered: Registration[] = [];
+
+  constructor(connection: Connection, events: StreamEvents) {
+    this.endpoint = connection.endpoint;
+    this.connection = connection;
+    this.events = events;
+  }
+
+  /** Aborts with the reason when the stream is over. */
+  get ended(): AbortSignal {
+    return this.controller.signal;
+  }
+
+  /** False after the server's GOAWAY. Other calls then use another connection, and prove nothing about this one. */
+  get isUsable(): boolean {
+    return this.call?.channel.usable === true;
+  }
+
+  /** Asks for the server's version, which also shows that it is alive, and opens the call. */
+  async open(token: Metadata, bounds: Bounds): Promise<this> {
+    const { connection } = this;
+    const metadata = [...token, ...NEEDS_LEADER];
+    try {
+      const { version } = await connection.unary(Maintenance.status, Maintenance.status.encode({}), bounds, metadata);
+      this.isSound = hasSoundWatches(version);
+    } catch (error) {
+      if (!hasCode(error, "permission-denied", "unauthenticated", "unsupported", "internal")) {
+        throw error;
+      }
+    }
+    this.call = await connection.open(
+      Watch.watch.path,
+      { onMessage: (message) => this.onMessage(message), onEnd: (end) => this.end(fromCallStatus(end, this.endpoint)) },
+      bounds,
+      metadata,
+    );
+    return this;
+  }
+
+  /** Creates the watcher at the server, unless it is there or has no room for events. */
+  add(watcher: Watcher): void {
+    if (this.registrations.has(watcher) || watcher.isFull) {
+      return;
+    }
+    const registration = { watcher };
+    this.registrations.set(watcher, registration);
+    this.unanswered.push(registration);
+    // One revision earlier, an old etcd reports a compaction at `next` instead of skipping its deletions.
+    const startRevision = watcher.isResumed && !this.isSound ? Math.max(1, watcher.next - 1) : watcher.next;
+    this.send({ createRequest: { ...watcher.request, startRevision, progressNotify: true } });
+  }
+
+  remove(watcher: Watcher): void {
+    const id = this.registrations.get(watcher)?.id;
+    this.registrations.delete(watcher);
+    if (id !== undefined) {
+      this.byId.delete(id);
+      this.send({ cancelRequest: { watchId: id } });
+    }
+  }
+
+  /** Asks how far the server has come, if its answer can be trusted. */
+  askProgress(): void {
+    if (this.isSound) {
+      this.send({ progressRequest: {} });
+    }
+  }
+
+  /** No watcher hears of this stream afterwards. */
+  end(reason?: unknown): void {
+    this.controller.abort(reason);
+    this.call?.stream.cancel();
+  }
+
+  private send(request: WatchRequest): void {
+    this.call?.stream.send(Watch.watch.encode(request));
+  }
+
+  private onMessage(message: Uint8Array): void {
+    try {
+      this.onResponse(this.connection.decode(Watch.watch, message), message.length);
+    } catch (error) {
+      this.end(error);
+    }
+  }
+
+  private onResponse(response: WatchResponse, bytes: number): void {
+    if (response.created) {
+      return this.onCreated(response);
+    }
+    this.heardAt = response.canceled ? this.heardAt : performance.now();
+    if (response.watchId === ALL_WATCHERS && !response.canceled) {
+      return this.onProgress(response);
+    }
+    const watcher = this.byId.get(response.watchId)?.watcher;
+    if (watcher === undefined) {
+      return; // the response crossed our cancellation
+    }
+    if (response.canceled || response.compactRevision > 0) {
+      this.onCanceled(watcher, response);
+    } else if (response.events.length === 0) {
+      watcher.progress(response.header.revision);
+      watcher.report(response, false);
+    } else {
+      watcher.deliver(response, bytes);
+      if (watcher.isFull) {
+        this.remove(watcher);
+      }
+    }
+  }
+
+  private onCreated(response: WatchResponse): void {
+    const registration = this.unanswered.shift();
+    const { watchId, canceled, header } = response;
+    if (registration === undefined || this.registrations.get(registration.watcher) !== registration) {
+      if (!canceled) {
+        this.send({ cancelRequest: { watchId } });
+      }
+    } else if (canceled) {
+      this.onCanceled(registration.watcher, response);
+    } else {
+      registration.id = watchId;
+      registration.createdAt = header.revision;
+      this.byId.set(watchId, registration);
+      const { watcher } = registration;
+      const maySkip = !this.isSound && !watcher.isResumed && header.revision >= watcher.next;
+      this.events.onCreated(watcher);
+      if (maySkip) {
+        // The store has reached `next` already, and may be compacted at it. The watcher counts as resumed now.
+        this.remove(watcher);
+        this.add(watcher);
+      }
+    }
+  }
+
+  private onProgress(response: WatchResponse): void {
+    const { revision } = response.header;
+    for (const { watcher, createdAt = revision } of this.byId.values()) {
+      watcher.report(response, true);
+      // A creation can overtake a progress response at etcd. Only a higher revision proves that the response came later.
+      if (revision > createdAt) {
+        watcher.progress(revision);
+      }
+    }
+  }
+
+  private onCanceled(watcher: Watcher, response: WatchResponse): void {
+    const { compactRevision, cancelReason } = response;
+    const { endpoint } = this;
+    const [code, message] =
+      compactRevision > 0
+        ? (["compacted", `the watch needs revision ${watcher.next}, but the store was compacted at ${compactRevision}`] as const)
+        : ([codeOfText(cancelReason) ?? "refused", `${endpoint} ended the watch: ${cancelReason}`] as const);
+    this.remove(watcher);
+    this.events.onCanceled(watcher, new StoreError(message, { code, endpoint }, response));
+  }
+}

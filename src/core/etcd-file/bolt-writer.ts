@@ -1,0 +1,202 @@
+/**
+ * Writes a bbolt database as a stream, holding only one unfinished page for each level of a tree. A page follows the pages below it.
+ * The meta pages come first, but name the last page: so the buckets are gone through twice, to measure and to write.
+ */
+
+import { assert } from "../../base/assert.js";
+import { ByteWriter, EMPTY_BYTES } from "../../base/bytes.js";
+import { SLICE_UNITS } from "../../base/slices.js";
+import { utf8Encode } from "../../base/utf8.js";
+import {
+  BUCKET_FLAG,
+  ELEMENT_BYTES,
+  type Entry,
+  MAGIC,
+  META_PAGES,
+  metaChecksum,
+  NO_FREE_LIST,
+  PAGE_HEAD_BYTES,
+  PAGE_KIND,
+  VERSION,
+} from "./bolt-format.js";
+
+export const PAGE_BYTES = 4096;
+/** A leaf takes a further page rather than leave more than this share empty, because etcd's quota counts the whole file. */
+const EMPTY_SHARE_MAX = 1 / 8;
+/** bbolt panics when it deletes below a branch with fewer children. */
+const CHILDREN_MIN = 2;
+const BYTES_A_UNIT = 256;
+
+/** Names in ascending order, with their entries in ascending order. An entry is valid until the next, and undefined is a pause. */
+export type Buckets = Iterable<readonly [name: string, entries: Iterable<Entry | undefined>]>;
+
+/** A node, as its parent names it. */
+type Child = { readonly key: Uint8Array; readonly page: number };
+
+/** The number of pages that `buckets` take. It pauses about every millisecond. */
+export function* measureBolt(buckets: Buckets): Generator<undefined, number> {
+  const pages = new Pages(undefined);
+  yield* layOut(buckets, pages);
+  return pages.count;
+}
+
+/** The file, in pieces that are valid until the next. A piece takes about a millisecond, and may be empty. */
+export function* writeBolt(buckets: Buckets, pageCount: number): Generator<Uint8Array, void> {
+  const out = new ByteWriter();
+  for (let page = 0; page < META_PAGES; page++) {
+    const fields = new ByteWriter().u32(MAGIC).u32(VERSION).u32(PAGE_BYTES).u32(0);
+    fields.u64(pageCount - 1).u64(0);
+    fields.big64(NO_FREE_LIST).u64(pageCount).u64(page);
+    out.u64(page).u32(PAGE_KIND.meta).u32(0).raw(fields.finish()).big64(metaChecksum(fields.finish()));
+    out.zeros((page + 1) * PAGE_BYTES - out.length);
+  }
+  const pages = new Pages(out);
+  for (const _ of layOut(buckets, pages)) {
+    yield out.finish();
+    out.rewind();
+  }
+  assert(pages.count === pageCount, "the buckets are the ones that were measured");
+  yield out.finish();
+}
+
+/** The last page is the root, which lists the buckets. */
+function* layOut(buckets: Buckets, pages: Pages): Generator<undefined, void> {
+  const root = new Node(BUCKET_FLAG);
+  let units = 0;
+  for (const [name, entries] of buckets) {
+    const tree = new Tree(pages);
+    for (const entry of entries) {
+      units += entry === undefined ? SLICE_UNITS : tree.add(entry);
+      if (units >= SLICE_UNITS) {
+        units = 0;
+        yield;
+      }
+    }
+    root.add({ key: utf8Encode(name), value: new ByteWriter().u64(tree.finish()).u64(0).finish() });
+  }
+  assert(root.bytes <= PAGE_BYTES, "the names of the buckets fit a page");
+  pages.place(root, PAGE_KIND.leaf);
+}
+
+/** A leaf or a branch that is being filled. */
+class Node {
+  /** Key length, and value length or child page, of each entry. */
+  readonly numbers: number[] = [];
+  readonly data = new ByteWriter();
+  readonly flags: number;
+
+  constructor(flags = 0) {
+    this.flags = flags;
+  }
+
+  get count(): number {
+    return this.numbers.length / 2;
+  }
+
+  get bytes(): number {
+    return PAGE_HEAD_BYTES + this.count * ELEMENT_BYTES + this.data.length;
+  }
+
+  add({ key, value }: Entry, number = value.length): void {
+    this.numbers.push(key.length, number);
+    this.data.raw(key).raw(value);
+  }
+
+  writeElements(out: ByteWriter, kind: number): void {
+    let offset = this.count * ELEMENT_BYTES;
+    for (let at = 0; at < this.numbers.length; at += 2) {
+      const keyLength = this.numbers[at] as number;
+      const number = this.numbers[at + 1] as number;
+      if (kind === PAGE_KIND.leaf) {
+        out.u32(this.flags).u32(offset).u32(keyLength).u32(number);
+      } else {
+        out.u32(offset).u32(keyLength).u64(number);
+      }
+      offset += keyLength + (kind === PAGE_KIND.leaf ? number : 0) - ELEMENT_BYTES;
+    }
+  }
+}
+
+/** Numbers the pages, and writes them if there is an `out`. */
+class Pages {
+  count: number = META_PAGES;
+  private readonly out: ByteWriter | undefined;
+
+  constructor(out: ByteWriter | undefined) {
+    this.out = out;
+  }
+
+  /** Gives `node` its pages, and empties it. */
+  place(node: Node, kind: number): Child {
+    const { out, count: page } = this;
+    const pages = Math.ceil(node.bytes / PAGE_BYTES);
+    const data = node.data.finish();
+    if (out !== undefined) {
+      out.u64(page).u32(kind | (node.count << 16));
+      out.u32(pages - 1);
+      node.writeElements(out, kind);
+      out.raw(data).zeros(pages * PAGE_BYTES - node.bytes);
+    }
+    const key = data.slice(0, node.numbers[0] ?? 0);
+    this.count += pages;
+    node.numbers.length = 0;
+    node.data.rewind();
+    return { key, page };
+  }
+}
+
+/** The tree of one bucket, built from the left. */
+class Tree {
+  private readonly pages: Pages;
+  private readonly leaf = new Node();
+  private readonly branch = new Node();
+  /** The nodes that have no parent yet, by height. */
+  private readonly orphans: { readonly children: Child[]; bytes: number }[] = [];
+
+  constructor(pages: Pages) {
+    this.pages = pages;
+  }
+
+  /** Returns the work done. */
+  add(entry: Entry): number {
+    const { leaf } = this;
+    const bytes = ELEMENT_BYTES + entry.key.length + entry.value.length;
+    const size = Math.ceil(leaf.bytes / PAGE_BYTES) * PAGE_BYTES;
+    if (leaf.bytes + bytes > size && size - leaf.bytes <= size * EMPTY_SHARE_MAX) {
+      let child: Child | undefined = this.pages.place(leaf, PAGE_KIND.leaf);
+      for (let height = 0; child !== undefined; height++) {
+        child = this.adopt(child, height);
+      }
+    }
+    leaf.add(entry);
+    return 1 + bytes / BYTES_A_UNIT;
+  }
+
+  /** Returns the root page. */
+  finish(): number {
+    let last = this.pages.place(this.leaf, PAGE_KIND.leaf);
+    for (const { children } of this.orphans) {
+      last = this.placeBranch([...children, last]);
+    }
+    return last.page;
+  }
+
+  /** Returns the parent of the earlier orphans, if `child` does not fit it. `finish` adds one more, so no child stays alone. */
+  private adopt(child: Child, height: number): Child | undefined {
+    const level = this.orphans[height] ?? { children: [], bytes: PAGE_HEAD_BYTES };
+    const bytes = ELEMENT_BYTES + child.key.length;
+    const isFull = level.bytes + bytes > PAGE_BYTES && level.children.length >= CHILDREN_MIN;
+    const parent = isFull ? this.placeBranch(level.children.splice(0)) : undefined;
+    level.children.push(child);
+    level.bytes = (isFull ? PAGE_HEAD_BYTES : level.bytes) + bytes;
+    this.orphans[height] = level;
+    return parent;
+  }
+
+  private placeBranch(children: readonly Child[]): Child {
+    for (const { key, page } of children) {
+      this.branch.add({ key, value: EMPTY_BYTES }, page);
+    }
+    return this.pages.place(this.branch, PAGE_KIND.branch);
+  }
+}

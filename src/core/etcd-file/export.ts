@@ -1,0 +1,70 @@
+/** Writes a store as etcd's database, in slices. Sessions, tokens and the quota have no place in it. */
+import { EMPTY_BYTES } from "../../base/bytes.js";
+import { utf8Encode } from "../../base/utf8.js";
+import type { HistoryImage } from "../kv/kv-store.js";
+import { EMPTY_REVISION } from "../kv/model.js";
+import type { Entry } from "./bolt-format.js";
+import { type Buckets, measureBolt, PAGE_BYTES, writeBolt } from "./bolt-writer.js";
+import {
+  AUTH_ENABLED,
+  AUTH_REVISION,
+  BUCKETS,
+  type BucketName,
+  COMPACTION_MARKS,
+  writeLease,
+  writeNumber,
+  writeRole,
+  writeStamp,
+  writeUser,
+  writeVersion,
+} from "./records.js";
+
+type Entries = Iterable<Entry | undefined>;
+
+/** Each step is about a millisecond of work. A piece may be empty, and is valid until the next. */
+export type ExportedFile = { readonly bytes: number; readonly pieces: Iterable<Uint8Array> };
+
+/** Measures the file, with a pause about every millisecond. `image` must stay open until the last piece was taken. */
+export function* exportStore(image: HistoryImage): Generator<undefined, ExportedFile> {
+  const pages = yield* measureBolt(bucketsOf(image));
+  return { bytes: pages * PAGE_BYTES, pieces: writeBolt(bucketsOf(image), pages) };
+}
+
+/** etcd's restore fills the buckets about its members. */
+function bucketsOf(image: HistoryImage): Buckets {
+  const { users, revision, compactedRevision } = image;
+  // etcd keeps the events at its mark, and Synod drops those at its compacted revision. A mark above the revision would raise that.
+  const mark = writeStamp({ revision: Math.min(compactedRevision + 1, revision), position: 0, isDeletion: false });
+  const filled: Partial<Record<BucketName, Entries>> = {
+    auth: [
+      { key: utf8Encode(AUTH_ENABLED), value: Uint8Array.of(Number(users.isEnabled)) },
+      { key: utf8Encode(AUTH_REVISION), value: writeNumber(users.revision) },
+    ],
+    authRoles: entriesOf(users.roles, writeRole),
+    authUsers: entriesOf(users.users, writeUser),
+    key: historyOf(image),
+    lease: entriesOf(image.leases(), writeLease),
+    meta: compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark })),
+  };
+  return BUCKETS.map((name) => [name, filled[name] ?? []]);
+}
+
+function* entriesOf<T>(items: Iterable<T | undefined>, write: (item: T) => Entry): Entries {
+  for (const item of items) {
+    yield item === undefined ? undefined : write(item);
+  }
+}
+
+function* historyOf(image: HistoryImage): Entries {
+  const scratch = new Uint8Array(64 * 1024);
+  let last = { revision: EMPTY_REVISION as number, position: -1, isDeletion: false };
+  yield* entriesOf(image.versions(), (pair) => {
+    const position = pair.modRevision === last.revision ? last.position + 1 : 0;
+    last = { revision: pair.modRevision, position, isDeletion: pair.version === 0 };
+    return { key: writeStamp(last), value: writeVersion(pair, scratch) };
+  });
+  // etcd's tools take the revision from the last entry. After a jump of revisions they write such an empty one themselves.
+  if (last.revision < image.revision) {
+    yield { key: writeStamp({ revision: image.revision, position: 0, isDeletion: false }), value: EMPTY_BYTES };
+  }
+}

@@ -1,0 +1,50 @@
+/** Databases in memory, for tests. */
+import { concatBytes } from "../../../base/bytes.js";
+import type { KvStore } from "../../kv/kv-store.js";
+import type { Entry } from "../bolt-format.js";
+import { BoltReader } from "../bolt-reader.js";
+import { measureBolt, writeBolt } from "../bolt-writer.js";
+import { exportStore } from "../export.js";
+import { type Imported, importStore } from "../import.js";
+
+function resultOf<T>(work: Generator<undefined, T>, between: () => void): T {
+  let step = work.next();
+  for (; step.done !== true; step = work.next()) {
+    between();
+  }
+  return step.value;
+}
+
+function joined(pieces: Iterable<Uint8Array>, between: () => void): Uint8Array {
+  const copies: Uint8Array[] = [];
+  for (const piece of pieces) {
+    copies.push(piece.slice());
+    between();
+  }
+  return concatBytes(copies);
+}
+
+const nothing = (): void => {};
+
+/** A database of these buckets, whose names and entries must be in order. */
+export function boltOf(buckets: Readonly<Record<string, readonly Entry[]>>): Uint8Array {
+  const list = Object.entries(buckets);
+  return joined(writeBolt(list, resultOf(measureBolt(list), nothing)), nothing);
+}
+
+/** `between` runs in each pause. */
+export function fileOf(store: KvStore, between = nothing): Uint8Array {
+  const image = store.openHistoryImage();
+  between();
+  const file = joined(resultOf(exportStore(image), between).pieces, between);
+  image.close();
+  return file;
+}
+
+export function openBolt(file: Uint8Array): Promise<BoltReader> {
+  return BoltReader.open(async (position, length) => file.subarray(position, position + length), file.length);
+}
+
+export async function importOf(file: Uint8Array, memoryBytesMax = Number.POSITIVE_INFINITY): Promise<Imported> {
+  return await importStore(await openBolt(file), { memoryBytesMax, onLeaf: nothing });
+}

@@ -1,0 +1,241 @@
+/** Holds users, roles and tokens, their share of the state hash, and each user's merged ranges. The rules are in `apply-auth.ts`. */
+import { ByteWriter, MalformedBytes } from "../../../base/bytes.js";
+import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.js";
+import { type AuthItem, writeItem } from "./codec.js";
+import {
+  type AppliedChange,
+  AUTH_ITEM_BYTES,
+  type Caller,
+  FIRST_USER,
+  OPERATOR,
+  ROOT,
+  type Role,
+  SERVER,
+  STRANGER,
+  TOKENS_A_USER_MAX,
+  TOKENS_A_USER_MIN,
+  TOKENS_MAX,
+  type Token,
+  type User,
+} from "./model.js";
+import { ALL_KEYS, mergeRanges, type Ranges } from "./ranges.js";
+
+/** What a caller may do while users are on. */
+export type Rights = { readonly isRoot: boolean; readonly read: Ranges; readonly write: Ranges };
+
+const ALL_RIGHTS: Rights = { isRoot: true, read: ALL_KEYS, write: ALL_KEYS };
+const NO_RIGHTS: Rights = { isRoot: false, read: [], write: [] };
+
+/** The users as all but the state machine see them. */
+export type Auth = Readonly<Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "users" | "roles" | "tokens" | "userOf" | "rightsOf">> &
+  Pick<AuthTable, "listener">;
+
+export class AuthTable {
+  isEnabled = false;
+  /** etcd's auth revision: it rises with each change of a user or a role, and with disabling. */
+  revision = 1;
+  /** The id that the next user gets. */
+  nextUser: number = FIRST_USER;
+  /** Told of each change as it is applied. Must not call the store. */
+  listener: ((applied: AppliedChange) => void) | undefined;
+  /** Sum over all items; its `bytes` are those of users and roles. */
+  readonly sum = new HashSum();
+  /** The tokens' share of it, so that all can end in one step. */
+  private tokenSum = new HashSum();
+  private readonly usersByName = new Map<string, User>();
+  private readonly usersById = new Map<Caller, User>();
+  private readonly rolesByName = new Map<string, Role>();
+  private readonly tokensByDigest = new Map<string, Token>();
+  /** Oldest first. */
+  private readonly tokensByUser = new Map<Caller, Set<Token>>();
+  /** Merged when they are first needed, and shared by users with the same roles. Not replicated. */
+  private readonly rightsByUser = new Map<Caller, Rights>();
+  private readonly rightsByRoles = new Map<string, Rights>();
+  private readonly hasher = new ItemHasher();
+  private readonly tokenWriter = new ByteWriter();
+
+  /** Whether there never was a user or a role. Such a state has the snapshot and the hash of the levels before users. */
+  get isUnused(): boolean {
+    return this.revision === 1 && this.sum.count === 0;
+  }
+
+  /** By name. */
+  get users(): ReadonlyMap<string, User> {
+    return this.usersByName;
+  }
+
+  /** By name. The role root is here only if it was added. */
+  get roles(): ReadonlyMap<string, Role> {
+    return this.rolesByName;
+  }
+
+  /** By digest, oldest first. */
+  get tokens(): ReadonlyMap<string, Token> {
+    return this.tokensByDigest;
+  }
+
+  userOf(caller: Caller): User | undefined {
+    return this.usersById.get(caller);
+  }
+
+  /** Undefined for nobody, and for a user that was deleted. */
+  rightsOf(caller: Caller): Rights | undefined {
+    if (caller >= FIRST_USER) {
+      return this.rightsByUser.get(caller) ?? this.mergeRights(caller);
+    }
+    if (caller === SERVER || caller === OPERATOR) {
+      return ALL_RIGHTS;
+    }
+    return caller === STRANGER ? NO_RIGHTS : undefined;
+  }
+
+  /** Adds a user, or replaces the one with this id. */
+  setUser(user: User): void {
+    const before = this.usersById.get(user.id);
+    this.account(before && { kind: "user", user: before }, { kind: "user", user });
+    this.usersByName.set(user.name, user);
+    this.usersById.set(user.id, user);
+  }
+
+  deleteUser(user: User): void {
+    this.endTokensOf(user.id);
+    this.account({ kind: "user", user }, undefined);
+    this.usersByName.delete(user.name);
+    this.usersById.delete(user.id);
+  }
+
+  /** Adds a role, or replaces the one with this name. */
+  setRole(role: Role): void {
+    const before = this.rolesByName.get(role.name);
+    this.account(before && { kind: "role", role: before }, { kind: "role", role });
+    this.rolesByName.set(role.name, role);
+  }
+
+  deleteRole(role: Role): void {
+    this.account({ kind: "role", role }, undefined);
+    this.rolesByName.delete(role.name);
+  }
+
+  /** Makes room for the token among those of its user, and adds it. */
+  login(token: Token): void {
+    this.endToken(token.digest);
+    const own = this.tokensByUser.get(token.user);
+    if (own !== undefined && own.size >= (this.tokensByDigest.size >= TOKENS_MAX ? TOKENS_A_USER_MIN : TOKENS_A_USER_MAX)) {
+      const [oldest] = own;
+      this.endToken((oldest as Token).digest);
+    }
+    this.addToken(token);
+  }
+
+  renewToken(digest: string, slot: number): void {
+    const token = this.tokensByDigest.get(digest);
+    if (token !== undefined) {
+      this.endToken(digest);
+      this.addToken({ ...token, slot });
+    }
+  }
+
+  endToken(digest: string): void {
+    const token = this.tokensByDigest.get(digest);
+    if (token === undefined) {
+      return;
+    }
+    this.hash({ kind: "token", token }, "subtract");
+    this.tokensByDigest.delete(digest);
+    const own = this.tokensByUser.get(token.user);
+    if (own?.delete(token) === true && own.size === 0) {
+      this.tokensByUser.delete(token.user);
+    }
+  }
+
+  endTokensOf(user: Caller): void {
+    for (const { digest } of this.tokensByUser.get(user) ?? []) {
+      this.endToken(digest);
+    }
+  }
+
+  endAllTokens(): void {
+    this.sum.copyFrom(this.sum.minus(this.tokenSum));
+    this.tokenSum = new HashSum();
+    this.tokensByDigest.clear();
+    this.tokensByUser.clear();
+  }
+
+  /** All items as they are now, for a snapshot. Later changes do not show in them. */
+  items(): Iterable<AuthItem> {
+    return itemsOf([...this.rolesByName.values()], [...this.usersById.values()], [...this.tokensByDigest.values()]);
+  }
+
+  /** Adds an item of a snapshot. Throws MalformedBytes. */
+  restore(item: AuthItem): void {
+    if (item.kind === "role" && !this.rolesByName.has(item.role.name)) {
+      this.setRole(item.role);
+    } else if (item.kind === "user" && !this.usersByName.has(item.user.name) && !this.usersById.has(item.user.id)) {
+      this.setUser(item.user);
+    } else if (item.kind === "token" && !this.tokensByDigest.has(item.token.digest)) {
+      this.addToken(item.token);
+    } else {
+      throw new MalformedBytes(`a ${item.kind} twice`);
+    }
+  }
+
+  private addToken(token: Token): void {
+    this.hash({ kind: "token", token }, "add");
+    this.tokensByDigest.set(token.digest, token);
+    this.tokensByUser.set(token.user, (this.tokensByUser.get(token.user) ?? new Set<Token>()).add(token));
+  }
+
+  /** A user or a role is replaced. */
+  private account(before: AuthItem | undefined, after: AuthItem | undefined): void {
+    if (before !== undefined) {
+      this.hash(before, "subtract");
+    }
+    if (after !== undefined) {
+      this.hash(after, "add");
+    }
+    this.rightsByUser.clear();
+    this.rightsByRoles.clear();
+  }
+
+  private hash(item: AuthItem, how: "add" | "subtract"): void {
+    const writer = item.kind === "token" ? this.tokenWriter.rewind() : new ByteWriter();
+    writeItem(writer, item);
+    const { high, low } = this.hasher.begin(HASH_SEED.auth).bytes(writer.finish()).end();
+    this.sum[how](high, low, item.kind === "token" ? 0 : writer.length + AUTH_ITEM_BYTES * (1 + partsOf(item)));
+    if (item.kind === "token") {
+      this.tokenSum[how](high, low, 0);
+    }
+  }
+
+  private mergeRights(caller: Caller): Rights | undefined {
+    const roles = this.usersById.get(caller)?.roles;
+    if (roles === undefined) {
+      return undefined;
+    }
+    const names = JSON.stringify(roles);
+    let rights = roles.includes(ROOT) ? ALL_RIGHTS : this.rightsByRoles.get(names);
+    if (rights === undefined) {
+      const permissions = roles.flatMap((role) => this.rolesByName.get(role)?.permissions ?? []);
+      rights = { isRoot: false, read: mergeRanges(permissions, "read"), write: mergeRanges(permissions, "write") };
+      this.rightsByRoles.set(names, rights);
+    }
+    this.rightsByUser.set(caller, rights);
+    return rights;
+  }
+}
+
+function partsOf(item: Exclude<AuthItem, { kind: "token" }>): number {
+  return item.kind === "role" ? item.role.permissions.length : item.user.roles.length;
+}
+
+function* itemsOf(roles: readonly Role[], users: readonly User[], tokens: readonly Token[]): Generator<AuthItem, void, undefined> {
+  for (const role of roles) {
+    yield { kind: "role", role };
+  }
+  for (const user of users) {
+    yield { kind: "user", user };
+  }
+  for (const token of tokens) {
+    yield { kind: "token", token };
+  }
+}

@@ -1,0 +1,56 @@
+/** The keys that a set of permissions opens, merged so that one binary search answers for any range. */
+import { partitionPoint } from "../../../base/arrays.js";
+import { compareBytes, concatBytes } from "../../../base/bytes.js";
+import { FIRST_KEY, isOpenEnd, OPEN_END, type RangeEnd } from "../model.js";
+import type { Access, Permission } from "./model.js";
+
+/** The keys in [key, rangeEnd); OPEN_END for no end. */
+export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+
+/** Ascending, and with a gap between any two. */
+export type Ranges = readonly KeyRange[];
+
+export const ALL_KEYS: Ranges = [{ key: FIRST_KEY, rangeEnd: OPEN_END }];
+
+/** The key right after `key` is `key` and this. */
+const ZERO = Uint8Array.of(0);
+
+/** Whether a permission names any key. */
+export function isValidRange({ key, rangeEnd }: Permission): boolean {
+  return key.length > 0 && (rangeEnd.length === 0 || isOpenEnd(rangeEnd) || compareBytes(key, rangeEnd) < 0);
+}
+
+/** Whether a range that ends at `end` reaches at least as far as one that ends at `other`. */
+function reaches(end: Uint8Array, other: Uint8Array): boolean {
+  return isOpenEnd(end) || (!isOpenEnd(other) && compareBytes(end, other) >= 0);
+}
+
+export function mergeRanges(permissions: readonly Permission[], access: Access): Ranges {
+  const ranges = permissions
+    // Old versions of etcd stored the empty key for "from the first key on".
+    .map((permission) => (permission.key.length === 0 && permission.rangeEnd.length > 0 ? { ...permission, key: FIRST_KEY } : permission))
+    .filter((permission) => isValidRange(permission) && (permission.type === access || permission.type === "readwrite"))
+    .map(({ key, rangeEnd }) => ({ key, rangeEnd: rangeEnd.length === 0 ? concatBytes([key, ZERO]) : rangeEnd }))
+    .sort((a, b) => compareBytes(a.key, b.key));
+  const merged: KeyRange[] = [];
+  for (const range of ranges) {
+    const last = merged.at(-1);
+    if (last === undefined || !(isOpenEnd(last.rangeEnd) || compareBytes(range.key, last.rangeEnd) <= 0)) {
+      merged.push(range);
+    } else if (!reaches(last.rangeEnd, range.rangeEnd)) {
+      merged[merged.length - 1] = { key: last.key, rangeEnd: range.rangeEnd };
+    }
+  }
+  return merged;
+}
+
+/** Whether `ranges` hold every key that a request names. One that names none needs `key`, as in etcd. */
+export function covers(ranges: Ranges, key: Uint8Array, rangeEnd?: RangeEnd): boolean {
+  const first = key.length === 0 ? FIRST_KEY : key;
+  const from = partitionPoint(ranges, (range) => compareBytes(range.key, first) <= 0);
+  const limit = from === 0 ? undefined : (ranges[from - 1] as KeyRange).rangeEnd;
+  if (limit === undefined || !(isOpenEnd(limit) || compareBytes(first, limit) < 0)) {
+    return false;
+  }
+  return rangeEnd === undefined || reaches(limit, rangeEnd);
+}

@@ -1,0 +1,202 @@
+/**
+ * Decides who may do what (PROTOCOL §5.5). Each check returns etcd's refusal, or undefined if the caller may go on, as everybody may
+ * while users are off. None depends on which keys exist, except those of leases.
+ */
+
+import { unreachable } from "../../../base/assert.js";
+import { type KvError, kvError } from "../error.js";
+import type { Listed } from "../model.js";
+import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Operation, type OperationResult, type Pair, type RangeEnd } from "../model.js";
+import type { Sliced } from "../operations/budget.js";
+import type { Command } from "../operations/command.js";
+import type { ApplyContext } from "../operations/context.js";
+import type { Reply } from "../operations/reply.js";
+import { eachPair } from "../operations/reply-pairs.js";
+import type { Auth, Rights } from "./auth-table.js";
+import { type Access, type Caller, FIRST_USER, NOBODY, SERVER, STRANGER } from "./model.js";
+import { covers } from "./ranges.js";
+
+const DENIED = kvError("permission-denied");
+const NO_NAME = kvError("user-empty");
+
+/** Any user may go on, whatever its roles. */
+export function checkUser(auth: Auth, caller: Caller): KvError | undefined {
+  return !auth.isEnabled || auth.rightsOf(caller) !== undefined ? undefined : denial(caller);
+}
+
+/** Only the role root may go on. */
+export function checkRoot(auth: Auth, caller: Caller): KvError | undefined {
+  if (!auth.isEnabled || auth.rightsOf(caller)?.isRoot === true) {
+    return undefined;
+  }
+  return caller === STRANGER ? kvError("user-not-found") : denial(caller);
+}
+
+/** The caller needs `access` to every key of the range. */
+export function checkRange(
+  auth: Auth,
+  caller: Caller,
+  access: Access,
+  range: { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd },
+): KvError | undefined {
+  if (!auth.isEnabled) {
+    return undefined;
+  }
+  const rights = auth.rightsOf(caller);
+  return rights !== undefined && (rights.isRoot || covers(rights[access], range.key, range.rangeEnd)) ? undefined : denial(caller);
+}
+
+/** Whether the caller has `access` to all keys, so that those of a lease need no walk. */
+export function hasAllKeys(auth: Auth, caller: Caller, access: Access): boolean {
+  return checkRange(auth, caller, access, { key: FIRST_KEY, rangeEnd: OPEN_END }) === undefined;
+}
+
+/** A session is its owner's. One that was registered while users were off has none, and its secret alone protects it. */
+export function checkOwner(auth: Auth, caller: Caller, owner: Caller): KvError | undefined {
+  return !auth.isEnabled || owner === NOBODY || owner === caller ? undefined : denial(caller);
+}
+
+/** All that a command or a read needs, except for the keys of leases and the owners of sessions. */
+export function checkCommand(auth: Auth, caller: Caller, command: Command | Operation): KvError | undefined {
+  if (!auth.isEnabled) {
+    return undefined;
+  }
+  switch (command.kind) {
+    case "range":
+    case "put":
+    case "deleteRange":
+    case "txn": {
+      const rights = auth.rightsOf(caller);
+      return rights !== undefined && (rights.isRoot || allows(rights, command)) ? undefined : denial(caller);
+    }
+    case "grantLease":
+    case "revokeLease":
+    case "closeSession":
+      return checkUser(auth, caller);
+    case "registerSession":
+      return command.secret.length === 0 ? undefined : checkUser(auth, caller); // without a secret, it is a server's own
+    case "setAlarm":
+    case "setFence":
+    case "compact":
+      return checkRoot(auth, caller);
+    case "auth":
+      if (command.change.kind === "endTokens" || command.change.kind === "renewTokens") {
+        return caller === SERVER ? undefined : denial(caller);
+      }
+      return command.change.kind === "login" ? undefined : checkRoot(auth, caller);
+    // No call of a client leads to these, so they name no caller, and hold even if they were proposed before users were enabled.
+    case "expireSessions":
+    case "setQuota":
+    case "skipRevisions":
+    case "endLease":
+    case "takeOverLeases":
+    case "beat":
+    case "renewLease":
+      return undefined;
+    default:
+      return unreachable(command);
+  }
+}
+
+/** Whether the user got another password after the server that took its command had checked the proof. */
+export function isProofStale(auth: Auth, caller: Caller, passwordStamp: number): boolean {
+  return caller >= FIRST_USER && auth.userOf(caller) !== undefined && stampOf(auth, caller) !== passwordStamp;
+}
+
+/** Names the caller's current password in 32 bits. */
+export function stampOf(auth: Auth, caller: Caller): number {
+  return (auth.userOf(caller)?.passwordRevision ?? 0) >>> 0;
+}
+
+/** The whole check of a command that is being applied while users are on. `owner` is that of its session. */
+export function* checkApplied(context: ApplyContext, command: Command, owner: Caller): Sliced<KvError | undefined> {
+  const { auth, caller, sessions } = context;
+  if (isProofStale(auth, caller, context.passwordStamp)) {
+    return kvError("invalid-auth-token");
+  }
+  const refused =
+    checkCommand(auth, caller, command) ??
+    checkOwner(auth, caller, owner) ??
+    (command.kind === "closeSession" ? checkOwner(auth, caller, sessions.ownerOf(command.session)) : undefined);
+  if (refused !== undefined) {
+    return refused;
+  }
+  const leases = leasesOf(command, new Set());
+  return leases.size === 0 || hasAllKeys(auth, caller, "write") ? undefined : yield* checkLeaseKeys(context, leases);
+}
+
+/** Whoever can end a lease, or keep it alive, decides the fate of all its keys. */
+function* checkLeaseKeys({ auth, caller, mvcc, budget }: ApplyContext, leases: ReadonlySet<LeaseId>): Sliced<KvError | undefined> {
+  for (const lease of leases) {
+    for (const row of mvcc.leases.rowsOf(mvcc.leases.get(lease))) {
+      if (checkRange(auth, caller, "write", { key: mvcc.versions.keyOf(row) }) !== undefined) {
+        return DENIED;
+      }
+      budget.left -= 0.5;
+      if (budget.left <= 0) {
+        yield;
+      }
+    }
+  }
+  return undefined;
+}
+
+/** Whether the caller may still read every pair in a kept reply. */
+export function mayReadReply(auth: Auth, caller: Caller, reply: Reply | OperationResult): boolean {
+  const mayRead = (copies: readonly Pair[], listed: Listed): boolean => {
+    for (const { key } of eachPair(copies, listed)) {
+      if (checkRange(auth, caller, "read", { key }) !== undefined) {
+        return false;
+      }
+    }
+    return true;
+  };
+  switch (reply.kind) {
+    case "put":
+      return reply.previous === undefined || mayRead([reply.previous], reply);
+    case "deleteRange":
+      return mayRead(reply.previous, reply);
+    case "range":
+      return mayRead(reply.pairs, reply);
+    case "txn":
+      return reply.results.every((result) => mayReadReply(auth, caller, result));
+    default:
+      return true;
+  }
+}
+
+function denial(caller: Caller): KvError {
+  return caller === NOBODY ? NO_NAME : DENIED;
+}
+
+/** Both branches of a transaction count, whichever would run. The decoders bound its depth. */
+function allows(rights: Rights, operation: Operation): boolean {
+  switch (operation.kind) {
+    case "range":
+      return covers(rights.read, operation.key, operation.rangeEnd);
+    case "put":
+      return covers(rights.write, operation.key) && (operation.prevKv !== true || covers(rights.read, operation.key));
+    case "deleteRange": {
+      const { key, rangeEnd, prevKv } = operation;
+      return covers(rights.write, key, rangeEnd) && (prevKv !== true || covers(rights.read, key, rangeEnd));
+    }
+    case "txn":
+      return (
+        operation.compares.every(({ key, rangeEnd }) => covers(rights.read, key, rangeEnd)) &&
+        operation.success.every((inner) => allows(rights, inner)) &&
+        operation.failure.every((inner) => allows(rights, inner))
+      );
+  }
+}
+
+/** Adds the leases that a command revokes or attaches keys to. */
+function leasesOf(command: Command | Operation, leases: Set<LeaseId>): Set<LeaseId> {
+  if (command.kind === "txn") {
+    for (const inner of [...command.success, ...command.failure]) {
+      leasesOf(inner, leases);
+    }
+  } else if ((command.kind === "put" || command.kind === "revokeLease") && command.lease !== undefined && command.lease !== NO_LEASE) {
+    leases.add(command.lease);
+  }
+  return leases;
+}

@@ -1,0 +1,98 @@
+/**
+ * An ordered walk over a range of keys that can be parked between slices. A parked cursor remembers the last key, never a position, so the
+ * index may change meanwhile. Between `resume` and `park` no key may be added or removed.
+ */
+import { compareBytes } from "../../../base/bytes.js";
+import { isOpenEnd, type RangeEnd } from "../model.js";
+import { NO_ROW, type Row } from "../versions/versions.js";
+import { type Leaf, NO_LEAF } from "./index-leaves.js";
+import type { KeyIndex } from "./key-index.js";
+
+export class IndexCursor {
+  /** Place of the row that `next` returned. */
+  leaf: Leaf = NO_LEAF;
+  slot = 0;
+  private readonly index: KeyIndex;
+  private readonly rangeEnd: RangeEnd;
+  /** Where to resume: at this key, or after it. */
+  private from: Uint8Array;
+  private behind = false;
+  private nextLeaf: Leaf = NO_LEAF;
+  private nextSlot = 0;
+  private endLeaf: Leaf = NO_LEAF;
+  private endSlot = 0;
+  private exhausted = false;
+
+  /** `key` and `rangeEnd` must not change while the cursor is used. */
+  constructor(index: KeyIndex, key: Uint8Array, rangeEnd: RangeEnd) {
+    this.index = index;
+    this.from = key;
+    this.rangeEnd = rangeEnd;
+  }
+
+  /** Before the first `next`, and before the first after a `park`. */
+  resume(): void {
+    const { index, rangeEnd } = this;
+    if (rangeEnd === undefined) {
+      this.exhausted = this.behind || !index.locateKey(this.from);
+      this.nextLeaf = index.leaf;
+      this.nextSlot = index.slot;
+      this.endLeaf = NO_LEAF;
+      return;
+    }
+    this.endLeaf = NO_LEAF;
+    if (!isOpenEnd(rangeEnd)) {
+      if (compareBytes(this.from, rangeEnd) >= 0) {
+        this.exhausted = true;
+        return;
+      }
+      index.locateKey(rangeEnd);
+      if (index.settle()) {
+        this.endLeaf = index.leaf;
+        this.endSlot = index.slot;
+      }
+    }
+    const found = index.locateKey(this.from);
+    this.nextLeaf = index.leaf;
+    this.nextSlot = found && this.behind ? index.slot + 1 : index.slot;
+  }
+
+  /** The newest version of the next key, tombstones included; NO_ROW at the end. */
+  next(): Row {
+    if (this.exhausted) {
+      return NO_ROW;
+    }
+    const { leaves } = this.index;
+    if (this.nextSlot >= leaves.count(this.nextLeaf)) {
+      this.nextLeaf = leaves.next(this.nextLeaf);
+      this.nextSlot = 0;
+    }
+    if (this.nextLeaf === NO_LEAF || (this.nextLeaf === this.endLeaf && this.nextSlot === this.endSlot)) {
+      this.exhausted = true;
+      return NO_ROW;
+    }
+    this.leaf = this.nextLeaf;
+    this.slot = this.nextSlot;
+    this.nextSlot++;
+    this.exhausted = this.rangeEnd === undefined;
+    return leaves.rowAt(this.leaf, this.slot);
+  }
+
+  /** The keys in a range that has an end, tombstones included, or `most` if there are more. It visits leaves, not keys. Uses up the cursor. */
+  count(most: number): number {
+    const { leaves } = this.index;
+    this.resume();
+    let count = -this.nextSlot;
+    let leaf = this.nextLeaf;
+    for (; leaf !== this.endLeaf && leaf !== NO_LEAF && count < most; leaf = leaves.next(leaf)) {
+      count += leaves.count(leaf);
+    }
+    return this.exhausted ? 0 : Math.min(most, count + (leaf === NO_LEAF ? 0 : this.endSlot));
+  }
+
+  /** Remembers the key of `row`, the last that `next` returned. */
+  park(lastKey: Uint8Array): void {
+    this.from = lastKey;
+    this.behind = true;
+  }
+}

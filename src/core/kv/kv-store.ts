@@ -1,0 +1,302 @@
+/**
+ * The interface that `server/` uses for the state machine; `store.ts` is the in-memory implementation.
+ * Everything is synchronous and determined by the log. Only the memory layout depends on when `maintain` is called.
+ */
+import type { Hash64 } from "../../base/hash64.js";
+import type { Auth } from "./auth/auth-table.js";
+import type { Caller, UserListing } from "./auth/model.js";
+import type { KvError } from "./error.js";
+import type { Lease, LeaseTable } from "./leases/lease-table.js";
+import type {
+  Found,
+  HistoryEvent,
+  Pair,
+  PairList,
+  Pin,
+  RangeRequest,
+  RangeResult,
+  Revision,
+  SessionId,
+  TxnRequest,
+  TxnResult,
+} from "./model.js";
+import type { ReplySink } from "./operations/reply.js";
+
+/** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
+export interface RangeScan {
+  /** Works for about `units` microseconds; true when the result is ready. */
+  step(units: number): boolean;
+  /** After `step` returned true. */
+  result(): RangeResult | KvError;
+  /** Gives up early. Not needed after the end. */
+  close(): void;
+}
+
+/** Pairs that stay as they are until `pin` is released. */
+export interface PinnedPairs {
+  readonly pin: Pin;
+  readonly memoryBytes: number;
+  /** Goes through them from the start. Each step is a slice of work; its list may be empty, and is valid until the next step. */
+  slices(): Iterable<PairList>;
+}
+
+export type EventsWanted = {
+  /** The first revision. It is above the compacted one, or the reader that follows is at it. */
+  readonly from: number;
+  readonly last: number;
+  readonly wants: (event: HistoryReader) => boolean;
+  readonly withPrevious: boolean;
+  /** Whether the reader that follows is at `from`, and has shown its previous pairs. A compaction since then does not hide them. */
+  readonly isFollowed?: boolean;
+};
+
+export interface PinnedRange extends PinnedPairs {
+  /** All pairs, if there are so few that it takes no time to find them. */
+  few(): PairList | undefined;
+  /** All but the pairs, once `few` or `slices` has given them all. */
+  result(): RangeResult;
+}
+
+/** The state as it was when the view was opened, as a stream of bytes. While one is open, history is not reclaimed: close it. */
+export interface ReadView {
+  /** The last slot that was applied. */
+  readonly slot: number;
+  readonly revision: Revision;
+  readonly stateHash: Hash64;
+  /** The lowest level whose releases can read the chunks. */
+  readonly levelMin: number;
+  /** Works for about `units` microseconds. Returns a chunk of at most SNAPSHOT_CHUNK_BYTES if one is full; the next call overwrites it. */
+  next(units: number): Uint8Array | undefined;
+  /** The last chunk was handed out. */
+  readonly done: boolean;
+  close(): void;
+}
+
+/**
+ * What another system can take over, as it was when the image was opened. It holds a pin: close it.
+ * Walks can be repeated, one at a time. They yield undefined where they have worked for about a millisecond without a result.
+ */
+export interface HistoryImage {
+  readonly revision: Revision;
+  readonly compactedRevision: Revision;
+  readonly users: UserListing;
+  /** All retained versions by their revisions. A deletion has version 0. Key and value are the store's own bytes. */
+  versions(): Iterable<Pair | undefined>;
+  /** By their ids, as unsigned numbers. */
+  leases(): Iterable<PortableLease | undefined>;
+  close(): void;
+}
+
+/** A store being made from the chunks of a read view, given in order. Throws SnapshotFailure on bytes that are not a whole, intact snapshot. */
+export interface Restore {
+  /** Hands over the next chunk, which must not change until `step` returned true. */
+  write(chunk: Uint8Array): void;
+  /** Works for about `units` microseconds; true when the chunk was consumed. */
+  step(units: number): boolean;
+  /** As `KvStore.fitTo`. */
+  fitTo(memoryBytes: number): void;
+  /** After the last chunk: verifies counts and state hash and hands out the store. */
+  finish(): KvStore;
+}
+
+/**
+ * Reads the history in write order. After `next` returns true, the fields and `event` describe one event until the store is called again.
+ */
+export interface HistoryReader {
+  /** Goes to the next event; false while no further one is visible. */
+  next(): boolean;
+  readonly revision: number;
+  readonly isDelete: boolean;
+  /** Whether no further event has this revision. */
+  readonly isLast: boolean;
+  /** Where the event's key lies: the store's own bytes, never to be written. */
+  readonly bytes: Uint8Array;
+  readonly keyFrom: number;
+  readonly keyLength: number;
+  /** A copy of the event, with the previous pair if requested. */
+  event(withPrevious: boolean): HistoryEvent;
+  close(): void;
+}
+
+/**
+ * Walks the keys of a range in order, showing each as it is when the walk reaches it.
+ * After `next` returns true, the fields describe one key. Call `park` before using the store again, then continue with `next`.
+ */
+export interface KeyWalk {
+  /** Goes to the next key; false at the end. */
+  next(): boolean;
+  park(): void;
+  /**
+   * "deleted": the key is only in the history. "none": skip this entry, whose other fields are invalid.
+   * Such entries are returned so that the caller can bound its work: a million may come in a row.
+   */
+  readonly state: "exists" | "deleted" | "none";
+  /** The revision of the last write to the key. */
+  readonly revision: number;
+  /** Where the key lies: the store's own bytes, never to be written. */
+  readonly bytes: Uint8Array;
+  readonly keyFrom: number;
+  readonly keyLength: number;
+  readonly valueLength: number;
+  readonly lease: bigint;
+}
+
+/** One version in a key's history. Key and value are the store's own bytes. */
+export type KeyVersion = { readonly kind: "put"; readonly pair: Pair } | { readonly kind: "delete"; readonly modRevision: Revision };
+
+/** The keys of a lease as they were when this was opened, in no particular order. It holds a pin: close it. */
+export interface LeaseKeys {
+  readonly list: PairList;
+  readonly pin: Pin;
+  /** A copy of the next key; undefined after the last. */
+  next(): Uint8Array | undefined;
+  close(): void;
+}
+
+/** A lease as other systems see it. `secondsPassed`: the part of its time that is surely used up; 0 where that is not known. */
+export type PortableLease = Pick<Lease, "id" | "ttlSeconds"> & { readonly secondsPassed: number };
+
+/** The leases: changed by commands alone. The lease clock of the coordinator sets `listener`. */
+export type Leases = Readonly<Pick<LeaseTable, "size" | "takeOvers" | "office" | "beats" | "ageOf" | "get" | "openImage">> &
+  Pick<LeaseTable, "listener">;
+
+export type KvStats = {
+  /** The newest revision that is visible; 1 when empty. */
+  readonly revision: Revision;
+  /** Events up to it are gone, and reads up to it are refused unless it is the newest; 0 before the first compaction. */
+  readonly compactedRevision: Revision;
+  /** Keys that exist now. */
+  readonly keys: number;
+  /** Replicated bytes, the same on every replica: every retained version's key, value and overhead, and the leases. */
+  readonly dataBytes: number;
+  /** The part of `dataBytes` that compacting to the newest revision would free. */
+  readonly historyBytes: number;
+  /** The rest of `dataBytes`. The quota limits this number. */
+  readonly liveBytes: number;
+  readonly quotaBytes: number;
+  /** The quota still limits `dataBytes`, because no coordinator of this version has set it. */
+  readonly quotaCountsHistory: boolean;
+  /** The quota refused a write, and no room was made for it since. */
+  readonly isFull: boolean;
+  /** The members in whose names an operator has raised the alarm NOSPACE. */
+  readonly alarms: readonly bigint[];
+  /** Whether an operator has stopped all writes. */
+  readonly isFenced: boolean;
+  readonly sessions: number;
+  /** Bytes this process allocated for all of it; differs between replicas. */
+  readonly memoryBytes: number;
+  /** The part of it that versions have left behind, and that only new versions can use. */
+  readonly idleBytes: number;
+};
+
+export interface KvStore {
+  /** The last slot that was applied in full; 0 before the first. */
+  readonly appliedSlot: number;
+  /** The newest visible revision. */
+  readonly revision: Revision;
+  readonly compactedRevision: Revision;
+  /** As in `stats`, without the cost of the rest. */
+  readonly liveBytes: number;
+  readonly isFenced: boolean;
+  /** The keys that a command has changed which is not finished yet. */
+  readonly changesUnderWay: number;
+
+  /** Applies a batch of commands to its end, however long that takes. Slots rise. Throws MalformedBytes on a corrupt payload. */
+  applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;
+  /**
+   * The same in slices: after `startBatch`, call `continueBatch` until it returns true. Between slices reads are allowed and see
+   * the state before the command that is under way; other batches and `openReadView` are not.
+   */
+  startBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;
+  continueBatch(units: number): boolean;
+  /** The work that the last `continueBatch` did. */
+  readonly spentUnits: number;
+  /** Call after either method threw MalformedBytes. Ends the batch at the unreadable command, which is the same on every replica. */
+  abandonBatch(slot: number): void;
+  /** Counts what keeps versions from being freed. */
+  inUse(): Readonly<Record<string, number>>;
+  /** Whether a batch is under way. */
+  readonly busy: boolean;
+  /** A slot without commands (a no-op or a configuration) was applied. */
+  skipSlot(slot: number): void;
+
+  /** The newest version of a key as a copy. */
+  get(key: Uint8Array): Pair | undefined;
+  /** As `get` without a copy: key and value are the store's own bytes, to be read before the store is called again. */
+  peek(key: Uint8Array): Pair | undefined;
+  /** The newest version of a key without a copy: fills `out` and returns true when the key exists. */
+  find(key: Uint8Array, out: Found): boolean;
+  /** A range read at one go: for small ranges, or where nobody waits. */
+  range(
+    request: RangeRequest,
+  ): { readonly revision: Revision; readonly pairs: readonly Pair[]; readonly more: boolean; readonly count: number } | KvError;
+  /**
+   * `onPair` receives each pair during `step`, in a reused object; a sorted request delivers them only at the end.
+   * Without `onPair` the result holds copies of all pairs.
+   */
+  openRange(request: RangeRequest, onPair?: (pair: Found) => void): RangeScan;
+  /** A range that compaction cannot end. */
+  pinRange(request: RangeRequest): PinnedRange | KvError;
+  /** Each event as two entries: its pair, and the previous pair or a gap. */
+  pinEvents(wanted: EventsWanted): PinnedPairs;
+  /** A transaction that cannot write (txn.ts: `mayWrite`), answered from the visible state without a slot. */
+  readTxn(txn: TxnRequest): TxnResult | KvError;
+  /** Whether the reads of a transaction may find more pairs than a reply can name. Deleted keys count until they are compacted. */
+  listsTooMuch(txn: TxnRequest): boolean;
+  /**
+   * The history from revision `from` on, which is above the compacted revision and at most one above the newest.
+   * The reader becomes invalid if a compaction overtakes it, unless it `follows`: then its events are kept until it has read them.
+   * Only one reader at a time may follow.
+   */
+  history(from: number, follows?: boolean): HistoryReader;
+
+  /** The keys in [from, rangeEnd). */
+  walkKeys(from: Uint8Array, rangeEnd: Uint8Array): KeyWalk;
+  /** The versions of a key below revision `before`, newest first. Read them before the store is called again. */
+  versionsOf(key: Uint8Array, before: number): Iterable<KeyVersion>;
+
+  readonly leases: Leases;
+  /** The keys attached to a lease, at most `most` of them. */
+  openLeaseKeys(lease: Lease, most?: number): LeaseKeys;
+
+  /**
+   * The secret that the session's client must present. "unseen": no slot applied here has registered the session, but a
+   * decided one may have.
+   */
+  sessionSecret(session: SessionId): Uint8Array | "gone" | "unseen";
+  /** Who registered the session; nobody if users were off then, or if it is unknown. */
+  sessionOwner(session: SessionId): Caller;
+
+  /** Users, roles and tokens; `auth/rights.ts` decides by them. */
+  readonly auth: Auth;
+  /**
+   * Gives users to a store that never had any, and that no server runs yet. `listingProblem` must find nothing.
+   * Its snapshots then need a level that has users.
+   */
+  loadUsers(listing: UserListing): void;
+
+  /** The lowest revision to compact to so that at most `historyBytes` remain. */
+  revisionLeaving(historyBytes: number): number;
+  /** Whether compacted history still takes memory. */
+  readonly hasCompacted: boolean;
+  /** Whether compacted history is being freed. A read view would halt that. */
+  readonly isReclaiming: boolean;
+  /** Reclaims history that was compacted and memory that lies idle, for about `units` microseconds; true when nothing is left to do. */
+  maintain(units: number): boolean;
+  /** While the store is filled as fast as possible, another thread prepares its memory. */
+  expectGrowth(isExpected: boolean): void;
+  /** From now on, takes and frees memory in steps that are small beside `memoryBytes`, and drops replies that do not fit. */
+  fitTo(memoryBytes: number): void;
+  /** The hash of the whole replicated state; equal states have equal hashes. Not while a batch is under way. */
+  stateHash(): Hash64;
+  stats(): KvStats;
+  /** Counts of keys, transactions and leases since this store was opened. Differs between replicas. */
+  readonly done: Readonly<Record<"puts" | "deletes" | "txns" | "leasesGranted" | "leasesEnded", number>>;
+  /**
+   * A consistent view of the applied state that streams while writes go on. Not while a batch is under way.
+   * Without beats, releases before level 11 can read it, and all its leases have their full time.
+   */
+  openReadView(withBeats?: boolean): ReadView;
+  /** Not while a batch is under way. */
+  openHistoryImage(): HistoryImage;
+}

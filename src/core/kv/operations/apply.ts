@@ -1,0 +1,167 @@
+/** Applies commands; long ones run in slices. `store.ts` has a shortcut for plain puts, and handles each request's session. */
+
+import { rulesOf } from "../../../base/levels.js";
+import { applyAuth } from "../auth/apply-auth.js";
+import { type Caller, NOBODY } from "../auth/model.js";
+import { checkApplied } from "../auth/rights.js";
+import { isKvError, kvError } from "../error.js";
+import { applyAging, applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
+import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.js";
+import { HashSum } from "../versions/state-hash.js";
+import type { Sliced } from "./budget.js";
+import type { Command } from "./command.js";
+import { type ApplyContext, refusal } from "./context.js";
+import { applyFence, isStoppedByFence } from "./fence.js";
+import type { Reply } from "./reply.js";
+import { runTxn } from "./txn.js";
+import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.js";
+import { checkExisting, checkLease, WriteSet } from "./write.js";
+
+/** Applies one command of a session that belongs to `owner`. Rights come first, because other refusals reveal the state. */
+export function applyCommand(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
+  return command.kind === "txn" && !context.auth.isEnabled && !context.quota.isFenced
+    ? applyTxn(context, command)
+    : applyAny(context, command, owner);
+}
+
+function* applyAny(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
+  const { mvcc, sessions, auth } = context;
+  const denied = auth.isEnabled ? yield* checkApplied(context, command, owner) : undefined;
+  if (denied !== undefined) {
+    return refusal(mvcc, denied);
+  }
+  if (context.quota.isFenced && isStoppedByFence(command)) {
+    return refusal(mvcc, kvError("fenced"));
+  }
+  switch (command.kind) {
+    case "put":
+      return yield* applyPut(context, command);
+    case "deleteRange":
+      return yield* applyDeleteRange(context, command);
+    case "txn":
+      return yield* applyTxn(context, command);
+    case "compact":
+      return yield* applyCompact(context, command.revision);
+    case "registerSession": {
+      const session = sessions.register(context.slot, command.secret, auth.isEnabled ? context.caller : NOBODY, context.level);
+      return { kind: "registered", revision: revision(mvcc.visibleRevision), session, nonce: command.nonce };
+    }
+    case "expireSessions":
+      return yield* applyExpire(context, command.usedBelowSlot);
+    case "closeSession": {
+      const count = sessions.close(command.session) ? 1 : 0;
+      return { kind: "sessionsExpired", revision: revision(mvcc.visibleRevision), count };
+    }
+    case "setQuota":
+      context.quota.set(command.bytes, command.countsHistory === true);
+      return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+    case "setAlarm":
+      context.quota.setAlarm(command.member, command.isRaised);
+      return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+    case "setFence":
+      return applyFence(context, command.isRaised);
+    case "skipRevisions":
+      context.quota.isFenced = false;
+      auth.endAllTokens(); // the old cluster may have ended some of them since
+      mvcc.visibleRevision += command.by;
+      mvcc.compact(mvcc.visibleRevision);
+      return { kind: "compact", revision: revision(mvcc.visibleRevision) };
+    case "grantLease":
+      return applyGrant(context, command);
+    case "revokeLease":
+      return yield* applyRevoke(context, command.lease);
+    case "endLease":
+      return yield* applyEnd(context, command);
+    case "takeOverLeases":
+      mvcc.leases.takeOver(command.office);
+      return { kind: "leasesTakenOver", revision: revision(mvcc.visibleRevision) };
+    case "beat":
+    case "renewLease":
+      return applyAging(context, command);
+    case "auth":
+      return applyAuth(context, command.change);
+  }
+}
+
+function writeSetOf({ mvcc, budget, level }: ApplyContext): WriteSet {
+  return new WriteSet(mvcc, budget, rulesOf(level).refusesLongReplies);
+}
+
+function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
+  const { mvcc } = context;
+  const refused =
+    checkPut(put, rulesOf(context.level).keyBytesMax) ??
+    checkLease(mvcc, put) ??
+    checkExisting(mvcc, put) ??
+    context.quota.admitPuts([put]);
+  if (refused !== undefined) {
+    return refusal(mvcc, refused);
+  }
+  const writes = writeSetOf(context);
+  const result = writes.put(put);
+  if (result.kind !== "put") {
+    yield* writes.rollBack();
+    return refusal(mvcc, result);
+  }
+  writes.commit();
+  return result;
+}
+
+function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): Sliced<Reply> {
+  const { mvcc } = context;
+  const refused = checkDeleteRange(request, rulesOf(context.level).keyBytesMax);
+  if (refused !== undefined) {
+    return refusal(mvcc, refused);
+  }
+  const writes = writeSetOf(context);
+  const result = yield* writes.deleteRange(request);
+  if (isKvError(result)) {
+    yield* writes.rollBack();
+    return refusal(mvcc, result);
+  }
+  writes.commit();
+  return result;
+}
+
+function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
+  const { mvcc } = context;
+  const { txnOperationsMax, keyBytesMax } = rulesOf(context.level);
+  const refused = checkTxn(txn, undefined, txnOperationsMax, keyBytesMax);
+  if (refused !== undefined) {
+    return refusal(mvcc, refused);
+  }
+  const result = yield* runTxn(writeSetOf(context), txn, context.quota);
+  return isKvError(result) ? refusal(mvcc, result) : result;
+}
+
+function* applyExpire(context: ApplyContext, usedBelowSlot: number): Sliced<Reply> {
+  const { mvcc, sessions, budget } = context;
+  let count = 0;
+  for (let work = sessions.expireOldest(usedBelowSlot); work > 0; work = sessions.expireOldest(usedBelowSlot)) {
+    count++;
+    budget.left -= work;
+    if (budget.left <= 0) {
+      yield;
+    }
+  }
+  return { kind: "sessionsExpired", revision: revision(mvcc.visibleRevision), count };
+}
+
+/**
+ * Drops the events up to `to` from the history, and from level 12 on the versions that the next revision ended. Their memory is reclaimed
+ * in the background. A compaction may be repeated to drop such versions, which an earlier level or a jump of revisions has left.
+ * The first compaction may be to revision 0 and do nothing, because etcd's clients start that way.
+ */
+function* applyCompact({ mvcc, budget, level }: ApplyContext, to: number): Sliced<Reply> {
+  if (to > mvcc.visibleRevision) {
+    return refusal(mvcc, kvError("future-revision"));
+  }
+  const replaced = rulesOf(level).dropsReplaced ? yield* mvcc.replacedAt(to + 1, budget) : new HashSum();
+  if (to > mvcc.compactedRevision) {
+    mvcc.compact(to);
+  } else if (replaced.count === 0 && mvcc.compactedRevision > 0) {
+    return refusal(mvcc, kvError("compacted"));
+  }
+  mvcc.dropReplaced(replaced);
+  return { kind: "compact", revision: revision(mvcc.visibleRevision) };
+}

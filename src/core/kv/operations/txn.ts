@@ -1,0 +1,156 @@
+/**
+ * Transactions. All compares, including nested ones, are evaluated on the state before the transaction, which reduces the
+ * branches to a flat list of operations. These are checked against the state and then run in order; reads see the earlier
+ * writes. A refusal at any point leaves no trace.
+ */
+import { assert } from "../../../base/assert.js";
+import { isKvError, type KvError, kvError } from "../error.js";
+import {
+  type Compare,
+  type Operation,
+  type OperationResult,
+  type Pair,
+  type PutRequest,
+  type RangeRequest,
+  type Revision,
+  revision,
+  type TxnOperation,
+  type TxnRequest,
+  type TxnResult,
+} from "../model.js";
+import type { Mvcc } from "../versions/mvcc.js";
+import { Rows } from "../versions/rows.js";
+import type { Budget, Sliced } from "./budget.js";
+import { keysHold, rangesHold } from "./compare.js";
+import type { Quota } from "./quota.js";
+import { checkRange, RangeWork } from "./range.js";
+import { checkExisting, checkLease, WriteSet } from "./write.js";
+
+/** The result of a transaction while it is being filled. */
+type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded: boolean; readonly results: OperationResult[] };
+/** An operation to run, or the result of a nested transaction that later steps fill. Either result is appended to `results`. */
+type Step = { readonly operation: Exclude<Operation, TxnOperation> | OpenResult; readonly results: OperationResult[] };
+
+const hasRange = ({ rangeEnd }: Compare): boolean => rangeEnd !== undefined;
+
+/** Answers the compares, and appends the chosen branches to `steps` in the order in which they will run. */
+function* plan(mvcc: Mvcc, txn: TxnRequest, steps: Step[], budget: Budget): Sliced<OpenResult> {
+  const { compares } = txn;
+  const succeeded = keysHold(mvcc, compares, budget) && (!compares.some(hasRange) || (yield* rangesHold(mvcc, compares, budget)));
+  const results: OperationResult[] = [];
+  const branch = succeeded ? txn.success : txn.failure;
+  for (let at = 0; at < branch.length; at++) {
+    const operation = branch[at] as Operation;
+    // A nested result is complete by the end of the command, so its own step may follow those that fill it.
+    const planned = operation.kind === "txn" ? yield* plan(mvcc, operation, steps, budget) : operation;
+    steps.push({ operation: planned, results });
+  }
+  return { kind: "txn", revision: revision(mvcc.visibleRevision), succeeded, results };
+}
+
+/** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all puts together. */
+function checkSteps(mvcc: Mvcc, steps: readonly Step[], quota: Quota): KvError | undefined {
+  const puts: PutRequest[] = [];
+  let unreadable: KvError | undefined;
+  for (const { operation } of steps) {
+    if (operation.kind === "put") {
+      const refused = checkExisting(mvcc, operation) ?? checkLease(mvcc, operation);
+      if (refused !== undefined) {
+        return refused;
+      }
+      puts.push(operation);
+    } else if (operation.kind === "range") {
+      unreadable ??= checkRange(mvcc, operation, mvcc.visibleRevision);
+    }
+  }
+  return unreadable ?? quota.admitPuts(puts);
+}
+
+function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResult | KvError> {
+  const { mvcc, budget } = writes;
+  const work = new RangeWork(mvcc, range, writes.current, budget);
+  const rows = new Rows(mvcc, range.keysOnly !== true);
+  work.rows = rows;
+  yield* work.drive();
+  const pairs: Pair[] = [];
+  for (let index = 0; index < rows.length; index++) {
+    const refused = writes.copy(rows, index, pairs);
+    if (refused !== undefined) {
+      return refused;
+    }
+    budget.left -= 0.1;
+    if (budget.left <= 0) {
+      yield;
+    }
+  }
+  const result = work.result();
+  return "kind" in result
+    ? result
+    : writes.listed({ kind: "range", revision: result.revision, pairs, more: result.more, count: result.count }, rows);
+}
+
+/** Runs a transaction whose shape was checked (`checkTxn`). A refusal has changed nothing; "reply-dropped" is none. */
+export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced<OpenResult | KvError> {
+  const { mvcc, budget } = writes;
+  const steps: Step[] = [];
+  const top = yield* plan(mvcc, txn, steps, budget);
+  const refused = checkSteps(mvcc, steps, quota);
+  if (refused !== undefined) {
+    return refused;
+  }
+  let isWhole = true;
+  for (let at = 0; at < steps.length; at++) {
+    const { operation, results } = steps[at] as Step;
+    if (operation.kind === "range" && writes.isReplyTooLong) {
+      isWhole = false;
+      continue;
+    }
+    const result =
+      operation.kind === "put"
+        ? writes.put(operation)
+        : operation.kind === "txn"
+          ? operation
+          : yield* operation.kind === "range" ? runRange(writes, operation) : writes.deleteRange(operation);
+    if (isKvError(result)) {
+      yield* writes.rollBack();
+      return result;
+    }
+    results.push(result);
+    if (budget.left <= 0) {
+      yield;
+    }
+  }
+  top.revision = revision(writes.current);
+  for (const { operation } of steps) {
+    if (operation.kind === "txn") {
+      operation.revision = top.revision;
+    }
+  }
+  writes.commit();
+  writes.mvcc.done.txns++;
+  return isWhole ? top : kvError("reply-dropped");
+}
+
+/** Whether either branch, nested ones included, may write. */
+export function mayWrite(txn: TxnRequest): boolean {
+  const open: TxnRequest[] = [txn];
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    for (const operation of [...next.success, ...next.failure]) {
+      if (operation.kind === "put" || operation.kind === "deleteRange") {
+        return true;
+      }
+      if (operation.kind === "txn") {
+        open.push(operation);
+      }
+    }
+  }
+  return false;
+}
+
+/** A transaction that only reads, answered from the visible state. The caller has checked its shape and that it cannot write. */
+export function* readTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budget): Sliced<TxnResult | KvError> {
+  const before = mvcc.log.end;
+  const result = yield* runTxn(new WriteSet(mvcc, budget), txn, quota);
+  assert(mvcc.log.end === before, "a read-only transaction writes nothing");
+  return isKvError(result) ? result : { revision: result.revision, succeeded: result.succeeded, results: result.results };
+}

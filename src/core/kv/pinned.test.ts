@@ -1,0 +1,104 @@
+/** Answers that are sent as their clients read: pins against compaction, and replies too long to be copied. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { LEVEL_MAX } from "../../base/levels.js";
+import type { KvStore, PinnedPairs } from "./kv-store.js";
+import { REPLY_BYTES_MAX } from "./limits.js";
+import { FIRST_KEY, newFound, OPEN_END, type PairList } from "./model.js";
+import type { Command } from "./operations/command.js";
+import type { Reply } from "./operations/reply.js";
+import { Store } from "./store.js";
+import { chunksOf, payloadOf, put, Recorder, restoreFrom, run } from "./testing/kit.js";
+
+const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
+
+function textsOf(lists: Iterable<PairList>): string[] {
+  const found = newFound();
+  const texts: string[] = [];
+  for (const list of lists) {
+    for (let i = 0; i < list.length; i++) {
+      texts.push(list.find(i, found) ? Buffer.from(found.bytes.subarray(found.keyFrom, found.valueEnd)).toString("latin1", 0, 12) : "");
+    }
+  }
+  return texts;
+}
+
+function filled(keys: number, value: string, store: KvStore = Store.empty()): KvStore {
+  for (let i = 0; i < keys; i++) {
+    put(store, String(i).padStart(5, "0"), value);
+  }
+  return store;
+}
+
+function compact(store: KvStore): void {
+  run(store, { kind: "compact", revision: store.revision });
+  while (!store.maintain(1e6)) {}
+}
+
+function pinned(store: KvStore, request = {}): PinnedPairs {
+  const range = store.pinRange({ ...ALL, ...request });
+  ok("pin" in range);
+  return range;
+}
+
+for (const [keys, request] of [
+  [10, {}],
+  [20_000, {}],
+  [20_000, { sortOrder: "descend" }],
+] as const) {
+  test(`a pinned range of ${keys} keys ${JSON.stringify(request)} is the same after all is overwritten and compacted`, () => {
+    const store = filled(keys, "old");
+    const range = pinned(store, request);
+    const before = textsOf(range.slices());
+    equal(before.length, keys);
+    compact(filled(keys, "new", store));
+    filled(keys, "newer", store);
+    deepEqual(textsOf(range.slices()), before);
+    ok(range.pin.costBytes() > 0);
+    equal(store.isReclaiming, false);
+    range.pin.release();
+    equal(store.isReclaiming, true);
+  });
+}
+
+test("pins that overlap do not keep history for ever", () => {
+  const store = filled(10, "a");
+  const first = pinned(store);
+  compact(filled(10, "b", store));
+  pinned(store);
+  first.pin.release();
+  equal(store.isReclaiming, true);
+});
+
+test("the events of a revision are pinned with their previous pairs", () => {
+  const store = filled(3, "a");
+  run(store, { kind: "deleteRange", ...ALL });
+  const events = store.pinEvents({
+    from: store.revision,
+    last: store.revision,
+    wants: ({ bytes, keyFrom }) => bytes[keyFrom + 4] !== 0x31,
+    withPrevious: true,
+  });
+  compact(filled(3, "b", store));
+  deepEqual(textsOf(events.slices()), ["00000", "00000a", "00002", "00002a"]);
+});
+
+test("at the newest level a write with a long reply runs once, and lists its pairs in the store", () => {
+  const store = filled(9, "v".repeat(REPLY_BYTES_MAX / 8));
+  const registered = run(store, { kind: "registerSession", nonce: 1n, secret: new Uint8Array(8) });
+  ok(registered.kind === "registered");
+  const command: Command = { kind: "deleteRange", ...ALL, prevKv: true };
+  const apply = (to: KvStore): Reply | undefined => {
+    const recorder = new Recorder();
+    to.applyBatch(to.appliedSlot + 1, payloadOf([{ session: registered.session, seq: 1, firstUnacked: 1, command }]), recorder, LEVEL_MAX);
+    return recorder.heard[0]?.reply;
+  };
+  const reply = apply(store);
+  ok(reply?.kind === "deleteRange" && reply.list !== undefined);
+  deepEqual([reply.deleted, textsOf([reply.list]).at(-1)], [9, "00008vvvvvvv"]);
+  const restored = restoreFrom(chunksOf(store.openReadView()));
+  for (const repeat of [apply(store), apply(restored)]) {
+    equal(repeat?.kind === "error" && repeat.error.kind, "reply-dropped");
+  }
+  equal(restored.stateHash(), store.stateHash());
+});

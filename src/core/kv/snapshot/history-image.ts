@@ -1,0 +1,110 @@
+/** See `HistoryImage`. The first walk sorts the leases, and the versions that are older than the history: eight bytes for each. */
+import { SLICE_UNITS } from "../../../base/slices.js";
+import type { Auth } from "../auth/auth-table.js";
+import { listUsers } from "../auth/listing.js";
+import { IndexCursor } from "../index/index-cursor.js";
+import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
+import type { HistoryImage, PortableLease } from "../kv-store.js";
+import { LEASE_TIMING, secondsPassed } from "../leases/beats.js";
+import type { Lease, LeaseImage } from "../leases/lease-table.js";
+import { FIRST_KEY, OPEN_END, type Pair, revision } from "../model.js";
+import type { Mvcc } from "../versions/mvcc.js";
+import { NO_ROW, type Row } from "../versions/versions.js";
+
+/** Items, with undefined for each pause. */
+type Paced<T> = Generator<T | undefined, void>;
+
+/** The leases of a fenced store get their full time, because their holders go on renewing them there until they move. */
+export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): HistoryImage {
+  const { versions, log, compactedRevision, oldestRevision } = mvcc;
+  const pin = mvcc.pin(compactedRevision + 1);
+  const leaseImage = mvcc.leases.openImage();
+  const eventFrom = log.after(compactedRevision);
+  const eventEnd = log.end;
+  let oldRows: Uint32Array | undefined;
+  let leaseOrder: Uint32Array | undefined;
+  const leases: Lease[] = [];
+  const idOf = (at: number): bigint => BigInt.asUintN(64, (leases[at] as Lease).id);
+  return {
+    revision: revision(mvcc.visibleRevision),
+    compactedRevision: revision(compactedRevision),
+    users: listUsers(auth),
+    *versions(): Paced<Pair> {
+      oldRows ??= yield* sorted(
+        rowsAt(mvcc, oldestRevision, compactedRevision),
+        (a, b) => versions.revisionOf(a) - versions.revisionOf(b) || a - b,
+      );
+      for (const row of oldRows) {
+        yield mvcc.lentPairOf(row);
+      }
+      for (let position = eventFrom; position < eventEnd; position++) {
+        yield mvcc.lentPairOf(log.at(position));
+      }
+    },
+    *leases(): Paced<PortableLease> {
+      leaseOrder ??= yield* sorted(gather(leaseImage, leases), (a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+      for (const at of leaseOrder) {
+        const lease = leases[at] as Lease;
+        const { id, ttlSeconds } = lease;
+        const age = isFenced || ttlSeconds < LEASE_TIMING.longSeconds ? 0 : leaseImage.ageOf(lease);
+        yield { id, ttlSeconds, secondsPassed: secondsPassed(age, LEASE_TIMING) };
+      }
+    },
+    close(): void {
+      pin.release();
+      leaseImage.close();
+    },
+  };
+}
+
+/** The version of each key that existed at revision `at`, if it was written by revision `writtenLast`. */
+function* rowsAt(mvcc: Mvcc, at: number, writtenLast: number): Paced<Row> {
+  const cursor = new IndexCursor(mvcc.index, FIRST_KEY, OPEN_END);
+  for (let isDone = at === 0; !isDone; ) {
+    const newest: Row[] = [];
+    cursor.resume();
+    while (newest.length < SLICE_UNITS && newest.at(-1) !== NO_ROW) {
+      newest.push(cursor.next());
+    }
+    const last = newest.at(-1) as Row;
+    isDone = last === NO_ROW;
+    if (!isDone) {
+      cursor.park(mvcc.versions.keyOf(last));
+    }
+    const rows = newest.map((row) => (row === NO_ROW ? row : mvcc.existingAt(row, at)));
+    yield* rows.filter((row) => row !== NO_ROW && mvcc.versions.revisionOf(row) <= writtenLast);
+    yield;
+  }
+}
+
+/** Adds the leases of `image` to `leases`, and yields their places there. */
+function* gather(image: LeaseImage, leases: Lease[]): Paced<number> {
+  for (let steps = 1; !image.done; steps++) {
+    const lease = image.next();
+    if (lease !== undefined) {
+      yield leases.push(lease) - 1;
+    }
+    if (steps % SLICE_UNITS === 0) {
+      yield;
+    }
+  }
+}
+
+function* sorted(numbers: Paced<number>, order: RowOrder): Generator<undefined, Uint32Array> {
+  const runs = new SortedRows(order);
+  let count = 0;
+  for (const number of numbers) {
+    count += number === undefined ? 0 : 1;
+    if (number === undefined || runs.add(number) > 0) {
+      yield;
+    }
+  }
+  const all = new Uint32Array(count);
+  for (let at = 0; at < count; at++) {
+    all[at] = runs.take() as number;
+    if (at % SLICE_UNITS === 0) {
+      yield;
+    }
+  }
+  return all;
+}

@@ -1,0 +1,295 @@
+/**
+ * Backup files over a disk in memory: what is written is read back the same and begins a new cluster; every byte of damage, and every
+ * stream that is not whole, is refused; a power cut leaves a whole file or none under its name.
+ */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { TestClock } from "../../../sim/testing/test-clock.js";
+import { TestDisk } from "../../../sim/testing/test-disk.js";
+import { chainHash, hashBytes, ZERO_HASH } from "../../base/hash64.js";
+import { utf8Encode } from "../../base/utf8.js";
+import { atLevel, levelOf } from "../../paxos/terms/configuration.js";
+import { address, slot } from "../../paxos/terms/ids.js";
+import { listUsers, onlyRoot } from "../kv/auth/listing.js";
+import type { KvStore } from "../kv/kv-store.js";
+import { NO_SESSION } from "../kv/model.js";
+import { BatchBuilder } from "../kv/operations/batch.js";
+import { encodeCommand } from "../kv/operations/command.js";
+import { Store } from "../kv/store.js";
+import { DEAF } from "../kv/testing/kit.js";
+import { idOf, manage, permit, storeWith } from "../kv/testing/users.js";
+import { loadStore } from "../server/lifecycle/load-store.js";
+import { takeOrigin } from "../server/lifecycle/origin.js";
+import { applyEntries } from "../server/start/replay.js";
+import { hashChunk } from "../storage/snapshots/snapshot-file.js";
+import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
+import { checkSaved } from "./backup-check.js";
+import { type BackupParts, openBackup, restoreBackup, writeBackup } from "./backup-file.js";
+import { restoreFounder } from "./restored-founder.js";
+
+const FILE = "/backups/b";
+const ADDRESS = address("127.0.0.1:9007");
+
+function store(keys: number): Store {
+  const made = Store.empty();
+  for (let i = 1; i <= keys; i++) {
+    const builder = new BatchBuilder();
+    builder.add(NO_SESSION, 0, 0, encodeCommand({ kind: "put", key: utf8Encode(`key ${i}`), value: new Uint8Array(40).fill(i) }));
+    made.applyBatch(i, builder.finish(), { onReply: () => {} });
+  }
+  return made;
+}
+
+/** The parts that a server would send. */
+function partsOf(of: KvStore, configuration = CONFIGURATION): readonly BackupParts[] {
+  const view = of.openReadView();
+  const base = { index: slot(view.slot), chain: hashBytes(utf8Encode("chain")), stateHash: view.stateHash, configuration };
+  const chunks: Uint8Array[] = [];
+  while (!view.done) {
+    const chunk = view.next(100_000)?.slice();
+    if (chunk !== undefined) {
+      chunks.push(chunk);
+    }
+  }
+  const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+  const hash = chunks.reduce((sum, chunk) => chainHash(sum, hashChunk(chunk)), ZERO_HASH);
+  return [
+    { kind: "head", base },
+    ...chunks.map((chunk): BackupParts => ({ kind: "chunk", bytes: chunk })),
+    { kind: "end", chunks: chunks.length, bytes, hash },
+  ];
+}
+
+async function* streamOf(parts: readonly BackupParts[], failure?: Error): AsyncGenerator<BackupParts> {
+  yield* parts;
+  if (failure !== undefined) {
+    throw failure;
+  }
+}
+
+function newDisk(): TestDisk {
+  const disk = new TestDisk();
+  disk.makeDirectory("/backups");
+  return disk;
+}
+
+const tools = (disk: TestDisk) => ({
+  fileSystem: disk.fileSystem(),
+  clock: new TestClock(),
+  random: seededRandom(5),
+  segmentBytes: SMALL_SEGMENT,
+});
+
+test("a backup is read back, and starts a cluster with the same state at a later revision", async () => {
+  for (const keys of [0, 30]) {
+    const disk = newDisk();
+    const of = store(keys);
+    const { fileSystem } = tools(disk);
+    const written = await writeBackup(fileSystem, FILE, streamOf(partsOf(of)));
+    assert.equal(written.index, keys);
+    const { meta, store: opened } = await openBackup(fileSystem, FILE);
+    assert.deepEqual([meta, opened.stats().keys, opened.revision], [written, keys, keys + 1]);
+    await assert.rejects(writeBackup(fileSystem, FILE, streamOf(partsOf(of))), /^StorageFailure: \/backups\/b: exists already/);
+
+    const restored = await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
+    const { storage } = await openWorld(disk, 1, { directory: "/new" });
+    const { durable } = storage;
+    assert.deepEqual([durable.clusterId, durable.lineage.number, durable.replica], [restored.clusterId, 1, 1]);
+    assert.deepEqual([durable.hint, durable.promised.round], [keys + 1, 2]);
+    const { voters, roster } = durable.trimmedConfiguration ?? assert.fail("there is a configuration");
+    assert.deepEqual([voters, roster.map((one) => one.address)], [[1], [ADDRESS]]);
+    assert.equal(roster[0]?.diskId, durable.diskId);
+    const state = durable.snapshot === null ? Store.empty() : await loadStore(storage.snapshots, durable.snapshot, Store.restore());
+    assert.equal(state.stateHash(), of.stateHash());
+    const skip = durable.learned.get(slot(keys + 1));
+    state.applyBatch(keys + 1, skip?.payload ?? new Uint8Array(0), { onReply: () => {} });
+    assert.deepEqual([state.revision, state.stats().keys], [keys + 1 + 1_000_000_000, keys]);
+    await storage.close();
+    await assert.rejects(restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS }), /\/new: not empty/);
+  }
+});
+
+test("a restored cluster has the level of its backup, and its directory the format of that level", async () => {
+  for (const [level, format] of [
+    [9, 7],
+    [10, 8],
+  ] as const) {
+    const disk = newDisk();
+    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store(3), atLevel(CONFIGURATION, level))));
+    await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
+    const file = await disk.fileSystem().open("/new/synod-format", { mode: "read", durable: false });
+    assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${format}\n`);
+    const { storage } = await openWorld(disk, 1, { directory: "/new" });
+    assert.equal(levelOf(storage.durable.trimmedConfiguration ?? CONFIGURATION), level);
+  }
+});
+
+test("after any sequence of restores, revisions go on above all that were given out", async () => {
+  const disk = newDisk();
+  let wall = Date.UTC(2030, 0, 1);
+  let count = 0;
+  /** Restores a minute after the last time, on a machine that knows nothing of that. */
+  const restore = async (path: string) => {
+    const [machine, clock] = [disk.clone(), Object.assign(new TestClock(), { wallMillis: () => wall })];
+    wall += 60_000;
+    const { meta, skip } = await restoreBackup({ ...tools(machine), clock, path, to: "/new", address: ADDRESS });
+    const { storage } = await openWorld(machine, ++count, { directory: "/new" });
+    const state = await loadStore(storage.snapshots, storage.durable.snapshot ?? meta ?? assert.fail(), Store.restore());
+    applyEntries(state, [...storage.durable.learned.values()]);
+    return { state, skip };
+  };
+  const save = (path: string, state: KvStore) => writeBackup(disk.fileSystem(), path, streamOf(partsOf(state)));
+  await save("/backups/old", store(3));
+  await save("/backups/new", store(30));
+  let given = 31;
+  for (const name of ["new", "new", "old", "of-new", "of-old", "old", "of-of-new"]) {
+    const { state, skip } = await restore(`/backups/${name}`);
+    assert.ok(state.revision > given, `${name}: ${state.revision} after ${given}`);
+    assert.deepEqual([state.compactedRevision, skip.warning], [state.revision, null]);
+    given = state.revision + 60 * 100_000; // a minute under full load
+    await save(`/backups/of-${name}`, state).catch(() => {}); // the first of a name stays
+  }
+  for (const year of [1970, 2026, 9999]) {
+    wall = Date.UTC(year, 0, 1);
+    const { skip } = await restore("/backups/of-new");
+    assert.deepEqual([skip.by, skip.warning?.includes("clock is wrong")], [1_000_000_000, true]);
+  }
+  wall = Date.UTC(2500, 0, 1);
+  assert.ok(Number.isSafeInteger(2 * (await restore("/backups/old")).state.revision));
+});
+
+test("every bit of damage and every cut is refused, with the file and a remedy", async () => {
+  const disk = newDisk();
+  await writeBackup(tools(disk).fileSystem, FILE, streamOf(partsOf(store(3))));
+  const { length } = disk.inode(FILE).view();
+  for (let at = 0; at < length; at++) {
+    const damaged = disk.clone();
+    damaged.inode(FILE).rot(at, 1 << (at % 8));
+    const read = await openBackup(tools(damaged).fileSystem, FILE).then(
+      () => "read",
+      (error: Error) => error.message,
+    );
+    // The head is for people who look at the file: nothing is read from it, and so nothing is lost with it.
+    assert.match(read, at < 16 ? /^read$/ : /^\/backups\/b: .*\. (Use another backup|Start the version)/, `byte ${at}`);
+    const cut = disk.clone();
+    cut.inode(FILE).truncate(at);
+    await assert.rejects(restoreBackup({ ...tools(cut), path: FILE, to: "/new", address: ADDRESS }), /^StorageFailure: \/backups\/b: /);
+    assert.throws(() => cut.directoryOf("/new"), "nothing is made of it");
+  }
+  await assert.rejects(openBackup(tools(disk).fileSystem, "/backups/none"), /there is no such file/);
+  const closed = tools(disk).fileSystem;
+  closed.open = () => Promise.reject(Object.assign(new Error("EACCES: permission denied"), { code: "EACCES" }));
+  const isForbidden = { kind: "foreign", remedy: "Check the path, and whether this user may use it." };
+  await assert.rejects(openBackup(closed, FILE), { ...isForbidden, finding: "this user may not read it: EACCES: permission denied" });
+  await assert.rejects(writeBackup(closed, "/backups/new", streamOf(partsOf(store(1)))), {
+    ...isForbidden,
+    path: "/backups",
+    finding: "no file can be made here: EACCES: permission denied",
+  });
+  for (const text of ["", "SY", "# Notes\n\nWhat a person wrote, longer than the tail of a backup.\n"]) {
+    const other = disk.clone();
+    other.inode(FILE).truncate(0);
+    other.inode(FILE).write(0, utf8Encode(text), true);
+    await assert.rejects(openBackup(tools(other).fileSystem, FILE), {
+      kind: "foreign",
+      finding: "this is not a backup of Synod or of etcd",
+    });
+  }
+});
+
+test("a stream that is not whole leaves no file", async () => {
+  const parts = partsOf(store(3));
+  const [head, chunk, end] = parts as [BackupParts, BackupParts, BackupParts];
+  assert.ok(end.kind === "end");
+  const broken: ReadonlyArray<readonly [AsyncIterable<BackupParts>, RegExp]> = [
+    [streamOf([]), /ended before the backup was complete/],
+    [streamOf([head, chunk]), /ended before the backup was complete/],
+    [streamOf([head, chunk], new Error("connection lost")), /connection lost/],
+    [streamOf([chunk, end]), /a part that does not belong here/],
+    [streamOf([head, head]), /a part that does not belong here/],
+    [streamOf([head, end]), /was corrupted in transit/],
+    [streamOf([head, chunk, { ...end, hash: hashBytes(Uint8Array.of(1)) }]), /was corrupted in transit/],
+  ];
+  for (const [stream, expected] of broken) {
+    const disk = newDisk();
+    await assert.rejects(writeBackup(tools(disk).fileSystem, FILE, stream), expected);
+    assert.deepEqual([...disk.directoryOf("/backups").names.keys()], []);
+  }
+});
+
+test("a power cut at any step leaves the whole backup under its name, or none", async () => {
+  const parts = partsOf(store(30));
+  const whole = newDisk();
+  await writeBackup(whole.fileSystem(), FILE, streamOf(parts));
+  const steps = whole.changes;
+  const ends = { none: 0, whole: 0 };
+  for (let step = 1; step <= steps; step++) {
+    for (let variant = 0; variant < 6; variant++) {
+      const disk = newDisk().clone(step * 6 + variant);
+      await disk.losePowerAt(step, () => writeBackup(disk.fileSystem(), FILE, streamOf(parts)));
+      const isThere = disk.directoryOf("/backups").names.has("b");
+      ends[isThere ? "whole" : "none"]++;
+      if (isThere) {
+        await openBackup(tools(disk).fileSystem, FILE);
+      } else {
+        await writeBackup(tools(disk).fileSystem, FILE, streamOf(parts));
+      }
+    }
+  }
+  assert.ok(ends.none > 0 && ends.whole > 0, JSON.stringify(ends));
+});
+
+test("a restore keeps users, hashes and the switch, and ends all tokens, also from a cluster that has applied nothing yet", async () => {
+  const founded = Store.empty();
+  const origin = utf8Encode("hash of root");
+  founded.loadUsers(onlyRoot(origin));
+  const used = storeWith({ ann: [permit("read", "a")] });
+  manage(used, { kind: "login", user: idOf(used, "root"), passwordRevision: 2, digest: "token" });
+  assert.equal(used.auth.tokens.size, 1);
+  for (const of of [founded, used]) {
+    const disk = newDisk();
+    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(of, { ...atLevel(CONFIGURATION, 10), origin })));
+    await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
+    const { storage } = await openWorld(disk, 1, { directory: "/new" });
+    const { durable } = storage;
+    const state = durable.snapshot === null ? Store.empty() : await loadStore(storage.snapshots, durable.snapshot, Store.restore());
+    takeOrigin(state, durable);
+    state.applyBatch(of.appliedSlot + 1, durable.learned.get(slot(of.appliedSlot + 1))?.payload ?? new Uint8Array(0), DEAF, 10);
+    assert.deepEqual([listUsers(state.auth), state.auth.tokens.size], [listUsers(of.auth), 0]);
+    await storage.close();
+  }
+});
+
+test("a restore on every member ends all tokens, also without a bump", async () => {
+  const used = storeWith({});
+  manage(used, { kind: "login", user: idOf(used, "root"), passwordRevision: 2, digest: "token" });
+  const disk = newDisk();
+  await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(used, atLevel(CONFIGURATION, 10))));
+  const { store } = await restoreFounder({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS, founders: [ADDRESS], bump: 0 });
+  assert.deepEqual([used.auth.tokens.size, store.auth.tokens.size], [1, 0]);
+});
+
+test("a saved backup is verified only by loading it; one that does not load loses its name", async () => {
+  const save = async (parts: readonly BackupParts[], memoryBytesFree: number) => {
+    const { fileSystem } = tools(newDisk());
+    const saved = await writeBackup(fileSystem, FILE, streamOf(parts));
+    const outcome = await checkSaved(fileSystem, FILE, saved, { memoryBytesFree }).then(
+      ({ depth, warnings }) => [depth, ...warnings].join(": "),
+      String,
+    );
+    return `${await fileSystem.list("/backups")}: ${outcome}`;
+  };
+  /** The parts of a server that changes one byte of its state before it takes the checksums. */
+  const changed = (text: string, offset: number): readonly BackupParts[] => {
+    const [head, chunk] = partsOf(store(3));
+    assert.ok(head !== undefined && chunk?.kind === "chunk");
+    const { bytes } = chunk;
+    bytes[Buffer.from(bytes).indexOf(text) + offset] = 100;
+    return [head, chunk, { kind: "end", chunks: 1, bytes: bytes.length, hash: chainHash(ZERO_HASH, hashChunk(bytes)) }];
+  };
+  assert.equal(await save(partsOf(store(3)), 2 ** 30), "b: verified");
+  assert.match(await save(partsOf(store(3)), 2 ** 20), /^b: checksums: The backup was not loaded: .* half of the free memory/);
+  assert.match(await save(changed("synod-kv", 8), 2 ** 30), /^b: checksums: The backup has a newer format/);
+  assert.match(await save(changed("key 2", 20), 2 ** 30), /^b.damaged: StorageFailure: .* cannot be loaded: .* state hash .*\[corrupt\]/);
+});

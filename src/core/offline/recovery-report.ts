@@ -1,0 +1,72 @@
+/** The report that tells the operator what a forced recovery keeps and may lose. It must say nothing that it does not know. */
+
+import { formatClusterId } from "../../paxos/terms/ids.js";
+import type { Recovery } from "./forced-recovery.js";
+import type { Merged } from "./merge.js";
+
+/** The lines, without ends. */
+export function recoveryReport(
+  { merged, clusterId, lineage, replica, warnings, skip }: Recovery,
+  to: string,
+  address: string,
+): readonly string[] {
+  const { knowledge, last, decided } = merged;
+  return [
+    `Cluster ${formatClusterId(clusterId)}, lineage ${lineage.number}. Found:`,
+    ...knowledge.map(
+      (one) =>
+        `  ${one.name}: replica ${one.replica} (${one.address ?? "a member no more"}), knows slots up to ${one.decided} to be decided, holds values up to slot ${one.highest}`,
+    ),
+    ...warnings.map((text) => `  ${text}`),
+    `Kept: everything up to slot ${last}.`,
+    ...(last > decided
+      ? [`  Not known to be decided, and kept all the same: ${slots(decided + 1, last)}. Clients may not have been told of them.`]
+      : []),
+    ...beyondLines(merged),
+    ...absentLines(merged),
+    `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. Revisions move forward by ${skip.by}, and the history is compacted.`,
+    ...(skip.warning === null ? [] : [skip.warning]),
+    ...addressLines(merged, address),
+    "After that the servers of the old lineage are turned away for ever. The directories read are not changed.",
+  ];
+}
+
+/** Explains where servers started with an empty disk will look for the new server. */
+function addressLines({ configuration: { roster } }: Merged, address: string): readonly string[] {
+  return roster.some((entry) => entry.address === address)
+    ? []
+    : [
+        `  No member was at ${address}: servers with the old list do not find it. Add it to their lists, or take one of ${roster.map((entry) => entry.address).join(", ")}.`,
+      ];
+}
+
+function slots(first: number, last: number): string {
+  return first === last ? `slot ${first}` : `slots ${first} to ${last}`;
+}
+
+function beyondLines({ last, beyond }: Merged): readonly string[] {
+  if (beyond === null) {
+    return [];
+  }
+  const { first, last: highest, count } = beyond;
+  return [
+    `Given up: ${count === 1 ? `the value of slot ${first}` : `${count} values of ${slots(first, highest)}`}, because no directory holds the earlier slot ${last + 1}.`,
+  ];
+}
+
+function absentLines({ absent, absentQuorum, canStart, last }: Merged): readonly string[] {
+  const starting = canStart ? [STARTING] : [];
+  if (absent.length === 0) {
+    return ["No voter is missing among the directories: nothing that was acknowledged is lost.", ...starting];
+  }
+  const names = absent.map((entry) => `replica ${entry.replica} (${entry.address})`).join(", ");
+  const head = `Missing: ${names}.`;
+  return absentQuorum
+    ? [
+        head,
+        `MAY BE LOST: every write that was acknowledged after slot ${last} and is only on the missing disks. Nobody can tell whether there are any.`,
+      ]
+    : [head, "They are not a quorum: nothing that was acknowledged is lost.", ...starting];
+}
+
+const STARTING = "A recovery may not be needed: these servers are a quorum and can simply be started, with their directories as they are.";

@@ -1,0 +1,108 @@
+/** A few hashes by which the state of either store can be compared with its copy. They cover the current keys, and no earlier versions. */
+import { byteString } from "../../base/bytes.js";
+import { hashBytes, hashOfWords, hashWords } from "../../base/hash64.js";
+import { utf8Encode } from "../../base/utf8.js";
+import { BoltReader } from "../etcd-file/bolt-reader.js";
+import { encodeFields } from "../etcd-file/fields.js";
+import { type Load, readDatabase } from "../etcd-file/import.js";
+import { writeRole, writeUser } from "../etcd-file/records.js";
+import type { UserListing } from "../kv/auth/model.js";
+import type { KvStore } from "../kv/kv-store.js";
+import type { LeaseId, Pair } from "../kv/model.js";
+import type { FileSystem } from "../ports/file.js";
+import { aboutBackup } from "./backup-file.js";
+
+/** Plain data, so that it can be kept as JSON. */
+export type Summary = {
+  readonly revision: number;
+  readonly authRevision: number;
+  readonly keyCount: number;
+  readonly keys: string;
+  readonly leases: string;
+  readonly users: string;
+};
+
+/** How `now` differs from `before`, as a clause; undefined if it does not. */
+export function differenceOf(before: Summary, now: Summary): string | undefined {
+  if (before.revision !== now.revision) {
+    return `it is at revision ${now.revision}, not ${before.revision}`;
+  }
+  const part = (["keys", "leases", "users"] as const).find((name) => before[name] !== now[name]);
+  return part && `its ${part} differ`;
+}
+
+export function summaryOfStore(store: KvStore): Summary {
+  const tally = new Tally();
+  const image = store.openHistoryImage();
+  for (const lease of image.leases()) {
+    if (lease !== undefined) {
+      tally.addLease(lease.id, lease.ttlSeconds);
+    }
+  }
+  for (const pair of image.versions()) {
+    if (pair !== undefined) {
+      tally.addVersion(pair);
+    }
+  }
+  const summary = tally.finish(image);
+  image.close();
+  return summary;
+}
+
+/** Reads a snapshot or a database of etcd, and holds no value in memory. Rejects with a StorageFailure. */
+export function summaryOfFile(fileSystem: FileSystem, path: string, onProgress: (done: number, all: number) => void): Promise<Summary> {
+  return aboutBackup(path, async () => {
+    const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
+    try {
+      const bolt = await BoltReader.open((position, length) => file.read(position, length), await file.size());
+      const tally = new Tally();
+      return tally.finish(await readDatabase(bolt, tally, { memoryBytesMax: 0, onLeaf: () => onProgress(bolt.bytesRead, bolt.bytes) }));
+    } finally {
+      await file.close();
+    }
+  });
+}
+
+type Words = readonly [number, number];
+
+/** Takes the leases, and then the versions in the order of their revisions. */
+class Tally implements Load {
+  readonly memoryBytes = 0;
+  private readonly leases = new Map<LeaseId, Words>();
+  private readonly keys = new Map<string, Words>();
+  private readonly scratch = new Uint8Array(64 * 1024);
+
+  addLease(id: LeaseId, ttlSeconds: number): void {
+    this.leases.set(id, hashWords(encodeFields([id, ttlSeconds], this.scratch), 0));
+  }
+
+  addVersion({ key, value, createRevision, modRevision, version, lease }: Pair): void {
+    if (version === 0) {
+      this.keys.delete(byteString(key));
+    } else {
+      // etcd can have keys whose lease is gone. Synod's copy of them has none.
+      const fields = [key, value, createRevision, modRevision, version, this.leases.has(lease) ? lease : 0];
+      this.keys.set(byteString(key), hashWords(encodeFields(fields, this.scratch), 0));
+    }
+  }
+
+  finish({ revision, users }: { readonly revision: number; readonly users: UserListing }): Summary {
+    const accounts = [...users.users.map(writeUser), ...users.roles.map(writeRole)].map(({ value }) => hashBytes(value));
+    return {
+      revision,
+      authRevision: users.revision,
+      keyCount: this.keys.size,
+      keys: sumOf(this.keys.values()),
+      leases: sumOf(this.leases.values()),
+      users: hashBytes(utf8Encode([users.isEnabled, ...accounts.sort()].join())),
+    };
+  }
+}
+
+function sumOf(hashes: Iterable<Words>): string {
+  let [high, low] = [0, 0];
+  for (const words of hashes) {
+    [high, low] = [(high + words[0]) | 0, (low + words[1]) | 0];
+  }
+  return hashOfWords(high, low);
+}

@@ -1,0 +1,47 @@
+/** Builds the state machine from files, all at once: no requests wait. */
+import { MalformedBytes } from "../../base/bytes.js";
+import { rulesOf } from "../../base/levels.js";
+import type { Batch } from "../../paxos/terms/batch.js";
+import type { SnapshotMeta } from "../../paxos/terms/message.js";
+import type { KvStore } from "../kv/kv-store.js";
+import type { TornSessions } from "../kv/snapshot/torn-sessions.js";
+import { Store } from "../kv/store.js";
+import { loadStore } from "../server/lifecycle/load-store.js";
+import { readForward } from "../server/requests/forwards.js";
+import type { ReadDirectory } from "../storage/directory/read-directory.js";
+
+/** What the operator is told of a snapshot with torn sessions. */
+export const TORN =
+  "The state hash cannot be checked, because a release up to 0.2.0 wrote a client's session too late, and cannot load this state. " +
+  "All checksums and counts hold. Keys, leases and users are kept, and that session ends.";
+
+/** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. Only `torn` lets torn sessions pass. */
+export function stateOf({ chunks }: Pick<ReadDirectory, "chunks">, meta: SnapshotMeta, torn?: TornSessions): Promise<KvStore> {
+  return loadStore({ chunks: (_, roomFor) => chunks(meta, roomFor) }, meta, torn === undefined ? Store.restore() : Store.rescue(torn.mend));
+}
+
+/** The chunks of a snapshot of `store`. Each is valid until the next. */
+export async function* chunksOfStore(store: KvStore): AsyncIterable<Uint8Array> {
+  const view = store.openReadView();
+  while (!view.done) {
+    const chunk = view.next(Number.MAX_SAFE_INTEGER);
+    if (chunk !== undefined) {
+      yield chunk;
+    }
+  }
+}
+
+/** Whether a server would stop at this batch, because it cannot read it. */
+export function stopsServers({ kind, payload }: Batch, level: number): boolean {
+  try {
+    if (kind === "commands" && !rulesOf(level).skipsUnreadable) {
+      readForward(payload);
+    }
+    return false;
+  } catch (error) {
+    if (error instanceof MalformedBytes) {
+      return true;
+    }
+    throw error;
+  }
+}

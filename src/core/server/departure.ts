@@ -1,0 +1,97 @@
+/**
+ * Graceful shutdown. A server that is asked to stop hands over and finishes its running requests. A removed server finishes them too, and
+ * exits with its own status. Every wait is bounded, so an unresponsive cluster cannot keep the process alive.
+ */
+import { nextTieBreak } from "../../paxos/replica.js";
+import type { Clock } from "../ports/clock.js";
+import { EXIT_STATUS } from "./lifecycle/exit-status.js";
+import type { Lifecycle } from "./lifecycle/lifecycle.js";
+import { until } from "./lifecycle/waiting.js";
+import type { ReplicaDriver } from "./loop/replica-driver.js";
+import type { Changes } from "./requests/changes.js";
+import type { Proposals } from "./requests/proposals.js";
+import type { Reads } from "./requests/reads.js";
+import type { ServerConfig } from "./terms/config.js";
+import type { ServerOptions } from "./terms/server-options.js";
+
+/** How long a graceful stop waits for the hand-over; PROTOCOL §2.5 gives the window one second. */
+const HANDOVER_MS = 1500;
+/** How long it waits until another server breaks ties. */
+const TIE_BREAK_MS = 1000;
+const STOPPING = "This server is stopping.";
+
+export type DepartureOptions = Pick<ServerOptions, "awaitsCalls"> & {
+  readonly config: Pick<ServerConfig, "drainMs" | "coordinatorPriority">;
+  readonly clock: Clock;
+  readonly life: Lifecycle;
+  readonly driver: ReplicaDriver;
+  readonly proposals: Proposals;
+  readonly reads: Reads;
+  readonly changes: Changes;
+  readonly endWatches: (why: string) => void;
+};
+
+export class Departure {
+  private readonly options: DepartureOptions;
+  private isHandedOver = false;
+
+  constructor(options: DepartureOptions) {
+    this.options = options;
+  }
+
+  /** Hands over, lets running requests end, syncs, closes. A second call does nothing. */
+  async stop(): Promise<void> {
+    const { config, clock, life, driver, proposals, endWatches } = this.options;
+    if (!life.advance("stopping")) {
+      return;
+    }
+    // Calls that wait for a lock end with their watchers. They get one turn to leave their queues while writes are still taken.
+    endWatches(STOPPING);
+    await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+    if (life.phase === "ended") {
+      return;
+    }
+    if (config.coordinatorPriority > 0) {
+      life.guard(() => driver.deliver({ kind: "withdraw" }));
+    }
+    await this.yieldTieBreak();
+    if (proposals.coordinates) {
+      this.isHandedOver = false;
+      life.guard(() => driver.deliver({ kind: "handover", successor: null }));
+      await this.until(() => this.isHandedOver || !proposals.coordinates, HANDOVER_MS);
+    }
+    await this.drain();
+    await life.end(STOPPING);
+  }
+
+  onHandoverDone(): void {
+    this.isHandedOver = true;
+  }
+
+  /** Ends for good, once the requests under way are answered. */
+  async halt(reason: string): Promise<void> {
+    await this.drain();
+    this.options.life.halt(EXIT_STATUS.halted, new Error(reason));
+  }
+
+  /** The server that breaks ties in an even set of voters must not take the quorum with it (PROTOCOL §2.5); given up after TIE_BREAK_MS. */
+  private async yieldTieBreak(): Promise<void> {
+    const { driver, changes } = this.options;
+    const successor = nextTieBreak(driver.replica);
+    if (successor !== null) {
+      await changes.request({ kind: "moveTieBreak", replica: successor }, TIE_BREAK_MS);
+    }
+  }
+
+  private async drain(): Promise<void> {
+    const { config, proposals, reads, awaitsCalls } = this.options;
+    await this.until(() => proposals.writes.waiting === 0 && reads.count === 0 && awaitsCalls?.() !== true, config.drainMs);
+    this.options.life.guard(() => this.options.driver.deliver({ kind: "keepDecided" }));
+    await this.until(() => this.options.driver.synced, config.drainMs);
+  }
+
+  private until(reached: () => boolean, withinMs: number): Promise<void> {
+    const { clock, life } = this.options;
+    return until(clock, () => reached() || life.phase === "ended", withinMs);
+  }
+}

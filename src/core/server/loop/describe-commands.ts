@@ -1,0 +1,52 @@
+/** The commands of a batch, for a log: their kinds, and the key of a put or a delete. It must never show any other field of a command. */
+import { MalformedBytes, toHex } from "../../../base/bytes.js";
+import { utf8Decode } from "../../../base/utf8.js";
+import { BatchCursor } from "../../kv/operations/batch.js";
+import { type Command, decodeCommand } from "../../kv/operations/command.js";
+
+/** Commands of one batch that are named; the others are counted. */
+const COMMANDS_MAX = 3;
+const KEY_CHARS_MAX = 48;
+/** Whatever could steer a terminal, break the line or end the quotes. */
+const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}"\\]/gu;
+
+/** `put "apple"; txn; delete "pear"; 2 more`. Never null, because `describeBatch` would then show the bytes. */
+export function describeCommands(payload: Uint8Array): string {
+  const words: string[] = [];
+  let count = 0;
+  try {
+    const cursor = new BatchCursor(payload);
+    while (cursor.nextGroup()) {
+      while (cursor.nextCommand()) {
+        if (++count <= COMMANDS_MAX) {
+          words.push(describeCommand(decodeCommand(payload.subarray(cursor.commandFrom, cursor.commandEnd))));
+        }
+      }
+    }
+  } catch (error) {
+    if (error instanceof MalformedBytes) {
+      return `${payload.length} unreadable bytes`;
+    }
+    throw error;
+  }
+  return [...words, ...(count > COMMANDS_MAX ? [`${count - COMMANDS_MAX} more`] : [])].join("; ");
+}
+
+function describeCommand(command: Command): string {
+  switch (command.kind) {
+    case "put":
+      return `put ${describeKey(command.key)}`;
+    case "deleteRange":
+      return `delete ${describeKey(command.key)}${command.rangeEnd === undefined ? "" : " and onward"}`;
+    default:
+      return command.kind;
+  }
+}
+
+/** In quotes, or in hexadecimal if it is not UTF-8. */
+function describeKey(key: Uint8Array): string {
+  const text = utf8Decode(key);
+  const whole = text ?? toHex(key);
+  const shown = whole.slice(0, KEY_CHARS_MAX).replace(UNPRINTABLE, (char) => `\\u{${char.codePointAt(0)?.toString(16)}}`);
+  return `${text === undefined ? `#${shown}` : `"${shown}"`}${whole.length > KEY_CHARS_MAX ? "..." : ""}`;
+}

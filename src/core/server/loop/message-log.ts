@@ -1,0 +1,140 @@
+/**
+ * The log level `trace`: one line for each message of the phases and of recovery. A server at another level has no MessageLog.
+ * It must never log a value, and never throw: the messages that it is given have not passed the replica's checks yet.
+ */
+import type { ReplicaState } from "../../../paxos/replica.js";
+import { BALLOT_ZERO, formatBallot } from "../../../paxos/terms/ballot.js";
+import type { Address, Micros } from "../../../paxos/terms/ids.js";
+import type { Message, Ping } from "../../../paxos/terms/message.js";
+import { describeAddresses, describeMessage, type Naming } from "../../../paxos/views/describe.js";
+import type { Clock } from "../../ports/clock.js";
+import type { PeerNetwork } from "../../ports/peer-network.js";
+import type { Logger } from "../terms/logger.js";
+import { describeCommands } from "./describe-commands.js";
+import type { Verdict } from "./fail-rate.js";
+
+/** A coordinator's heartbeat that says nothing new is logged this often. */
+export const HEARTBEAT_EVERY_MICROS = 30_000_000;
+/** The Pongs to this many of a server's logged Pings are logged too. */
+const PINGS_KEPT = 16;
+/** A Promise or a CatchUpReply can list a thousand slots. */
+const DESCRIPTION_CHARS_MAX = 300;
+
+const REQUESTS: ReadonlySet<Message["kind"]> = new Set(["ping", "prepare", "propose", "inform", "forward", "handover", "catchUp"]);
+const ANSWERS: ReadonlySet<Message["kind"]> = new Set(["pong", "promise", "accepted", "nack", "catchUpReply", "snapshotOffer"]);
+const NAMING: Naming = { address: String, replica: String, payload: describeCommands };
+
+export type MessageLogOptions = {
+  readonly log: Logger;
+  readonly clock: Pick<Clock, "nowMicros">;
+  readonly replica: Pick<ReplicaState, "options" | "reads">;
+};
+
+/** What the log has already shown of one server's requests. */
+type Shown = {
+  /** The ballot and the heard servers of its last ordinary Ping, and of its last pre-vote. A follower's Pings count as all alike. */
+  readonly views: { ordinary: string; preVote: string };
+  pingAt: Micros;
+  seqs: readonly number[];
+  /** The slot of its last Inform. */
+  informed: number;
+};
+
+export class MessageLog {
+  private readonly options: MessageLogOptions;
+  private readonly shown = new Map<Address, Shown>();
+
+  constructor(options: MessageLogOptions) {
+    this.options = options;
+  }
+
+  private get self(): Address {
+    return this.options.replica.options.address;
+  }
+
+  /** Wraps `network` so that what it sends is logged. */
+  over(network: Pick<PeerNetwork, "send">): Pick<PeerNetwork, "send"> {
+    return {
+      send: (to, header, message) => {
+        const text = this.describe(message, ANSWERS.has(message.kind) ? (to[0] ?? this.self) : this.self);
+        if (text !== null) {
+          this.options.log.log(
+            "trace",
+            ANSWERS.has(message.kind) ? "acceptor" : "paxos",
+            `sends ${text} to ${describeAddresses(to, NAMING)}`,
+          );
+        }
+        network.send(to, header, message);
+      },
+    };
+  }
+
+  /** `message` has arrived, and `fail_rate` has judged it. */
+  received(from: Address, message: Message, verdict: Verdict): void {
+    const { log } = this.options;
+    if (verdict !== "deliver") {
+      log.log("trace", "fail-rate", `fail_rate ${verdict === "ignore" ? "ignores" : "refuses"} ${shortened(message)} from ${from}`);
+      return;
+    }
+    const text = this.describe(message, ANSWERS.has(message.kind) ? this.self : from);
+    if (text !== null) {
+      log.log("trace", ANSWERS.has(message.kind) ? "paxos" : "acceptor", `receives ${text} from ${from}`);
+    }
+  }
+
+  /** The words for a request of `asker`, or for an answer to it; null if it gets no line. */
+  private describe(message: Message, asker: Address): string | null {
+    if (!REQUESTS.has(message.kind) && !ANSWERS.has(message.kind)) {
+      return null;
+    }
+    const shown = this.shown.get(asker) ?? { views: { ordinary: "", preVote: "" }, pingAt: 0, seqs: [], informed: 0 };
+    this.shown.set(asker, shown);
+    switch (message.kind) {
+      case "ping":
+        return this.takePing(shown, message, asker) ? shortened(message) : null;
+      case "pong":
+        return shown.seqs.includes(message.seq) ? shortened(message) : null;
+      case "forward":
+        // An empty one only asks whether an earlier Forward is still held.
+        return message.payload.length === 0 ? null : `forward ${describeCommands(message.payload)}`;
+      case "inform":
+        takeInform(shown, message.inform.decided);
+        return shortened(message);
+      case "propose": {
+        const { inform } = message;
+        return shortened(message) + (takeInform(shown, inform.decided) ? `, with ${shortened({ kind: "inform", inform })}` : "");
+      }
+      default:
+        return shortened(message);
+    }
+  }
+
+  /** Whether the Ping gets a line. An idle cluster sends dozens a second, so those that repeat the last one get none. */
+  private takePing(shown: Shown, { seq, coordinator, preVote, hears }: Ping, asker: Address): boolean {
+    const now = this.options.clock.nowMicros();
+    const sort = preVote ? "preVote" : "ordinary";
+    const view =
+      coordinator === null && !preVote ? "follower" : `${formatBallot(coordinator?.inform.ballot ?? BALLOT_ZERO)} ${hears.join()}`;
+    const isForRead = asker === this.self && this.options.replica.reads.rounds.some((round) => round.seq === seq);
+    const isDue = coordinator !== null && (takeInform(shown, coordinator.inform.decided) || now - shown.pingAt >= HEARTBEAT_EVERY_MICROS);
+    if (view === shown.views[sort] && !isForRead && !isDue) {
+      return false;
+    }
+    shown.views[sort] = view;
+    shown.pingAt = now;
+    shown.seqs = [...shown.seqs, seq].slice(-PINGS_KEPT);
+    return true;
+  }
+}
+
+/** Whether an Inform is news. It often rides on a Propose or a Ping. */
+function takeInform(shown: Shown, decided: number): boolean {
+  const isNews = decided > shown.informed;
+  shown.informed = decided;
+  return isNews;
+}
+
+function shortened(message: Message): string {
+  const text = describeMessage(message, NAMING);
+  return text.length <= DESCRIPTION_CHARS_MAX ? text : `${text.slice(0, DESCRIPTION_CHARS_MAX)}...`;
+}

@@ -1,0 +1,243 @@
+/**
+ * Keeps the store within the memory of the smallest server that may vote: it refuses growth where a write arrives, and warns before that.
+ * It counts bytes as the quota does, so a delete makes room at once. It must never refuse a write that adds nothing.
+ */
+import type { LogCode } from "../../../base/log-codes.js";
+import { formatBytes } from "../../../base/quantities.js";
+import { MICROS_A_MILLI } from "../../../base/time.js";
+import { isMemoryKnown, smallestMemory } from "../../../paxos/replica.js";
+import type { Micros } from "../../../paxos/terms/ids.js";
+import type { KvStore } from "../../kv/kv-store.js";
+import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.js";
+import type { Operation } from "../../kv/model.js";
+import type { Command } from "../../kv/operations/command.js";
+import { isFullFor } from "../../kv/operations/quota.js";
+import type { MemoryLimit } from "../../ports/memory-limit.js";
+import type { Applier } from "../loop/applier.js";
+import type { ReplicaDriver } from "../loop/replica-driver.js";
+import type { ServerConfig } from "../terms/config.js";
+import type { Logger } from "../terms/logger.js";
+import {
+  type Buffers,
+  buffersBytesWithin,
+  dataBytesWithin,
+  leasesWithin,
+  pageBytesFor,
+  storeBytesWithin,
+  usableBytesOf,
+} from "../terms/memory.js";
+import { StoreError } from "../terms/store-error.js";
+
+const CHECK_INTERVAL_MS = 1000;
+/** Decided bytes that bring the next tick forward. */
+const FILLING_BYTES = 256 * 1024;
+/** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
+export const WAIT_MS_MAX = 3000;
+const REMEDY = "give it more memory (max_memory_bytes)";
+const IDLE_REMEDY = "Pause the writes, and restart all servers, one at a time.";
+
+export type MemoryMonitorOptions = {
+  readonly config: Pick<ServerConfig, "maxMemoryBytes" | "quotaBytes" | "historyMaxBytes" | "isSet">;
+  readonly log: Logger;
+  /** Returns false if none can begin now. */
+  readonly takeSnapshot: () => boolean;
+  readonly applier: Pick<Applier, "store">;
+  readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
+  readonly buffers: Buffers;
+  readonly memoryLimit?: MemoryLimit | undefined;
+};
+
+type Notice = { readonly code: LogCode; readonly text: string };
+
+export class MemoryMonitor {
+  private readonly options: MemoryMonitorOptions;
+  private notices: readonly Notice[] = [];
+  /** A start from an older snapshot would replay the deleted keys, and leave their memory idle again. */
+  private wantsSnapshot = false;
+  private nextCheck: Micros = 0;
+  /** Since when compacted history fills this server's memory. It cannot be freed while a snapshot, a backup or a long read uses it. */
+  private cloggedSince: Micros | null = null;
+  /** Whether no batch may be proposed now. */
+  holdsWrites = false;
+  /** The bytes that the last refused write would have added; 0 once there was room for them. */
+  private wantedBytes = 0;
+  /** The bytes that were decided at the last tick. */
+  private tickedAt = 0;
+  /** The server that has only `bytes`. */
+  private who = "this server";
+  /** The memory of this server now. */
+  ownBytes: number;
+  /** The memory that the store must fit into. */
+  bytes: number;
+  /** Whether no voter may have less. */
+  isKnown = false;
+  /** The most data that fits into it. */
+  dataBytesMax: number;
+
+  constructor(options: MemoryMonitorOptions) {
+    this.options = options;
+    this.ownBytes = options.config.maxMemoryBytes;
+    this.bytes = this.ownBytes;
+    this.dataBytesMax = dataBytesWithin(this.bytes);
+  }
+
+  get warnings(): readonly string[] {
+    return this.notices.map(({ text }) => text);
+  }
+
+  /** Whether the last refused write would be refused again. As for the quota, one huge write does not make a store full. */
+  get isFull(): boolean {
+    const { liveBytes } = this.options.applier.store;
+    return this.isClogged || isFullFor(this.wantedBytes, { usedBytes: liveBytes, bytes: this.dataBytesMax });
+  }
+
+  /** Whether writes have waited long enough for compacted history to be freed. */
+  private get isClogged(): boolean {
+    return this.cloggedSince !== null && !this.holdsWrites;
+  }
+
+  /** Why there is no memory for `command`; null if there is. This is the hot path. */
+  refusalOf(command: Command): StoreError | null {
+    const growth = command.kind === "put" || command.kind === "txn" ? growthOf(command, null) : 0;
+    if (command.kind === "txn" && this.options.applier.store.listsTooMuch(command)) {
+      const text = "The reads of this transaction cover more keys than this server has memory for.";
+      return new StoreError("too-large", "not-applied", `${text} Give them a limit, or read outside of it. Nothing was written.`);
+    }
+    const lack = this.lackOfRoom(command, growth);
+    if (lack !== null) {
+      this.wantedBytes = growth;
+      return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
+    }
+    if (this.isClogged && growth > 0) {
+      const text = "The memory of this server is full until compacted history is freed, which a snapshot, backup or long read puts off.";
+      return new StoreError("overloaded", "not-applied", `${text} Try again, or ${REMEDY}. Nothing was written.`);
+    }
+    return null;
+  }
+
+  /** Whether a snapshot of `bytes` can be loaded beside the state that it replaces. */
+  hasRoomBeside(bytes: number): boolean {
+    const { dataBytes } = this.options.applier.store.stats();
+    return dataBytes + Math.max(bytes, dataBytes) <= storeBytesWithin(this.ownBytes);
+  }
+
+  private lackOfRoom(command: Command, growth: number): string | null {
+    const { store } = this.options.applier;
+    const isLease = command.kind === "grantLease";
+    const forLeases = this.forHeap(this.bytes);
+    if (isLease && store.leases.size >= leasesWithin(forLeases)) {
+      const leases = `${leasesWithin(forLeases)} leases`;
+      return forLeases < this.bytes
+        ? `This server holds at most ${leases}, by the memory that it started with. Revoke leases, or restart it.`
+        : `${this.holds(leases)} Revoke leases, or ${REMEDY}.`;
+    }
+    const room = Math.max(0, this.dataBytesMax - store.liveBytes);
+    const isPut = command.kind === "put" || command.kind === "txn";
+    const fits = isPut ? growth <= room || growthOf(command, store) <= room : !isLease || LEASE_OVERHEAD_BYTES <= room;
+    if (fits) {
+      return null;
+    }
+    const idle = this.notices.find(({ code }) => code === "memory-idle");
+    return idle?.text ?? `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)} Delete keys, or ${REMEDY}.`;
+  }
+
+  /** Whether so much was written since the last tick that the next one should come soon. */
+  get isFilling(): boolean {
+    return this.holdsWrites || this.options.driver.replica.decidedBytes - this.tickedAt >= FILLING_BYTES;
+  }
+
+  tick(now: Micros): void {
+    const { driver, log, applier } = this.options;
+    this.followLimit();
+    this.tickedAt = driver.replica.decidedBytes;
+    applier.store.fitTo(this.forHeap(this.ownBytes)); // each time, because a snapshot replaces the store
+    const { memoryBytes, dataBytes, idleBytes } = applier.store.stats();
+    const isClogged = applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(this.ownBytes)));
+    this.cloggedSince = isClogged ? (this.cloggedSince ?? now) : null;
+    this.holdsWrites = this.cloggedSince !== null && now - this.cloggedSince < WAIT_MS_MAX * MICROS_A_MILLI;
+    const usableBytes = usableBytesOf(this.ownBytes, idleBytes);
+    const smallest = smallestMemory(driver.replica);
+    const isOther = smallest !== null && smallest.bytes < usableBytes;
+    this.who = isOther ? smallest.address : "this server";
+    this.bytes = isOther ? smallest.bytes : usableBytes;
+    this.isKnown = isMemoryKnown(driver.replica);
+    this.dataBytesMax = dataBytesWithin(this.bytes);
+    this.wantedBytes = this.isFull ? this.wantedBytes : 0;
+    if (now >= this.nextCheck) {
+      this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
+      const before = this.notices;
+      this.notices = this.check();
+      for (const { code, text } of this.notices.filter((notice) => !before.some(({ code }) => code === notice.code))) {
+        log.log("warn", code, text);
+        this.wantsSnapshot ||= code === "memory-idle";
+      }
+      this.wantsSnapshot &&= !this.options.takeSnapshot();
+    }
+  }
+
+  private followLimit(): void {
+    const { memoryLimit, config, buffers, driver, log } = this.options;
+    const bytes = memoryLimit?.bytes ?? this.ownBytes;
+    if (bytes !== this.ownBytes) {
+      log.log("info", "memory-limit", `The memory of this server has changed from ${formatBytes(this.ownBytes)} to ${formatBytes(bytes)}.`);
+      this.ownBytes = bytes;
+      buffers.scale = buffersBytesWithin(this.forHeap(bytes)) / buffersBytesWithin(config.maxMemoryBytes);
+      driver.deliver({ kind: "memory", bytes });
+    }
+  }
+
+  /** V8 sizes its heap once, so what lives there gets no share of memory that was added after the start. */
+  private forHeap(bytes: number): number {
+    return Math.min(bytes, this.options.config.maxMemoryBytes);
+  }
+
+  private holds(what: string, who = this.who, bytes = this.bytes): string {
+    return `The ${formatBytes(bytes)} of memory of ${who} hold at most ${what}.`;
+  }
+
+  /** Each server speaks of its own memory only, so that `synod status` says nothing twice. */
+  private check(): readonly Notice[] {
+    const { config, applier } = this.options;
+    const { historyMaxBytes, isSet } = config;
+    const maxMemoryBytes = this.ownBytes;
+    const { liveBytes, idleBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
+    const dataBytesMax = dataBytesWithin(maxMemoryBytes);
+    const holds = this.holds(`${formatBytes(dataBytesMax)} of data`, "this server", maxMemoryBytes);
+    const quota = isSet.quotaBytes ? config.quotaBytes : quotaCountsHistory ? 0 : quotaBytes;
+    const notices: Notice[] = [];
+    if (quota > dataBytesMax && liveBytes >= dataBytesMax * QUOTA_SHARE_HIGH) {
+      const text = `${holds} The data takes ${formatBytes(liveBytes)}, and may not grow beyond that. Delete keys, or ${REMEDY}.`;
+      notices.push({ code: "memory-high", text });
+    }
+    if (quota > dataBytesMax) {
+      notices.push({
+        code: "memory-quota",
+        text: `The quota of ${formatBytes(quota)} does not fit. ${holds} Lower quota_bytes, or ${REMEDY}.`,
+      });
+    }
+    const usableBytes = usableBytesOf(maxMemoryBytes, idleBytes);
+    const dataBytesNow = dataBytesWithin(usableBytes);
+    if (dataBytesNow < Math.min(quota, dataBytesMax) && liveBytes >= dataBytesNow * QUOTA_SHARE_HIGH) {
+      const text = `Deleted keys have left ${formatBytes(idleBytes)} of memory that large values cannot use.`;
+      notices.push({ code: "memory-idle", text: `${text} The data may not grow beyond ${formatBytes(dataBytesNow)}. ${IDLE_REMEDY}` });
+    }
+    if (isSet.historyMaxBytes && Math.min(historyMaxBytes, quota) > storeBytesWithin(maxMemoryBytes)) {
+      const text = `history_max_bytes of ${formatBytes(historyMaxBytes)} does not fit, so less history is kept. ${holds}`;
+      notices.push({ code: "memory-history", text });
+    }
+    return notices;
+  }
+}
+
+/** The most bytes that an operation can add. With `store`, less the versions that it replaces. */
+function growthOf(operation: Operation, store: KvStore | null): number {
+  if (operation.kind === "txn") {
+    const sum = (branch: readonly Operation[]): number => branch.reduce((bytes, one) => bytes + growthOf(one, store), 0);
+    return Math.max(sum(operation.success), sum(operation.failure));
+  }
+  if (operation.kind !== "put" || operation.ignoreValue === true) {
+    return 0;
+  }
+  const before = store?.peek(operation.key);
+  return operation.value.length + (before === undefined ? operation.key.length + VERSION_OVERHEAD_BYTES : -before.value.length);
+}

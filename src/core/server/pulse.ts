@@ -1,0 +1,90 @@
+/**
+ * Delivers the server's ticks: one for each Ping of its replica, and several in a Ping interval while work is under way.
+ * It also detects that the machine was suspended.
+ */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
+import { isAtRest } from "../../paxos/replica.js";
+import type { Clock, TimerHandle } from "../ports/clock.js";
+import type { Lifecycle } from "./lifecycle/lifecycle.js";
+import type { ReplicaDriver } from "./loop/replica-driver.js";
+
+/** Ticks in one pingMs while work is under way. */
+const TICKS_PER_PING = 4;
+/** Wall-clock time may run ahead of monotonic time by this much before a suspend is assumed (PROTOCOL §2.4). */
+export const CLOCK_GAP_MS = 50;
+
+export type PulseOptions = {
+  readonly clock: Clock;
+  readonly life: Pick<Lifecycle, "after">;
+  readonly driver: Pick<ReplicaDriver, "deliver" | "replica">;
+  readonly pingMs: number;
+  readonly onTick: () => void;
+  /** Whether the server has work that only ticks move on. */
+  readonly hasChores: () => boolean;
+  /** Whether requests wait. Most are answered long before the next tick, so only one that meets a tick brings more of them. */
+  readonly hasRequests: () => boolean;
+};
+
+export class Pulse {
+  private readonly options: PulseOptions;
+  private timer: TimerHandle | null = null;
+  /** Whether the timer runs until the next Ping. */
+  private isResting = false;
+  /** Wall clock minus monotonic clock, ms, when last compared. */
+  private offsetMs = 0;
+
+  constructor(options: PulseOptions) {
+    this.options = options;
+  }
+
+  start(): void {
+    this.offsetMs = this.measure();
+    this.arm(false);
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+    this.timer = null;
+    this.isResting = false;
+  }
+
+  /** Ends the rest if work has come up. */
+  stir(): void {
+    if (this.isResting && !this.mayRest()) {
+      this.timer?.cancel();
+      this.arm(false);
+    }
+  }
+
+  private mayRest(): boolean {
+    return isAtRest(this.options.driver.replica) && !this.options.hasChores();
+  }
+
+  private arm(rests: boolean): void {
+    const { life, pingMs, driver } = this.options;
+    const { nextPingAt, now } = driver.replica;
+    // Timers count whole milliseconds and may be early by one. Such a tick would find no Ping due.
+    const millis = rests ? Math.ceil((nextPingAt - now) / MICROS_A_MILLI) + 1 : Math.floor(pingMs / TICKS_PER_PING);
+    this.isResting = rests;
+    this.timer = life.after(Math.max(1, millis), () => this.beat());
+  }
+
+  private beat(): void {
+    this.isResting = false;
+    const offset = this.measure();
+    if (offset - this.offsetMs > CLOCK_GAP_MS) {
+      this.options.driver.deliver({ kind: "clockGap" }); // the machine may have been suspended
+    }
+    this.offsetMs = offset;
+    this.options.onTick();
+    if (this.timer !== null) {
+      this.arm(this.mayRest() && !this.options.hasRequests());
+    }
+  }
+
+  private measure(): number {
+    const { clock } = this.options;
+    return clock.wallMillis() - clock.nowMicros() / MICROS_A_MILLI;
+  }
+}

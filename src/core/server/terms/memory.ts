@@ -1,0 +1,109 @@
+/**
+ * How a server divides the memory that it may use (`max_memory_bytes`). These figures differ between servers, so they may refuse a request
+ * where it arrives, or make a server propose a command. They must never change what a command does.
+ */
+import { Budgets, type Share } from "../../../base/budgets.js";
+import { LIMITS } from "./config.js";
+
+const MIB = 1024 * 1024;
+
+/** Node, the program, and arrays that wait for the garbage collector. */
+const PROCESS_BYTES = 168 * MIB;
+/** The share of its pages that the store is sure to fill. The rest are gaps between values, which it closes in the background. */
+const PAGE_SHARE_USED = 3 / 4;
+/** Gaps that are not worth closing, and spare pages. */
+const PAGE_SLACK_BYTES = 12 * MIB;
+/** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
+const HISTORY_SHARE_MIN = 1 / 8;
+const IDLE_SHARE_FREE = 1 / 32;
+/** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
+const LEASE_BYTES = 2048;
+/** An idle connection takes 18 KB, or 46 KB with TLS. So the most connections take a fifth of the memory, or nearly half. */
+const CONNECTION_BYTES = 100 * 1024;
+
+/**
+ * Every buffer that callers or peers can fill. Half of the memory for buffers is divided by `parts`, and the other half is lent to those
+ * that need more: at most `mostMib`, and `mostShare` of the server's memory.
+ */
+export const BUFFERS = {
+  connections: { parts: 12, mostMib: 256, mostShare: 1 },
+  client_writes: { parts: 6, mostMib: 64, mostShare: 1 / 32 },
+  watchers: { parts: 4, mostMib: 256, mostShare: 1 },
+  forwarded_writes: { parts: 3, mostMib: 64, mostShare: 1 / 32 },
+  peer_queues: { parts: 3, mostMib: 256, mostShare: 1 },
+  client_calls: { parts: 1, mostMib: 16, mostShare: 1 },
+  server_calls: { parts: 1, mostMib: 16, mostShare: 1 },
+  doubted_writes: { parts: 1, mostMib: 64, mostShare: 1 },
+  audited_writes: { parts: 1, mostMib: 32, mostShare: 1 / 32 },
+} as const;
+
+export type BufferName = keyof typeof BUFFERS;
+export type Buffers = Budgets<BufferName>;
+
+/** The memory of all buffers together. */
+export function buffersBytesWithin(memoryBytes: number): number {
+  return bufferBytes(memoryBytes, 1 / 8, 512 * MIB);
+}
+
+/** The budgets of one server. The simulator lowers some of their limits to `mostBytes`. */
+export function buffersWithin(memoryBytes: number, mostBytes: Partial<Record<BufferName, number>> = {}): Buffers {
+  const half = buffersBytesWithin(memoryBytes) / 2;
+  const allParts = Object.values(BUFFERS).reduce((sum, { parts }) => sum + parts, 0);
+  const shares = Object.entries(BUFFERS).map(([name, { parts, mostMib, mostShare }]) => [
+    name,
+    {
+      ownBytes: Math.floor((half * parts) / allParts),
+      mostBytes: mostBytes[name as BufferName] ?? bufferBytes(memoryBytes, mostShare, mostMib * MIB),
+    },
+  ]);
+  return new Budgets(Object.fromEntries(shares) as Record<BufferName, Share>, Math.floor(half));
+}
+
+/** The bound of one kind of buffer: `usual`, or `share` of the memory if that is less. */
+export function bufferBytes(memoryBytes: number, share: number, usual: number): number {
+  return Math.min(usual, Math.floor(memoryBytes * share));
+}
+
+/** The most bytes of data and history together, counted as the quota counts them. */
+export function storeBytesWithin(memoryBytes: number): number {
+  const left = memoryBytes - PROCESS_BYTES - buffersBytesWithin(memoryBytes);
+  return Math.floor(Math.max(left * PAGE_SHARE_USED, memoryBytes / 16));
+}
+
+/**
+ * The memory that counts beside `idleBytes`, which deleted keys have left behind. A 32nd may be idle at no cost, because history comes
+ * and goes.
+ */
+export function usableBytesOf(memoryBytes: number, idleBytes: number): number {
+  return memoryBytes - Math.max(0, Math.floor(idleBytes - memoryBytes * IDLE_SHARE_FREE));
+}
+
+/** The most memory that the pages of a store with `bytes` of data and history need. */
+export function pageBytesFor(bytes: number): number {
+  return bytes / PAGE_SHARE_USED + PAGE_SLACK_BYTES;
+}
+
+/** The most bytes of current keys, values and leases. */
+export function dataBytesWithin(memoryBytes: number): number {
+  return Math.floor(storeBytesWithin(memoryBytes) * (1 - HISTORY_SHARE_MIN));
+}
+
+/** The most bytes of history beside `liveBytes` of data. */
+export function historyBytesWithin(memoryBytes: number, liveBytes: number): number {
+  return storeBytesWithin(memoryBytes) - Math.min(liveBytes, dataBytesWithin(memoryBytes));
+}
+
+export function connectionsWithinMemory(memoryBytes: number): number {
+  return Math.ceil(memoryBytes / CONNECTION_BYTES);
+}
+
+export function leasesWithin(memoryBytes: number): number {
+  return Math.floor(memoryBytes / LEASE_BYTES);
+}
+
+/** The quota where none is set, in whole MiB. It leaves history its usual size, or a quarter of the room on a small machine. */
+export function quotaWithin(memoryBytes: number): number {
+  const room = storeBytesWithin(memoryBytes);
+  const bytes = Math.min(dataBytesWithin(memoryBytes), room - Math.min(room / 4, LIMITS.historyMaxBytes.default));
+  return Math.min(LIMITS.quotaBytes.default, Math.max(1, Math.floor(bytes / MIB)) * MIB);
+}

@@ -1,0 +1,54 @@
+/** The options of a server: settings, clock, network and disk, the recovered state, and callbacks for its end. Types only. */
+
+import type { Durable } from "../../../paxos/terms/record.js";
+import type { KvStore, Restore } from "../../kv/kv-store.js";
+import type { LeaseTiming } from "../../kv/leases/beats.js";
+import type { Clock } from "../../ports/clock.js";
+import type { MemoryLimit } from "../../ports/memory-limit.js";
+import type { PeerNetwork } from "../../ports/peer-network.js";
+import type { Random } from "../../ports/random.js";
+import type { Trace } from "../../ports/trace.js";
+import type { ServerConfig } from "./config.js";
+import type { Logger } from "./logger.js";
+import type { Buffers } from "./memory.js";
+import type { ServerStorage } from "./storage-port.js";
+
+export type ServerOptions = {
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: PeerNetwork;
+  readonly storage: ServerStorage;
+  readonly log: Logger;
+  readonly trace: Trace | null;
+  /** Whether the cluster is a local one, which finishes an upgrade by itself when a request needs the new level. Default: false. */
+  readonly finishesUpgrade?: boolean;
+  /** The most work applied in one turn of the event loop. The simulator lowers it, since its logs are short. Default: TURN_UNITS. */
+  readonly turnUnits?: number;
+  /** The same for one slice of watch events, or of freeing history. */
+  readonly sliceUnits?: number;
+  /** The memory for buffers, which the server shares with its links and its ports. */
+  readonly buffers: Buffers;
+  /** Without it, the memory stays at `config.maxMemoryBytes`. */
+  readonly memoryLimit?: MemoryLimit | undefined;
+  /** The simulator scales it, for all servers alike. Default: LEASE_TIMING. */
+  readonly leaseTiming?: LeaseTiming | undefined;
+  /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */
+  readonly rootPasswordHash?: Uint8Array | undefined;
+  /** The state that recovery read from the log, with its boot raised and synced. */
+  readonly durable: Durable;
+  /** The state of the newest snapshot, or an empty one. */
+  readonly store: KvStore;
+  /** A fresh state machine to be filled from a snapshot. */
+  readonly restore: () => Restore;
+  /** The server was removed from the cluster and ends soon: clients should turn to others. Called at most once. */
+  readonly onLeaving: () => void;
+  /** Whether the draining client port has calls that may not have reached the server's queues yet. */
+  readonly awaitsCalls?: () => boolean;
+  /** The replica is in quarantine, and requests are refused. Called at most once. */
+  readonly onQuarantined?: () => void;
+  /** The disk hangs on close, so the process must be killed. Called at most once. */
+  readonly onStuck: () => void;
+  /** The server has ended by itself, with this exit status. Called once. */
+  readonly onFatal: (status: number) => void;
+};

@@ -1,0 +1,50 @@
+/** Reclaims compacted history and idle memory in small slices, so that no request waits for it. Changes nothing that a client can see. */
+
+import { promptCollection } from "../../../base/native.js";
+import { SLICE_UNITS } from "../../../base/slices.js";
+import type { TimerHandle } from "../../ports/clock.js";
+import type { Lifecycle } from "../lifecycle/lifecycle.js";
+import type { Applier } from "../loop/applier.js";
+
+/** The pause between slices, with and without work to do. Milliseconds. */
+const BUSY_MS = 1;
+const IDLE_MS = 250;
+/** When the store has let go of this much memory, the runtime is prompted to return it to the system. */
+const RETURN_BYTES = 32 * 1024 * 1024;
+
+export class Reclaimer {
+  private readonly life: Lifecycle;
+  private readonly applier: Applier;
+  private readonly sliceUnits: number;
+  private timer: TimerHandle;
+  /** The most memory that the store had since that was last done. */
+  private peakBytes: number;
+
+  constructor(life: Lifecycle, applier: Applier, sliceUnits = SLICE_UNITS) {
+    this.sliceUnits = sliceUnits;
+    this.life = life;
+    this.applier = applier;
+    this.peakBytes = 2 * applier.store.stats().memoryBytes; // a start leaves behind what it read from the disk
+    this.timer = this.arm(IDLE_MS);
+  }
+
+  stop(): void {
+    this.timer.cancel();
+  }
+
+  private arm(millis: number): TimerHandle {
+    return this.life.after(millis, () => this.slice());
+  }
+
+  private slice(): void {
+    const { store } = this.applier;
+    const done = !store.busy && store.maintain(this.sliceUnits);
+    const { memoryBytes } = store.stats();
+    this.peakBytes = Math.max(this.peakBytes, memoryBytes);
+    if (done && this.applier.backlog === 0 && this.peakBytes - memoryBytes >= RETURN_BYTES) {
+      this.peakBytes = memoryBytes;
+      promptCollection();
+    }
+    this.timer = this.arm(done ? IDLE_MS : BUSY_MS);
+  }
+}

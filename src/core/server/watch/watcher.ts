@@ -1,0 +1,85 @@
+/** One watcher, as the hub knows it, and what it needs of the client behind it. */
+import type { KvStore, PinnedPairs } from "../../kv/kv-store.js";
+import type { HistoryEvent, Revision } from "../../kv/model.js";
+import type { StoreError } from "../terms/store-error.js";
+import { type Interest, wants } from "./interest.js";
+
+/** The client of a watcher. Its methods must not call back into the hub, except to end watchers. */
+export interface WatchClient {
+  /** `address:port`, for people; undefined where there is none. */
+  readonly address?: string;
+  /**
+   * Receives the events of whole revisions, in order and complete up to `revision`. The array is shared.
+   * Return false to refuse them, and call `resume` once there is room: they are then delivered again, perhaps with more.
+   */
+  onEvents(events: readonly HistoryEvent[], revision: Revision): boolean;
+  /**
+   * The same for events that are too many to copy; there may also be none. They cannot be refused: release the pin, and call `resume`, once
+   * they are sent. A client without this method is told that they are compacted.
+   */
+  onLongEvents?(events: PinnedPairs, revision: Revision): void;
+  /** The watcher ends, because its next revision was compacted. The history now starts at `lowest`. */
+  onCompacted(lowest: Revision): void;
+  /** The watcher ends, because this server has stopped serving. */
+  onEnd(error: StoreError): void;
+}
+
+/**
+ * live: it gets events as they are applied. behind: it catches up out of the history. full: its client takes nothing for now. over: it gets
+ * nothing any more.
+ */
+export type WatcherState = "live" | "behind" | "full" | "over";
+
+/** For monitoring. */
+export type WatchCounts = {
+  readonly watchers: number;
+  /** The watchers that are catching up or whose clients take no events. */
+  readonly slow: number;
+  /** Revisions that the slow ones have yet to be given, all added up. */
+  readonly missing: number;
+  /** Events that were given to watchers since the start. */
+  readonly events: number;
+};
+
+export class Watcher {
+  readonly interest: Interest;
+  readonly client: WatchClient;
+  /** The connection that its memory counts for. */
+  readonly owner: object;
+  /** The revision that this server had applied when the watcher began. */
+  readonly since: Revision;
+  /**
+   * The first revision not yet delivered, which is the watcher's only state (PROTOCOL §5.4).
+   * While the watcher is live this is not updated, and the hub's revision applies.
+   */
+  next: number;
+  state: WatcherState = "behind";
+
+  constructor(interest: Interest, client: WatchClient, { owner, since, next }: Pick<Watcher, "owner" | "since" | "next">) {
+    this.interest = interest;
+    this.client = client;
+    this.owner = owner;
+    this.since = since;
+    this.next = next;
+  }
+
+  /** Gives the client the events from `next` to `last` as they lie in `store`. `isFollowed`: see `EventsWanted`. */
+  takeLong(store: KvStore, last: number, isFollowed = false): void {
+    const { client, interest, next: from } = this;
+    this.next = last + 1;
+    if (client.onLongEvents === undefined) {
+      this.state = "over";
+      client.onCompacted(this.next as Revision);
+      return;
+    }
+    this.state = "full";
+    const events = store.pinEvents({
+      from,
+      last,
+      wants: (event) => wants(interest, event),
+      withPrevious: interest.withPrevious,
+      isFollowed,
+    });
+    client.onLongEvents(events, last as Revision);
+  }
+}

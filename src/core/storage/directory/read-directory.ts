@@ -1,0 +1,121 @@
+/**
+ * Reads a data directory for the recovery tools. It is locked and checked as at start-up, but no boot is counted and nothing is copied or
+ * deleted. Must never write to it, except for the lock's files.
+ */
+import { codeOf, isError } from "../../../base/errors.js";
+import type { SnapshotMeta } from "../../../paxos/terms/message.js";
+import { type Durable, durableDecided } from "../../../paxos/terms/record.js";
+import type { DirectoryLock, FileSystem } from "../../ports/file.js";
+import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
+import { chunksOf } from "../snapshots/snapshot-file.js";
+import { verifySnapshot } from "../snapshots/snapshot-writing.js";
+import { corrupt, failureOf, StorageFailure } from "../storage-failure.js";
+import { recoverLog } from "../wal/recovery.js";
+import { FORMAT_FILE, pathIn, snapshotName, takeInventory } from "./layout.js";
+
+export type ReadDirectory = {
+  readonly directory: string;
+  /** The state on the disk. Its `snapshot` is one whose file exists. */
+  readonly durable: Durable;
+  /** Warnings for the operator. */
+  readonly warnings: readonly string[];
+  /** Reads the whole snapshot and checks it. */
+  verify(snapshot: SnapshotMeta): Promise<void>;
+  /** Its chunks in order, each checked. */
+  chunks(snapshot: SnapshotMeta, roomFor?: (bytes: number) => Uint8Array): AsyncIterable<Uint8Array>;
+  /** Frees the lock. */
+  release(): Promise<void>;
+};
+
+/** Reads the directory and keeps its lock. Rejects with a StorageFailure; then nothing is held. */
+export async function readDirectory(fileSystem: FileSystem, directory: string): Promise<ReadDirectory> {
+  const lock = await lockExisting(fileSystem, directory);
+  try {
+    const { durable, warnings } = await readState(fileSystem, directory);
+    const pathOf = (snapshot: SnapshotMeta): string => pathIn(directory, snapshotName(snapshot.index));
+    return {
+      directory,
+      durable,
+      warnings,
+      verify: (snapshot) =>
+        verifySnapshot(fileSystem, pathOf(snapshot), snapshot).catch((error: unknown) => {
+          throw damagedHere(failureOf(error, pathOf(snapshot), "read a snapshot"));
+        }),
+      chunks: (snapshot, roomFor) => chunksOf(fileSystem, pathOf(snapshot), roomFor),
+      release: () => lock.release(),
+    };
+  } catch (error) {
+    await lock.release();
+    throw damagedHere(failureOf(error, directory, "read the data directory"));
+  }
+}
+
+/** Replaces the remedy for a damaged directory, because no server is going to run on it. */
+function damagedHere(failure: StorageFailure): StorageFailure {
+  const remedy = "A damaged directory cannot be used: leave it out. Data that only it held is then lost.";
+  return failure.kind === "corrupt"
+    ? new StorageFailure("corrupt", failure.finding, { path: failure.path, remedy, cause: failure })
+    : failure;
+}
+
+/** Does the same for a directory that is not a data directory, or is unfinished. */
+function leftOut(failure: StorageFailure): StorageFailure {
+  const { kind, finding, path } = failure;
+  return kind === "foreign" ? new StorageFailure(kind, finding, { path, remedy: "Leave it out.", cause: failure }) : failure;
+}
+
+async function lockExisting(fileSystem: FileSystem, directory: string): Promise<DirectoryLock> {
+  try {
+    await fileSystem.list(directory);
+    return await fileSystem.lock(directory);
+  } catch (error) {
+    switch (codeOf(error)) {
+      case "ENOENT":
+      case "ENOTDIR":
+        throw new StorageFailure("foreign", "there is no such directory", { path: directory, remedy: "Check its path.", cause: error });
+      case "ELOCKED":
+        throw new StorageFailure("locked", isError(error) ? error.message : "in use", {
+          path: directory,
+          remedy: "Stop the server that uses it first.",
+          cause: error,
+        });
+      case "EACCES":
+      case "EPERM":
+      case "EROFS":
+        throw new StorageFailure("foreign", `cannot be locked: ${isError(error) ? error.message : ""}`, {
+          path: directory,
+          remedy: "Run this as the user of the servers, or on a copy that can be written to: the lock is a file in the directory.",
+          cause: error,
+        });
+      default:
+        throw failureOf(error, directory, "lock the data directory");
+    }
+  }
+}
+
+/** `synod up` keeps a server's log file next to its data directory. A user who names their parent folder means the inner one. */
+async function checkNotAbove(fileSystem: FileSystem, directory: string): Promise<void> {
+  const names = await fileSystem.list(directory);
+  const inner = pathIn(directory, "data");
+  if (!names.includes(FORMAT_FILE) && names.includes("data") && (await fileSystem.list(inner)).includes(FORMAT_FILE)) {
+    throw new StorageFailure("foreign", "not a data directory of Synod, but it holds one", { path: directory, remedy: `Name ${inner}.` });
+  }
+}
+
+async function readState(fileSystem: FileSystem, directory: string): Promise<Pick<ReadDirectory, "durable" | "warnings">> {
+  await checkNotAbove(fileSystem, directory);
+  const inventory = await takeInventory(fileSystem, directory).catch((error: unknown) => {
+    throw leftOut(failureOf(error, directory, "read the data directory"));
+  });
+  if (inventory.kind === "empty") {
+    const finding = inventory.foreign.length > 0 ? "not empty and not" : "empty: it is not";
+    throw new StorageFailure("foreign", `${finding} a data directory of Synod`, { path: directory, remedy: "Leave it out." });
+  }
+  const log = await recoverLog(fileSystem, directory, inventory.segments);
+  if (log === null) {
+    throw corrupt(directory, "the log is gone: no segment of it is left");
+  }
+  const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
+  // If an older snapshot replaces a damaged one, the slots that the damaged one covered are still known to be decided.
+  return { durable: { ...log.durable, snapshot: chosen?.meta ?? null, hint: durableDecided(log.durable) }, warnings };
+}

@@ -1,0 +1,179 @@
+/**
+ * Reads one segment batch by batch, until it ends, is torn, or is damaged (PROTOCOL §6).
+ * A batch is written only after the previous one is on disk, so valid data after a bad batch proves damage rather than a torn write.
+ * Must never return a batch that follows a bad one, and never change the file.
+ */
+
+import { concatBytes } from "../../../base/bytes.js";
+import { crc32c } from "../../../base/crc32c.js";
+import { crc32 } from "../../../base/native.js";
+import type { File } from "../../ports/file.js";
+import { BLOCK_BYTES, COMMIT_BYTES_MAX, READ_WINDOW_BYTES } from "../limits.js";
+import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "./batch-header.js";
+import { alignUp } from "./block.js";
+import type { SegmentHeader } from "./segment-header.js";
+
+/** Bodies of earlier formats have a CRC-32C. */
+const CRC32_VERSION = 3;
+
+/** A batch whose checksums hold. */
+export type ScannedBatch = { readonly position: number; readonly header: BatchHeader; readonly body: Uint8Array };
+
+/** A damaged position. `header` is the batch's header if only its body is bad, and null if the content is unknown. */
+export type Damage = { readonly position: number; readonly header: BatchHeader | null };
+
+export type SegmentScan = {
+  /** Without the seals. */
+  readonly batches: readonly ScannedBatch[];
+  /** Where the content ends, a block boundary. */
+  readonly end: number;
+  /** lsn of the last batch or seal; firstLsn - 1 where there is none. */
+  readonly lastLsn: number;
+  /** As the last batch or seal states it, else as the segment header does. */
+  readonly oldestLive: number;
+  /** Where the last item ends, without padding. */
+  readonly previousEnd: number;
+  /** The newest segment only: it ends with the mark of a later segment. */
+  readonly continued: boolean;
+  /** The last batch or seal, without padding. It is null if the segment holds only its header. */
+  readonly lastItem: { readonly position: number; readonly bytes: Uint8Array } | null;
+  /** The damaged positions that valid data follows; normally empty. */
+  readonly damage: readonly Damage[];
+};
+
+/** The end of a segment, as the next segment's header states it. The newest segment has none. */
+export type KnownEnd = { readonly end: number; readonly lastLsn: number };
+
+/** Reads a file front to back in windows, so that a small batch costs no read of its own. */
+export class WindowReader {
+  private readonly file: File;
+  private readonly windowBytes: number;
+  private window: Uint8Array = new Uint8Array(0);
+  private from = 0;
+
+  constructor(file: File, windowBytes = READ_WINDOW_BYTES) {
+    this.windowBytes = windowBytes;
+    this.file = file;
+  }
+
+  /** A view of `length` bytes from `position`; shorter where the file ends. */
+  async view(position: number, length: number): Promise<Uint8Array> {
+    const offset = position - this.from;
+    if (offset < 0 || offset + length > this.window.length) {
+      this.window = await this.file.read(position, Math.max(length, this.windowBytes));
+      this.from = position;
+      return this.window.subarray(0, length);
+    }
+    return this.window.subarray(offset, offset + length);
+  }
+}
+
+type Cursor = { position: number; previousEnd: number; lsn: number; oldestLive: number };
+
+/** Scans the segment of `file`, whose header was read before. */
+export async function scanSegment(file: File, segment: SegmentHeader, known: KnownEnd | null): Promise<SegmentScan> {
+  const reader = new WindowReader(file, known?.end);
+  const batches: ScannedBatch[] = [];
+  const damage: Damage[] = [];
+  const cursor: Cursor = {
+    position: segment.bytes,
+    previousEnd: segment.bytes,
+    lsn: segment.firstLsn,
+    oldestLive: segment.oldestLive,
+  };
+  let continued = false;
+  let last: { readonly position: number; readonly parts: readonly Uint8Array[] } | null = null;
+  while (known === null || cursor.position < known.end) {
+    const head = await reader.view(cursor.position, BATCH_HEADER_BYTES);
+    const header = decodeBatchHeader(head);
+    if (header === null || !follows(header, segment, cursor)) {
+      if (known !== null || (await hasLaterData(reader, segment, cursor.position, cursor.lsn))) {
+        damage.push({ position: cursor.position, header: null });
+      }
+      break;
+    }
+    if (header.continued && known === null) {
+      continued = true;
+      break;
+    }
+    const body = await readBody(reader, cursor.position, header, segment);
+    if (body === null) {
+      if (known === null && !(await hasLaterData(reader, segment, cursor.position + BLOCK_BYTES, cursor.lsn + 1))) {
+        break;
+      }
+      damage.push({ position: cursor.position, header });
+    } else if (damage.length === 0 && header.bodyBytes > 0) {
+      batches.push({ position: cursor.position, header, body });
+    }
+    last = body && { position: cursor.position, parts: [head, body] };
+    step(cursor, header);
+  }
+  if (known !== null && damage.length === 0 && (cursor.position !== known.end || cursor.lsn !== known.lastLsn + 1)) {
+    damage.push({ position: cursor.position, header: null });
+  }
+  const { position, previousEnd, lsn, oldestLive } = cursor;
+  const lastItem = last && { position: last.position, bytes: concatBytes(last.parts) };
+  return { batches: packed(batches, position), end: position, previousEnd, lastLsn: lsn - 1, oldestLive, lastItem, continued, damage };
+}
+
+/** The bodies are views of what was read. They are copied if they would keep more than twice their size in memory. */
+function packed(batches: readonly ScannedBatch[], readBytes: number): readonly ScannedBatch[] {
+  const bodyBytes = batches.reduce((sum, { body }) => sum + body.length, 0);
+  return 2 * bodyBytes >= readBytes ? batches : batches.map((batch) => ({ ...batch, body: batch.body.slice() }));
+}
+
+/** The greatest generation that any intact batch header in `file` names; 0 where there is none. For a file whose own header says nothing. */
+export async function greatestGeneration(file: File, size: number): Promise<number> {
+  const reader = new WindowReader(file);
+  let greatest = 0;
+  for (let position = 0; position < size; position += BLOCK_BYTES) {
+    const header = decodeBatchHeader(await reader.view(position, BATCH_HEADER_BYTES));
+    greatest = header !== null && header.generation > greatest ? header.generation : greatest;
+  }
+  return greatest;
+}
+
+function step(cursor: Cursor, header: BatchHeader): void {
+  const end = cursor.position + BATCH_HEADER_BYTES + header.bodyBytes;
+  cursor.previousEnd = end;
+  cursor.position = alignUp(end);
+  cursor.lsn = header.lsn + 1;
+  cursor.oldestLive = header.oldestLive;
+}
+
+function follows(header: BatchHeader, segment: SegmentHeader, cursor: Cursor): boolean {
+  return isOf(header, segment) && header.lsn === cursor.lsn && header.previousEnd === cursor.previousEnd;
+}
+
+function isOf(header: BatchHeader, segment: SegmentHeader): boolean {
+  return header.generation === segment.generation && header.salt === segment.salt && header.bodyBytes <= COMMIT_BYTES_MAX;
+}
+
+/** The body, or null where it is cut off or its checksum does not hold. */
+async function readBody(
+  reader: WindowReader,
+  position: number,
+  header: BatchHeader,
+  { version }: SegmentHeader,
+): Promise<Uint8Array | null> {
+  const checksum = version < CRC32_VERSION ? crc32c : crc32;
+  const body = await reader.view(position + BATCH_HEADER_BYTES, header.bodyBytes);
+  return body.length === header.bodyBytes && checksum(body) === header.bodyCrc ? body : null;
+}
+
+/**
+ * Whether a header of this very segment with at least `lsn` stands at `position` or behind it. A batch written to a wrong
+ * place counts: a disk that did that has lost acknowledged data.
+ */
+async function hasLaterData(reader: WindowReader, segment: SegmentHeader, position: number, lsn: number): Promise<boolean> {
+  for (let at = position; ; at += BLOCK_BYTES) {
+    const bytes = await reader.view(at, BATCH_HEADER_BYTES);
+    if (bytes.length === 0) {
+      return false;
+    }
+    const header = decodeBatchHeader(bytes);
+    if (header !== null && isOf(header, segment) && header.lsn >= lsn) {
+      return true;
+    }
+  }
+}

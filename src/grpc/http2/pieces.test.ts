@@ -1,0 +1,123 @@
+/** The small pure parts, each by table or property: gathering, sniffing, flood budgets, output. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { concatBytes } from "../../base/bytes.js";
+import { fc } from "../../base/testing/fast-check.js";
+import { CONTROL_BUDGET, FloodGuard } from "./flood-guard.js";
+import { FrameReader } from "./frame-reader.js";
+import { FRAME_HEADER_BYTES, PREFACE } from "./frames.js";
+import { Gather } from "./gather.js";
+import { Output, REFERENCE_BYTES_MIN } from "./output.js";
+import { SendQueue } from "./sender.js";
+import { sniffProtocol } from "./sniff.js";
+
+test("a gather holds little more than came, whatever was announced", () => {
+  const gather = new Gather();
+  gather.expect(1 << 30);
+  gather.append(new Uint8Array(10));
+  assert.ok(gather.capacity <= 4096);
+  gather.append(new Uint8Array(10_000));
+  assert.ok(gather.capacity <= 10_010 * 32);
+});
+
+test("frames stay whole when their chunks are overwritten, wherever those were cut", () => {
+  fc.assert(
+    fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), fc.integer({ min: 1, max: 100 }), (payloads, chunkBytes) => {
+      const frames = payloads.map((payload) => Buffer.of(0, 0, payload.length, 0, 0, 0, 0, 0, 1, ...payload));
+      const kept: Buffer[] = [];
+      const onFrame = (bytes: Buffer, at: number, length: number) => kept.push(bytes.subarray(at, at + FRAME_HEADER_BYTES + length));
+      const reader = new FrameReader({ reading: true, takeAhead: () => 0, onFrame, onOversizedFrame: () => assert.fail() }, 40);
+      const bytes = Buffer.concat(frames);
+      for (let at = 0; at < bytes.length; at += chunkBytes) {
+        const chunk = bytes.subarray(at, at + chunkBytes);
+        reader.push(chunk);
+        chunk.fill(0xff);
+      }
+      assert.deepEqual(kept, frames);
+    }),
+  );
+});
+
+test("sniffing: the preface, its beginnings, TLS, and others", () => {
+  for (let length = 0; length < PREFACE.length; length++) {
+    assert.equal(sniffProtocol(PREFACE.subarray(0, length)), "more");
+  }
+  assert.equal(sniffProtocol(concatBytes([PREFACE, PREFACE])), "http2");
+  assert.equal(sniffProtocol(Buffer.from("\x16\x03\x01")), "tls");
+  for (const text of ["GET / HTTP/1.1", "P0", "PRI * HTTP/1.1"]) {
+    assert.equal(sniffProtocol(Buffer.from(text)), "other");
+  }
+});
+
+test("a flood budget is emptied by a flood, and filled by calls and by time", () => {
+  let now = 0;
+  const guard = new FloodGuard(CONTROL_BUDGET, () => now);
+  const spendAll = () => {
+    let spent = 0;
+    while (guard.spend(1)) {
+      spent++;
+    }
+    return spent;
+  };
+  assert.equal(spendAll(), CONTROL_BUDGET.burst);
+  now += 1000;
+  assert.ok(Math.abs(spendAll() - CONTROL_BUDGET.refillPerSecond) <= 2);
+  for (let call = 0; call < 100; call++) {
+    guard.earn();
+  }
+  assert.ok(spendAll() > 100 * (CONTROL_BUDGET.earnedPerCall - 1));
+  for (let i = 0; i < 100_000; i++) {
+    guard.earn();
+  }
+  assert.ok(spendAll() <= CONTROL_BUDGET.burst + CONTROL_BUDGET.earnedPerCall);
+});
+
+test("a queue sends what it got, in order; small messages that wait lie together", () => {
+  const size = fc.oneof(fc.integer({ min: 0, max: 60 }), fc.integer({ min: 900, max: 5000 }));
+  fc.assert(
+    fc.property(fc.array(fc.tuple(size, fc.integer({ min: 0, max: 4000 })), { maxLength: 60 }), (steps) => {
+      const queue = new SendQueue(1, 0);
+      const output = new Output({ wantFlush: () => {}, grew: () => {} });
+      const parts = steps.map(([length], at) => new Uint8Array(length).fill(at + 1));
+      for (const [at, [, credit]] of steps.entries()) {
+        queue.push(parts[at] as Uint8Array, queue.bytes > 0);
+        queue.moveTo(output, Math.min(credit, queue.bytes));
+      }
+      queue.moveTo(output, queue.bytes);
+      assert.deepEqual(concatBytes(output.take()), concatBytes(parts));
+    }),
+  );
+  const queue = new SendQueue(1, 0);
+  for (let message = 0; message < 10_000; message++) {
+    queue.push(new Uint8Array(45), queue.bytes > 0);
+  }
+  const { parts } = queue as unknown as { readonly parts: readonly Uint8Array[] };
+  assert.ok(parts.length < 200, `${parts.length} arrays, each of which takes hundreds of bytes`);
+});
+
+test("output keeps the order, copies what is small, refers to what is large, and says once that it is dirty", () => {
+  const piece = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: REFERENCE_BYTES_MIN - 1, max: REFERENCE_BYTES_MIN + 1 }));
+  fc.assert(
+    fc.property(fc.array(fc.array(piece, { maxLength: 30 }), { maxLength: 6 }), (rounds) => {
+      let dirty = 0;
+      const output = new Output({ wantFlush: () => dirty++, grew: () => {} });
+      let next = 0;
+      for (const [round, sizes] of rounds.entries()) {
+        const expected: Uint8Array[] = [];
+        const before = dirty;
+        for (const size of sizes) {
+          const bytes = new Uint8Array(size).fill(next++ % 256);
+          expected.push(bytes);
+          output.append(bytes);
+        }
+        assert.equal(dirty - before, sizes.length > 0 ? 1 : 0);
+        assert.equal(output.size, concatBytes(expected).length);
+        const taken = output.take().map((part) => new Uint8Array(part));
+        assert.deepEqual(concatBytes(taken), concatBytes(expected));
+        if (round % 2 === 0) {
+          output.giveBack();
+        }
+      }
+    }),
+  );
+});

@@ -1,0 +1,80 @@
+/**
+ * Collects garbage early while the process is near its memory limit. V8 lets 64 MiB of dropped arrays gather and more, whatever the limit,
+ * and requests, replies, snapshots and replays all leave such arrays.
+ */
+import { getHeapStatistics } from "node:v8";
+import { collectGarbage, promptCollection } from "../../base/native.js";
+import type { MemoryLimit } from "../../core/ports/memory-limit.js";
+
+const MIB = 1024 * 1024;
+
+/** Garbage is left to V8 until the resident memory comes within MARGIN_BYTES of this share of the limit. */
+const SHARE_NEAR = 0.87;
+/** The allocator keeps what garbage once took, and a snapshot then pins history on top of that. So a small server must begin early. */
+const MARGIN_BYTES = 72 * MIB;
+/** Near the limit, this many bytes of new arrays bring a collection. */
+const STEP_BYTES = 8 * MIB;
+/** No work fills memory faster, so the time until the next look follows from the room that is left. */
+const BYTES_A_MILLI = 2 * MIB;
+const LOOK_MS = { min: 4, max: 200 };
+/** One call of `watch` lasts this long. So it ends with its server, although the process may go on. */
+const WATCH_MS = 1000;
+/** A larger heap would stand still for too long. */
+const PAUSED_HEAP_BYTES_MAX = 64 * MIB;
+
+export type Runtime = { residentBytes(): number; arrayBytes(): number; collect(): void };
+
+const V8: Runtime = {
+  residentBytes: () => process.memoryUsage.rss(),
+  arrayBytes: () => getHeapStatistics().external_memory,
+  collect: () => (getHeapStatistics().used_heap_size > PAUSED_HEAP_BYTES_MAX ? promptCollection() : collectGarbage()),
+};
+
+export class Collector implements MemoryLimit {
+  private readonly limit: () => number;
+  private readonly runtime: Runtime;
+  private isWatching = false;
+  private leftMs = 0;
+  /** The bytes of arrays at the last look, and the fewest since the last collection. */
+  private seenBytes = 0;
+  private keptBytes = 0;
+
+  constructor(limit: () => number, runtime: Runtime = V8) {
+    this.limit = limit;
+    this.runtime = runtime;
+  }
+
+  get bytes(): number {
+    return this.limit();
+  }
+
+  watch(): void {
+    this.leftMs = WATCH_MS;
+    if (!this.isWatching) {
+      this.lookIn(LOOK_MS.min);
+    }
+  }
+
+  private lookIn(millis: number): void {
+    this.isWatching = true;
+    this.leftMs -= millis;
+    setTimeout(() => this.look(), millis).unref();
+  }
+
+  /** It goes on looking while the arrays change, so an idle server is left alone. */
+  private look(): void {
+    const { runtime } = this;
+    const roomBytes = this.bytes * SHARE_NEAR - MARGIN_BYTES - runtime.residentBytes();
+    const bytes = runtime.arrayBytes();
+    this.keptBytes = Math.min(this.keptBytes, bytes);
+    if (roomBytes <= 0 && bytes - this.keptBytes >= STEP_BYTES) {
+      runtime.collect();
+      this.keptBytes = runtime.arrayBytes();
+    }
+    this.isWatching = false;
+    if (bytes !== this.seenBytes && this.leftMs > 0) {
+      this.seenBytes = bytes;
+      this.lookIn(Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, Math.floor(roomBytes / BYTES_A_MILLI))));
+    }
+  }
+}

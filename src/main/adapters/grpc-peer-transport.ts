@@ -1,0 +1,200 @@
+/** The streams between servers as calls of MultiPaxos.Exchange over gRPC. */
+import { isIP } from "node:net";
+import { splitAddress } from "../../base/address.js";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import type { Build } from "../../base/levels.js";
+import type { PeerLinks } from "../../core/links/peer-links.js";
+import type { Clock } from "../../core/ports/clock.js";
+import type { Dial, OutboundStream, PeerFrame, PeerTransport, StreamEnd, StreamEvents } from "../../core/ports/peer-transport.js";
+import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../../grpc/channel.js";
+import { TOO_SLOW, UNREACHED } from "../../grpc/client.js";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
+import type { StreamHandler } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { NOT_PROVED, type Security } from "../../grpc/tls/client.js";
+import { buildHeaders, buildInHeaders } from "./build-headers.js";
+import type { LookUp } from "./name-lookup.js";
+import { decodePeerFrame, encodePeerFrame, PieceJoiner, piecesOf } from "./peer-frame.js";
+
+export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
+/** The largest frame between servers: a batch or a snapshot chunk of 4 MiB, and what is around it. Larger batches go in pieces. */
+export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
+/** If a stream ends as if its connection were lost, the connection has this long to close too. */
+export const STRAY_END_MS = 100;
+
+/** Headers of a stream. Servers that do not know them ignore them. */
+const TO = "synod-to";
+const RUN = "synod-run";
+
+export type GrpcPeerTransportOptions = {
+  readonly connect: (options: ConnectOptions, events: ChannelEvents) => Channel;
+  readonly lookUp: LookUp;
+  /** Read for each stream. */
+  readonly build: () => Build;
+  /** How this server and its peers prove who they are; read for each connection. */
+  readonly security: (refusals: number) => Security | undefined;
+  readonly clock: Clock;
+};
+
+export function grpcPeerTransport(options: GrpcPeerTransportOptions): PeerTransport {
+  return {
+    encode: encodePeerFrame,
+    lookUp(peer, done) {
+      const { host } = splitAddress(peer);
+      if (isIP(host) === 0) {
+        options.lookUp(host).then((found) => done(found.map(({ address }) => address)), done);
+      } else {
+        done([host]);
+      }
+    },
+    open: (dial, events) => new ExchangeCall(options, dial, events),
+  };
+}
+
+/** Serves the streams of peers. An empty frame asks for a receipt. */
+export function exchangeHandler(links: Pick<PeerLinks, "accept">): StreamHandler {
+  return (stream) => {
+    const inbound = links.accept({
+      from: stream.caller.address,
+      build: buildInHeaders(stream.metadata),
+      to: metadataGet(stream.metadata, TO)?.toString(),
+      run: metadataGet(stream.metadata, RUN)?.toString(),
+      answer: (run) => stream.sendHeaders([[RUN, run]]),
+      end: ({ kind, reason }) => stream.end(kind === "misdirected" ? GRPC_STATUS.NOT_FOUND : GRPC_STATUS.FAILED_PRECONDITION, reason),
+    });
+    const joiner = new PieceJoiner();
+    const receive = (bytes: Uint8Array): void => {
+      const frame = inbound.isNamed ? joiner.take(bytes) : bytes;
+      if (frame !== bytes) {
+        inbound.onPiece();
+      }
+      if (frame !== null) {
+        inbound.receive(decodePeerFrame(frame), frame.length);
+      }
+    };
+    stream.onMessage((bytes) => {
+      try {
+        if (bytes.length > 0 || !inbound.isNamed) {
+          receive(bytes);
+        } else if (!stream.send(EMPTY_BYTES)) {
+          stream.end(GRPC_STATUS.UNAVAILABLE, "no room for a receipt"); // the peer would wait for it for ever
+        }
+      } catch (error) {
+        if (!(error instanceof MalformedBytes)) {
+          throw error;
+        }
+        inbound.refuse(error.message);
+      }
+    });
+    stream.onHalfClose(() => stream.end());
+  };
+}
+
+class ExchangeCall implements OutboundStream {
+  private readonly options: GrpcPeerTransportOptions;
+  private readonly channel: Channel;
+  /** Null once the stream has ended. */
+  private events: StreamEvents | null;
+  private call: ClientStream | null = null;
+
+  constructor(options: GrpcPeerTransportOptions, { peer, run, ips, timeoutMs, refusals }: Dial, events: StreamEvents) {
+    this.options = options;
+    this.events = events;
+    const settings = {
+      ...splitAddress(peer),
+      addresses: ips.map((address) => ({ address, family: isIP(address) })),
+      security: options.security(refusals),
+      connectTimeoutMs: timeoutMs,
+      messageBytesMax: PEER_MESSAGE_BYTES_MAX,
+      streamQueueBytesMax: Number.POSITIVE_INFINITY, // the link keeps the limit: a piece must not be dropped
+    };
+    this.channel = options.connect(settings, {
+      onConnected: () => this.onConnected([...buildHeaders(options.build()), [TO, peer], [RUN, run]]),
+      onRefused: () => this.report({ kind: "refused" }),
+      onClosed: (reason, code) => this.report(endOfConnection(reason, code)),
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.call !== null;
+  }
+
+  get queuedBytes(): number {
+    return this.call?.queuedBytes ?? 0;
+  }
+
+  send([head, payload]: PeerFrame): void {
+    this.call?.send(head, payload);
+  }
+
+  sendPiece(frame: PeerFrame, from: number, end: number): void {
+    for (const piece of piecesOf(frame, from, end)) {
+      this.send(piece);
+    }
+  }
+
+  askReceipt(): void {
+    this.call?.send(EMPTY_BYTES);
+  }
+
+  close(): void {
+    this.call?.halfClose();
+    this.forget();
+    this.channel.close();
+  }
+
+  abort(): void {
+    this.forget();
+    this.channel.abort();
+  }
+
+  private onConnected(metadata: Metadata): void {
+    const events = {
+      onHeaders: (headers: Metadata) => {
+        const run = metadataGet(headers, RUN);
+        if (run !== undefined) {
+          this.events?.onAnswer(run.toString());
+        }
+      },
+      onMessage: () => this.events?.onReceipt(), // all else comes on the peer's own stream
+      onEnd: (end: CallStatus) => this.onCallEnd(end),
+    };
+    this.call = this.channel.open(EXCHANGE_PATH, events, { metadata });
+    this.events?.onOpen();
+  }
+
+  private onCallEnd({ status, statusMessage: reason }: CallStatus): void {
+    this.call = null;
+    if (status !== GRPC_STATUS.UNAVAILABLE) {
+      this.closeAndReport({ kind: status === GRPC_STATUS.NOT_FOUND ? "misdirected" : "turned-away", reason });
+    } else if (this.events !== null) {
+      // Either the connection was lost, which the channel will report, or just the stream ended.
+      this.options.clock.after(STRAY_END_MS, () => this.closeAndReport({ kind: "reset" }), "background");
+    }
+  }
+
+  private closeAndReport(end: StreamEnd): void {
+    if (this.events !== null) {
+      this.channel.close();
+      this.report(end);
+    }
+  }
+
+  private report(end: StreamEnd): void {
+    const { events } = this;
+    this.forget();
+    events?.onEnd(end);
+  }
+
+  private forget(): void {
+    this.events = null;
+    this.call = null;
+  }
+}
+
+function endOfConnection(reason: string, code: string | undefined): StreamEnd {
+  if (code === NOT_PROVED) {
+    return { kind: "turned-away", reason };
+  }
+  return { kind: code === TOO_SLOW ? "slow" : code === UNREACHED ? "unreached" : "lost" };
+}

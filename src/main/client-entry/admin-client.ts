@@ -1,0 +1,107 @@
+/** The calls of Synod's Admin service, made with the npm client's connections. It must never repeat a change whose outcome is unknown. */
+/// <reference lib="esnext.disposable" preserve="true" />
+import {
+  create,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "@bufbuild/protobuf";
+import { Admin, type BackupPart, type StatusResponse, type TargetSchema } from "../../api/gen/admin_pb.js";
+import { LEVEL_MAX } from "../../base/levels.js";
+import type { RequestOptions } from "../../client/api.js";
+import { Caller } from "../../client/calls/caller.js";
+import { streamFromAny } from "../../client/calls/read-stream.js";
+import type { CallerOptions } from "../../client/calls/settings.js";
+import { checkWhole } from "../../client/checks.js";
+import type { Method } from "../../client/wire/protobuf.js";
+import { pathOf } from "../../grpc/terms/path.js";
+
+/** The servers of one cluster, and how to reach them. */
+export type AdminOptions = CallerOptions & { readonly endpoints: readonly string[] };
+
+/** The bounds of a request that operates a cluster. */
+export type OperatorRequestOptions = RequestOptions & {
+  /** The status that led to this request. It is refused if the members have changed since, or the cluster is another. Default: now. */
+  readonly seen?: StatusResponse;
+};
+
+/** One change of membership. `moveTieBreak` makes the voter decide between two equal halves. `replica` is a ReplicaId. */
+export type MemberChange =
+  | { readonly kind: "promote" | "remove" | "moveTieBreak"; readonly replica: number }
+  | { readonly kind: "raiseLevel"; readonly level: number };
+
+/** The client waits this much longer than the server, so that it hears why the server gave up. Milliseconds. */
+const ANSWER_MS = 500;
+
+/** A generated method in the form that the npm client calls. */
+export function methodOf<I extends DescMessage, O extends DescMessage>(
+  method: Pick<DescMethod, "name" | "parent"> & { readonly input: I; readonly output: O },
+): Method<MessageInitShape<I>, MessageShape<O>> {
+  return {
+    path: pathOf(method),
+    encode: (request) => toBinary<I>(method.input, create<I>(method.input, request)),
+    decode: (bytes) => fromBinary<O>(method.output, bytes),
+  };
+}
+
+/** Connects when first used. Calls reject with a `StoreError`. */
+export class AdminClient {
+  protected readonly caller: Caller;
+
+  constructor(options: AdminOptions) {
+    // A status must show a server of another cluster too, and a change names the cluster that it is for.
+    this.caller = new Caller(options.endpoints, { ...options, failsFast: true, follows: undefined });
+  }
+
+  /**
+   * One server's view of the cluster: that of `endpoint`, which need not be among the client's, or of the first that answers.
+   * With `probe`, a voter first tries for up to 5 s whether it could answer a write, and tells the outcome in `stuck`.
+   */
+  status({
+    endpoint,
+    probe = false,
+    ...options
+  }: RequestOptions & { readonly endpoint?: string; readonly probe?: boolean } = {}): Promise<StatusResponse> {
+    const method = methodOf(Admin.method.status);
+    return endpoint === undefined ? this.caller.read(method, { probe }, options) : this.caller.at(endpoint, method, { probe }, options);
+  }
+
+  /** Resolves with the slot that decided the change, or 0 if nothing had to change. The code `refused` says why it is not safe now. */
+  async changeMembers(wanted: MemberChange, options: OperatorRequestOptions = {}): Promise<number> {
+    const value = wanted.kind === "raiseLevel" ? wanted.level : checkWhole("the id of the member", wanted.replica, 1);
+    const change = { case: wanted.kind, value: BigInt(value) };
+    const request = { change, target: await this.target(options) };
+    return Number((await this.caller.writeOnce(methodOf(Admin.method.changeMembers), request, options)).slot);
+  }
+
+  /** Makes the voter at the Paxos address `successor` the coordinator, or else the most up-to-date one. Resolves with its address. */
+  async handover(successor: string | undefined, options: OperatorRequestOptions = {}): Promise<string> {
+    const request = { successor: successor ?? "", target: await this.target(options) };
+    return (await this.caller.writeOnce(methodOf(Admin.method.handover), request, options)).coordinator;
+  }
+
+  /** The whole store as of one slot, after every acknowledged write: a head, chunks, an end. `timeoutMs` is for each part. */
+  async *backup(options: OperatorRequestOptions = {}, levelMax = LEVEL_MAX): AsyncGenerator<BackupPart, void> {
+    const { caller } = this;
+    const waitMs = options.timeoutMs ?? caller.settings.timeoutMs;
+    const request = { waitMs: BigInt(Math.ceil(waitMs)), target: await this.target(options), levelMax };
+    yield* streamFromAny(caller, methodOf(Admin.method.backup), request, { ...options, silenceMs: waitMs + ANSWER_MS });
+  }
+
+  /** Drops all connections and fails their calls. The next call dials again. */
+  close(): void {
+    this.caller.servers.disconnect();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  private async target({ seen, ...options }: OperatorRequestOptions): Promise<MessageInitShape<typeof TargetSchema>> {
+    const { clusterId, configuration } = seen ?? (await this.status(options));
+    return { clusterId, epoch: configuration?.epoch ?? 0n };
+  }
+}

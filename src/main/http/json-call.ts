@@ -1,0 +1,198 @@
+/** A call with JSON request and responses. It runs the gRPC handler, which never sees the difference. */
+
+import { gunzipSync } from "node:zlib";
+import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
+import { outflowOf } from "../../api/rpc/long/outflows.js";
+import type { Clocked } from "../../api/rpc/per-server.js";
+import { refusal } from "../../api/rpc/terms/etcd-errors.js";
+import type { Failure } from "../../api/rpc/terms/failure.js";
+import { asUtf8 } from "../../base/encoding.js";
+import { isError, messageOf } from "../../base/errors.js";
+import { pathOf } from "../../grpc/terms/path.js";
+import type { GrpcServices, Outflow } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
+import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
+import { JsonFlow, SHORT_BYTES } from "./long-answer.js";
+import type { HttpRequest, HttpResponse } from "./request.js";
+import { StreamCall } from "./stream-call.js";
+import { type Outcome, UnaryCall } from "./unary-call.js";
+
+/** Error texts quote the bad value, which can be megabytes long. */
+const REASON_CHARS_MAX = 500;
+
+export type JsonCallOptions = {
+  readonly server: Clocked;
+  readonly services: GrpcServices;
+  /** The most bytes that a body may have, also once it is unpacked. */
+  readonly bodyBytesMax: number;
+  readonly maxTxnOps?: number | undefined;
+  /** A stream accepts no further answer while the client has more than this many bytes unread. */
+  readonly queueBytesMax: number;
+};
+
+/** Makes the call with `body`, null where that is too long, and answers `request` with its outcome. */
+export function callByJson(method: DescMethod, body: Buffer | null, request: HttpRequest, options: JsonCallOptions): void {
+  const { unary, streaming } = options.services;
+  const path = pathOf(method);
+  const messages = messagesOf(
+    method,
+    body,
+    { encoding: request.headers["content-encoding"], bytesMax: options.bodyBytesMax },
+    options.maxTxnOps,
+  );
+  const onUnary = unary.get(path);
+  const onStream = streaming.get(path);
+  const { response } = request;
+  if ("status" in messages) {
+    sendFailure(response, messages);
+  } else if (onUnary !== undefined) {
+    onUnary(messages[0] ?? new Uint8Array(), unaryCall(method, request, options), 1);
+  } else if (onStream !== undefined) {
+    const call = streamCall(method, request, options);
+    onStream(call);
+    for (const message of messages) {
+      call.take(message);
+    }
+    call.halfClose();
+  } else {
+    sendFailure(response, noMethod(path, options.services));
+  }
+}
+
+/** Uses the gRPC error text, which names Synod's equivalent of the call. */
+export function noMethod(path: string, services: GrpcServices): Failure {
+  return failure(GRPC_STATUS.UNIMPLEMENTED, services.noMethod?.(path) ?? `no method ${path}`);
+}
+
+/** Answers with the outcome of the call. */
+function unaryCall(method: DescMethod, request: HttpRequest, { server, services }: JsonCallOptions): UnaryCall {
+  const { output } = method;
+  const { connection, caller, metadata, response } = request;
+  const done = (outcome: Outcome): void => {
+    if (!(outcome instanceof Uint8Array)) {
+      if (outcome.status === GRPC_STATUS.RESOURCE_EXHAUSTED) {
+        services.onLimit?.(caller.address, outcome.text, outcome.trailers);
+      }
+      sendFailure(response, outcome);
+    } else if (outcome.length > SHORT_BYTES) {
+      sendLong(server, output, outflowOf(outcome.slice()), request);
+    } else {
+      connection.answered(outcome.length);
+      sendJson(response, OK, jsonOfBytes(output, outcome));
+    }
+  };
+  const call = new UnaryCall(caller, metadata, done, services.counts?.of(pathOf(method)));
+  call.carrier = connection;
+  call.onLong = (outflow) => sendLong(server, output, outflow, request);
+  response.once("close", () => call.cancel());
+  return call;
+}
+
+/** Answers with the one message of `outflow`. */
+function sendLong(server: Clocked, output: DescMessage, outflow: Outflow, { connection, response }: HttpRequest): void {
+  const flow = new JsonFlow(server, output, outflow, {
+    get hasRoom(): boolean {
+      return !response.writableNeedDrain;
+    },
+    write: (text) => void response.write(text),
+    end: (failure) => void (failure === undefined ? response.end() : response.destroy()),
+  });
+  connection.pours(() => flow.heldBytes);
+  response.writeHead(OK, { "content-type": JSON_TYPE });
+  response.on("drain", () => flow.resume());
+  response.once("close", () => flow.close());
+  flow.resume();
+}
+
+/** Answers with a line for each message of the call. */
+function streamCall(
+  method: DescMethod,
+  { connection, caller, metadata, response }: HttpRequest,
+  { server, services, queueBytesMax }: JsonCallOptions,
+): StreamCall {
+  const line = {
+    get waitingBytes(): number {
+      return response.writableLength;
+    },
+    get hasRoom(): boolean {
+      return !response.writableNeedDrain;
+    },
+    open: (status: number): void => {
+      response.writeHead(status, { "content-type": JSON_TYPE });
+      response.flushHeaders();
+    },
+    write: (text: string, endsMessage: boolean): void => writeChunk(response, endsMessage ? `${text}\n` : text),
+    destroy: (): void => void response.destroy(),
+    end: (): void => void response.end(),
+    pause: (): void => {}, // the requests have already arrived
+    resume: (): void => {},
+  };
+  const counts = services.counts?.of(pathOf(method));
+  const call = new StreamCall(line, { server, caller, metadata, counts, output: method.output, queueBytesMax, connection });
+  response.on("drain", () => call.drained());
+  response.once("close", () => call.gone());
+  return call;
+}
+
+/** Node 24 joins the writes of one tick into one chunk of HTTP/1, unless their socket is corked already. */
+function writeChunk(response: HttpResponse, text: string): void {
+  const { socket } = response;
+  if (socket?.writableCorked === 0) {
+    socket.cork();
+    process.nextTick(() => socket.uncork());
+  }
+  response.write(text);
+}
+
+/** Only a call that streams its requests may have several. */
+function messagesOf(
+  { input, methodKind }: DescMethod,
+  body: Buffer | null,
+  packing: Packing,
+  maxTxnOps = 0,
+): readonly Uint8Array[] | Failure {
+  const bytes = body === null ? null : unpacked(body, packing);
+  if (!(bytes instanceof Uint8Array)) {
+    return bytes ?? refusal("value-too-large").failure;
+  }
+  return orFailure(() => {
+    const utf8 = asUtf8(bytes);
+    const text = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.length).toString();
+    return methodKind === "bidi_streaming" ? bytesOfEachJson(input, text) : [bytesOfJson(input, text, maxTxnOps)];
+  });
+}
+
+/** The request of a call that `text` describes, or why it describes none. */
+export function messageOfJson(method: DescMethod, text: string): Uint8Array | Failure {
+  return orFailure(() => bytesOfJson(method.input, text));
+}
+
+function orFailure<T>(read: () => T): T | Failure {
+  try {
+    return read();
+  } catch (error) {
+    const reason = messageOf(error);
+    return failure(GRPC_STATUS.INVALID_ARGUMENT, reason.slice(0, REASON_CHARS_MAX));
+  }
+}
+
+type Packing = { readonly encoding: string | undefined; readonly bytesMax: number };
+
+/**
+ * The plain body; null if it is too long. It is unpacked only now, because it can expand a thousandfold and must not wait in that form.
+ */
+function unpacked(body: Buffer, { encoding = "identity", bytesMax }: Packing): Uint8Array | Failure | null {
+  if (encoding === "identity") {
+    return body;
+  }
+  if (encoding !== "gzip") {
+    return failure(GRPC_STATUS.INVALID_ARGUMENT, `content-encoding is '${encoding}'; expected gzip or no encoding`);
+  }
+  try {
+    return gunzipSync(body, { maxOutputLength: bytesMax });
+  } catch (error) {
+    const isTooLong = isError(error) && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE";
+    return isTooLong ? null : failure(GRPC_STATUS.INVALID_ARGUMENT, "the body is not gzip, although its content-encoding says so");
+  }
+}

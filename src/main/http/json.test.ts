@@ -1,0 +1,99 @@
+/** JSON of etcd's API: what clients send, as messages, and what they get. */
+import { deepEqual, equal, throws } from "node:assert/strict";
+import { test } from "node:test";
+import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary, toJson } from "@bufbuild/protobuf";
+import * as wire from "../../api/gen/etcd/rpc_pb.js";
+import { fc } from "../../base/testing/fast-check.js";
+import { TXN_OPERATIONS_MAX } from "../../core/kv/limits.js";
+import { bytesOfJson, jsonOfBytes } from "./json.js";
+
+function read<Desc extends DescMessage>(schema: Desc, text: string): MessageShape<Desc> {
+  return fromBinary(schema, bytesOfJson(schema, text));
+}
+
+function written<Desc extends DescMessage>(schema: Desc, init: MessageInitShape<Desc>): string {
+  return jsonOfBytes(schema, toBinary(schema, create(schema, init)));
+}
+
+test("64 bits keep every digit, as strings and as numbers, and text that looks like a number stays text", () => {
+  const id = 7475591113477384195n;
+  equal(read(wire.PutRequestSchema, `{"key":"YQ==","lease":${id}}`).lease, id);
+  equal(read(wire.PutRequestSchema, `{"key":"YQ==","lease": "${id}"}`).lease, id);
+  equal(read(wire.LeaseGrantRequestSchema, '{"TTL":20,"ID":-9223372036854775808}').ID, -(2n ** 63n));
+  const name = String.raw`a \"7475591113477384195, 7475591113477384195`;
+  equal(read(wire.AuthenticateRequestSchema, `{"name":"${name}"}`).name, name.replace("\\", ""));
+  equal(written(wire.LeaseGrantResponseSchema, { ID: id, TTL: 20n }), `{"ID":"${id}","TTL":"20"}`);
+});
+
+test("unknown fields are ignored at every depth; an unknown name of a value is not", () => {
+  const body = (result: string): string =>
+    `{"compare":[{"target":"MOD","result":${result},"mod_revision":"13","key":"YQ==","new":{"a":1}}],"failure":[],"__proto__":[]}`;
+  const compare = (result: string) => read(wire.TxnRequestSchema, body(result)).compare[0];
+  deepEqual(
+    ['"NOT_EQUAL"', "3", "null"].map((result) => compare(result)?.result),
+    [3, 3, 0],
+  );
+  equal(compare("0")?.targetUnion.value, 13n);
+  throws(() => compare('"NOTEQUAL"'), /NOTEQUAL/);
+});
+
+test("plain text with a space is not taken for base64", () => {
+  throws(() => read(wire.PutRequestSchema, '{"key":"my lock"}'), /key has a space, so it is not base64/);
+});
+
+test("an empty body is a request without fields; a body that is not JSON, or of another form, is refused with the reason", () => {
+  equal(read(wire.RangeRequestSchema, "").limit, 0n);
+  for (const text of ["{", "[]", "7", '{"key":7}', '{"key":"a', `${"[".repeat(100_000)}`, '{"limit":"9223372036854775808"}']) {
+    throws(() => read(wire.RangeRequestSchema, text), Error, text.slice(0, 40));
+  }
+});
+
+test("a request of very many parts is refused before they are read; the largest transaction is not", () => {
+  const ops = (count: number, op: string): string => `{"success":[${Array(count).fill(op)}]}`;
+  const nested = ops(8, `{"request_txn":${ops(TXN_OPERATIONS_MAX, '{"request_put":{"key":"YQ==","value":"YQ=="}}')}}`);
+  equal(read(wire.TxnRequestSchema, nested).success.length, 8);
+  for (const part of ["{}", "[]", "null", '""', "1"]) {
+    throws(() => read(wire.TxnRequestSchema, ops(1_000_000, part)), /too many names and values/, part);
+  }
+});
+
+test("a string without an end takes no longer than others", () => {
+  throws(() => read(wire.RangeRequestSchema, `{"key":"${'\\"'.repeat(1_000_000)}`), SyntaxError);
+});
+
+test("answers are those of protobuf's own JSON", () => {
+  const kv = { key: Buffer.from("a"), value: Buffer.from([0, 255]), modRevision: 2n ** 60n };
+  const agree = <Desc extends DescMessage>(schema: Desc, init: MessageInitShape<Desc>): void =>
+    deepEqual(JSON.parse(written(schema, init)), toJson(schema, create(schema, init), { useProtoFieldName: true }));
+  agree(wire.WatchResponseSchema, { created: true, events: [{ kv }, { type: 1, kv: { key: Buffer.from("b") }, prevKv: kv }] });
+  agree(wire.TxnResponseSchema, { responses: [{ response: { case: "responseRange", value: { kvs: [kv], count: 0n } } }] });
+  agree(wire.StatusResponseSchema, { header: { revision: 3n }, errors: ["a\n"], isLearner: true });
+  agree(wire.AlarmResponseSchema, { alarms: [{ alarm: 1 }, { alarm: 9 as wire.AlarmType }] });
+});
+
+test("property: base64 gives the same bytes with line ends, in either alphabet, with or without padding", () => {
+  const forms = fc.tuple(
+    fc.uint8Array(),
+    fc.constantFrom("base64", "base64url"),
+    fc.constantFrom("", "\n", "\r\n"),
+    fc.integer({ min: 1, max: 9 }),
+  );
+  fc.assert(
+    fc.property(forms, ([bytes, alphabet, end, width]) => {
+      const key = Buffer.from(bytes)
+        .toString(alphabet)
+        .replace(new RegExp(`.{1,${width}}`, "g"), `$&${end}`);
+      deepEqual([...read(wire.DeleteRangeRequestSchema, JSON.stringify({ key })).key], [...bytes]);
+    }),
+    { seed: 1, numRuns: 500 },
+  );
+});
+
+test("padding ends a value, and too much of it costs no byte", () => {
+  throws(() => read(wire.PutRequestSchema, '{"value":"aA==aA=="}'), /value goes on after its padding/);
+  deepEqual([...read(wire.PutRequestSchema, '{"key":"YWI=="}').key], [0x61, 0x62]);
+});
+
+test("deep nesting is refused with its limit", () => {
+  throws(() => read(wire.TxnRequestSchema, '{"success":[{"request_txn":'.repeat(2000)), /nested deeper than 500 levels/);
+});

@@ -1,0 +1,37 @@
+/** What the client port serves while a server reads its disk: it is alive, is not ready, and says how far it is. */
+import { Admin } from "../../api/gen/admin_pb.js";
+import { KV } from "../../api/gen/etcd/rpc_pb.js";
+import { type Admission, barAt } from "../../api/rpc/access.js";
+import { trailersOf } from "../../api/rpc/terms/synod-errors.js";
+import { pathOf } from "../../grpc/terms/path.js";
+import type { GrpcServices, UnaryHandler } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { SERVICE_UNAVAILABLE, sendJson } from "./answers.js";
+import type { Page } from "./pages.js";
+import { PROBE_PATHS, showProbe } from "./probes.js";
+
+/** Clients up to 0.4.0 know by this text that nothing was written. */
+const STARTING = { status: GRPC_STATUS.UNAVAILABLE, message: "This server is starting.", trailers: trailersOf("not-applied", "starting") };
+
+/** `progress` gives a sentence. */
+export function startupServices(admission: Admission, progress: () => string): GrpcServices {
+  const status: UnaryHandler = (_message, responder, stream) => responder.fail(stream, STARTING.status, progress(), STARTING.trailers);
+  const open = [KV.method.range, Admin.method.status];
+  const bar = barAt(
+    admission,
+    open.map((method) => ({ path: pathOf(method), access: "everybody" })),
+  );
+  return { unary: new Map([[pathOf(Admin.method.status), status]]), streaming: new Map(), bar, starting: STARTING };
+}
+
+export function startupPages(progress: () => string): ReadonlyMap<string, Page> {
+  const like = KV.method.range;
+  const health = (): string => JSON.stringify({ health: "false", reason: progress() });
+  return new Map<string, Page>([
+    ["/health", { like, show: ({ response }) => sendJson(response, SERVICE_UNAVAILABLE, health()) }],
+    ...PROBE_PATHS.map(([path, checks]): [string, Page] => {
+      const early = checks.map(({ name }) => ({ name, run: path.startsWith("/livez") ? () => null : progress }));
+      return [path, { like, show: (request) => void showProbe(undefined, early, request) }];
+    }),
+  ]);
+}

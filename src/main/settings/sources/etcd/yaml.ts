@@ -1,0 +1,51 @@
+/** Reads a --config-file as etcd reads it. Import this file dynamically, since it loads the YAML library. */
+import { readYaml, type YamlEntry, YamlError } from "../../../../terminal/input/yaml.js";
+import { SettingError } from "../../raw-settings.js";
+import { readFormerFile } from "./former-yaml.js";
+import { etcdFile, type FileEntry, type Given, SECURITY_WORD } from "./given.js";
+
+export const NULL = /^(~|null|Null|NULL)$/;
+
+/** Throws `SettingError`, which names `path` and the line. */
+export function readEtcdFile(text: string, path: string, warn: (sentence: string) => void): Given {
+  try {
+    const [entries = [], ...others] = readYaml(text);
+    const second = others.flat();
+    if (second.length > 0) {
+      const problem = `${path} ${second[0]?.line}: a second YAML document begins here, and etcd reads only the first`;
+      if (second.some(({ keys }) => SECURITY_WORD.test(keys.join().toLowerCase()))) {
+        throw new SettingError(problem, "leaving out that document, or the line --- before it");
+      }
+      warn(problem);
+    }
+    // By custom, keys that begin with x- only hold anchors.
+    return etcdFile(entries.filter(({ keys }) => !keys[0]?.startsWith("x-")).map(fileEntry), path, warn);
+  } catch (error) {
+    if (!(error instanceof YamlError)) {
+      throw error;
+    }
+    return lineByLine(text, path, `${path} ${error.line}: ${error.message}`, warn);
+  }
+}
+
+/** Version 0.1.0 started from some files that are not valid YAML, such as those with a tab or uneven indentation. */
+function lineByLine(text: string, path: string, problem: string, warn: (sentence: string) => void): Given {
+  try {
+    const given = readFormerFile(text, path, warn);
+    warn(`${problem}; the file is read line by line, but etcd would refuse it`);
+    return given;
+  } catch {
+    throw new SettingError(problem, "key: 'value' on each line; a file in Synod's own format goes to --config");
+  }
+}
+
+/** The line end after a block scalar is no part of a setting. */
+function fileEntry({ keys, line, value }: YamlEntry): FileEntry {
+  const key = keys.join(".");
+  // A common name may have a comma, or be empty.
+  if (!("isPlain" in value) && /^client-transport-security\.allowed-cn$/i.test(key)) {
+    return { key, line, text: value.map(({ text }) => `"${text.replaceAll('"', '""')}"`).join(), isPlain: false };
+  }
+  const texts = [value].flat().map(({ text, isPlain }) => (isPlain && NULL.test(text) ? "" : text.replace(/\n$/, "")));
+  return { key, line, text: texts.filter((text) => text !== "").join(","), isPlain: "isPlain" in value && value.isPlain };
+}

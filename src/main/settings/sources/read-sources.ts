@@ -1,0 +1,138 @@
+/** Gathers the layers of a server's configuration from the process: flags, argument, environment, file. It must never judge a value. */
+
+import { present } from "../../../base/assert.js";
+import { type Environment, type Flags, textFlag, variable } from "../../../terminal/flags.js";
+import { decodeText } from "../../../terminal/input/decode.js";
+import { isInUse, readPath } from "../../../terminal/input/path.js";
+import { strayAt } from "../../../terminal/output/text.js";
+import { openFilesMax } from "../open-files.js";
+import { merge, type RawSettings, type RawValue } from "../raw-settings.js";
+import { SECRET_VARIABLE } from "../secret-file.js";
+import { showSettings } from "../server-config.js";
+import { settingNamed } from "../settings.js";
+import type { Discovery } from "./etcd/discovery.js";
+import { readFormerFile } from "./etcd/former-yaml.js";
+import type { Given, Value } from "./etcd/given.js";
+import { etcdTranslator } from "./etcd/translate.js";
+import { readConfigFile } from "./files.js";
+import { fromEnvironment, fromFile, fromFlags, fromText, type YamlReader } from "./sources.js";
+
+export type Sources = {
+  readonly layers: readonly RawSettings[];
+  /** The layers once the data directory is open; `owner` is that of `Disk`, and `alias` that of `findAlias`. Throws `SettingError`. */
+  readonly layersFor: (owner: string | null, alias?: string, discoveredUrls?: readonly string[]) => readonly RawSettings[];
+  readonly discovery: Discovery;
+  /** The values of etcd's flags, from all of its sources. None if the server has Synod's own addresses. */
+  readonly etcdFlags: Given;
+  /** Sentences about ignored flags and variables of etcd. They are logged once, while `warnings` stay in the status. */
+  readonly notes: readonly string[];
+  readonly warnings: readonly string[];
+  /** The value of SYNOD_SECRET. It has no flag, because other users can read flags in the process list. */
+  readonly secret: string | undefined;
+  /** The value of SYNOD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD, which has no flag either. */
+  readonly rootPassword: string | undefined;
+  /** See `openFilesMax`. */
+  readonly openFiles: number;
+};
+
+type Warn = (sentence: string) => void;
+type Input = { readonly text: string | undefined; readonly flags: Flags; readonly environment: Environment };
+type YamlReaders = { readonly own: YamlReader; readonly etcd: (text: string, path: string, warn: Warn) => Given };
+/** A way from the bytes of files to their settings. */
+type Reading = { readonly decode: (bytes: Buffer, path: string) => string; readonly yaml: YamlReaders | undefined };
+
+/** How version 0.1.0 read files. */
+const FORMER: Reading = {
+  decode: (bytes) => bytes.toString(),
+  yaml: { own: (text, name) => fromText(text, "file", name), etcd: readFormerFile },
+};
+
+/** The sources of this process. Only a file of settings makes it load the YAML library. */
+export async function loadSources(text: string | undefined, flags: Flags): Promise<Sources> {
+  const file = textFlag(flags, "config") ?? textFlag(flags, "configFile");
+  const hasFile = (file ?? variable(process.env, "SYNOD_CONFIG") ?? variable(process.env, "ETCD_CONFIG_FILE")) !== undefined;
+  return readSources(text, flags, process.env, hasFile ? (await import("./yaml.js")).YAML_READERS : undefined);
+}
+
+/**
+ * Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where a file cannot be read.
+ * A server that has its store where version 0.1.0 misread its file keeps that reading: with the right one it would start empty.
+ */
+export function readSources(text: string | undefined, flags: Flags, environment: Environment, yaml?: YamlReaders): Sources {
+  const files = new Map<string, Buffer>(); // each is read once, because it may be a pipe
+  const read = (reading: Reading): Sources => gather({ text, flags, environment }, reading, files);
+  const now = attempt(() => read({ decode: decodeText, yaml }));
+  const former = files.size === 0 ? now : attempt(() => read(FORMER));
+  const [store, dataDir] = former === now ? [] : [former, now].map(dataDirOf);
+  if (!(former instanceof Error) && store !== undefined && store !== dataDir && isInUse(store)) {
+    const change = now instanceof Error ? now.message : dataDir === undefined ? "a value is refused" : `the data directory is '${dataDir}'`;
+    const kept = `${[...files.keys()].join(" and ")} is read as version 0.1.0 misread it, because '${store}' exists`;
+    return { ...former, warnings: [...former.warnings, `${kept}: correct the file, or move the store. Read as written, ${change}`] };
+  }
+  if (now instanceof Error) {
+    throw now;
+  }
+  return now;
+}
+
+function gather({ text, flags, environment }: Input, reading: Reading, files: Map<string, Buffer>): Sources {
+  const fromVariables = fromEnvironment(environment);
+  const warnings = new Set(fromVariables.warnings);
+  const warn: Warn = (sentence) => void warnings.add(sentence);
+  const textAt = (path: string, where: string): string => {
+    const bytes = files.get(path) ?? readConfigFile(readPath(path, where, warn), where);
+    files.set(path, bytes);
+    return reading.decode(bytes, path);
+  };
+  const yaml = (): YamlReaders => present(reading.yaml, "a file of settings needs the YAML readers");
+  const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromVariables.settings];
+  const flag = textFlag(flags, "config");
+  const path = flag ?? variable(environment, "SYNOD_CONFIG");
+  if (path !== undefined) {
+    layers.push(fromFile(textAt(path, flag === undefined ? "SYNOD_CONFIG" : "--config"), path, warn, yaml().own));
+  }
+  const readEtcdFile = (file: Value): Given => yaml().etcd(textAt(file.text, file.origin.where), file.text, warn);
+  const translate = etcdTranslator(merge(layers), flags, environment, readEtcdFile);
+  const { settings, notes, discovery, given } = translate(undefined);
+  return {
+    layers: [withPaths(settings, warn)],
+    layersFor: (...known) => [withPaths(translate(...known).settings, warn)],
+    discovery,
+    etcdFlags: given,
+    notes,
+    warnings: [...warnings],
+    secret: variable(environment, SECRET_VARIABLE),
+    rootPassword: variable(environment, "SYNOD_ROOT_PASSWORD") ?? variable(environment, "ETCD_ROOT_PASSWORD"),
+    openFiles: openFilesMax(),
+  };
+}
+
+/** Reads the paths among `settings`. In other settings, such as a name, bytes that are not UTF-8 do no harm. */
+function withPaths(settings: RawSettings, warn: Warn): RawSettings {
+  const read = (name: string, raw: RawValue): RawValue => {
+    const { value, origin } = raw;
+    if (typeof value === "string" && settingNamed(name)?.kind === "path") {
+      return { ...raw, value: readPath(value, origin.where, warn) };
+    }
+    if (typeof value === "string" && strayAt(value) >= 0) {
+      warn(`${name} (${origin.where}) is not UTF-8; U+FFFD replaces its other bytes`);
+      return { ...raw, value: Buffer.from(value).toString() };
+    }
+    return raw;
+  };
+  return new Map(Array.from(settings, ([name, values]) => [name, values.map((raw) => read(name, raw))]));
+}
+
+/** Undefined if the settings are refused. */
+function dataDirOf(sources: Sources | Error): string | undefined {
+  const shown = sources instanceof Error ? [] : attempt(() => showSettings({ ...sources, workingDir: process.cwd() }));
+  return shown instanceof Error ? undefined : shown.find(({ setting }) => setting.name === "data_dir")?.value?.toString();
+}
+
+function attempt<T>(work: () => T): T | Error {
+  try {
+    return work();
+  } catch (error) {
+    return error instanceof Error ? error : new Error(String(error));
+  }
+}

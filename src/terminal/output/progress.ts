@@ -1,0 +1,46 @@
+/** The progress of a long job, on stderr. */
+import { formatBytes } from "../../base/quantities.js";
+import { note } from "./print.js";
+
+/** A job that ends sooner shows nothing. */
+const INTERVAL_MS = 1000;
+/** A log gets a line for each of these. */
+const LOG_INTERVAL_MS = 5000;
+const CLEAR_REST = "\x1b[K";
+
+let isShown = false;
+
+/**
+ * Returns the function to call as the job advances; without `all`, `done` counts bytes.
+ * A terminal gets one line, which is overwritten and finally cleared.
+ */
+export function progressLine(label: string): (done: number, all?: number) => void {
+  const { stderr } = process;
+  const intervalMs = stderr.isTTY ? INTERVAL_MS : LOG_INTERVAL_MS;
+  let dueMs = performance.now() + intervalMs;
+  return (done, all) => {
+    if (all !== undefined && done >= all) {
+      clearProgress();
+    } else if (performance.now() >= dueMs) {
+      dueMs = performance.now() + intervalMs;
+      const amount = all === undefined ? formatBytes(done) : `${Math.floor((100 * done) / all)} %`;
+      (stderr.isTTY ? showProgress : note)(`${label}: ${amount}`);
+    }
+  };
+}
+
+/** Overwrites the line on a terminal. The cursor goes back, so that an error overwrites it too. */
+export function showProgress(text: string): void {
+  if (process.stderr.isTTY) {
+    isShown = true;
+    process.stderr.write(`${text}${CLEAR_REST}\r`);
+  }
+}
+
+/** For a job that has failed, or whose size was not known. */
+export function clearProgress(): void {
+  if (isShown) {
+    isShown = false;
+    process.stderr.write(`\r${CLEAR_REST}`);
+  }
+}

@@ -1,0 +1,83 @@
+/** `synod archive changes`. It prints as it reads, so `head` ends it early. */
+
+import { formatDuration } from "../../base/quantities.js";
+import { badArgument, CliError, EXIT } from "../../terminal/errors.js";
+import { type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
+import { note, print } from "../../terminal/output/print.js";
+import { clearProgress } from "../../terminal/output/progress.js";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
+import { openFor } from "./open.js";
+import { timeFlag } from "./options.js";
+import { type Change, changesOf } from "./read/changes.js";
+import { isoTime, timelinesNamed } from "./read/point.js";
+import { BrokenLog } from "./read/replay.js";
+
+/** While the archiver keeps up, it knows the time of a write better than this. */
+const VAGUE_MS = 15_000;
+
+export async function runChanges([url = "", prefix = ""]: readonly string[], flags: Flags): Promise<number> {
+  const [sinceMs = 0, untilMs = Number.POSITIVE_INFINITY] = [timeFlag(flags, "since"), timeFlag(flags, "until")];
+  if (sinceMs > untilMs) {
+    throw badArgument(`--since is ${isoTime(sinceMs)}, which is after --until`, "the earlier time for --since");
+  }
+  const keysMin = numberFlag(flags, "minKeys", 1) ?? 1;
+  const isJson = textFlag(flags, "writeOut") === "json";
+  const archive = await openFor(url, flags);
+  const timelines = timelinesNamed(archive, textFlag(flags, "timeline"));
+  const breaks: string[] = [];
+  let shown: string | undefined;
+  for (const timeline of timelines) {
+    for await (const changes of changesOf(archive, timeline, { prefix: bytesOf(prefix), sinceMs, untilMs })) {
+      if (changes instanceof BrokenLog) {
+        breaks.push(`${changes.message}, so changes after revision ${changes.goodLast} are left out`);
+        continue;
+      }
+      const lines = changes
+        .filter(({ puts, deletes }) => puts + deletes >= keysMin)
+        .map((change) => (isJson ? jsonOf(change, timeline.name) : lineOf(change)));
+      if (lines.length > 0) {
+        const title = timelines.length > 1 ? [`Timeline ${timeline.name}`] : [];
+        const heading = isJson || shown === timeline.name ? [] : [...title, columns("REVISION", "WRITTEN BY", "PUTS", "DELETES", "KEYS")];
+        shown = timeline.name;
+        clearProgress();
+        await print([...heading, ...lines]);
+      }
+    }
+  }
+  clearProgress();
+  if (breaks.length > 0) {
+    throw new CliError(breaks.join("; "), { exitCode: EXIT.io, hint: "synod archive verify, which lists all that is wrong" });
+  }
+  if (shown === undefined) {
+    const end = timelines.at(-1)?.spans.at(-1);
+    note(
+      `No archived revision matches.${end === undefined ? "" : ` The archive ends at revision ${end.last}, as of ${isoTime(end.lastMs)}.`}`,
+    );
+  }
+  return EXIT.ok;
+}
+
+function lineOf({ revision, afterMs, writtenMs, puts, deletes, prefix }: Change): string {
+  const doubtMs = writtenMs - (afterMs ?? writtenMs);
+  const doubt = afterMs === undefined ? "  (or earlier)" : doubtMs > VAGUE_MS ? `  (up to ${formatDuration(doubtMs)} earlier)` : "";
+  // What several keys have in common may end inside a character.
+  const keys = puts + deletes === 1 ? printable(textOf(prefix)) : `${printable(textOf(prefix).replace(/[\udc80-\udcff]+$/u, ""))}*`;
+  return columns(String(revision), isoTime(writtenMs), String(puts || "-"), String(deletes || "-"), keys + doubt);
+}
+
+function columns(...[revision, time, puts, deletes, keys]: readonly [string, string, string, string, string]): string {
+  return `${revision.padStart(10)}  ${time.padEnd(24)}  ${puts.padStart(7)}  ${deletes.padStart(7)}  ${keys}`;
+}
+
+function jsonOf({ revision, afterMs, writtenMs, puts, deletes, prefix }: Change, timeline: string): string {
+  const writtenAfter = afterMs === undefined ? undefined : isoTime(afterMs);
+  return JSON.stringify({
+    timeline,
+    revision,
+    writtenAfter,
+    writtenBy: isoTime(writtenMs),
+    puts,
+    deletes,
+    prefix: Buffer.from(prefix).toString("base64"),
+  });
+}

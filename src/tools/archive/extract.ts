@@ -1,0 +1,82 @@
+/** `synod archive extract`. */
+import { resolve } from "node:path";
+import { counted } from "../../base/quantities.js";
+import { CliError, EXIT } from "../../terminal/errors.js";
+import { type Flags, isSet, textFlag } from "../../terminal/flags.js";
+import { pipeFor } from "../../terminal/output/pipe.js";
+import { note, show } from "../../terminal/output/print.js";
+import { clearProgress, progressLine } from "../../terminal/output/progress.js";
+import { interruption } from "../../terminal/processes.js";
+import { UNKNOWN_TTL_SECONDS } from "./format/part.js";
+import { openFor, pointFor } from "./open.js";
+import { checkNewFile, snapshotOf, writeNewFile } from "./read/extract.js";
+import { describePoint, isoTime } from "./read/point.js";
+import { readKeys } from "./read/state.js";
+import { chooseUsers, describeUsers } from "./read/users.js";
+
+const NEXT = "Give it to `synod restore`, or to `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.";
+
+export async function runExtract([url = "", file = ""]: readonly string[], flags: Flags): Promise<number> {
+  const pipe = await pipeFor(file, "archive extract URL");
+  const path = resolve(file);
+  if (pipe === undefined) {
+    await checkNewFile(path);
+  }
+  const archive = await openFor(url, flags);
+  try {
+    const point = await pointFor(archive, flags);
+    const { store, ...ofBase } = await readKeys(archive, point);
+    const chosen = await chooseUsers(archive, point, ofBase);
+    if (chosen.opensCluster && !isSet(flags, "allowNoAuth")) {
+      throw new CliError(
+        `authentication was on at revision ${point.revision}, but no base has its users: anybody could read the restored keys`,
+        {
+          exitCode: EXIT.io,
+          hint: "--allow-no-auth\nand keep clients away from the restored cluster until you have added its users and run auth enable",
+        },
+      );
+    }
+    const doubt = describeUsers(chosen);
+    if (doubt !== undefined) {
+      archive.warn(doubt);
+    }
+    if (ofBase.guessedLeases > 0) {
+      archive.warn(
+        `The archiver did not learn the time to live of ${counted(ofBase.guessedLeases, "lease")}. The file has ${UNKNOWN_TTL_SECONDS} s.`,
+      );
+    }
+    store.loadUsers(chosen.users);
+    const pieces = snapshotOf(store, progressLine("Writing"));
+    const [keys, leases, users] = [store.stats().keys, store.leases.size, chosen.users.users.length];
+    const content = `${counted(keys, "key")}, ${counted(leases, "lease")}, ${counted(users, "user")}`;
+    if (pipe !== undefined) {
+      for (const piece of pieces) {
+        await pipe.write(piece);
+      }
+      note(`${describePoint(point)}\n${pipe.name}: ${content}.`);
+      return EXIT.ok;
+    }
+    await writeNewFile(path, pieces, interruption());
+    const { revision, timeline, clusterId, writtenMs, completeMs, askedMs } = point;
+    const [writtenBy, completeUntil, at] = [writtenMs, completeMs, askedMs].map((ms) => (ms === undefined ? ms : isoTime(ms)));
+    const counts = { keys, leases, users, usersMatch: chosen.match };
+    const result = {
+      simple: () => [describePoint(point), `${path}: ${content}.`, NEXT],
+      json: () => ({
+        file: path,
+        revision,
+        timeline: timeline.name,
+        clusterId,
+        at,
+        writtenBy,
+        completeUntil,
+        ...counts,
+        timelineCause: point.cause,
+      }),
+    };
+    await show(result, textFlag(flags, "writeOut"));
+    return EXIT.ok;
+  } finally {
+    clearProgress();
+  }
+}

@@ -1,0 +1,122 @@
+/** `synod archive list`. Monitoring reads its exit status. */
+
+import { formatBytes, formatDuration } from "../../base/quantities.js";
+import { CliError, EXIT } from "../../terminal/errors.js";
+import { type Flags, textFlag } from "../../terminal/flags.js";
+import { show } from "../../terminal/output/print.js";
+import { renderTable } from "../../terminal/output/table.js";
+import { type Catalog, newestTimeline, type Span, type Timeline } from "./format/catalog.js";
+import { openFor, warnOfStrays } from "./open.js";
+import { durationFlag } from "./options.js";
+import { completeMsOf, readLastHeaders } from "./read/age.js";
+import { repeatedTimes } from "./read/clock.js";
+import { formatKeep, keptTimelines, nextExpiry } from "./read/expiry.js";
+import { describeCause, isoTime } from "./read/point.js";
+
+const STALE_AFTER_MS = 5 * 60_000;
+const HEADINGS = ["TIMELINE", "REVISIONS", "FROM", "TO", "BASES", "SIZE"];
+
+export async function runList([url = ""]: readonly string[], flags: Flags): Promise<number> {
+  const staleAfterMs = durationFlag(flags, "stale-after", { allowsForever: true }) ?? STALE_AFTER_MS;
+  const archive = await openFor(url, flags);
+  const { timelines, foreign } = archive.catalog;
+  const newest = newestTimeline(archive.catalog)?.spans.at(-1);
+  const nowMs = Date.now();
+  const headers = await readLastHeaders(archive);
+  const lastMs = completeMsOf(archive, headers);
+  const ageMs = lastMs && Math.abs(nowMs - lastMs);
+  const isAhead = (lastMs ?? 0) > nowMs;
+  const isStale = ageMs === undefined || ageMs > staleAfterMs;
+  const spans = timelines.flatMap((timeline) => timeline.spans);
+  const asOf = ageMs === undefined ? "" : `, as of ${formatDuration(ageMs)} ${isAhead ? "from now" : "ago"}`;
+  const age = newest && `The newest revision is ${newest.last}${asOf}.`;
+  const causes = timelines.map((timeline) => headers.get(timeline)?.cause);
+  const beginnings = timelines.flatMap((timeline, at) => (timeline.number > 1 ? describeCause(timeline, causes[at]) : []));
+  const table = (): string => renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd();
+  const result = {
+    simple: () => (spans.length === 0 ? [] : [table(), ...beginnings, ...describeRetention(archive.catalog), ...(age ? [age] : [])]),
+    json: () => ({
+      url: archive.bucket.url,
+      revision: newest?.last,
+      ageMs,
+      isStale,
+      timelines: timelines.map((one, at) => ({ ...jsonOf(one), cause: causes[at] })),
+      retention: retentionJsonOf(archive.catalog),
+      foreign,
+    }),
+  };
+  await show(result, textFlag(flags, "writeOut"));
+  warnOfStrays(archive);
+  for (const { firstMs, lastMs } of spans.flatMap(repeatedTimes)) {
+    archive.warn(
+      `The times from ${isoTime(firstMs)} to ${isoTime(lastMs)} were recorded twice, as after a jump of the clock. They may need --rev.`,
+    );
+  }
+  const losses = timelines.flatMap((timeline) => timeline.losses);
+  if (losses.length > 0) {
+    const hint = "another copy of the archive; the revisions that are listed do not need the missing objects";
+    throw new CliError(`the archive is incomplete: ${losses.join("; ")}`, { exitCode: EXIT.io, hint });
+  }
+  if (isStale && isAhead) {
+    throw new CliError(`the archive is dated ${formatDuration(ageMs ?? 0)} in the future, so its age is not known`, {
+      exitCode: EXIT.unhealthy,
+      hint: "setting the clock of the archiver's machine, or of this one; then check that synod archive run is running",
+    });
+  }
+  if (isStale) {
+    const lack = newest === undefined ? "the archive has no finished base" : "nothing shows that the archive has caught up";
+    const problem = ageMs === undefined ? lack : `the archive is stale: it is ${formatDuration(ageMs)} old`;
+    throw new CliError(problem, { exitCode: EXIT.unhealthy, hint: "the log of synod archive run; start it if it does not run" });
+  }
+  return EXIT.ok;
+}
+
+function describeRetention(catalog: Catalog): readonly string[] {
+  const { keepMs } = catalog;
+  if (keepMs === undefined) {
+    return ["The archive stores no --keep, so nothing expires until synod archive run gets that flag."];
+  }
+  const next = nextExpiry(catalog);
+  const what = next?.before ? `timeline ${next.timeline} before revision ${next.before.last}` : `all of timeline ${next?.timeline}`;
+  const kept = Number.isFinite(keepMs) ? keptTimelines(catalog) : [];
+  return [
+    `The archive keeps ${formatKeep(keepMs)}.${next ? ` Next to expire, not before ${isoTime(next.atMs)}: ${what}.` : ""}`,
+    ...kept.map((name) => `The last state of timeline ${name} is kept until --end-timeline names it.`),
+  ];
+}
+
+function retentionJsonOf(catalog: Catalog): object {
+  const [{ keepMs }, next] = [catalog, nextExpiry(catalog)];
+  return {
+    keepMs: keepMs === Number.POSITIVE_INFINITY ? "forever" : keepMs,
+    next: next && { timeline: next.timeline, beforeRevision: next.before?.last, notBefore: isoTime(next.atMs) },
+    keptTimelines: keptTimelines(catalog),
+  };
+}
+
+/** With a row for the gap before it. */
+function rowsOf(span: Span, at: number, spans: readonly Span[]): readonly (readonly string[])[] {
+  const { timeline, first, last, firstMs, lastMs, bases } = span;
+  const endMs = Math.max(...spans.slice(0, at).map((one) => one.lastMs));
+  const gap = [`(gap of ${formatDuration(firstMs - endMs)})`, "", isoTime(Math.max(0, endMs)), isoTime(firstMs)];
+  const row = [timeline, `${first} to ${last}`, isoTime(firstMs), isoTime(lastMs), String(bases.length), formatBytes(span.bytes)];
+  return at > 0 && firstMs > endMs ? [gap, row] : [row];
+}
+
+function jsonOf({ name, clusterId, spans, unfinished, losses }: Timeline): object {
+  return {
+    name,
+    clusterId,
+    spans: spans.map((span) => ({
+      firstRevision: span.first,
+      lastRevision: span.last,
+      from: isoTime(span.firstMs),
+      to: isoTime(span.lastMs),
+      bases: span.bases.map(({ last, timeMs, bytes }) => ({ revision: last, time: isoTime(timeMs), bytes })),
+      bytes: span.bytes,
+      repeatedTimes: repeatedTimes(span).map(({ firstMs, lastMs }) => ({ from: isoTime(firstMs), to: isoTime(lastMs) })),
+    })),
+    unfinishedBases: unfinished.length,
+    losses,
+  };
+}

@@ -1,0 +1,48 @@
+/** Opens an archive for a command that reads it, as its flags say. */
+
+import { counted } from "../../base/quantities.js";
+import { pageBytesFor, storeBytesWithin } from "../../core/server/terms/memory.js";
+import { machineMemoryBytes } from "../../grpc/machine-memory.js";
+import { type Flags, textFlag } from "../../terminal/flags.js";
+import { warn } from "../../terminal/output/print.js";
+import { clearProgress, progressLine } from "../../terminal/output/progress.js";
+import { openBucket } from "./bucket/open.js";
+import { decryptWith } from "./format/encryption.js";
+import { pointFlag } from "./options.js";
+import { SKEW_MS_MAX } from "./read/clock.js";
+import { isoTime, NO_HEAD, type Point, resolvePoint } from "./read/point.js";
+import { type ArchiveReader, openArchive } from "./read/reader.js";
+
+/** Reads --identity. */
+export async function openFor(url: string, flags: Flags): Promise<ArchiveReader> {
+  const identities = [flags["identity"] ?? []].flat().map(String);
+  return await openArchive(await openBucket(url), {
+    decrypt: identities.length === 0 ? undefined : await decryptWith(identities),
+    nowMs: Date.now() + SKEW_MS_MAX,
+    warn: (sentence) => {
+      clearProgress();
+      warn(sentence);
+    },
+    progress: progressLine,
+    memoryBytesMax: pageBytesFor(storeBytesWithin(machineMemoryBytes())),
+  });
+}
+
+/** Reads --at, --rev and --timeline. Without them it is the newest revision. */
+export function pointFor(archive: ArchiveReader, flags: Flags): Promise<Point> {
+  return resolvePoint(archive, { ...pointFlag(flags), timeline: textFlag(flags, "timeline") });
+}
+
+/** Warns of what is in the bucket and restores nothing, and of a head that is not there. */
+export function warnOfStrays(archive: ArchiveReader): void {
+  const { head, timelines, foreign } = archive.catalog;
+  for (const { timeline, timeMs } of timelines.flatMap(({ unfinished }) => unfinished)) {
+    archive.warn(`The base of ${timeline} from ${isoTime(timeMs)} is not finished, and is ignored.`);
+  }
+  if (foreign.length > 0) {
+    archive.warn(`Ignored: ${counted(foreign.length, "object")} that no archiver wrote, such as ${foreign[0]}`);
+  }
+  if (head === undefined) {
+    archive.warn(NO_HEAD);
+  }
+}

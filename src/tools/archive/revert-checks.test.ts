@@ -1,0 +1,29 @@
+/** What `synod archive revert` refuses before it reads a key. test/tools/archive has the command on real servers. */
+import { throws } from "node:assert/strict";
+import { test } from "node:test";
+import { checkArguments, checkCluster, checkDoubt } from "./revert-checks.js";
+
+test("it needs a point, and either a prefix or --all", () => {
+  checkArguments("app/", { rev: "7" });
+  checkArguments("", { all: true, at: "10m ago" });
+  throws(() => checkArguments("", { rev: "7" }), /the prefix is missing or empty/);
+  throws(() => checkArguments("app/", { all: true, rev: "7" }), /both given/);
+  throws(() => checkArguments("app/", {}), /--at or --rev is missing/);
+});
+
+test("a state of another cluster, or from this one's future, needs the id of the running cluster", () => {
+  const point = { clusterId: "00000000000000ab", revision: 7 };
+  checkCluster(point, { clusterId: 0xabn, revision: 7 }, undefined);
+  checkCluster(point, { clusterId: 0xcdn, revision: 9 }, "CD");
+  checkCluster(point, { clusterId: 0xcdn, revision: 9 }, "205");
+  checkCluster(point, { clusterId: 0xabn, revision: 6 }, "ab");
+  throws(() => checkCluster(point, { clusterId: 0xcdn, revision: 9 }, "ab"), /but this is the cluster 0+cd/);
+  throws(() => checkCluster(point, { clusterId: 0xabn, revision: 6 }, undefined), /only at 6/);
+});
+
+test("a time at which the archiver was down is refused, and its revision is not", () => {
+  const point = { revision: 7, writtenMs: 1000, completeMs: 3_600_000 };
+  checkDoubt({ ...point, askedMs: 3_601_000 });
+  checkDoubt({ ...point, askedMs: undefined });
+  throws(() => checkDoubt({ ...point, askedMs: 7_200_000 }), { message: /writes of the 1 h before/, hint: /^--rev 7 / });
+});

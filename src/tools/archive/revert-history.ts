@@ -1,0 +1,54 @@
+/** Refuses a state that is not of the running cluster's past, and says how far that could be checked. */
+
+import { counted } from "../../base/quantities.js";
+import type { Caller } from "../../client/calls/caller.js";
+import { KV } from "../../client/wire/etcd.js";
+import { badArgument, CliError } from "../../terminal/errors.js";
+import { warn } from "../../terminal/output/print.js";
+import { printable } from "../../terminal/output/text.js";
+import { type Archived, compareHistory } from "./revert/history.js";
+import type { Earlier } from "./revert/plan.js";
+import { newClusterHint } from "./revert-checks.js";
+
+/** The end of the archived history that the state belongs to. */
+type Later = { readonly revision: number; readonly read: (revision: number) => Promise<Earlier> };
+
+/** Resolves to the lines for the plan. Rejects with a `CliError` if the histories differ. */
+export async function checkHistory(caller: Caller, archived: Archived, later: Later): Promise<readonly string[]> {
+  const { header } = await caller.read(KV.range, { key: archived.span.key, countOnly: true });
+  const compare = async (one: Archived): Promise<string | undefined> => {
+    const finding = await compareHistory(caller, one);
+    if (finding.kind === "differs") {
+      const difference = `at revision ${one.revision}, they differ in the key '${printable(finding.key)}'`;
+      throw badArgument(`the archive has this cluster's id, but another history: ${difference}`, newClusterHint(header.clusterId));
+    }
+    if (finding.kind === "same") {
+      return `The cluster agrees with the archive on these keys at revision ${one.revision}.`;
+    }
+    return finding.keys > 0
+      ? `The cluster has compacted revision ${one.revision}. It agrees with the archive on the ${counted(finding.keys, "key")} not written since.`
+      : undefined;
+  };
+  let line = await compare(archived);
+  // The mistake may have hit every key. What the archive has of the time after it can still be compared.
+  const revision = Math.min(later.revision, header.revision);
+  if (line === undefined && revision > archived.revision) {
+    const state = await later.read(revision).catch(passOverDamage);
+    line = state && (await compare({ ...archived, revision, state }));
+  }
+  if (line === undefined) {
+    warn(
+      `Nothing could be compared: the cluster has compacted revision ${archived.revision}, and none of these keys is unchanged since. ` +
+        "Only its id says that this archive is its own, and two etcd clusters with the same flags have the same id.",
+    );
+  }
+  return line === undefined ? [] : [line];
+}
+
+/** The revert itself needs nothing of the archive after its revision. */
+function passOverDamage(error: unknown): undefined {
+  if (!(error instanceof CliError)) {
+    throw error;
+  }
+  warn(`The archive's later revisions cannot be read: ${error.message}`);
+}

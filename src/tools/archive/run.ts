@@ -1,0 +1,74 @@
+/** `synod archive run`. */
+import { Caller } from "../../client/calls/caller.js";
+import { NodeClock } from "../../main/adapters/node-clock.js";
+import { NodeRandom } from "../../main/adapters/node-random.js";
+import { badArgument, EXIT } from "../../terminal/errors.js";
+import { type Flags, textFlag } from "../../terminal/flags.js";
+import { note } from "../../terminal/output/print.js";
+import { clearProgress, progressLine } from "../../terminal/output/progress.js";
+import { interruption } from "../../terminal/processes.js";
+import { clientOptions } from "../common/connect/client-options.js";
+import { etcdCluster } from "../common/follow/etcd-cluster.js";
+import { serveMetrics } from "../common/follow/metrics.js";
+import { openBucket } from "./bucket/open.js";
+import { encryptTo } from "./format/encryption.js";
+import { durationFlag } from "./options.js";
+import { Archiver } from "./record/archiver.js";
+import { metricsText } from "./record/metrics.js";
+
+const DAY_MS = 86_400_000;
+/** After a signal, requests to S3 are ended at this time. Kubernetes kills a process after 30 s. */
+const LAST_WRITES_MS = 25_000;
+
+/** Resolves to the exit status. */
+export async function runArchive(url: string, flags: Flags): Promise<number> {
+  const everyMs = durationFlag(flags, "every") ?? 10_000;
+  if (everyMs > DAY_MS) {
+    throw badArgument("--every is longer than a day", "--every 10s");
+  }
+  const settings = {
+    everyMs,
+    baseEveryMs: durationFlag(flags, "base-every") ?? DAY_MS,
+    keepMs: durationFlag(flags, "keep", { allowsForever: true }),
+    recipients: listFlag(flags, "recipient"),
+    newCluster: textFlag(flags, "newCluster"),
+    endTimelines: listFlag(flags, "endTimeline").filter((text) => text !== ""),
+  };
+  const encrypt = settings.recipients.length === 0 ? undefined : await encryptTo(settings.recipients);
+  const giveUp = new AbortController();
+  const bucket = await openBucket(url, { signal: giveUp.signal });
+  const connection = await clientOptions(flags);
+  // The archiver waits by itself. It also tells clusters apart, and stops at another with advice of its own. That is too late for a
+  // password, so one goes only to the servers that it began with.
+  const own = { waitForStartMs: 0, follows: undefined, discover: connection.follows !== undefined && connection.login === undefined };
+  const caller = new Caller(connection.endpoints, { ...connection, ...own });
+  const stop = interruption();
+  stop.addEventListener("abort", () => setTimeout(() => giveUp.abort(stop.reason), LAST_WRITES_MS).unref());
+  const warn = (text: string): void => log(`Warning: ${text}`);
+  const ports = { bucket, cluster: etcdCluster(caller), clock: new NodeClock(), random: new NodeRandom(), encrypt };
+  const archiver = new Archiver({ ...settings, ...ports, stop, note: log, warn, onProgress: progressLine("Saving a base") });
+  const address = textFlag(flags, "metrics");
+  const server = address === undefined ? undefined : await serveMetrics(address, () => metricsText(archiver.status));
+  try {
+    await archiver.run();
+    log(`Stopped. ${bucket.url} reaches revision ${archiver.status.revision}.`);
+    return EXIT.ok;
+  } finally {
+    server?.close().closeAllConnections();
+    await caller.close();
+  }
+}
+
+/** The flag may be repeated, and take several values with commas. */
+function listFlag(flags: Flags, name: string): readonly string[] {
+  return [flags[name] ?? []].flat().flatMap((list) =>
+    String(list)
+      .split(",")
+      .map((one) => one.trim()),
+  );
+}
+
+function log(text: string): void {
+  clearProgress();
+  note(`${new Date().toISOString()} ${text}`);
+}

@@ -1,0 +1,148 @@
+/**
+ * `synod check-history FILE`: says whether a recorded history is linearizable. If not, it lists and draws the operations that prove it. It
+ * must never print a verdict on a history that it did not read to the end.
+ */
+import { createReadStream, writeFileSync } from "node:fs";
+import { codeOf, messageOf } from "../base/errors.js";
+import { counted } from "../base/quantities.js";
+import { badArgument, badInput, CliError, EXIT } from "../terminal/errors.js";
+import { type Flags, textFlag } from "../terminal/flags.js";
+import { decodeLines } from "../terminal/input/decode.js";
+import { clearProgress, showProgress } from "../terminal/output/progress.js";
+import { renderTable } from "../terminal/output/table.js";
+import { harmless, strayAt } from "../terminal/output/text.js";
+import { byKey, checkHistory } from "./common/linearizability/check.js";
+import { explain } from "./common/linearizability/explain.js";
+import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "./common/linearizability/history-format.js";
+import type { Operation } from "./common/linearizability/operation.js";
+import { DEFAULT_LIMITS, type SearchLimits } from "./common/linearizability/search.js";
+import { drawTimeline } from "./common/linearizability/timeline.js";
+import { answerText, askedText, secondsText, valueText } from "./common/linearizability/words.js";
+
+/** The most operations of a contradiction that are listed. */
+const LISTED_MAX = 50;
+/** The number of operations between two progress notes. */
+const NOTE_EVERY = 50_000;
+const STDIN = "-";
+/** UTF-8 has up to three bytes for each unit of a string. */
+const LINE_BYTES_MAX = 3 * LINE_CHARS_MAX;
+
+/**
+ * Resolves to 0 if the history is linearizable, 1 if it is not, 7 if the search gave up. Throws `CliError` if the file is not a history.
+ */
+export async function runCheckHistory(file: string, flags: Flags): Promise<number> {
+  const name = file === STDIN ? "stdin" : file;
+  const stepsMax = readSteps(textFlag(flags, "steps"));
+  const history = await readHistory(file, name);
+  const { operations } = history;
+  if (operations.length === 0) {
+    throw badInput(`${name} holds no operation`, "a file with one JSON object per line: docs/internals/histories.md");
+  }
+  const result = checkHistory(operations, {
+    limits: { stepsMax },
+    onProgress: (checked) => showProgress(`${name}: ${checked} of ${operations.length} operations checked`),
+  });
+  clearProgress();
+  switch (result.kind) {
+    case "linearizable":
+      process.stdout.write(`${name}: linearizable: ${summary(operations)}\n`);
+      return EXIT.ok;
+    case "gave-up":
+      process.stdout.write(undecided(name, result.key, result.limit));
+      return EXIT.undecided;
+    case "not-linearizable":
+      report(name, history, { ...result, svg: textFlag(flags, "svg") ?? (file === STDIN ? undefined : `${file}.svg`) });
+      return EXIT.error;
+  }
+}
+
+function readSteps(text: string | undefined): number {
+  if (text === undefined) {
+    return DEFAULT_LIMITS.stepsMax;
+  }
+  const steps = Number(text);
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(steps) || steps === 0) {
+    throw badArgument(`--steps ${text} is not a number of steps`, "--steps 100000000");
+  }
+  return steps;
+}
+
+function undecided(name: string, key: string, limit: keyof SearchLimits): string {
+  const reached = limit === "stepsMax" ? "its limit of steps" : "its limit of memory";
+  return (
+    `${name}: undecided: at key ${valueText(key)} the search reached ${reached}; no other key is bad\n` +
+    `try: ${limit === "stepsMax" ? "more --steps, or " : ""}a history whose writes have unique values, or with fewer clients on one key\n`
+  );
+}
+
+type Found = { readonly key: string; readonly contradiction: readonly Operation[]; readonly svg: string | undefined };
+
+function report(name: string, { operations, originNs }: History, { key, contradiction, svg }: Found): void {
+  const ofKey = byKey(operations).get(key) ?? [];
+  const explanation = explain(contradiction, ofKey);
+  const rows = contradiction
+    .slice(0, LISTED_MAX)
+    .map((one) => [
+      `${one.client}`,
+      secondsText(one.start),
+      one.end === null ? "-" : secondsText(one.end),
+      askedText(one.key, one.input),
+      answerText(one),
+    ]);
+  const more = contradiction.length > LISTED_MAX ? `and ${contradiction.length - LISTED_MAX} more\n` : "";
+  const origin = originNs === 0n ? "" : `Times are counted from ${originNs} ns.\n`;
+  const report =
+    `${name}: not linearizable: key ${valueText(key)}, shown by ${contradiction.length} of ${operations.length} operations\n` +
+    `${explanation}.\n\n${renderTable(["CLIENT", "ASKED", "ANSWERED", "OPERATION", "ANSWER"], rows)}${more}${origin}`;
+  process.stdout.write(harmless(report));
+  if (svg === undefined) {
+    return;
+  }
+  try {
+    writeFileSync(svg, drawTimeline({ key, contradiction, history: ofKey, explanation }));
+    process.stdout.write(`Timeline: ${svg}\n`);
+  } catch (error) {
+    // A failed drawing does not change the exit status, because scripts read the verdict from it.
+    process.stderr.write(`The timeline could not be written: ${messageOf(error)}\ntry: --svg with a file that can be written\n`);
+  }
+}
+
+function summary(operations: readonly Operation[]): string {
+  const count = (outcome: Operation["outcome"]): number => operations.filter((operation) => operation.outcome === outcome).length;
+  const keys = new Set(operations.map(({ key }) => key)).size;
+  const clients = new Set(operations.map(({ client }) => client)).size;
+  return `${counted(operations.length, "operation")} on ${counted(keys, "key")} by ${counted(clients, "client")}, ${count("unknown")} without an answer, ${count("fail")} failed`;
+}
+
+async function readHistory(file: string, name: string): Promise<History> {
+  const reader = new HistoryReader();
+  let [last, number] = [0, 0];
+  try {
+    for await (const line of decodeLines(file === STDIN ? process.stdin : createReadStream(file), name, LINE_BYTES_MAX)) {
+      number++;
+      if (strayAt(line) >= 0) {
+        throw new Error(`line ${number} is not UTF-8 text`);
+      }
+      reader.add(line);
+      if (reader.count >= last + NOTE_EVERY) {
+        last = reader.count;
+        showProgress(`${name}: ${last} operations read`);
+      }
+    }
+    return reader.finish();
+  } catch (error) {
+    clearProgress();
+    if (error instanceof CliError) {
+      throw error;
+    }
+    if (error instanceof HistoryError) {
+      throw new CliError(`${name}, ${error.message}`, { exitCode: EXIT.invalidInput, hint: error.remedy, cause: error });
+    }
+    const reason = codeOf(error) === "EISDIR" ? "it is a directory" : messageOf(error);
+    throw new CliError(`${name} could not be read: ${reason}`, {
+      exitCode: EXIT.io,
+      hint: "synod check-history FILE, or - for stdin",
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,38 @@
+/** The second store of a command that uses two. */
+import { splitAddress } from "../../../base/address.js";
+import { Caller } from "../../../client/calls/caller.js";
+import { Lease } from "../../../client/wire/etcd.js";
+import type { Job } from "../job.js";
+import { connectionOptions, flagLookup, type Lookup } from "./options.js";
+
+const PROBE_TTL_SECONDS = 60;
+
+/** The flags of `destinationOf`. */
+export const DESTINATION_FLAGS = {
+  "--dest-cacert <file>": "--cacert for the destination",
+  "--dest-cert <file>": "--cert for the destination",
+  "--dest-key <file>": "--key for the destination",
+  "--dest-user <name[:password]>": "--user for the destination",
+  "--dest-password <password>": "--password for the destination",
+  "--dest-insecure-transport": "",
+};
+
+/** Finds the destination's settings by the names of the source's. */
+export function destinationLookup({ args: [text = ""], flags }: Job): Lookup {
+  return (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
+}
+
+/** The destination shares the timeouts of the source, but never its certificates or its login. */
+export async function destinationOf(job: Job): Promise<Caller> {
+  const { timeoutMs, dialTimeoutMs, waitForStartMs } = job.connection;
+  const options = await connectionOptions(destinationLookup(job), splitAddress(job.caller.endpoint).port);
+  return new Caller(options.endpoints, { ...options, timeoutMs, dialTimeoutMs, waitForStartMs });
+}
+
+/** Looks for a new lease of the destination at the source. Cluster ids prove nothing: etcd clusters with equal flags have equal ids. */
+export async function isSameCluster(source: Pick<Caller, "read">, destination: Pick<Caller, "write">): Promise<boolean> {
+  const { id } = await destination.write(Lease.grant, { ttl: PROBE_TTL_SECONDS });
+  const { grantedTtl } = await source.read(Lease.timeToLive, { id });
+  await destination.write(Lease.revoke, { id });
+  return grantedTtl > 0;
+}

@@ -1,0 +1,43 @@
+/** What the commands share that read or write backups and data directories. */
+import { resolve } from "node:path";
+import { badArgument, CliError, EXIT } from "../../terminal/errors.js";
+import { clearProgress, progressLine } from "../../terminal/output/progress.js";
+import { storageError } from "./storage-error.js";
+
+const STDIN = ["-", "/dev/stdin", "/dev/fd/0"];
+
+/** The absolute path of a backup that is to be read, or "stdin". */
+export function inputPath(file: string): string {
+  if (!STDIN.includes(file)) {
+    return resolve(file);
+  }
+  if (process.stdin.isTTY) {
+    throw badArgument(`${file} stands for stdin, which is a terminal`, "the name of a file, or a pipe into this command");
+  }
+  return "stdin";
+}
+
+/** Shows the progress of reading a backup. */
+export function reading() {
+  return { onUnpacked: progressLine("Unpacking"), onProgress: progressLine("Reading") };
+}
+
+/** Runs `work`, and words a storage failure for the user. */
+export async function told<T>(work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    const isBroken = error instanceof Error && error.name === "BackupBroken";
+    throw isBroken
+      ? new CliError(error.message, { exitCode: EXIT.io, hint: "the same command again", cause: error })
+      : (storageError(error) ?? error);
+  } finally {
+    clearProgress();
+  }
+}
+
+export function warn(warnings: readonly (string | null)[]): void {
+  for (const warning of warnings.filter((text) => text !== null)) {
+    process.stderr.write(`warning: ${warning}\n`);
+  }
+}

@@ -1,0 +1,63 @@
+/** One run of a command that uses a store: its input, its client and its output. It must never end without giving its leases back. */
+import type { ClientEvent } from "../../client/api.js";
+import { Caller } from "../../client/calls/caller.js";
+import { StoreClient } from "../../client/client.js";
+import { StoreError } from "../../client/error.js";
+import { NEVER } from "../../client/waiting.js";
+import { EXIT } from "../../terminal/errors.js";
+import { parseSwitch, textFlag, variable } from "../../terminal/flags.js";
+import { note, type Result, show } from "../../terminal/output/print.js";
+import { outageText, requestExitCode } from "./connect/failures.js";
+import type { ConnectionOptions } from "./connect/options.js";
+import type { Command, Input, Invocation } from "./frame/command.js";
+
+/** The tools of a running command. Nothing is dialled before the first request. */
+export type Job = Input & {
+  readonly connection: ConnectionOptions;
+  readonly caller: Caller;
+  readonly client: StoreClient;
+  /** Prints a result in the format that the user chose. */
+  readonly show: (result: Result) => Promise<void>;
+};
+
+/** A command whose `run` may give an exit status; the default is 0. */
+export type StoreCommand = Omit<Command, "run" | "connects"> & {
+  readonly run: (job: Job) => Promise<number> | Promise<void>;
+  /** etcdctl has no timeout for this command, so scripts count on it to wait for the store however late that starts. */
+  readonly isPatient?: boolean;
+};
+
+/** Makes a command that uses a store. As in etcdctl, each of them accepts --hex and --write-out. */
+export function storeCommand({ run, isPatient = false, formats = ["simple"], flags, ...rest }: StoreCommand): Command {
+  return {
+    ...rest,
+    formats,
+    flags: { ...flags, "--hex": flags?.["--hex"] ?? "" },
+    connects: true,
+    run: (invocation) => runJob(run, isPatient, invocation),
+  };
+}
+
+async function runJob(run: StoreCommand["run"], isPatient: boolean, { program, ...input }: Invocation): Promise<number> {
+  const flags = { hex: parseSwitch(variable(process.env, "ETCDCTL_HEX") ?? "false", "ETCDCTL_HEX"), ...input.flags };
+  const given = await program.connection(flags);
+  const connection = isPatient && given.isEtcdctl && given.mayWaitForEver ? { ...given, waitForStartMs: NEVER } : given;
+  const caller = new Caller(connection.endpoints, { ...connection, observe: connection.observe ?? noteResumedWatch });
+  const client = new StoreClient(caller);
+  client.core.watches.onOutage = (error) => error && note(outageText(error));
+  try {
+    return (
+      (await run({ ...input, flags, connection, caller, client, show: (result) => show(result, textFlag(flags, "writeOut")) })) ?? EXIT.ok
+    );
+  } catch (error) {
+    throw error instanceof StoreError ? program.explain(error)?.with({ exitCode: requestExitCode(error) }) : error;
+  } finally {
+    await client.close();
+  }
+}
+
+function noteResumedWatch(event: ClientEvent): void {
+  if (event.kind === "watch-resumed") {
+    note(`A server was lost; continuing at ${event.endpoint} from revision ${event.after + 1}.`);
+  }
+}

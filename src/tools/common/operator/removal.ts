@@ -1,0 +1,35 @@
+/** Describes the consequences of removing a member. The coordinator decides whether the removal is allowed. */
+import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
+import { isQuorumIn, spareOf } from "./members.js";
+
+/** Sentences, the most important first. `view`: what the coordinator said. */
+export function removalLines(
+  view: StatusResponse,
+  { replicaId, paxosAddress, kind }: Pick<Member, "replicaId" | "paxosAddress" | "kind">,
+): readonly string[] {
+  const others = view.voters.filter((voter) => voter.replicaId !== replicaId);
+  if (others.length === 0) {
+    return ["It is the only voter, and a cluster needs one. Add a server first."];
+  }
+  if (!isQuorumIn(view, ({ live }) => live)) {
+    return ["Too few voters answer for a quorum, and a removal needs one. Bring the missing servers back first."];
+  }
+  const votes = kind === "voter";
+  return [
+    votes
+      ? `Now ${votersText(view)}. Afterwards ${votersText({ ...view, voters: others })}.`
+      : "It has no vote: afterwards as many servers may fail as now.",
+    ...(view.coordinator === paxosAddress ? ["It coordinates now, and hands over first."] : []),
+    "Its process ends. Its data stays on its disk, and its number is never given again.",
+    ...(votes && view.removeAfterMs > 0n
+      ? ["Is it only off for a while? Then do nothing: it loses its vote by itself, and gets it back."]
+      : []),
+    ...(votes && view.quorum === "majority" ? ["Is it only off for a while? Then do nothing: it keeps its vote, and catches up."] : []),
+  ];
+}
+
+function votersText(view: StatusResponse): string {
+  const { length } = view.voters;
+  const spare = spareOf(view);
+  return `${length} ${length === 1 ? "server votes" : "servers vote"}, and ${spare <= 0 ? "none" : spare} may fail`;
+}

@@ -1,0 +1,46 @@
+/** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
+
+import { AdminClient } from "../main/client-entry/admin-client.js";
+import { webAddress } from "../main/web-address.js";
+import { badInput, CliError, EXIT, refusal } from "../terminal/errors.js";
+import type { Flags } from "../terminal/flags.js";
+import { operatorOptions } from "./common/connect/client-options.js";
+
+const NOT_FOUND = 404;
+
+/** The address alone goes to stdout, so that other commands can take it. */
+export async function runConsole(flags: Flags): Promise<number> {
+  const options = await operatorOptions(flags);
+  const { secret } = options;
+  if (secret === undefined) {
+    throw badInput(
+      "the link is made from the cluster's secret, which this user does not have",
+      "--secret-file with the file of a server's user, or a copy of it",
+    );
+  }
+  using client = new AdminClient({ ...options, login: undefined }); // the link needs only the secret, and a login needs a quorum
+  const { clientAddress, clusterId } = await client.status();
+  const scheme = await schemeOf(clientAddress, options.timeoutMs);
+  process.stdout.write(`${webAddress(`${scheme}://${clientAddress}`, secret, clusterId)}\n`);
+  process.stderr.write("Open it in a browser. For 12 hours, everybody who has this address can change the cluster.\n");
+  if (clusterId === "") {
+    process.stderr.write("This server belongs to no cluster yet. Once it does, the page needs a new address to change anything.\n");
+  }
+  return EXIT.ok;
+}
+
+/** Tries plain HTTP, which a TLS-only server refuses. Throws if the server's settings close the console there. */
+async function schemeOf(address: string, timeoutMs: number): Promise<"http" | "https"> {
+  const answer = await fetch(`http://${address}/`, { signal: AbortSignal.timeout(timeoutMs) }).catch((cause: unknown) => {
+    throw new CliError(`the server gives its address as ${address}, which does not answer from here`, {
+      exitCode: EXIT.badConnection,
+      hint: "the command on a machine that reaches this address",
+      cause,
+    });
+  });
+  const text = await answer.text();
+  if (answer.status === NOT_FOUND) {
+    throw refusal(`${address} serves no console: ${JSON.stringify(text.trim())}`, "synod status");
+  }
+  return answer.ok ? "http" : "https";
+}

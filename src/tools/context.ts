@@ -1,0 +1,93 @@
+/** `context`: named clusters. It must never save a password. */
+import { resolve } from "node:path";
+import { badArgument, EXIT } from "../terminal/errors.js";
+import type { Flags } from "../terminal/flags.js";
+import { print } from "../terminal/output/print.js";
+import { renderTextTable } from "../terminal/output/table.js";
+import { CONTEXT_SETTINGS, type Context, type Contexts, contextNamed, readContexts, writeContexts } from "./common/connect/contexts.js";
+import { CONNECTION_FLAGS, flagLookup, parseEndpoints, tlsOf } from "./common/connect/options.js";
+import type { Command, Group } from "./common/frame/command.js";
+
+const FILES = ["cacert", "cert", "key"];
+
+const add: Command = {
+  name: "add",
+  summary: "save a cluster under a name, or replace it",
+  args: { "<name>": "such as prod" },
+  flags: {
+    "--endpoints <addresses...>": "host:port of the servers, separated by commas (required)",
+    ...Object.fromEntries(Object.entries(CONNECTION_FLAGS).filter(([term]) => /<file>|tls/.test(term))),
+    "--user <name>": "log in as this user",
+  },
+  run({ args: [name = ""], flags }) {
+    const { current, contexts } = readContexts(process.env);
+    return save({ current, contexts: new Map(contexts).set(name, contextOf(flags)) }, `Context ${name} saved.`);
+  },
+};
+
+const use: Command = {
+  name: "use",
+  summary: "choose the context for commands that name no servers",
+  args: { "[context]": "its name (default: use no context)" },
+  run({ args: [name] }) {
+    const saved = readContexts(process.env);
+    const line = name === undefined ? "Using no context." : `Using ${name}: ${contextNamed(saved, name)["endpoints"]}`;
+    return save({ ...saved, current: name }, line);
+  },
+};
+
+const list: Command = {
+  name: "list",
+  summary: "list the contexts; a star marks the current one",
+  async run() {
+    const { current, contexts } = readContexts(process.env);
+    const rows = Array.from(contexts, ([name, { endpoints = "", user = "" }]) => [
+      `${name === current ? "*" : " "} ${name}`,
+      endpoints,
+      user,
+    ]);
+    await print([(await renderTextTable(["  NAME", "ENDPOINTS", "USER"], rows)).trimEnd()]);
+    return EXIT.ok;
+  },
+};
+
+const remove: Command = {
+  name: "remove",
+  summary: "forget a context",
+  args: { "<context>": "its name" },
+  run({ args: [name = ""] }) {
+    const saved = readContexts(process.env);
+    const removed = contextNamed(saved, name);
+    const contexts = new Map([...saved.contexts].filter(([, context]) => context !== removed));
+    return save({ current: saved.current === name ? undefined : saved.current, contexts }, `Context ${name} removed.`);
+  },
+};
+
+/** The commands for contexts. */
+export const context: Group = {
+  name: "context",
+  summary: "save connection flags under a name, to use with -c NAME",
+  commands: [add, use, list, remove],
+  notes: `
+Example:
+  synod context add prod --endpoints https://db1:2379,https://db2:2379 --cacert ca.pem
+  synod -c prod get city`,
+};
+
+/** Checks the settings now, and makes paths absolute so that they work from any directory. */
+function contextOf(flags: Flags): Context {
+  const lookup = flagLookup(flags);
+  parseEndpoints(lookup("endpoints") ?? { text: "", where: "--endpoints" });
+  tlsOf(lookup);
+  if (lookup("user")?.text.includes(":")) {
+    throw badArgument("a context does not store a password", "--user NAME\ncommands then ask for the password, or read ETCDCTL_PASSWORD");
+  }
+  const settings = CONTEXT_SETTINGS.map((name) => [name, lookup(name)?.text] as const);
+  return Object.fromEntries(settings.map(([name, text]) => [name, text && FILES.includes(name) ? resolve(text) : text]));
+}
+
+async function save(contexts: Contexts, line: string): Promise<number> {
+  writeContexts(process.env, contexts);
+  await print([line]);
+  return EXIT.ok;
+}

@@ -1,0 +1,190 @@
+/** `endpoint`, with etcdctl's output. A command that is not built must say so, and never pretend to succeed. */
+
+import { hasServerCode } from "../client/calls/call-error.js";
+import { StartWait } from "../client/calls/start-wait.js";
+import { messageOf } from "../client/checks.js";
+import { Cluster, KV, Maintenance, type StatusResponse } from "../client/wire/etcd.js";
+import type { Decoded, Method } from "../client/wire/protobuf.js";
+import { CliError, EXIT, refusal } from "../terminal/errors.js";
+import { isSet, numberFlag, parseSwitch, textFlag, variable } from "../terminal/flags.js";
+import { fieldLines, framedTable, goMessage, headerLines } from "../terminal/output/go.js";
+import { note, type Result } from "../terminal/output/print.js";
+import { bytesOf, quote } from "../terminal/output/text.js";
+import type { Command, Group } from "./common/frame/command.js";
+import { type Job, storeCommand } from "./common/job.js";
+import { Upkeep } from "./common/wire.js";
+
+type Status = Decoded<typeof StatusResponse> & { readonly endpoint: string };
+type Health = { readonly endpoint: string; readonly health: boolean; readonly took: string; readonly error: string | undefined };
+
+const formats = ["simple", "json", "fields", "table"];
+/** The flag that `endpointsOf` reads. */
+export const CLUSTER_FLAG = { "--cluster": "ask all members, not only --endpoints" };
+/** The columns of etcdctl 3.5. Later releases put more between them, which would break the scripts that count ours. */
+const STATUS_HEADINGS = "ENDPOINT,ID,VERSION,DB SIZE,IS LEADER,IS LEARNER,RAFT TERM,RAFT INDEX,RAFT APPLIED INDEX,ERRORS".split(",");
+const HASH_NAMES = { compactRevision: "compact_revision", hashRevision: "hash_revision" };
+
+const health = storeCommand({
+  name: "health",
+  summary: "check that each server can do a linearizable read",
+  flags: CLUSTER_FLAG,
+  formats,
+  async run(job) {
+    const all = await Promise.all((await askedEndpoints(job)).map((endpoint) => healthOf(job, endpoint)));
+    const rows = all.map(({ endpoint, health, took, error = "" }) => [endpoint, health, took, error]);
+    await job.show({
+      simple: () =>
+        all.flatMap(({ endpoint, health, took }) =>
+          health ? `${endpoint} is healthy: successfully committed proposal: took = ${took}` : [],
+        ),
+      json: () => all,
+      fields: () =>
+        rows.flatMap(([endpoint, Health, Took, error]) => [...fieldLines({ Endpoint: `"${endpoint}"`, Health, Took, Error: error }), ""]),
+      table: () => framedTable(["ENDPOINT", "HEALTH", "TOOK", "ERROR"], rows),
+    });
+    const failures = all.flatMap(({ endpoint, health, error }) =>
+      health ? [] : `${endpoint} is unhealthy: failed to commit proposal: ${error}`,
+    );
+    if (failures.length > 0) {
+      if (textFlag(job.flags, "writeOut") === "simple") {
+        note(failures.join("\n"));
+      }
+      throw refusal("unhealthy cluster", "synod endpoint status --cluster");
+    }
+  },
+});
+
+const status = storeCommand({
+  name: "status",
+  summary: "show the version, size and role of each server",
+  flags: CLUSTER_FLAG,
+  formats,
+  async run(job) {
+    const { all, exitCode } = await askAll(job, "status", (endpoint) => askAt(job, endpoint, Maintenance.status, {}));
+    await job.show({
+      ...rowsResult(STATUS_HEADINGS, all.map(statusRow)),
+      json: () => all.map(statusJson),
+      fields: () => all.flatMap(statusFields),
+    });
+    return exitCode;
+  },
+});
+
+const hashkv = storeCommand({
+  name: "hashkv",
+  summary: "show a checksum of each server's data; all must have the same at one revision",
+  flags: { ...CLUSTER_FLAG, "--rev <revision>": "the revision (default: the newest)" },
+  formats,
+  async run(job) {
+    const revision = numberFlag(job.flags, "rev") ?? 0;
+    const { all, exitCode } = await askAll(job, "hash", (endpoint) => askAt(job, endpoint, Upkeep.hashKv, { revision }));
+    await job.show({
+      ...rowsResult(
+        ["ENDPOINT", "HASH"],
+        all.map(({ endpoint, hash }) => [endpoint, hash]),
+      ),
+      json: () => all.map(({ endpoint, ...rest }) => ({ Endpoint: endpoint, HashKV: goMessage(rest, HASH_NAMES) })),
+      fields: () =>
+        all.flatMap(({ endpoint, header, hash, hashRevision }) => [
+          ...headerLines(header, { Endpoint: quote(endpoint), Hash: hash, HashRevision: hashRevision }),
+          "",
+        ]),
+    });
+    return exitCode;
+  },
+});
+
+/** Questions to single servers. */
+export const endpoint: Group = {
+  name: "endpoint",
+  summary: "show the health or status of each server",
+  commands: [health, status, hashkv],
+};
+
+/** A hidden command of etcdctl that fails with status 4. `instead` names the command of the program `synod` that does the job. */
+export function missing(name: string, instead?: string): Command {
+  const hint = `etcdctl, if the servers are etcd${instead === undefined ? "" : `\nfor Synod, run the program 'synod' with: ${instead}`}`;
+  const run = () => Promise.reject(new CliError(`etcdctl's command '${name}' is not supported`, { exitCode: EXIT.serverError, hint }));
+  return { name, summary: "", isRaw: true, run };
+}
+
+/** The servers of a command that asks each one. */
+export async function endpointsOf({ flags, caller, connection }: Job): Promise<readonly string[]> {
+  if (isSet(flags, "cluster")) {
+    return (await caller.read(Cluster.memberList, {})).members.flatMap(({ clientUrls }) => clientUrls);
+  }
+  // Scripts look for an endpoint as they wrote it. One without a port cannot be dialled in that form.
+  const { endpoints, typedEndpoints } = connection;
+  return typedEndpoints?.every((typed) => /:\d+\/?$/.test(typed)) ? typedEndpoints : endpoints;
+}
+
+/** Only the commands of `endpoint` read ETCDCTL_CLUSTER. */
+function askedEndpoints(job: Job): Promise<readonly string[]> {
+  const cluster = parseSwitch(variable(process.env, "ETCDCTL_CLUSTER") ?? "false", "ETCDCTL_CLUSTER");
+  return endpointsOf({ ...job, flags: { cluster, ...job.flags } });
+}
+
+/** Calls one server, and waits for it to start even if others run. */
+export function askAt<I, O>({ caller, connection }: Job, endpoint: string, method: Method<I, O>, request: I): Promise<O> {
+  return new StartWait(connection).run(() => caller.at(endpoint, method, request));
+}
+
+/** A server that denies the read has a quorum, so it counts as healthy. */
+async function healthOf(job: Job, endpoint: string): Promise<Health> {
+  const askedAt = performance.now();
+  const error = await askAt(job, endpoint, KV.range, { key: bytesOf("health") }).then(
+    () => undefined,
+    (thrown: unknown) => (hasServerCode(thrown, "permission-denied") ? undefined : messageOf(thrown)),
+  );
+  return { endpoint, health: error === undefined, took: `${(performance.now() - askedAt).toFixed(6)}ms`, error };
+}
+
+/** The answers of all servers that gave one, each with its endpoint. */
+async function askAll<T extends object>(job: Job, what: string, ask: (endpoint: string) => Promise<T>) {
+  const answerOf = async (endpoint: string) => ({ ...(await ask(endpoint)), endpoint });
+  const endpoints = await askedEndpoints(job);
+  const answers = await Promise.all(endpoints.map((endpoint) => orNote(`get the ${what} of endpoint ${endpoint}`, answerOf(endpoint))));
+  const all = answers.filter((answer) => answer !== undefined);
+  return { all, exitCode: all.length === answers.length ? EXIT.ok : EXIT.error };
+}
+
+/** One server's answer, or undefined after a note that `action` failed: the other servers are still asked. */
+export function orNote<T>(action: string, answer: Promise<T>): Promise<T | undefined> {
+  return answer.catch((error: unknown) => void note(`Failed to ${action} (${messageOf(error)})`));
+}
+
+/** Rows as lines with commas, or as a table. */
+export function rowsResult(headings: readonly string[], rows: ReadonlyArray<readonly unknown[]>): Result {
+  return { simple: () => rows.map((row) => row.join(", ")), table: () => framedTable(headings, rows) };
+}
+
+function statusRow({ endpoint, header: { memberId }, version, dbSize, leader, isLearner, errors, ...raft }: Status): readonly unknown[] {
+  const progress = [raft.raftTerm, raft.raftIndex, raft.raftAppliedIndex];
+  return [endpoint, memberId.toString(16), version, sizeText(dbSize), leader === memberId, isLearner, ...progress, errors.join(", ")];
+}
+
+/** Go shows `downgradeInfo` whenever the server has sent it, even if it is empty. */
+function statusJson({ endpoint, downgradeInfo, ...rest }: Status): object {
+  return { Endpoint: endpoint, Status: { ...goMessage(rest, {}), downgradeInfo: downgradeInfo && goMessage(downgradeInfo) } };
+}
+
+function statusFields({ endpoint, header, leader, isLearner, errors, downgradeInfo, ...rest }: Status): readonly string[] {
+  return [
+    ...headerLines(header, { Version: quote(rest.version), StorageVersion: quote(rest.storageVersion) }),
+    ...fieldLines({ Size: rest.dbSize, SizeInUse: rest.dbSizeInUse, SizeQuota: rest.dbSizeQuota }, "DB"),
+    ...fieldLines({ Leader: leader, IsLearner: isLearner }),
+    ...fieldLines({ Index: rest.raftIndex, Term: rest.raftTerm, AppliedIndex: rest.raftAppliedIndex }, "Raft"),
+    ...fieldLines({ Errors: `[${errors.join(" ")}]`, Endpoint: quote(endpoint) }),
+    ...fieldLines({ TargetVersion: quote(downgradeInfo?.targetVersion ?? ""), Enabled: downgradeInfo?.enabled ?? false }, "Downgrade"),
+    "",
+  ];
+}
+
+/** In powers of 1000, with a decimal below 10: `4.1 kB`, `20 kB`. */
+export function sizeText(bytes: number): string {
+  const power = Math.floor((String(bytes).length - 1) / 3);
+  const size = Math.round((10 * bytes) / 1000 ** power) / 10;
+  // Go rounds a half to the even number.
+  const whole = size % 2 === 0.5 ? Math.floor(size) : Math.round(size);
+  return `${power > 0 && size < 10 ? size.toFixed(1) : whole} ${["B", "kB", "MB", "GB", "TB"][power]}`;
+}

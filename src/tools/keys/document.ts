@@ -1,0 +1,115 @@
+/** Keys and values as a file, in JSON or YAML. Keys are relative to a prefix, and nested maps are folders. Values are never converted. */
+import { formatBytes } from "../../base/quantities.js";
+import { badInput, type CliError } from "../../terminal/errors.js";
+import { decodeText, keptBytesWarning, lineFinder } from "../../terminal/input/decode.js";
+import { quoteEnd } from "../../terminal/input/words.js";
+import { bytesOf, printable, strayAt, textOf } from "../../terminal/output/text.js";
+import type { Values } from "./changes.js";
+
+type Entry = { readonly key: string; readonly value: string; readonly line: () => number };
+
+const HINT = 'KEY: VALUE\non each line, or a JSON object; put quotes around a value that is itself a list or YAML: "[1, 2]"';
+/** The library reads about 1 MB in a second. Files in the form of `export` do not need it. Characters. */
+const YAML_LENGTH_MAX = 8 * 1024 * 1024;
+
+/** What may stand before, between and after the pairs of strings in the two forms of `export`. */
+const GAP = String.raw`\s*(?:(?:#[^\n]*|---(?=[ \t]*$))\s*)*`;
+const JSON_FORM = [/\s*\{\s*/y, /\s*,\s*/y, /\s*\}\s*/y] as const;
+const LINE_FORM = [new RegExp(GAP, "my"), new RegExp(String.raw`[ \t]*(?:,[ \t]*|\n${GAP})`, "my"), new RegExp(GAP, "my")] as const;
+const COLON = /\s*:\s*/y;
+
+/** The line of one key, without the comma of JSON. Also escapes what YAML forbids or takes for a line break, and what reorders text. */
+export function documentLine(key: string, value: string): string {
+  const escapeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return `${JSON.stringify(key)}: ${JSON.stringify(value)}`.replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff\p{Bidi_C}]/gu, escapeOf);
+}
+
+/** Puts `prefix` before each key. Undefined if the file is blank. Throws a `CliError` that names the wrong line. */
+export async function readDocument(file: Uint8Array, prefix: string, warn: (sentence: string) => void): Promise<Values | undefined> {
+  const text = decodeText(file, "the input");
+  if (text.trim() === "") {
+    return undefined;
+  }
+  const exported = exportedEntries(text);
+  const entries = typeof exported === "number" ? await yamlEntries(text, exported) : exported;
+  if (strayAt(text) >= 0) {
+    warn(keptBytesWarning(lineFinder(text)(strayAt(text))));
+  }
+  const values = new Map<string, string>();
+  for (const entry of entries) {
+    const key = storedText(prefix + entry.key, entry);
+    if (values.has(key)) {
+      warn(`line ${entry.line()} repeats the key '${printable(key)}'; the last value counts`);
+    }
+    values.set(key, storedText(entry.value, entry));
+  }
+  return values;
+}
+
+/**
+ * Reads pairs of JSON strings, as `export` writes them, or gives the line at which the text leaves that form. This is many times faster
+ * than the library, and takes keys beyond YAML's 1024 characters.
+ */
+function exportedEntries(text: string): readonly Entry[] | number {
+  const [opening, separator, closing] = /^\s*\{/.test(text) ? JSON_FORM : LINE_FORM;
+  const lineAt = lineFinder(text);
+  let at = 0;
+  const skip = (pattern: RegExp): boolean => {
+    pattern.lastIndex = at;
+    const isThere = pattern.test(text);
+    at = isThere ? pattern.lastIndex : at;
+    return isThere;
+  };
+  const string = (): string | undefined => {
+    const from = at;
+    at = (text[at] === '"' && quoteEnd(text, at)) || at;
+    try {
+      return JSON.parse(text.slice(from, at));
+    } catch {
+      return undefined; // no string, or one with the escapes of YAML
+    }
+  };
+  const entries: Entry[] = [];
+  for (let hasMore = skip(opening) && text[at] === '"'; hasMore; hasMore = skip(separator) && text[at] === '"') {
+    const from = at;
+    const [key, value] = [string(), skip(COLON) ? string() : undefined];
+    if (key === undefined || value === undefined) {
+      return lineAt(from);
+    }
+    entries.push({ key, value, line: () => lineAt(from) });
+  }
+  return skip(closing) && at === text.length ? entries : lineAt(at);
+}
+
+async function yamlEntries(text: string, firstOtherLine: number): Promise<readonly Entry[]> {
+  if (text.length > YAML_LENGTH_MAX) {
+    const problem = `input of more than ${formatBytes(YAML_LENGTH_MAX)} must have the form that export writes`;
+    throw wrongLine(firstOtherLine, problem, '"KEY": "VALUE"\nfor each key, both in double quotes; or several smaller files');
+  }
+  const { readYaml, YamlError } = await import("../../terminal/input/yaml.js");
+  try {
+    return readYaml(text)
+      .flat()
+      .map(({ keys, value, line }) => {
+        const key = keys.reduce((folder, name) => (folder.endsWith("/") ? folder + name : `${folder}/${name}`));
+        if (Array.isArray(value)) {
+          throw wrongLine(line, `the value of '${printable(key)}' is a list; expected text`);
+        }
+        return { key, value: value.text, line: () => line };
+      });
+  } catch (error) {
+    throw error instanceof YamlError ? wrongLine(error.line, error.message) : error;
+  }
+}
+
+/** `text` as `textOf` would give it after it was stored, so that equal bytes compare as equal. */
+function storedText(text: string, { line }: Entry): string {
+  if (/[\ud800-\udc7f\udd00-\udfff]/u.test(text)) {
+    throw wrongLine(line(), "an escape stands for half of a character", "both halves, as in \\ud83d\\ude00");
+  }
+  return strayAt(text) < 0 ? text : textOf(bytesOf(text));
+}
+
+function wrongLine(line: number, problem: string, hint = HINT): CliError {
+  return badInput(`line ${line}: ${problem}`, hint);
+}

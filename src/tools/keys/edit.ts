@@ -1,0 +1,93 @@
+/** `edit`: keys in the user's editor. It must never overwrite another client's change, and never throw the user's text away. */
+import { join } from "node:path";
+import { counted } from "../../base/quantities.js";
+import { writtenAt } from "../../client/wire/compares.js";
+import { KV } from "../../client/wire/etcd.js";
+import { EXIT, refusal } from "../../terminal/errors.js";
+import { isSet, variable } from "../../terminal/flags.js";
+import { changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
+import { note, print, warn } from "../../terminal/output/print.js";
+import { bytesOf, textOf } from "../../terminal/output/text.js";
+import { runChild } from "../../terminal/processes.js";
+import { type Job, storeCommand } from "../common/job.js";
+import { changesBetween, type Pairs, readPairs, requestFor, type Values, valuesOf } from "./changes.js";
+import { documentLine, readDocument } from "./document.js";
+import { spanOf } from "./requests.js";
+
+const { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = process.getBuiltinModule("node:fs");
+
+/** The file for the editor, and the way from its edited text back to values. */
+type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: Uint8Array) => Values | Promise<Values> };
+
+/** Keeps the edited file if anything fails. */
+export const edit = storeCommand({
+  name: "edit",
+  summary: "change a value, or all keys of a folder, in your editor",
+  args: { "<key>": "a key, or a prefix that ends with a slash" },
+  flags: DRY_RUN_FLAG,
+  notes: `
+The editor is VISUAL, else EDITOR, else vi. All changes are written in one transaction, and keys keep their leases.
+Nothing is written if another client has changed one of the edited keys meanwhile.`,
+  async run(job) {
+    const [key = ""] = job.args;
+    const isFolder = key.endsWith("/");
+    const pairs = await readPairs(job.caller, spanOf({ args: [key], flags: { prefix: isFolder } }));
+    const draft = (isFolder ? folderDraft : valueDraft)(key, valuesOf(pairs));
+    const folder = mkdtempSync(join(process.getBuiltinModule("node:os").tmpdir(), "synod-edit-"));
+    const path = join(folder, draft.name);
+    writeFileSync(path, bytesOf(draft.text));
+    try {
+      await runEditor(path);
+      await replaceIfUnchanged(job, pairs, await draft.parse(readFileSync(path)));
+    } catch (error) {
+      if (existsSync(path) && textOf(readFileSync(path)) !== draft.text) {
+        note(`Your text is kept in ${path}`);
+      } else {
+        rmSync(folder, { recursive: true }); // the values may be secrets
+      }
+      throw error;
+    }
+    rmSync(folder, { recursive: true });
+  },
+});
+
+/** Shows the changes from `pairs` to `wanted`, and makes them in one transaction unless one of those keys was written since it was read. */
+export async function replaceIfUnchanged({ caller, flags }: Job, pairs: Pairs, wanted: Values): Promise<void> {
+  const changes = changesBetween(pairs, wanted);
+  if (isSet(flags, "dryRun")) {
+    return await showDryRun(changes);
+  }
+  await print(changes.map(changeLine));
+  const compare = changes.map(({ key }) => writtenAt(bytesOf(key), pairs.get(key)?.modRevision ?? 0));
+  const success = changes.map((change) => requestFor(change, pairs.get(change.key)?.lease));
+  if (changes.length > 0 && !(await caller.write(KV.txn, { compare, success })).succeeded) {
+    const hint = "the same command again, which starts from the new values";
+    throw refusal("another client has changed one of these keys meanwhile; nothing was written", hint);
+  }
+  note(`${counted(changes.length, "key")} changed.`);
+}
+
+function folderDraft(prefix: string, values: Values): Draft {
+  const lines = Array.from(values, ([key, value]) => `${documentLine(key.slice(prefix.length), value)}\n`);
+  const text = `# One "key": "value" on each line. Removing a line deletes its key. An empty file changes nothing.\n${lines.join("")}`;
+  return { name: "keys.yaml", text, parse: async (edited) => (await readDocument(edited, prefix, warn)) ?? values };
+}
+
+/** Editors end a file with a newline. It becomes part of the value only if the old value ended with one. */
+function valueDraft(key: string, values: Values): Draft {
+  const text = values.get(key) ?? "";
+  const parse = (bytes: Uint8Array): Values => {
+    const edited = textOf(bytes);
+    return edited === text ? values : new Map([[key, text.endsWith("\n") ? edited : edited.replace(/\n$/, "")]]);
+  };
+  return { name: `value${/\.\w{1,8}$/.exec(key)?.[0] ?? ".txt"}`, text, parse };
+}
+
+/** A shell runs the editor, because the variable may hold flags, as in `code --wait`. */
+async function runEditor(path: string): Promise<void> {
+  const editor = variable(process.env, "VISUAL") ?? variable(process.env, "EDITOR") ?? "vi";
+  const status = await runChild(["sh", "-c", `${editor} "$1"`, "sh", path]);
+  if (status !== EXIT.ok) {
+    throw refusal(`the editor ended with status ${status}; nothing was written`, "another editor in VISUAL or EDITOR");
+  }
+}

@@ -1,0 +1,109 @@
+/** `history`, `diff` and `revert`: the past of keys, as far back as the last compaction. It must never hide that older versions are gone. */
+import { StoreError } from "../../client/error.js";
+import { readHistory } from "../../client/store/reads.js";
+import type { KeyValue } from "../../client/wire/etcd.js";
+import { prefixSpan } from "../../client/wire/keys.js";
+import { badArgument, type CliError, refusal } from "../../terminal/errors.js";
+import { type Flags, isSet, numberFlag } from "../../terminal/flags.js";
+import { changeLine, DRY_RUN_FLAG } from "../../terminal/output/change.js";
+import { note } from "../../terminal/output/print.js";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
+import { explainRequest } from "../common/connect/failures.js";
+import { storeCommand } from "../common/job.js";
+import { changesBetween, readPairs, valuesOf } from "./changes.js";
+import { replaceIfUnchanged } from "./edit.js";
+import { spanOf } from "./requests.js";
+
+/** Goes back to the creation of the key. */
+export const history = storeCommand({
+  name: "history",
+  summary: "show the earlier values of a key, newest first",
+  args: { "<key>": "the key" },
+  flags: { "--rev <revision>": "begin at this revision; needed for a deleted key", "--limit <n>": "show at most this many versions" },
+  formats: ["simple", "json"],
+  notes: "The columns are revision, version and value.",
+  async run({ args: [key = ""], flags, caller, show }) {
+    const limit = numberFlag(flags, "limit", 1);
+    const found: KeyValue[] = [];
+    for await (const { pairs } of readHistory(caller, bytesOf(key), { at: numberFlag(flags, "rev", 1), limit })) {
+      found.push(...pairs);
+    }
+    if (found.length === 0) {
+      throw absent(key);
+    }
+    const versions = found.map(({ modRevision, version, value }) => ({ revision: modRevision, version, value: textOf(value) }));
+    await show({
+      simple: () =>
+        versions.map(
+          ({ revision, version, value }) => `${String(revision).padStart(7)}  v${String(version).padEnd(4)} ${printable(value)}`,
+        ),
+      json: () => versions,
+    });
+    if (found.length !== limit && found.at(-1)?.version !== 1) {
+      note("Older versions were compacted.");
+    }
+  },
+});
+
+/** The exit status is 0 whether or not anything changed. */
+export const diff = storeCommand({
+  name: "diff",
+  summary: "show how keys have changed since a revision",
+  args: { "[prefix]": "the beginning of the keys (default: all keys)" },
+  flags: { "--rev <revision>": "the revision to compare with (required)", "--to <revision>": "the later revision (default: the newest)" },
+  formats: ["simple", "json"],
+  async run({ args: [prefix = ""], flags, caller, show }) {
+    const span = prefixSpan(bytesOf(prefix));
+    const before = await readPairs(caller, span, requiredRevision(flags));
+    const changes = changesBetween(before, valuesOf(await readPairs(caller, span, numberFlag(flags, "to", 1))));
+    await show({ simple: () => changes.map(changeLine), json: () => changes });
+  },
+});
+
+/** A revert is a new write, so a second one undoes the first. */
+export const revert = storeCommand({
+  name: "revert",
+  summary: "give a key its earlier value again",
+  args: { "<key>": "the key" },
+  flags: {
+    "--rev <revision>": "the value at this revision (default: before the last write)",
+    "--prefix": "all keys that begin with <key>; needs --rev",
+    ...DRY_RUN_FLAG,
+  },
+  notes: "A key that did not exist then is deleted. Nothing is written if another client changes one of the keys meanwhile.",
+  async run(job) {
+    const { args, flags, caller } = job;
+    const given = isSet(flags, "prefix") ? requiredRevision(flags) : numberFlag(flags, "rev", 1);
+    const span = spanOf(job);
+    const pairs = await readPairs(caller, span);
+    const [pair] = pairs.values();
+    const revision = given ?? (pair && pair.modRevision - 1);
+    if (revision === undefined) {
+      throw absent(args[0]);
+    }
+    try {
+      await replaceIfUnchanged(job, pairs, valuesOf(await readPairs(caller, span, revision)));
+    } catch (error) {
+      throw error instanceof StoreError ? withArchiveHint(error) : error;
+    }
+  },
+});
+
+/** Only `synod` has the command, so the hint must not have the form that `asTyped` rewrites. */
+function withArchiveHint(error: StoreError): Error {
+  const remedy = error.code === "compacted" ? "a later revision" : error.code === "too-large" ? "fewer keys at a time" : undefined;
+  const hint = `${remedy}, or 'archive revert' of the program synod,\nwhich needs an archive, and works at any size and after a compaction`;
+  return remedy === undefined ? error : explainRequest(error).with({ hint });
+}
+
+function requiredRevision(flags: Flags): number {
+  const revision = numberFlag(flags, "rev", 1);
+  if (revision === undefined) {
+    throw badArgument("--rev is missing", "synod history KEY\nshows the revisions of a key");
+  }
+  return revision;
+}
+
+function absent(key: string | undefined): CliError {
+  return refusal(`the key '${key}' does not exist`, "--rev with a revision at which it existed");
+}

@@ -1,0 +1,126 @@
+/** `get`, `put`, `del`, `txn` and `compaction`. In a pipe they must print nothing that etcdctl does not print. */
+import type { Caller } from "../../client/calls/caller.js";
+import { streamFromAny } from "../../client/calls/read-stream.js";
+import { StoreError } from "../../client/error.js";
+import { KV, type RangeRequest, type RangeResponse } from "../../client/wire/etcd.js";
+import { badArgument } from "../../terminal/errors.js";
+import { isSet, textFlag, wholeNumber } from "../../terminal/flags.js";
+import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
+import { note, print } from "../../terminal/output/print.js";
+import { claimStdin, readLine, readStdin } from "../../terminal/stdin.js";
+import { storeCommand } from "../common/job.js";
+import { rangeStream } from "../common/wire.js";
+import { changesBetween, readPairs } from "./changes.js";
+import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.js";
+import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.js";
+import { readTxn } from "./txn-text.js";
+
+/** A missing key is not an error. */
+export const get = storeCommand({
+  name: "get",
+  summary: "print keys and their values",
+  args: GET.args,
+  flags: {
+    ...GET.flags,
+    "--print-value-only": "print only the values",
+    "--stream": "read in parts, by RangeStream; not with sorting or filters",
+    ...HEX_FLAG,
+  },
+  formats: [...FORMATS, "table"],
+  async run({ args, flags, caller, connection, show }) {
+    if (isSet(flags, "printValueOnly") && textFlag(flags, "writeOut") !== "simple") {
+      throw badArgument("--print-value-only works only with --write-out simple", "the command with one of the two flags");
+    }
+    const request = rangeOf({ args, flags });
+    const response = await (isSet(flags, "stream") ? readInParts(caller, request) : caller.read(KV.range, request));
+    await show(rangeResult(response, flags));
+    if (response.count === 0 && process.stdout.isTTY && !connection.isEtcdctl && !isSet(flags, "countOnly")) {
+      note("Key not found.");
+    }
+  },
+});
+
+/** The last part has all but the pairs of the others. Servers of Synod 0.4 put no pairs into it. */
+async function readInParts(caller: Caller, request: RangeRequest): Promise<RangeResponse> {
+  const parts: RangeResponse[] = [];
+  for await (const { rangeResponse } of streamFromAny(caller, rangeStream, request, { silenceMs: caller.settings.timeoutMs })) {
+    parts.push(rangeResponse);
+  }
+  const last = parts.at(-1);
+  if (last === undefined) {
+    throw new StoreError(`${caller.endpoint} ended the stream without an answer`, { code: "internal" });
+  }
+  return { ...last, kvs: parts.flatMap(({ kvs }) => kvs) };
+}
+
+/** A value from stdin keeps its trailing newline. */
+export const put = storeCommand({
+  name: "put",
+  summary: "store a value",
+  args: PUT.args,
+  flags: { ...PUT.flags, ...HEX_FLAG },
+  formats: [...FORMATS, "table"],
+  async run({ args, flags, caller, show }) {
+    const stdin = args.length === 1 && !isSet(flags, "ignoreValue") ? await readStdin("the value") : undefined;
+    await show(withTable(putResult(await caller.write(KV.put, putOf({ args, flags }, stdin)), flags), caller.endpoint));
+  },
+});
+
+/** Deletes a whole range in one revision. */
+export const del = storeCommand({
+  name: "del",
+  alias: "delete",
+  summary: "delete keys and print how many were deleted",
+  args: DEL.args,
+  flags: { ...DEL.flags, ...DRY_RUN_FLAG, ...HEX_FLAG },
+  formats: [...FORMATS, "table"],
+  async run({ args, flags, caller, show }) {
+    if (isSet(flags, "dryRun")) {
+      await showDryRun(changesBetween(await readPairs(caller, spanOf({ args, flags })), new Map()));
+    } else {
+      await show(withTable(deleteResult(await caller.write(KV.deleteRange, deleteOf({ args, flags })), flags), caller.endpoint));
+    }
+  },
+});
+
+/** The exit status is 0 whether or not the comparisons hold. */
+export const txn = storeCommand({
+  name: "txn",
+  summary: "run a transaction from stdin",
+  isPatient: true,
+  flags: { "-i, --interactive": "ask for each part", ...HEX_FLAG },
+  formats: FORMATS,
+  notes: `
+Stdin has three parts, each followed by an empty line: comparisons (if), requests (then), requests (else).
+
+Example:
+  value("city") = "Paris"
+
+  put city Rome
+
+  get city
+
+Comparisons: value, version, create, mod or lease of a key, with =, !=, < or >.
+Requests: get, put and del with their flags.`,
+  async run({ flags, caller, show }) {
+    claimStdin("the transaction");
+    const request = await readTxn(readLine, (heading) =>
+      isSet(flags, "interactive") ? print([heading]) : process.stdin.isTTY && note(heading),
+    );
+    await show(txnResult(await caller.write(KV.txn, request), flags));
+  },
+});
+
+/** etcdctl accepts any unambiguous beginning of a command, and many scripts say `compact`. */
+export const compaction = storeCommand({
+  name: "compaction",
+  alias: "compact",
+  summary: "discard the history before a revision",
+  args: { "<revision>": "the oldest revision to keep" },
+  flags: { "--physical": "wait until the old versions are removed" },
+  async run({ args: [text = ""], flags, caller }) {
+    const revision = wholeNumber(text, "the revision", "synod compaction 1000");
+    await caller.write(KV.compact, { revision, physical: isSet(flags, "physical") });
+    await print([`compacted revision ${revision}`]);
+  },
+});

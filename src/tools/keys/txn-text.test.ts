@@ -1,0 +1,39 @@
+/** The words of a transaction arrive as they were typed. */
+import { deepEqual, equal, rejects } from "node:assert/strict";
+import { test } from "node:test";
+import { fc } from "../../base/testing/fast-check.js";
+import { ONLY_IN_FULL } from "../../base/testing/run-settings.js";
+import { quote, textOf } from "../../terminal/output/text.js";
+import { readTxn } from "./txn-text.js";
+
+/** The compared key and value, then the written ones, for the same two words in both places. */
+async function wordsOf(key: string, value: string): Promise<readonly string[]> {
+  const lines = [`value(${key}) = ${value}`, "", `put -- ${key} ${value}`, "", ""];
+  const { compare, success } = await readTxn(
+    async () => lines.shift(),
+    () => undefined,
+  );
+  return [compare?.[0], success?.[0]?.requestPut].flatMap((pair) => [pair?.key, pair?.value].map((bytes) => textOf(bytes ?? Buffer.of())));
+}
+
+test("a quote counts only at the start of a word", async () => {
+  for (const word of ['{"name":"Ada"}', "O'Brien", "rock'n'roll", "a=b", "#", "C:\\new", "caf\udce9", "山田\u3000太郎"]) {
+    deepEqual(await wordsOf(word, word), [word, word, word, word]);
+  }
+  deepEqual(await wordsOf(String.raw`'a) \n'`, String.raw`"\x41\n"`), ["a) \\n", "A\n", "a) \\n", "A\n"]);
+});
+
+test("property: any bytes survive", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.uint8Array().map(textOf), fc.string({ unit: "binary" }), async (key, value) => {
+      deepEqual(await wordsOf(quote(key), quote(value)), [key, value, key, value]);
+    }),
+    { seed: 1 },
+  );
+});
+
+test("a long word is read, and an error quotes only the start of its line", { skip: ONLY_IN_FULL }, async () => {
+  const long = "0".repeat(12_000_000);
+  equal((await wordsOf("a", `"${long}"`)).join() === `a,${long},a,${long}`, true);
+  await rejects(wordsOf("a", `"${long}`), { message: /^line 1, 'value\(a\) = "0{68}\.\.\.': expected a comparison$/ });
+});

@@ -1,0 +1,122 @@
+/**
+ * Reads a transaction in etcdctl's form: comparisons, requests if all of them hold, requests if not. An empty line ends each part.
+ * It must never guess: a line that is not understood ends the command before anything is sent.
+ */
+import { COMPARE_RESULT, COMPARE_TARGET, type Compare, type RequestOp, type TxnRequest } from "../../client/wire/etcd.js";
+import { badInput, CliError } from "../../terminal/errors.js";
+import { wholeNumber } from "../../terminal/flags.js";
+import { quoteEnd, splitWords } from "../../terminal/input/words.js";
+import { bytesOf, printable, unquote } from "../../terminal/output/text.js";
+import type { Command, Input } from "../common/frame/command.js";
+import { checkArgs, parseWords } from "../common/frame/parse.js";
+import { DEL, deleteOf, GET, leaseOf, PUT, putOf, rangeOf } from "./requests.js";
+
+type NextLine = () => Promise<string | undefined>;
+
+/** As in etcdctl, only ASCII separates words: a no-break space is text. */
+const DIALECT = { unquote, bareWord: /[^ \t\f\v]*/y, hasComments: false };
+/** An error quotes this many characters of its line. */
+const QUOTED_LENGTH_MAX = 80;
+const RESULTS: Readonly<Record<string, number>> = {
+  "=": COMPARE_RESULT.equal,
+  "!=": COMPARE_RESULT.notEqual,
+  ">": COMPARE_RESULT.greater,
+  "<": COMPARE_RESULT.less,
+};
+
+/** Reads no further than to the end of the transaction. `prompt` gets the heading of each part. */
+export async function readTxn(nextLine: NextLine, prompt: (heading: string) => unknown): Promise<TxnRequest> {
+  let number = 0;
+  const next = async () => ({ line: (await nextLine())?.trim(), number: ++number });
+  prompt("compares:");
+  const compare = await readPart(next, compareOf);
+  prompt("success requests (get, put, del):");
+  const success = await readPart(next, requestOf);
+  prompt("failure requests (get, put, del):");
+  return { compare, success, failure: await readPart(next, requestOf) };
+}
+
+/** Reads the words after a line's first one. Double quotes have the escapes of Go. */
+export function parseRequestLine(line: string, command: Pick<Command, "args" | "flags">): Input {
+  const parsed = splitWords(line, DIALECT);
+  if ("problem" in parsed) {
+    throw badInput(parsed.problem, '"WORD"\nwith \\" for each quote inside of it');
+  }
+  const [name, ...words] = parsed.words;
+  const syntax = { ...command, path: `synod ${name}` };
+  const input = parseWords(syntax, words);
+  checkArgs(syntax, input);
+  return input;
+}
+
+/** The end of the input does not end a part, because its writer may have failed halfway. */
+async function readPart<T>(next: () => Promise<{ line: string | undefined; number: number }>, parse: (line: string) => T): Promise<T[]> {
+  const part: T[] = [];
+  for (let { line, number } = await next(); line !== undefined; { line, number } = await next()) {
+    if (line === "") {
+      return part;
+    }
+    try {
+      part.push(parse(line));
+    } catch (error) {
+      const shown = printable(line.length > QUOTED_LENGTH_MAX ? `${line.slice(0, QUOTED_LENGTH_MAX)}...` : line);
+      throw error instanceof CliError ? badInput(`line ${number}, '${shown}': ${error.message}`, error.hint ?? "synod txn --help") : error;
+    }
+  }
+  throw badInput("the transaction is not complete; an empty line ends each of its three parts", "synod txn --help\nhas an example");
+}
+
+/** Reads `target(key) operator operand`. */
+function compareOf(line: string): Compare {
+  const [opening = "", target] = /^(\w+)\(/.exec(line) ?? [];
+  const key = leadingWord(line.slice(opening.length), /^[^ \t)]*/);
+  const rest = line.slice(opening.length + key.length);
+  const [middle = "", operator = ""] = /^\)\s*(!?=|<|>)\s*/.exec(rest) ?? [];
+  const operand = leadingWord(rest.slice(middle.length), /^(?!=)[^ \t]*/);
+  const isComplete = key !== "" && middle !== "" && operand !== "" && middle.length + operand.length === rest.length;
+  return { key: bytesOf(unquoted(key)), result: RESULTS[operator], ...targetOf(isComplete ? target : undefined, unquoted(operand)) };
+}
+
+/** The quoted word at the start of `text`, or else the match of `bare`. Empty if there is none. */
+function leadingWord(text: string, bare: RegExp): string {
+  return /^["']/.test(text) ? text.slice(0, quoteEnd(text, 0) ?? 0) : (bare.exec(text)?.[0] ?? "");
+}
+
+function targetOf(target: string | undefined, operand: string): Compare {
+  const number = (): number => wholeNumber(operand, `the ${target}`, `${target}("KEY") = "1"`);
+  switch (target) {
+    case "ver":
+    case "version":
+      return { target: COMPARE_TARGET.version, version: number() };
+    case "c":
+    case "create":
+      return { target: COMPARE_TARGET.create, createRevision: number() };
+    case "m":
+    case "mod":
+      return { target: COMPARE_TARGET.mod, modRevision: number() };
+    case "val":
+    case "value":
+      return { target: COMPARE_TARGET.value, value: bytesOf(operand) };
+    case "lease":
+      return { target: COMPARE_TARGET.lease, lease: leaseOf(operand) };
+    default:
+      throw badInput("expected a comparison", 'value("KEY") = "VALUE"\nor version, create, mod or lease of a key, with =, !=, < or >');
+  }
+}
+
+function requestOf(line: string): RequestOp {
+  switch (line.split(/\s/)[0]) {
+    case "get":
+      return { requestRange: rangeOf(parseRequestLine(line, GET)) };
+    case "put":
+      return { requestPut: putOf(parseRequestLine(line, PUT)) };
+    case "del":
+      return { requestDeleteRange: deleteOf(parseRequestLine(line, DEL)) };
+    default:
+      throw badInput("expected a request", "get KEY, put KEY VALUE or del KEY\nwith the flags of these commands");
+  }
+}
+
+function unquoted(word: string): string {
+  return word.startsWith('"') ? unquote(word) : word.startsWith("'") ? word.slice(1, -1) : word;
+}

@@ -1,0 +1,128 @@
+/** `watch`: prints changes until Ctrl-C ends the process. It must print each change once, whichever servers fail. */
+import { hasCode, isPassing } from "../../client/checks.js";
+import { StoreError } from "../../client/error.js";
+import type { Event, WatchResponse } from "../../client/wire/etcd.js";
+import { badArgument, badInput, type CliError, EXIT, refusal } from "../../terminal/errors.js";
+import { isSet, numberFlag, textFlag, variable } from "../../terminal/flags.js";
+import { changeLine } from "../../terminal/output/change.js";
+import { note, print } from "../../terminal/output/print.js";
+import { quote, textOf } from "../../terminal/output/text.js";
+import { runChild } from "../../terminal/processes.js";
+import { readLine } from "../../terminal/stdin.js";
+import { explainRequest } from "../common/connect/failures.js";
+import type { Input } from "../common/frame/command.js";
+import { type Job, storeCommand } from "../common/job.js";
+import { SPAN, spanOf } from "./requests.js";
+import { FORMATS, HEX_FLAG, typeOf, watchResult } from "./results.js";
+import { parseRequestLine } from "./txn-text.js";
+
+const WATCH = {
+  args: {
+    "[key]": "the key (ETCDCTL_WATCH_KEY)",
+    "[range_end]": SPAN.args["[range_end]"],
+    "[-- command...]": "run this for each change, with ETCD_WATCH_KEY, _VALUE, _EVENT_TYPE and _REVISION set",
+  },
+  flags: {
+    ...SPAN.flags,
+    "--rev <revision>": "begin at this revision (default: the next one)",
+    "--prev-kv": "also print the previous values",
+    "--progress-notify": "print the revision that the server reports while nothing changes",
+  },
+};
+
+/** Ends only by a signal or an error. */
+export const watch = storeCommand({
+  name: "watch",
+  summary: "print changes of keys as they happen",
+  isPatient: true,
+  args: WATCH.args,
+  flags: { ...WATCH.flags, "-i, --interactive": "start a watch for each line 'watch KEY' on stdin", ...HEX_FLAG },
+  formats: ["auto", ...FORMATS, "readable"],
+  notes: "By default, a terminal gets one line for each change (-w readable), and a pipe gets etcdctl's format (-w simple).",
+  run: (job) => (isSet(job.flags, "interactive") ? new Promise<void>((_, fail) => followLines(job, fail).catch(fail)) : follow(job, job)),
+});
+
+async function followLines(job: Job, fail: (error: unknown) => void): Promise<never> {
+  const watches: Input[] = [];
+  let asked = new Set<Input>();
+  for (let line = await readLine(); line !== undefined; line = await readLine()) {
+    if (/^\s*watch\b/.test(line)) {
+      const input = parseRequestLine(line, WATCH);
+      watches.push(input);
+      follow(job, input, () => asked.delete(input)).catch(fail);
+    } else if (line.trim() === "progress") {
+      asked = new Set(watches);
+      job.client.core.watches.askProgress();
+    } else {
+      note(`The line '${line}' is ignored; expected watch KEY or progress.`);
+    }
+  }
+  throw badInput("stdin has ended, and with it the watches", "synod watch KEY\nwithout --interactive");
+}
+
+/** `takeQuestion` is true once after each line `progress`. */
+async function follow(job: Job, { args, flags, afterDashes }: Input, takeQuestion = () => false): Promise<void> {
+  const format = textFlag(job.flags, "writeOut");
+  const isForPerson = process.stdout.isTTY && !job.connection.isEtcdctl && !isSet(job.flags, "hex");
+  const isReadable = format === "readable" || (format === "auto" && isForPerson);
+  const span = spanOf({ args: args.length > 0 ? args : argsFromVariables(), flags });
+  const request = { ...span, startRevision: numberFlag(flags, "rev"), prevKv: isReadable || isSet(flags, "prevKv") };
+  const wantsProgress = (isForAll: boolean): boolean => (isForAll ? takeQuestion() : isSet({ ...job.flags, ...flags }, "progressNotify"));
+  try {
+    for await (const response of job.client.core.watches.follow(request, { wantsProgress })) {
+      if (response.events.length === 0) {
+        await print([`progress notify: ${response.header.revision}`]);
+      }
+      await (isReadable ? print(response.events.map(readableLine)) : job.show(watchResult(response, job.flags)));
+      if (afterDashes.length > 0) {
+        await runForEach(response, afterDashes);
+      }
+    }
+  } catch (error) {
+    if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted")) {
+      await job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags));
+    }
+    throw error instanceof StoreError && !isPassing(error) ? endedByServer(error) : error;
+  }
+}
+
+function argsFromVariables(): readonly string[] {
+  const [key, rangeEnd] = ["KEY", "RANGE_END"].map((name) => variable(process.env, `ETCDCTL_WATCH_${name}`));
+  if (key === undefined) {
+    throw badArgument("missing required argument 'key'", "synod watch --help");
+  }
+  return rangeEnd === undefined ? [key] : [key, rangeEnd];
+}
+
+/** The time is that of the arrival, because the store keeps none. */
+export function readableLine(event: Event): string {
+  const { kv, prevKv } = event;
+  const before = prevKv === undefined ? (kv.version > 1 ? "(compacted)" : undefined) : textOf(prevKv.value);
+  const after = typeOf(event) === "PUT" ? textOf(kv.value) : undefined;
+  return `${new Date().toTimeString().split(" ")[0]}  ${kv.modRevision}  ${changeLine({ key: textOf(kv.key), before, after })}`;
+}
+
+/** The variables include the quotes, as those of etcdctl do. */
+async function runForEach({ header, events }: WatchResponse, command: readonly string[]): Promise<void> {
+  for (const event of events) {
+    const status = await runChild(command, {
+      ETCD_WATCH_REVISION: String(header.revision),
+      ETCD_WATCH_EVENT_TYPE: quote(typeOf(event)),
+      ETCD_WATCH_KEY: quote(textOf(event.kv.key)),
+      ETCD_WATCH_VALUE: quote(textOf(event.kv.value)),
+    });
+    if (status !== EXIT.ok) {
+      const hint = `--rev ${event.kv.modRevision}\ncontinues with the change that failed`;
+      throw refusal(`'${command[0]}' ended with status ${status}`, hint);
+    }
+  }
+}
+
+function endedByServer(error: StoreError): CliError {
+  const failure = explainRequest(error).with({ exitCode: EXIT.unhealthy });
+  if (!hasCode(error, "compacted")) {
+    return failure;
+  }
+  const { compactRevision } = error.cause as WatchResponse;
+  return failure.with({ hint: `--rev ${compactRevision}\ncontinues with the oldest changes left; synod get shows the current values` });
+}

@@ -1,0 +1,149 @@
+/** `lease`, with etcdctl's output. It must never let a lease end because one server is gone. */
+import type { Caller } from "../client/calls/caller.js";
+import { isPassing } from "../client/checks.js";
+import { StoreError } from "../client/error.js";
+import { backOff, keepAlive, waitFor } from "../client/waiting.js";
+import { Lease } from "../client/wire/etcd.js";
+import { CliError, EXIT } from "../terminal/errors.js";
+import { isSet, textFlag, wholeNumber } from "../terminal/flags.js";
+import { DRY_RUN_FLAG, showDryRun } from "../terminal/output/change.js";
+import { fieldLines, goMessage, headerLines } from "../terminal/output/go.js";
+import { note, print } from "../terminal/output/print.js";
+import { bytesOf, textOf } from "../terminal/output/text.js";
+import { outageText } from "./common/connect/failures.js";
+import type { Group } from "./common/frame/command.js";
+import { storeCommand } from "./common/job.js";
+import { leaseOf } from "./keys/requests.js";
+
+const formats = ["simple", "json", "fields"];
+const ID = { "<id>": "the lease, in hexadecimal" };
+/** A lease is renewed after this share of its time to live. */
+const RENEW_SHARE = 1 / 3;
+
+const grant = storeCommand({
+  name: "grant",
+  summary: "create a lease",
+  args: { "<ttl>": "seconds that it lives without a renewal" },
+  formats,
+  async run({ args: [text = ""], caller, show }) {
+    const { header, id, ttl } = await caller.write(Lease.grant, { ttl: wholeNumber(text, "the ttl", "synod lease grant 60") });
+    await show({
+      simple: () => [`lease ${nameOf(id)} granted with TTL(${ttl}s)`],
+      json: () => ({ ...goMessage(header), ID: id, TTL: ttl, Error: "" }),
+      fields: () => headerLines(header, { ID: id, TTL: ttl }),
+    });
+  },
+});
+
+const revoke = storeCommand({
+  name: "revoke",
+  summary: "end a lease and delete its keys",
+  args: ID,
+  flags: DRY_RUN_FLAG,
+  formats,
+  async run({ args, flags, caller, show }) {
+    const id = leaseOf(args[0]);
+    if (isSet(flags, "dryRun")) {
+      const { keys } = await caller.read(Lease.timeToLive, { id, keys: true });
+      return await showDryRun(keys.map((key) => ({ key: textOf(key) })));
+    }
+    const { header } = await caller.write(Lease.revoke, { id });
+    await show({ simple: () => [`lease ${nameOf(id)} revoked`], json: () => goMessage({ header }), fields: () => headerLines(header) });
+  },
+});
+
+const timeToLive = storeCommand({
+  name: "timetolive",
+  summary: "show the time that a lease has left",
+  isPatient: true,
+  args: ID,
+  flags: { "--keys": "show its keys, too" },
+  formats,
+  async run({ args, flags, caller, show }) {
+    const id = leaseOf(args[0]);
+    const { header, ttl, grantedTtl, keys } = await caller.read(Lease.timeToLive, { id, keys: isSet(flags, "keys") });
+    const attached = isSet(flags, "keys") ? `, attached keys([${keys.map(textOf).join(" ")}])` : "";
+    const state = ttl < 0 && grantedTtl === 0 ? "already expired" : `granted with TTL(${grantedTtl}s), remaining(${ttl}s)${attached}`;
+    await show({
+      simple: () => [bytesOf(`lease ${nameOf(id)} ${state}`)],
+      json: () => ({ ...goMessage(header), id, ttl, "granted-ttl": grantedTtl, keys: keys.length === 0 ? null : keys }),
+      fields: () => [...headerLines(header, { ID: id, TTL: ttl, GrantedTTL: grantedTtl }), ...keys.flatMap((Key) => fieldLines({ Key }))],
+    });
+  },
+});
+
+const list = storeCommand({
+  name: "list",
+  summary: "list all leases",
+  isPatient: true,
+  formats,
+  async run({ caller, show }) {
+    const { header, leases } = await caller.read(Lease.leases, {});
+    await show({
+      simple: () => [`found ${leases.length} leases`, ...leases.map(({ id }) => nameOf(id))],
+      json: () => ({ ...goMessage(header), leases }),
+      fields: () => [...headerLines(header), ...leases.flatMap(({ id }) => fieldLines({ ID: id }))],
+    });
+  },
+});
+
+const renew = storeCommand({
+  name: "keep-alive",
+  summary: "renew a lease until Ctrl-C",
+  args: ID,
+  flags: { "--once": "renew it once" },
+  formats,
+  async run({ args, flags, caller, show }) {
+    const id = leaseOf(args[0]);
+    let answer = await caller.read(Lease.keepAlive, { id });
+    while (answer.ttl > 0) {
+      const { header, ttl } = answer;
+      await show({
+        simple: () => [`lease ${nameOf(id)} keepalived with TTL(${ttl})`],
+        json: () => ({ ...goMessage(header), ID: id, TTL: ttl }),
+        fields: () => headerLines(header, { ID: id, TTL: ttl }),
+      });
+      if (isSet(flags, "once")) {
+        return;
+      }
+      answer = await keepAlive(renewInTime(caller, id, ttl * 1000));
+    }
+    if (isSet(flags, "once")) {
+      throw new CliError(`${nameOf(id)}: etcdserver: requested lease not found`, {
+        exitCode: EXIT.badConnection,
+        hint: "synod lease list",
+      });
+    }
+    await print(textFlag(flags, "writeOut") === "simple" ? [`lease ${nameOf(id)} expired or revoked.`] : []);
+  },
+});
+
+/** The commands for leases. */
+export const lease: Group = {
+  name: "lease",
+  summary: "manage leases; keys are deleted when their lease expires",
+  commands: [grant, revoke, timeToLive, list, renew],
+};
+
+/** Waits for the next renewal, then asks one server after another for as long as the lease can be alive. */
+async function renewInTime(caller: Caller, id: bigint, ttlMs: number) {
+  const endsAt = performance.now() + ttlMs;
+  await waitFor({ endsAt: performance.now() + ttlMs * RENEW_SHARE });
+  for (let round = 0; ; round++) {
+    try {
+      return await caller.read(Lease.keepAlive, { id }, { timeoutMs: Math.min(ttlMs * RENEW_SHARE, caller.settings.timeoutMs) });
+    } catch (error) {
+      if (!isPassing(error) || performance.now() >= endsAt) {
+        throw error;
+      }
+      if (round === 0 && error instanceof StoreError) {
+        note(outageText(error));
+      }
+      await backOff(round, { endsAt });
+    }
+  }
+}
+
+function nameOf(id: bigint): string {
+  return BigInt.asUintN(64, id).toString(16).padStart(16, "0");
+}

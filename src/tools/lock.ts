@@ -1,0 +1,102 @@
+/** `lock` and `elect`, in the same queues as those of etcdctl. It must never give a lock back while the user's command still runs. */
+import type { Lock } from "../client/api.js";
+import { messageOf } from "../client/checks.js";
+import { OLDEST } from "../client/hold/queue.js";
+import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.js";
+import { KV } from "../client/wire/etcd.js";
+import { prefixSpan } from "../client/wire/keys.js";
+import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.js";
+import { isSet, numberFlag } from "../terminal/flags.js";
+import { bytesOf, textOf } from "../terminal/output/text.js";
+import { interruption, superviseChild } from "../terminal/processes.js";
+import { type Job, storeCommand } from "./common/job.js";
+import { FORMATS, rangeResult } from "./keys/results.js";
+
+/** The defaults of etcdctl. */
+const LOCK_TTL_SECONDS = 10;
+const ELECT_TTL_SECONDS = 60;
+
+/** Passes the exit status of its command on. */
+export const lock = storeCommand({
+  name: "lock",
+  summary: "hold a lock while a command runs, or until Ctrl-C",
+  isPatient: true,
+  args: { "<name>": "the lock", "[command...]": "runs with ETCD_LOCK_KEY and ETCD_LOCK_REV set; put -- before it if it has flags" },
+  flags: { "--ttl <seconds>": `how long others wait if this process dies (default ${LOCK_TTL_SECONDS})` },
+  formats: FORMATS,
+  notes: `
+The exit status is that of the command. If the lock is lost, the command gets SIGTERM, a second later SIGKILL, and the status is 1.
+
+Example:
+  synod lock nightly -- ./report.sh --all`,
+  async run(job) {
+    const [name = "", ...command] = job.args;
+    const signal = interruption();
+    const held = await job.client.lock(name, { ttlSeconds: numberFlag(job.flags, "ttl", 1) ?? LOCK_TTL_SECONDS, signal });
+    signal.throwIfAborted();
+    const variables = { ETCD_LOCK_KEY: textOf(held.keyBytes), ETCD_LOCK_REV: String(held.fence) };
+    const status = await (command.length > 0 ? superviseChild(command, variables, held.signal) : hold(job, held, signal));
+    if (held.signal.aborted) {
+      throw lost(`the lock '${name}'`, held);
+    }
+    if (status !== EXIT.ok) {
+      throw new CliError(`exit status ${status}`, { exitCode: status });
+    }
+  },
+});
+
+/** Leads for one term. */
+export const elect = storeCommand({
+  name: "elect",
+  summary: "campaign in an election and lead until Ctrl-C, or watch who leads",
+  isPatient: true,
+  args: { "<name>": "the election", "[proposal]": "the value that others see while this process leads" },
+  flags: {
+    "-l, --listen": "print each leader instead of campaigning",
+    "--ttl <seconds>": `how long others wait if this process dies (default ${ELECT_TTL_SECONDS})`,
+  },
+  formats: FORMATS,
+  async run(job): Promise<void> {
+    const [name = "", proposal] = job.args;
+    if (isSet(job.flags, "listen") === (proposal !== undefined)) {
+      throw badArgument("expected either a proposal or --listen", `synod elect ${name} VALUE\nor synod elect ${name} --listen`);
+    }
+    const signal = interruption();
+    if (proposal === undefined) {
+      return await keepAlive(listen(job, name, signal)).catch((error: unknown) => (signal.aborted ? undefined : Promise.reject(error)));
+    }
+    const ttlSeconds = numberFlag(job.flags, "ttl", 1) ?? ELECT_TTL_SECONDS;
+    for await (const term of job.client.elect(name, proposal, { ttlSeconds, signal })) {
+      await hold(job, term, signal);
+      if (signal.aborted) {
+        return;
+      }
+      throw lost(`the leadership of '${name}'`, term);
+    }
+  },
+});
+
+/** Prints our key, then waits until it is lost or the user interrupts. */
+async function hold({ caller, flags, show }: Job, held: Lock, interrupted: AbortSignal): Promise<number> {
+  await show(rangeResult(await caller.read(KV.range, { key: held.keyBytes }), flags));
+  await keepAlive(waitFor({ endsAt: NEVER, signal: linkedTo(held.signal, interrupted).signal }));
+  return EXIT.ok;
+}
+
+/** The library reports the leader's value. etcdctl prints the key as well, so each change is followed by a read. */
+async function listen({ caller, client, flags, show }: Job, name: string, signal: AbortSignal): Promise<void> {
+  const request = { ...prefixSpan(bytesOf(`${name}/`)), ...OLDEST };
+  let shownRevision = 0;
+  for await (const _ of client.leaders(name, { signal })) {
+    const { header, kvs } = await insist(() => caller.read(KV.range, request, { signal }), { endsAt: NEVER, signal });
+    if (kvs[0] !== undefined && kvs[0].modRevision !== shownRevision) {
+      shownRevision = kvs[0].modRevision;
+      await show(rangeResult({ header, kvs, more: false, count: 0 }, flags));
+    }
+  }
+}
+
+function lost(what: string, { signal }: Lock): CliError {
+  const hint = "the same command again; a longer --ttl survives longer outages";
+  return refusal(`${what} was lost: ${messageOf(signal.reason)}`, hint);
+}

@@ -1,0 +1,85 @@
+/** Renders members and changes as a table, comma-separated lines or JSON. It must never ask a server. */
+
+import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
+import { type Paint, renderTable } from "../../terminal/output/table.js";
+import { levelIn } from "../common/operator/levels.js";
+import { configurationLine, memberNote, membersOf } from "../common/operator/members.js";
+
+export type MembersFormat = "table" | "simple" | "json";
+
+/** The members as one server knows them. */
+export function renderMembers(view: StatusResponse, format: MembersFormat, paint: Paint): string {
+  const { configuration } = view;
+  if (format === "json") {
+    return `${JSON.stringify({
+      epoch: Number(configuration?.epoch ?? 0n),
+      slot: Number(configuration?.slot ?? 0n),
+      tieBreak: Number(configuration?.tieBreak ?? 0n),
+      settled: configuration?.settled ?? null,
+      level: levelIn(view),
+      quorum: view.quorum || "shrinking",
+      blocked: view.blocked,
+      members: membersOf(view).map(memberJson),
+    })}\n`;
+  }
+  const rows = membersOf(view).map((member) => row(view, member));
+  if (format === "simple") {
+    return rows.map((cells) => `${cells.join(", ")}\n`).join("");
+  }
+  const table = renderTable(["ID", "PAXOS", "CLIENT", "KIND", "ANSWERS", "LAG", "NOTE"], rows, [0, 5]);
+  const blocked = view.blocked === "" ? "" : `${paint(view.blocked, "red")}\n`;
+  return `${table}\n${configurationLine(view)}\n${blocked}`;
+}
+
+/** The output of a completed change: its description and the resulting voters. */
+export function renderChange(
+  done: { readonly text: string; readonly slot: number; readonly settled: boolean; readonly view: StatusResponse },
+  format: MembersFormat,
+): string {
+  if (format !== "json") {
+    return `${done.text}\n${configurationLine(done.view)}\n`;
+  }
+  const members = membersOf(done.view).map(memberJson);
+  return `${JSON.stringify({ result: "OK", text: done.text, slot: done.slot, settled: done.settled, members })}\n`;
+}
+
+function row(view: StatusResponse, member: Member): string[] {
+  const lag = member.replicaId === view.replicaId ? "0" : member.live && member.lag !== undefined ? String(member.lag) : "-";
+  return [
+    String(member.replicaId),
+    member.paxosAddress,
+    member.clientAddress || "-",
+    member.kind,
+    member.live ? "yes" : "no",
+    lag,
+    memberNote(view, member),
+  ];
+}
+
+function memberJson({
+  replicaId,
+  name,
+  paxosAddress,
+  clientAddress,
+  kind,
+  electable,
+  live,
+  lag,
+  version,
+  levelMax,
+  coordinatorPriority,
+}: Member) {
+  return {
+    replicaId: Number(replicaId),
+    name,
+    paxosAddress,
+    clientAddress,
+    kind,
+    electable,
+    live,
+    lag: lag === undefined ? null : Number(lag),
+    version,
+    levelMax,
+    ...(coordinatorPriority > 0 && { coordinatorPriority }),
+  };
+}

@@ -1,0 +1,19 @@
+/** Compares the old service with the new one. */
+import type { Summary } from "../../core/offline/state-summary.js";
+import { compareServices, type Difference, refuseUnaccepted } from "./differences.js";
+import type { Task } from "./task.js";
+
+/** The revision of the users in a store that has never had one. */
+const NO_USERS = 1;
+
+/** Throws unless the operator has accepted each difference of the settings, and those in `more`. */
+export function checkDifferences({ member, from, to, accepted }: Task, { authRevision }: Summary, more: readonly Difference[] = []): void {
+  // Settings that are typed may lack the one by which the old server has found its data.
+  const old = { ...member.old, dataDir: member.folders.dataDir };
+  const ofSettings = compareServices({ old, next: member.service, hasUsers: authRevision > NO_USERS });
+  const remedy =
+    ofSettings.length === 0
+      ? "removing the cause: see docs/etcd/migration.md"
+      : "settings that both stores read alike: etcd reads no SYNOD_* variable, and beside a --config-file no flag or variable at all";
+  refuseUnaccepted([...ofSettings, ...more], accepted, `${to.name} would not serve as ${from.name} does`, remedy);
+}

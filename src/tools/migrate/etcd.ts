@@ -1,0 +1,122 @@
+/** etcd's part in a move. Its own tool makes its files, because only that knows the format of its release. */
+import { accessSync, constants, existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { asksForTls, urlOf } from "../../base/address.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import { formatBytes } from "../../base/quantities.js";
+import { type Change, entriesOf, writerOf } from "../../core/etcd-file/log.js";
+import { differenceOf, type Summary, summaryOfFile } from "../../core/offline/state-summary.js";
+import { lockFile } from "../../main/adapters/file-lock.js";
+import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
+import { MEMBER } from "../../main/directory/data-directory.js";
+import { refusal } from "../../terminal/errors.js";
+import { progressLine } from "../../terminal/output/progress.js";
+import { checkPrograms, restoreSnapshot } from "./etcd-programs.js";
+import { tryEtcd } from "./etcd-trial.js";
+import { checkSpace, isLocked } from "./files.js";
+import { databaseIn } from "./folders.js";
+import type { Member } from "./member.js";
+import { logFilesIn } from "./move.js";
+import { checkNamedFiles } from "./start-checks.js";
+import type { Peer, Store } from "./task.js";
+
+export const ETCD: Store = {
+  name: "etcd",
+  program: "etcd",
+
+  async checkFiles({ folders }, { own }) {
+    const newest = logFilesIn(folders.log).at(-1);
+    if (newest === undefined || writerOf(readFileSync(newest)) !== own.id) {
+      throw refusal(`${folders.log} does not hold the log of the member ${own.name}`, "the --data-dir and --wal-dir that etcd runs with");
+    }
+  },
+
+  async checkStart(member, _roster, connection) {
+    const { config, start, flags } = member;
+    const { walDir } = member.folders;
+    const { etcd, differences, lines } = checkPrograms(flags, start);
+    await checkNamedFiles(config);
+    if (walDir !== undefined) {
+      const place = existsSync(walDir) ? walDir : dirname(walDir);
+      accessSync(place, constants.W_OK);
+      checkSpace(place, 0);
+    }
+    const ofTrial = etcd === undefined ? [] : await tryEtcd(etcd, member, connection);
+    return { differences: [...differences, ...ofTrial], lines, shared: String(hasPeerTls(config)) };
+  },
+
+  async build(member, { clusterId, own, peers }, { path, summary }, directory) {
+    const { config, folders } = member;
+    const { size } = statSync(path);
+    if (size >= config.quotaBytes) {
+      throw refusal(`etcd's database would take ${formatBytes(size)}, more than its quota`, "a larger --quota-backend-bytes");
+    }
+    // Members announce their own names when they start. Ours need not be unique.
+    const nameOf = ({ id }: Peer): string => id.toString(16);
+    const urlTo = ({ address }: Peer): string => urlOf(address, hasPeerTls(config));
+    restoreSnapshot(member.flags, [
+      ...[path, `--data-dir=${directory}`, `--name=${nameOf(own)}`, `--initial-advertise-peer-urls=${urlTo(own)}`],
+      `--initial-cluster=${peers.map((peer) => `${nameOf(peer)}=${urlTo(peer)}`)}`,
+      // etcd derives the cluster's id from the token, so members with different copies never form one cluster.
+      `--initial-cluster-token=${[clusterId, ...Object.values(summary)].join("-")}`,
+      ...(folders.walDir === undefined ? [] : [`--wal-dir=${join(directory, "wal")}`]),
+    ]);
+    return { summary: await readSummary(join(directory, MEMBER)), differences: [] };
+  },
+
+  async lock({ folders }) {
+    const path = realpathSync(folders.database);
+    const lock = await lockFile(path);
+    if (lock !== null && lock.lack !== null && isLocked(path)) {
+      await lock.file.close();
+      return undefined;
+    }
+    return lock?.file;
+  },
+
+  async changeSince({ folders }, summary, copy) {
+    // The database lags behind the log after a kill. A fence refuses all data, and a restored log begins by adding the members.
+    const [after, harmless] = copy?.fencedAt === undefined ? [0, "members" as const] : [copy.fencedAt, "data" as const];
+    return differenceOf(summary, await readSummary(folders.member)) ?? changeInLog(folders.log, after, harmless);
+  },
+};
+
+function hasPeerTls({ peerUrls }: Member["config"]): boolean {
+  return asksForTls(peerUrls[0] ?? "");
+}
+
+function readSummary(member: string): Promise<Summary> {
+  return summaryOfFile(new NodeFileSystem(), databaseIn(member), progressLine("Reading etcd's database"));
+}
+
+/** The first change after an index, as a clause. The log must hold that index and each later one. */
+function changeInLog(folder: string, after: number, harmless: Change): string | undefined {
+  const files = logFilesIn(folder);
+  const firstIndexOf = (path: string): number => Number.parseInt(basename(path).split("-")[1] ?? "", 16);
+  const from = Math.max(1, after);
+  let next = from;
+  try {
+    for (const path of files.slice(
+      Math.max(
+        0,
+        files.findLastIndex((one) => firstIndexOf(one) <= from),
+      ),
+    )) {
+      for (const { index, change } of entriesOf(readFileSync(path), from - 1)) {
+        if (index > next) {
+          return `its log lacks entry ${next}`;
+        }
+        if (index > after && change !== undefined && change !== harmless) {
+          return `its log has a later change of ${change}, or a request for one that etcd refused`;
+        }
+        next = index + 1;
+      }
+    }
+  } catch (error) {
+    if (error instanceof MalformedBytes) {
+      return `its log cannot be read to the end (${error.message})`;
+    }
+    throw error;
+  }
+  return next === from ? `its log lacks entry ${next}` : undefined;
+}

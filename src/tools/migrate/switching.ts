@@ -1,0 +1,95 @@
+/** The steps that work on the files of a stopped server: `switch` and `undo`. */
+import { messageOf } from "../../client/checks.js";
+import { asTyped, shellWord } from "../../terminal/as-typed.js";
+import { refusal } from "../../terminal/errors.js";
+import { checkNoneServes, liftCommand, takenAddress } from "./cluster.js";
+import { checkDifferences } from "./comparing.js";
+import { refuseUnaccepted } from "./differences.js";
+import type { Member } from "./member.js";
+import type { Store, Task } from "./task.js";
+
+/** Puts the copy in place, if it is still the old store's last state. */
+export async function switchOver(task: Task): Promise<readonly string[]> {
+  const { member, from, to, move, isDry, commandFor } = task;
+  const { record, isSwitched } = move;
+  if (record?.to !== to.name || record.copy === undefined || !(isSwitched || move.hasCopy)) {
+    throw refusal(`this member has no copy for ${to.name}`, `${commandFor("copy")}\nwhile ${from.name} runs`);
+  }
+  const { own: summary, made } = record.copy;
+  if (!isSwitched) {
+    await using _ = await lockStopped(member, from);
+    await checkNoneServes(task, { ...record.copy, peers: [...record.copy.peers, ...(record.copy.leftOut ?? [])] });
+    checkDifferences(task, made); // a file of settings may have been edited
+    const change = await from.changeSince(member, summary, record.copy);
+    if (change !== undefined) {
+      const again = `${commandFor("undo")}\non every member; then begin again with check, which moves the later changes too`;
+      throw refusal(`${from.name} may have changed after the copy: ${change}. Nothing was switched. Start ${to.name} on no member`, again);
+    }
+    if (isDry) {
+      return [`The copy is the last state of ${from.name}. Without --dry-run the old files go to ${move.oldFiles.join(" and ")}.`];
+    }
+    await checkSilent(member, from); // where files cannot be locked, a supervisor may have started it meanwhile
+    move.switchOver();
+  }
+  return [
+    `Switched at revision ${summary.revision}. The files of ${from.name} are in ${move.oldFiles.join(" and ")}.`,
+    `Next, when every member has switched: start ${asTyped(to.program)} with the checked flags and variables on all, then: ${commandFor("verify")}`,
+  ];
+}
+
+/** Gives the move up, unless that would lose a write that the operator has not given up too. */
+export async function undo(task: Task): Promise<readonly string[]> {
+  const { member, from, to, move, isDry, accepted } = task;
+  const { record } = move;
+  const command = `synod migrate check --to ${from.name.toLowerCase()} --data-dir ${shellWord(member.folders.dataDir)}`;
+  const wayBack = `${command}\n${to.name === "etcd" ? "while etcd runs" : "whether Synod runs or not"}; that way back keeps all writes`;
+  let change: string | undefined;
+  if (record?.to === to.name && record.copy !== undefined && move.isSwitched) {
+    await using _ = await lockStopped(member, to);
+    const problem = `the move to ${to.name} cannot be undone`;
+    if (!move.hasOldFiles) {
+      throw refusal(`${problem}: the old files are gone`, wayBack);
+    }
+    change = await to.changeSince(member, record.copy.made).catch((error: unknown) => `its files cannot be read (${messageOf(error)})`);
+    const loss = `${to.name} may hold changes after revision ${record.copy.made.revision}: ${change}`;
+    refuseUnaccepted(
+      change === undefined ? [] : [{ name: "later-writes", text: loss }],
+      accepted,
+      `${problem} without a loss`,
+      `${wayBack}\nif another member has undone it, run switch there again`,
+    );
+    if (!isDry) {
+      await checkSilent(member, to);
+      move.switchBack(record);
+    }
+  } else if (member.folders.kind !== from.name) {
+    throw refusal(`found no move to ${to.name} that can be undone`, wayBack);
+  } else if (!isDry && move.orNext() === move) {
+    move.dropCopy();
+  }
+  return isDry
+    ? [`The move can be undone${change === undefined ? " without losing a write" : ", with that loss"}.`]
+    : [
+        `The files of ${from.name} are in place.${from.name === "etcd" ? " Review its users: up to 3.5, a fence lets anybody change them." : ""}`,
+        `Next, when every member says so: start ${from.name} where it is stopped, then once: ${liftCommand(task)}`,
+      ];
+}
+
+const STOP = "stopping it so that nothing starts it again";
+
+/** Keeps a server from starting on the files until they have been moved. */
+async function lockStopped(member: Member, store: Store): Promise<AsyncDisposable> {
+  await checkSilent(member, store);
+  const lock = await store.lock(member);
+  if (lock === undefined) {
+    throw refusal(`${store.name} still runs on this member: it holds its files`, STOP);
+  }
+  return lock;
+}
+
+async function checkSilent(member: Member, store: Store): Promise<void> {
+  const taken = await takenAddress(member);
+  if (taken !== undefined) {
+    throw refusal(`${store.name} still runs on this member: it listens on ${taken}`, STOP);
+  }
+}

@@ -1,0 +1,64 @@
+/** What a step works with, and what the two stores each contribute to a move. */
+
+import type { Summary } from "../../core/offline/state-summary.js";
+import type { ConnectionOptions } from "../common/connect/options.js";
+import type { Difference } from "./differences.js";
+import type { Member } from "./member.js";
+import type { Copy, Move } from "./move.js";
+import type { StoreName } from "./service.js";
+
+/** A member of the old cluster. `address` is the one for peers. */
+export type Peer = { readonly id: bigint; readonly name: string; readonly address: string; readonly clientUrls: readonly string[] };
+
+/** The old cluster. It names the members, because --initial-cluster is often stale. */
+export type Roster = { readonly clusterId: bigint; readonly own: Peer; readonly peers: readonly Peer[] };
+
+/** A snapshot in etcd's format, which both stores write and read. */
+export type Snapshot = { readonly path: string; readonly summary: Summary };
+
+export type StartCheck = {
+  /** A text that must be the same on all members. */
+  readonly shared: string;
+  readonly differences: readonly Difference[];
+  /** Sentences for the operator. */
+  readonly lines: readonly string[];
+};
+
+/** What the new store's files hold, and what that store would drop of it. */
+export type Built = { readonly summary: Summary; readonly differences: readonly Difference[] };
+
+/** etcd or Synod. Each function rejects with what the operator must do. */
+export type Store = {
+  readonly name: StoreName;
+  /** The command that starts a server. */
+  readonly program: string;
+  /** As the old store: checks that the files are those of the running member. */
+  checkFiles(member: Member, roster: Roster): Promise<void>;
+  /** As the new store: checks that a server would start, and serve the operator. */
+  checkStart(member: Member, roster: Roster, connection: ConnectionOptions): Promise<StartCheck>;
+  /** Makes the folder `member` in `directory`. */
+  build(member: Member, roster: Roster, snapshot: Snapshot, directory: string): Promise<Built>;
+  /** Takes the lock that a server would take. Undefined if a server has it. */
+  lock(member: Member): Promise<AsyncDisposable | undefined>;
+  /**
+   * How the locked files differ from `summary`, as a clause. It must count all that the server has logged, applied or not.
+   * With `copy`, that must still be the last state: the fence has stood since, or the server has not run.
+   */
+  changeSince(member: Member, summary: Summary, copy?: Copy): Promise<string | undefined>;
+};
+
+/** A step gives the lines to print, the last of which names the next step. */
+export type Task = {
+  readonly member: Member;
+  readonly connection: ConnectionOptions;
+  readonly from: Store;
+  readonly to: Store;
+  /** The latest move of this member, which may be one in the other direction. */
+  readonly move: Move;
+  readonly isDry: boolean;
+  /** The names of --accept, from this step and the last check. */
+  readonly accepted: readonly string[];
+  readonly commandFor: (step: string) => string;
+  /** The member as it is now. */
+  readonly readAgain: () => Member;
+};

@@ -1,0 +1,152 @@
+/**
+ * The settings of etcd's service, changed so that it runs alone, on scratch files and free loopback ports. Each value stays in its flag,
+ * variable or key, and keeps its form, so that etcd objects to whatever it would in the service. No written path and no address may be left.
+ */
+import { writeFileSync } from "node:fs";
+import { type AddressInfo, createServer, isIP, type Server } from "node:net";
+import { join, resolve } from "node:path";
+import { parseAllDocuments, stringify } from "yaml";
+import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.js";
+import { variableOf } from "../../main/settings/sources/etcd/given.js";
+import { readConfigFile } from "../../main/settings/sources/files.js";
+import { refusal } from "../../terminal/errors.js";
+import { camelCase } from "../../terminal/flags.js";
+import { decodeText } from "../../terminal/input/decode.js";
+import { strayAt } from "../../terminal/output/text.js";
+import type { Member } from "./member.js";
+import { etcdFileOf } from "./service.js";
+
+/** Values by the names of their flags. Those of a file have YAML's types. */
+type Values = Readonly<Record<string, unknown>>;
+
+export type TrialSettings = {
+  readonly words: readonly string[];
+  readonly variables: Readonly<Record<string, string>>;
+  /** Where it listens for gRPC, and for peers. */
+  readonly clientUrls: readonly string[];
+  readonly peerUrls: readonly string[];
+  /** Puts the service's addresses back into a message of etcd. */
+  readonly restored: (message: string) => string;
+};
+
+/** The file in the scratch folder that stands in for each log file. */
+export const TRIAL_LOG = "etcd.log";
+
+const [USUAL_CLIENT, USUAL_PEER] = ["http://localhost:2379", "http://localhost:2380"];
+const YAML = { version: "1.1", uniqueKeys: false, intAsBigInt: true } as const;
+/** What only leads to other members. A file can also give URLs by the names of Go's fields. */
+const LEFT_OUT = /^(discovery-(endpoints|token|config)|(listen|advertise)\w+urls)$/;
+const SKIP_SAN = "peer-skip-client-san-verification";
+
+/** With `callsPeerPort`, a peer may call from another address than its certificate names. */
+export function trialSettings({ start, given }: Pick<Member, "start" | "given">, folder: string, callsPeerPort: boolean): TrialSettings {
+  using ports = new Ports();
+  const changed = (values: Values): Values =>
+    Object.fromEntries(
+      Object.entries(values)
+        .filter(([name]) => !LEFT_OUT.test(name))
+        .map(([name, value]) => {
+          const change = (item: unknown): unknown => (typeof item === "string" && item !== "" ? standIn(name, item, folder, ports) : item);
+          // Traces would go to the operator's collector, also at its default address.
+          return [name, name.endsWith("enable-distributed-tracing") ? false : Array.isArray(value) ? value.map(change) : change(value)];
+        }),
+    );
+  const textOf = (name: string, usual: string): string => given.get(name)?.text ?? usual;
+  const clientUrls = ports.urls(textOf("listen-client-urls", USUAL_CLIENT), true);
+  const peerUrls = ports.urls(textOf("listen-peer-urls", USUAL_PEER), true);
+  const advertised = ports.urls(textOf("initial-advertise-peer-urls", USUAL_PEER), false);
+  // These are set also where the service leaves them to etcd's defaults.
+  const alone: Values = {
+    name: "trial",
+    "data-dir": join(folder, "data"),
+    ...(given.has("wal-dir") && { "wal-dir": join(folder, "wal") }),
+    ...(!given.has("listen-client-urls") && { "listen-client-urls": clientUrls }),
+    ...(!given.has("listen-client-urls") && !given.has("advertise-client-urls") && { "advertise-client-urls": clientUrls }),
+    ...(!given.has("listen-peer-urls") && { "listen-peer-urls": peerUrls }),
+    ...(!given.has("initial-advertise-peer-urls") && { "initial-advertise-peer-urls": advertised }),
+    "initial-cluster": advertised.replace(/^|,/g, "$&trial="),
+  };
+  const common = { clientUrls: clientUrls.split(","), peerUrls: peerUrls.split(","), restored: ports.restored };
+  const path = etcdFileOf(start);
+  const flags = changed(valuesBy((name) => start.flags[camelCase(name)]));
+  if (path !== undefined) {
+    const file = changed(readFile(resolve(start.workingDir, path)));
+    const peers = { "peer-transport-security": { ...Object(file["peer-transport-security"]), "skip-client-san-verification": true } };
+    const copy = join(folder, "etcd.yaml");
+    writeFileSync(copy, stringify({ ...file, ...alone, ...(callsPeerPort && peers) }, YAML));
+    return { ...common, words: wordsOf({ ...flags, "config-file": copy }), variables: {} };
+  }
+  const variables = Object.entries(changed(valuesBy((name) => (name in alone ? undefined : start.variables[variableOf(name)]))));
+  return {
+    ...common,
+    words: wordsOf({ ...flags, ...alone, ...(callsPeerPort && !given.has(SKIP_SAN) && { [SKIP_SAN]: true }) }),
+    variables: Object.fromEntries(variables.map(([name, value]) => [variableOf(name), String(value)])),
+  };
+}
+
+function standIn(name: string, text: string, folder: string, ports: Ports): string {
+  if (name.endsWith("-urls")) {
+    return ports.urls(text, name.startsWith("listen-"));
+  }
+  switch (name.replace(/^experimental-/, "")) {
+    case "log-output":
+    case "log-outputs":
+      return text.replace(/[^,]+/g, (one) =>
+        /^(default|stderr|stdout)$/.test(one) ? one : one === "systemd/journal" ? "stdout" : join(folder, TRIAL_LOG),
+      );
+    case "initial-cluster-state":
+      return "new";
+    case "discovery":
+    case "discovery-srv":
+    case "discovery-srv-name":
+      return ""; // the flag stays, since a release may not know it
+    default:
+      return text;
+  }
+}
+
+function valuesBy(find: (name: string) => unknown): Values {
+  return Object.fromEntries(ETCD_FLAGS.flatMap(spellingsOf).flatMap((name) => (find(name) === undefined ? [] : [[name, find(name)]])));
+}
+
+function wordsOf(flags: Values): readonly string[] {
+  return Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+}
+
+/** etcd takes keys in any letter case. */
+function readFile(path: string): Values {
+  const text = decodeText(readConfigFile(path, "--config-file"), path);
+  const [document] = parseAllDocuments(text, YAML);
+  const problem = strayAt(text) >= 0 ? "it is not UTF-8" : document?.errors[0]?.message.split("\n")[0];
+  if (problem !== undefined) {
+    throw refusal(`etcd would not read ${path}: ${problem}`, "correcting the file");
+  }
+  return Object.fromEntries(Object.entries(document?.toJS() ?? {}).map(([key, value]) => [key.toLowerCase(), value]));
+}
+
+/** Gives each address a free port, the same one wherever it appears. It holds them all until it is disposed of. */
+class Ports {
+  private readonly holders = new Map<string, Server>();
+  private readonly originals = new Map<string, string>();
+
+  /** etcd refuses an empty host, and to listen on a name. For a listener, either becomes a name that cannot exist. */
+  urls(list: string, isBound: boolean): string {
+    return list.replace(/unix(s?):\/\/([^,]*)|(?<=:\/\/)([^,/]*):\d+/gi, (whole, tls?: string, path?: string, host = "") => {
+      const original = path ?? whole;
+      const holder = this.holders.get(original) ?? createServer().listen(0); // without a host, it is bound at once
+      this.holders.set(original, holder);
+      const isName = path === undefined && (host === "" || (isBound && !/^(localhost|\[.*)$/.test(host) && isIP(host) === 0));
+      const address = `${isName ? (isBound ? "name.invalid" : "") : "127.0.0.1"}:${(holder.address() as AddressInfo).port}`;
+      this.originals.set(address, original);
+      return path === undefined ? address : `http${tls}://${address}`;
+    });
+  }
+
+  readonly restored = (message: string): string => message.replace(/[\w.]*:\d+/g, (address) => this.originals.get(address) ?? address);
+
+  [Symbol.dispose](): void {
+    for (const holder of this.holders.values()) {
+      holder.close();
+    }
+  }
+}

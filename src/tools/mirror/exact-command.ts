@@ -1,0 +1,60 @@
+/** `make-mirror --exact`: its flags, signals and metrics. */
+import { asksForTls, splitAddresses } from "../../base/address.js";
+import { Caller } from "../../client/calls/caller.js";
+import { keepAlive } from "../../client/waiting.js";
+import { badArgument, CliError } from "../../terminal/errors.js";
+import { camelCase, parseTimeout, textFlag } from "../../terminal/flags.js";
+import { note, print } from "../../terminal/output/print.js";
+import { interruption } from "../../terminal/processes.js";
+import { destinationLookup, destinationOf } from "../common/connect/destination.js";
+import { flagsAgain } from "../common/connect/flags-again.js";
+import { flagLookup, type Lookup, settingLookup } from "../common/connect/options.js";
+import { serveMetrics } from "../common/follow/metrics.js";
+import type { Job } from "../common/job.js";
+import { mirrorExactly } from "./exact.js";
+import { PACE } from "./mirror.js";
+import { realPorts } from "./ports.js";
+import { mirrorMetrics, newMirrorStatus } from "./status.js";
+import { LIFT_SOURCE, LIFT_TARGET } from "./stops.js";
+
+const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "max-txn-ops", "dry-run"];
+
+export async function runExactMirror(job: Job): Promise<void> {
+  const other = PLAIN_FLAGS.find((name) => job.flags[camelCase(name)]);
+  if (other !== undefined) {
+    throw badArgument(`--exact copies every revision of the whole store, and excludes --${other}`, "the command with one of them");
+  }
+  const wait = textFlag(job.flags, "restartWait");
+  const pace = wait === undefined ? PACE : { ...PACE, restartMs: parseTimeout(wait, "--restart-wait", 15_000) };
+  // The mirror waits by itself.
+  await using target = await destinationOf({ ...job, connection: { ...job.connection, waitForStartMs: 0 } });
+  await using successor = successorOf(job, target);
+  const ports = realPorts(job.caller, target, successor);
+  const status = newMirrorStatus();
+  const address = textFlag(job.flags, "metrics");
+  const server = address === undefined ? undefined : await serveMetrics(address, () => mirrorMetrics(status, ports.clock.steadyMs()));
+  const signal = interruption();
+  const say = (line: string): void => (/^(Warning|Waiting)/.test(line) ? note(line) : void print([line]));
+  try {
+    await keepAlive(mirrorExactly({ ...ports, status, pace, signal, say }));
+  } catch (error) {
+    throw error instanceof CliError ? error.with({ hint: error.hint && withFlags(error.hint, job, target) }) : error;
+  } finally {
+    server?.close().closeAllConnections();
+  }
+}
+
+/** The target has the source's users, so the source's login does, and the target's never goes to an old address. It is not sent without TLS. */
+function successorOf({ connection: { endpoints, login } }: Job, { settings: { security } }: Caller): Caller {
+  const hasTls = typeof security === "object" && security.kind === "certificate";
+  return new Caller(endpoints, hasTls ? { tls: { ca: security.ca, ...security.own }, login } : {});
+}
+
+/** Completes the commands in a hint. The target's addresses are those that are dialled: they may have got their port from the source. */
+function withFlags(hint: string, job: Job, { endpoints }: Caller): string {
+  const hasTls = splitAddresses(job.args[0] ?? "").some(asksForTls);
+  const dialled = flagLookup({ endpoints: endpoints.join(), insecureTransport: hasTls ? false : undefined });
+  const target: Lookup = (name) => dialled(name) ?? destinationLookup(job)(name);
+  const liftAt = (lookup: Lookup) => () => `synod fence --lift${flagsAgain(lookup)}`;
+  return hint.replace(LIFT_TARGET, liftAt(target)).replace(LIFT_SOURCE, liftAt(settingLookup(job.flags, process.env)));
+}

@@ -1,0 +1,102 @@
+/** `make-mirror`: copies keys to another cluster, then follows their changes. It must never skip a change or reorder two revisions. */
+import { readPages } from "../../client/store/reads.js";
+import { EVENT_TYPE, type Event, type KeyValue } from "../../client/wire/etcd.js";
+import { prefixSpan } from "../../client/wire/keys.js";
+import { badArgument } from "../../terminal/errors.js";
+import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
+import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
+import { print } from "../../terminal/output/print.js";
+import { bytesOf, textOf } from "../../terminal/output/text.js";
+import { DESTINATION_FLAGS, destinationOf, isSameCluster } from "../common/connect/destination.js";
+import { storeCommand } from "../common/job.js";
+import { readPairs, writeInBatches } from "../keys/changes.js";
+
+/** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
+const REPORT_MS = 30_000;
+
+const NOTES = `
+Without --exact, leases are not copied, and the number of written keys is printed every 30 seconds.
+
+With --exact it moves a running cluster. When the backlog is short, run synod fence, and stop the old servers when
+the mirror says so. Exit status 0 means that the destination has everything, and that the old servers have stayed
+down: switch the clients to it.`;
+
+/** Without --exact it ends only by a signal or an error. */
+export const makeMirror = storeCommand({
+  name: "make-mirror",
+  summary: "copy keys to another cluster and keep them up to date",
+  isPatient: true,
+  args: { "<destination>": "host:port of its servers, separated by commas" },
+  flags: {
+    "--exact": "keep revisions and leases too, in a destination that was restored from a snapshot",
+    "--metrics <address>": "with --exact: serve /metrics at HOST:PORT",
+    "--restart-wait <duration>": "with --exact: how long the old servers must stay down (default 5s)",
+    "--prefix <prefix>": "mirror only the keys that begin with this",
+    "--dest-prefix <prefix>": "replace --prefix by this at the destination",
+    "--no-dest-prefix": "remove --prefix at the destination",
+    "--rev <revision>": "skip the first copy, and begin with the changes of this revision",
+    "--max-txn-ops <n>": "write at most this many keys in one transaction (default 128)",
+    ...DESTINATION_FLAGS,
+    ...DRY_RUN_FLAG,
+  },
+  notes: NOTES,
+  async run(job) {
+    const { flags, caller, client } = job;
+    if (isSet(flags, "exact")) {
+      return await (await import("./exact-command.js")).runExactMirror(job);
+    }
+    const exactOnly = ["metrics", "restart-wait"].find((name) => textFlag(flags, camelCase(name)) !== undefined);
+    if (exactOnly !== undefined) {
+      throw badArgument(`--${exactOnly} needs --exact`, "the command with both, or with neither");
+    }
+    const prefix = textFlag(flags, "prefix") ?? "";
+    const newPrefix = destinationPrefix(flags) ?? prefix;
+    const keysMax = numberFlag(flags, "max-txn-ops", 1);
+    const span = prefixSpan(bytesOf(prefix));
+    const copyOf = ({ key, value }: KeyValue): Change => ({
+      key: newPrefix + textOf(key.subarray(bytesOf(prefix).length)),
+      after: textOf(value),
+    });
+    if (isSet(flags, "dryRun")) {
+      return await showDryRun(Array.from((await readPairs(caller, span)).values(), copyOf));
+    }
+    await using destination = await destinationOf(job);
+    if (newPrefix.startsWith(prefix) && (await isSameCluster(caller, destination))) {
+      throw badArgument(
+        "the destination is this cluster, so every copy would be copied again",
+        "another destination, or a --dest-prefix outside of --prefix",
+      );
+    }
+    let written = 0;
+    const count = (batch: readonly Change[]): void => {
+      written += batch.length;
+    };
+    setInterval(() => print([String(written)]), REPORT_MS).unref();
+    let startRevision = numberFlag(flags, "rev");
+    if (!startRevision) {
+      for await (const { pairs, revision } of readPages(caller, span, {})) {
+        await writeInBatches(destination, pairs.map(copyOf), count, keysMax);
+        startRevision = revision + 1;
+      }
+    }
+    for await (const { events } of client.core.watches.follow({ ...span, startRevision })) {
+      for (const revision of byRevision(events)) {
+        const changes = revision.map(({ type, kv }) => (type === EVENT_TYPE.put ? copyOf(kv) : { key: copyOf(kv).key }));
+        await writeInBatches(destination, changes, count, keysMax);
+      }
+    }
+  },
+});
+
+function destinationPrefix(flags: Flags): string | undefined {
+  const given = textFlag(flags, "destPrefix") || undefined;
+  if (given !== undefined && isSet(flags, "noDestPrefix")) {
+    throw badArgument("--dest-prefix and --no-dest-prefix exclude each other", "the command with one of them");
+  }
+  return isSet(flags, "noDestPrefix") ? "" : given;
+}
+
+function byRevision(events: readonly Event[]): ReadonlyArray<readonly Event[]> {
+  const starts = events.flatMap(({ kv }, at) => (kv.modRevision === events[at - 1]?.kv.modRevision ? [] : at));
+  return starts.map((start, at) => events.slice(start, starts[at + 1]));
+}

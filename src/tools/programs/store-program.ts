@@ -1,0 +1,23 @@
+/** `synod` with only the commands that read and write keys. Scripts call them in loops, so it must never import the other commands. */
+
+import { readVersion } from "../../main/package.js";
+import { clientOptions } from "../common/connect/client-options.js";
+import { CONNECTION_FLAGS } from "../common/connect/options.js";
+import { explain } from "../common/connect/synod-failures.js";
+import type { Program } from "../common/frame/command.js";
+import { COMMANDS } from "./shared-commands.js";
+
+/** `SYNOD` is this with all commands. */
+export const STORE_PROGRAM: Program = {
+  name: "synod",
+  summary: "A replicated key-value store: several servers hold the same data, and it keeps working when some of them fail.",
+  notes: "",
+  sections: { "Use a store": COMMANDS.use },
+  connectionFlags: {
+    ...CONNECTION_FLAGS,
+    "--secret-file <file>": "authenticate with the cluster's secret (admin commands default to ~/.synod_secret)",
+  },
+  version: readVersion,
+  connection: clientOptions,
+  explain,
+};

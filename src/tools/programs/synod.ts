@@ -1,0 +1,16 @@
+/** The entry of the command `synod`. It must import nothing heavy, so that `synod get` starts fast. */
+
+import { keepThreadPoolAwake } from "../../main/adapters/thread-pool.js";
+import { runProgram } from "../common/frame/run.js";
+import { COMMANDS } from "./shared-commands.js";
+import { STORE_PROGRAM } from "./store-program.js";
+
+/** Runs `argv`, which has the form of `process.argv`, and ends the process. */
+export async function main(argv: readonly string[]): Promise<void> {
+  const isOfStore = COMMANDS.use.some(({ name }) => name === argv[2]);
+  // A server asks for its free space all the time, which does the same.
+  if (!isOfStore && argv[2] !== "server") {
+    keepThreadPoolAwake();
+  }
+  return runProgram(isOfStore ? STORE_PROGRAM : (await import("./program.js")).SYNOD, argv);
+}

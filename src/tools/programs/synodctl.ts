@@ -1,0 +1,45 @@
+/** `synodctl`: etcdctl's commands and some more, for Synod and for etcd. It must never need anything from the server's package. */
+import { join } from "node:path";
+import { StoreError } from "../../client/error.js";
+import { explainRequest } from "../common/connect/failures.js";
+import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../common/connect/options.js";
+import type { Program } from "../common/frame/command.js";
+import { runProgram } from "../common/frame/run.js";
+import { member } from "../member/etcdctl-member.js";
+import { asEtcdctl } from "./as-etcdctl.js";
+import { COMMANDS } from "./shared-commands.js";
+
+const ETCD_PORT = 2379;
+
+const SYNODCTL: Program = {
+  name: "synodctl",
+  summary: "A command line for Synod and etcd. It takes the commands, flags and ETCDCTL_* variables of etcdctl.",
+  sections: {
+    "Use a store": COMMANDS.use,
+    "Browse and edit": COMMANDS.browse,
+    "Operate servers": [member, ...COMMANDS.operate],
+    Test: COMMANDS.test,
+    "Set up": COMMANDS.setUp,
+  },
+  notes: `
+Examples:
+  synod put app/city Paris                      store a value at localhost:${ETCD_PORT}
+  synod --endpoints localhost:8000 tree app/    show the keys of another server
+
+Help for one command: synod put --help`,
+  connectionFlags: CONNECTION_FLAGS,
+  version: readVersion,
+  connection: (flags) => connectionOptions(settingLookup(flags, process.env), ETCD_PORT),
+  explain: (error) => (error instanceof StoreError ? explainRequest(error) : undefined),
+};
+
+/** Runs `argv`, which has the form of `process.argv`, and ends the process. */
+export function main(argv: readonly string[]): Promise<void> {
+  return argv[2] === "--as-etcdctl" ? runProgram(asEtcdctl(SYNODCTL), argv.toSpliced(2, 1)) : runProgram(SYNODCTL, argv);
+}
+
+/** The package's manifest lies above bin/synodctl, which npm starts through a link. */
+function readVersion(): string {
+  const { readFileSync, realpathSync } = process.getBuiltinModule("node:fs");
+  return JSON.parse(readFileSync(join(realpathSync(process.argv[1] ?? ""), "../../package.json"), "utf8")).version;
+}

@@ -1,0 +1,52 @@
+/** `synod client`: the prompt on a terminal, the same commands from a pipe without one. There a watch outlives the input, unless EXIT ends it. */
+
+import { badArgument, EXIT } from "../../terminal/errors.js";
+import type { Flags } from "../../terminal/flags.js";
+import { readLine } from "../../terminal/stdin.js";
+import { clientOptions } from "../common/connect/client-options.js";
+import { Interpreter } from "./interpreter.js";
+import { runPiped } from "./piped.js";
+import { Prompt } from "./prompt.js";
+import { keepMembersKnown, openStore } from "./store.js";
+import { runTour } from "./tour.js";
+
+/** `synod client true` is understood too: a tour at the usual address. */
+export async function runClient(address: string | undefined, tour: string | undefined, flags: Flags): Promise<number> {
+  const isTourOnly = tour === undefined && (address === "true" || address === "false");
+  const wantsTour = readTour(isTourOnly ? address : tour);
+  const options = await clientOptions(flags, isTourOnly ? undefined : address);
+  await using client = openStore(options);
+  keepMembersKnown(client);
+  const interpreter = new Interpreter(client);
+  const interrupted = new AbortController();
+  let exitCode: number = EXIT.ok;
+  const onSignal = (): void => interrupted.abort();
+  if (wantsTour) {
+    process.once("SIGINT", onSignal);
+    exitCode = await runTour(interpreter, process.stdout, interrupted.signal);
+    process.removeListener("SIGINT", onSignal);
+  }
+  if (interrupted.signal.aborted) {
+    return exitCode;
+  }
+  if (process.stdin.isTTY !== true) {
+    const streams = { nextLine: readLine, output: process.stdout, errors: process.stderr };
+    const piped = await runPiped(interpreter, streams, interrupted.signal);
+    if (!piped.isExit) {
+      await interpreter.watch?.ended;
+    }
+    return exitCode === EXIT.ok ? piped.exitCode : exitCode;
+  }
+  process.stdout.write(`Synod at ${options.endpoints.join(", ")}. HELP lists the commands, EXIT ends the prompt.\n`);
+  const prompt = new Prompt(interpreter);
+  await prompt.done;
+  return exitCode;
+}
+
+function readTour(text: string | undefined): boolean {
+  const lower = text?.toLowerCase();
+  if (lower !== undefined && lower !== "true" && lower !== "false") {
+    throw badArgument(`the second argument of synod client is '${text}'; expected true or false`, "synod client localhost:8000 true");
+  }
+  return lower === "true";
+}

@@ -1,0 +1,108 @@
+/**
+ * `synod recover`: builds one new data directory from the remaining ones, when a majority of the voters is lost for good. It warns of
+ * possible losses, and must never write before the user or --yes has confirmed.
+ */
+import { realpathSync } from "node:fs";
+import { basename, dirname, join, resolve, sep } from "node:path";
+import { parseAddress } from "../base/address.js";
+import { asTyped } from "../terminal/as-typed.js";
+import { badArgument, CliError, EXIT } from "../terminal/errors.js";
+import { type Flags, textFlag } from "../terminal/flags.js";
+import { progressLine } from "../terminal/output/progress.js";
+import { interruption } from "../terminal/processes.js";
+import { confirm } from "./common/confirm.js";
+import { told } from "./common/file-work.js";
+
+/** Resolves to the exit status. */
+export async function runRecover(flags: Flags): Promise<number> {
+  const from = directories(flags);
+  const { to: asked, address } = target(flags);
+  const to = realPath(asked);
+  const above = from.find((path) => to === path || to.startsWith(`${path}${sep}`));
+  if (above !== undefined) {
+    const where = to === above ? "is" : "lies in";
+    throw badArgument(
+      `--to ${to} ${where} one of the directories to recover from, which are never written to`,
+      "a new directory elsewhere",
+    );
+  }
+  const { prepare } = await import("../main/files/last-resort.js");
+  const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
+  try {
+    const recovery = await told(prepare(from, to, address, watching));
+    try {
+      process.stdout.write(`${recovery.report.join("\n")}\n`);
+      await confirm(flags, { word: "recover", purpose: "make it", otherwise: "nothing was made" });
+      await told(recovery.carryOut());
+    } finally {
+      await recovery.release();
+    }
+    process.stdout.write(asTyped(nextSteps(recovery.replica, to, address)));
+    return EXIT.ok;
+  } catch (error) {
+    throw refusal(error) ?? error;
+  }
+}
+
+function directories(flags: Flags): readonly string[] {
+  const { from } = flags;
+  const texts = Array.isArray(from) ? from.map(String) : [];
+  if (texts.length === 0) {
+    throw badArgument("--from is missing: the data directories that are left", "synod recover --help");
+  }
+  const paths = texts.map(realPath);
+  const twice = paths.find((path, i) => paths.indexOf(path) !== i);
+  if (twice !== undefined) {
+    throw badArgument(`--from names ${twice} twice`, "each directory once");
+  }
+  return paths;
+}
+
+/** The canonical path: absolute, with links resolved as far as the path exists. */
+function realPath(text: string): string {
+  const path = resolve(text);
+  try {
+    return realpathSync(path);
+  } catch {
+    const parent = dirname(path);
+    return parent === path ? path : join(realPath(parent), basename(path));
+  }
+}
+
+/** The data directory to make, and the Paxos address of the server that will run on it, as the configuration lists it. */
+export function target(flags: Flags): { readonly to: string; readonly address: string } {
+  return {
+    to: resolve(required(flags, "to", "a directory that does not exist yet", "--to /var/lib/synod")),
+    address: paxosAddress(required(flags, "address", "the my_paxos of the server that will run on it", "--address 10.0.0.1:9000")),
+  };
+}
+
+function required(flags: Flags, name: string, what: string, example: string): string {
+  const text = textFlag(flags, name);
+  if (text === undefined || text === "") {
+    throw badArgument(`--${name} is missing: ${what}`, example);
+  }
+  return text;
+}
+
+function paxosAddress(text: string): string {
+  const address = parseAddress(text.replace(/^https?:\/\//, "")); // etcd's operators have it as a URL
+  if ("problem" in address) {
+    throw badArgument(`--address '${text}' ${address.problem}; expected ${address.allowed}`, "--address 127.0.0.1:9000");
+  }
+  return address.canonical;
+}
+
+/** Recognises the error for mismatched directories by its name, so that this file need not load the protocol. */
+function refusal(error: unknown): CliError | undefined {
+  return error instanceof Error && error.name === "RecoveryRefused"
+    ? new CliError(error.message, { exitCode: EXIT.invalidInput, cause: error })
+    : undefined;
+}
+
+function nextSteps(replica: number, to: string, address: string): string {
+  return `Made ${to}: replica ${replica}, the only voter. Now:
+  1. Start it: synod server with data_dir:'${to}', my_paxos:'${address}', and the list of replicas as before (with ${address} in it).
+  2. Set the data directories of all other servers aside, and start those servers with empty ones: they join by themselves.
+`;
+}

@@ -1,0 +1,17 @@
+/** `synod sim`: runs the simulator of the checkout that this command is in. It must never import the simulator. */
+import { existsSync } from "node:fs";
+import { PACKAGE_ROOT } from "../main/package.js";
+import { EXIT, refusal } from "../terminal/errors.js";
+import { runChild } from "../terminal/processes.js";
+
+/** Builds the simulator, and gives it `words`. */
+export async function runSim(words: readonly string[]): Promise<number> {
+  if (!existsSync(`${PACKAGE_ROOT}sim/cli/main.ts`)) {
+    throw refusal(
+      "synod sim needs a checkout of Synod: the package does not hold the simulator",
+      "npm run sim, in a clone of Synod's repository",
+    );
+  }
+  const built = await runChild([process.execPath, `${PACKAGE_ROOT}scripts/prepare.js`, "--sim"]);
+  return built === EXIT.ok ? runChild([process.execPath, `${PACKAGE_ROOT}dist/simulator/main.js`, ...words]) : built;
+}

@@ -1,0 +1,61 @@
+/** `synod snapshot restore`: etcdutl's command. It is run on each member, and the members then form one cluster. */
+
+import { counted } from "../../base/quantities.js";
+import type { ServerConfig } from "../../core/server/terms/config.js";
+import { findAlias } from "../../main/alias.js";
+import { readVersion } from "../../main/package.js";
+import { resolveServerConfig } from "../../main/settings/server-config.js";
+import { readSources } from "../../main/settings/sources/read-sources.js";
+import { badArgument, EXIT } from "../../terminal/errors.js";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
+import { progressLine } from "../../terminal/output/progress.js";
+import { interruption } from "../../terminal/processes.js";
+import { inputPath, reading, told, warn } from "../common/file-work.js";
+
+/** Resolves to the exit status. */
+export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {
+  const bump = numberFlag(flags, "bumpRevision") ?? 0;
+  if (bump > 0 !== isSet(flags, "markCompacted")) {
+    throw badArgument("--bump-revision and --mark-compacted are needed together", "--bump-revision 1000000000 --mark-compacted");
+  }
+  const { dataDir: to, paxosAddress: address, replicas: founders } = await memberOf(flags);
+  const path = inputPath(file);
+  const { restoreAsFounder } = await import("../../main/files/last-resort.js");
+  const { onUnpacked, onProgress } = reading();
+  const isListed = String(flags["initialCluster"] ?? "") !== "";
+  const options = { path, to, address, founders, isListed, bump, skipHashCheck: isSet(flags, "skipHashCheck"), onProgress };
+  const { store, fingerprint, warnings } = await told(
+    restoreAsFounder({ ...options, onWritten: progressLine("Writing") }, { onUnpacked, catchSignals: interruption }),
+  );
+  warn([...warnings, textFlag(flags, "walDir") ? "--wal-dir is ignored: Synod keeps its log in the data directory." : null]);
+  const next =
+    founders.length > 1
+      ? `Restore the same file on each of ${founders.join(", ")}, and start them. The cluster forms once all of them run.`
+      : `Start the server on it. It forms a cluster ${isListed ? "alone" : "with the servers that its settings list, which need the same snapshot"}.`;
+  process.stdout.write(
+    `Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.\n${next}\n`,
+  );
+  if (bump === 0) {
+    process.stdout.write("If the old cluster went on after this snapshot, revisions will repeat: restore with --bump-revision instead.\n");
+  }
+  return EXIT.ok;
+}
+
+/** Reads the flags as a server does, so that both find the same addresses. The defaults are etcdutl's, which ignores ETCD_* variables. */
+async function memberOf(flags: Flags): Promise<ServerConfig> {
+  const { name, dataDir, initialCluster, initialAdvertisePeerUrls = "http://localhost:2380" } = flags;
+  const given = { name, dataDir: dataDir || undefined, initialCluster, initialAdvertisePeerUrls };
+  const sources = { ...readSources(undefined, given, {}), version: readVersion(), workingDir: process.cwd() };
+  const alias = await findAlias(resolveServerConfig(sources).config, null);
+  const { config } = resolveServerConfig({ ...sources, layers: sources.layersFor(null, alias) });
+  checkName(textFlag(flags, "name"), String(initialCluster ?? ""));
+  return config;
+}
+
+/** A server finds itself in the list by its URL. But the name makes the default directory, and a wrong one hints at a wrong list. */
+function checkName(name: string | undefined, list: string): void {
+  const names = new Set(list.match(/[^,=]+(?==)/g)?.map((text) => text.trim()));
+  if (name && names.size > 0 && !names.has(name.trim())) {
+    throw badArgument(`--name '${name}' is not in --initial-cluster`, `--name with one of ${[...names].join(", ")}`);
+  }
+}

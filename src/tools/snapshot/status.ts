@@ -1,0 +1,24 @@
+/** `synod snapshot status`: etcdutl's command, for a file of either store. Backup jobs read its output. */
+
+import { EXIT } from "../../terminal/errors.js";
+import { type Flags, textFlag } from "../../terminal/flags.js";
+import { fieldLines, framedTable } from "../../terminal/output/go.js";
+import { show } from "../../terminal/output/print.js";
+import { inputPath, reading, told, warn } from "../common/file-work.js";
+import { sizeText } from "../endpoint.js";
+
+/** Resolves to the exit status. */
+export async function runSnapshotStatus(file: string, flags: Flags): Promise<number> {
+  const { inspectSnapshot } = await import("../../main/files/last-resort.js");
+  const { hash, revision, keys, bytes, version, warnings } = await told(inspectSnapshot(inputPath(file), reading()));
+  const row = [hash.toString(16), revision, keys, sizeText(bytes), version];
+  const result = {
+    simple: () => [row.join(", ")],
+    json: () => ({ hash, revision, totalKey: keys, totalSize: bytes, version }),
+    fields: () => fieldLines({ Hash: hash, Revision: revision, Keys: keys, Size: bytes, Version: version }),
+    table: () => framedTable(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "VERSION"], [row]),
+  };
+  await show(result, textFlag(flags, "writeOut"));
+  warn(warnings);
+  return EXIT.ok;
+}

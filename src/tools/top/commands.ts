@@ -1,0 +1,34 @@
+/** The command lines of `synod top` and `synod du`. Their code loads when they run. */
+import type { Command } from "../common/frame/command.js";
+
+const tools = () => import("../programs/operator-commands.js");
+const SHARED = { formats: ["auto", "table", "json"], connects: true };
+
+export const top: Command = {
+  ...SHARED,
+  name: "top",
+  summary: "show which prefix or caller writes, reads and is refused most",
+  flags: {
+    "--by <what>": "prefix (default) or caller",
+    "--depth <n>": "levels of folders in a prefix (default 2, as in /registry/pods/)",
+    "--sort <column>": "load (default: calls and bytes together), writes, reads, refused, in or out",
+    "--interval <duration>": "the time of one sample (default 1s)",
+    "-n, --count <n>": "print so many samples, and end",
+  },
+  notes: `A terminal gets a live table, until q or Ctrl-C. A pipe gets a line of JSON for each sample.
+A caller is a user, or else an address. While users are on, --by caller needs root.
+On etcd, --by prefix watches all keys, and so sees writes only.
+With --count, the exit status is 5 if a sample lacks a server.`,
+  run: async ({ flags }) => (await tools()).runTop(flags),
+};
+
+export const du: Command = {
+  ...SHARED,
+  name: "du",
+  summary: "show which prefix holds the most data",
+  args: { "[prefix]": "the beginning of the keys, such as app/ (default: all keys)" },
+  flags: { "--depth <n>": "levels of folders below the prefix (default 2); 0 gives only the total" },
+  notes: `It counts the current keys and values, without their history. On etcd it has to read all values.
+A terminal gets a table of the largest prefixes. A pipe gets a line of JSON for each prefix.`,
+  run: async ({ args: [prefix = ""], flags }) => (await tools()).runDu(prefix, flags),
+};

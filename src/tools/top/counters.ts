@@ -1,0 +1,108 @@
+/** Samples from the counters of all servers. A slow server holds up no sample: it is named, and its answer counts for a later one. */
+import { setTimeout as pause } from "node:timers/promises";
+import { Admin } from "../../api/gen/admin_pb.js";
+import { Clients } from "../../api/gen/clients_pb.js";
+import type { Caller } from "../../client/calls/caller.js";
+import { hasCode, messageOf } from "../../client/checks.js";
+import { methodOf } from "../../main/client-entry/admin-client.js";
+import { CliError, EXIT } from "../../terminal/errors.js";
+import { gatherStatus, type ServerRow } from "../common/operator/gather.js";
+import { GAP, type RateTable, type Reading, readingOf } from "../common/operator/traffic.js";
+import type { Sample, Source } from "./source.js";
+
+export const TRAFFIC = methodOf(Clients.method.traffic);
+export const STATUS = methodOf(Admin.method.status);
+
+/** How long a sample waits for a server. */
+const PATIENCE_MS = 1000;
+/** How often to look for new members. */
+const GATHER_EVERY_MS = 10_000;
+
+type Request = { readonly depth: number; readonly keepMs: number };
+/** `isNew`: no sample has had the reading yet. */
+type Asked = { reading: Reading; isNew: boolean; pending: Promise<void> | undefined };
+
+export class Counters implements Source {
+  readonly kind = "counters";
+  readonly notes = [];
+  private readonly caller: Caller;
+  private readonly request: Request;
+  private readonly asked = new Map<string, Asked>();
+  private servers: readonly ServerRow[] = [];
+  private gatheredAt = 0;
+
+  constructor(caller: Caller, request: Request) {
+    this.caller = caller;
+    this.request = request;
+  }
+
+  /** Finds the servers, and takes the first counts. Returns a sample without tables. */
+  async begin(): Promise<Sample> {
+    if (!(await this.gather(PATIENCE_MS)) && !(await this.gather())) {
+      throw new CliError(`no server tells the members of the cluster: ${this.servers[0]?.error}`, {
+        exitCode: EXIT.badConnection,
+        hint: "synod status",
+      });
+    }
+    return this.sample();
+  }
+
+  async sample(): Promise<Sample> {
+    if (performance.now() > this.gatheredAt + GATHER_EVERY_MS) {
+      this.gather().catch(() => undefined); // the known servers stay, and their counters will be refused too
+    }
+    const { servers } = this;
+    const asked = servers.map(({ endpoint }) => (endpoint === "" ? undefined : this.ask(endpoint)));
+    await Promise.race([Promise.all(asked.map((one) => one?.pending)), pause(PATIENCE_MS, undefined, { ref: false })]);
+    // By the run of the server, which may have been asked under two names.
+    const tables = new Map<string, RateTable>();
+    const missing = servers.flatMap(({ endpoint, paxosAddress }, index) => {
+      const one = asked[index];
+      const { answer, table, gap = GAP.silent }: Reading = one?.isNew === true ? one.reading : {};
+      if (one !== undefined) {
+        one.isNew = false;
+      }
+      if (table === undefined) {
+        return [{ server: endpoint || paxosAddress, reason: gap }];
+      }
+      tables.set(`${answer?.startedMs} ${answer?.sinceUs}`, table);
+      return [];
+    });
+    return { tables: [...tables.values()], missing };
+  }
+
+  private ask(endpoint: string): Asked {
+    const asked = this.asked.get(endpoint) ?? { reading: {}, isNew: false, pending: undefined };
+    this.asked.set(endpoint, asked);
+    // A late answer is shown before the next one is asked for.
+    if (asked.pending === undefined && !(asked.isNew && asked.reading.gap !== GAP.first && asked.reading.gap !== GAP.silent)) {
+      const before = asked.reading.answer;
+      asked.pending = this.caller
+        .at(endpoint, TRAFFIC, this.request)
+        .then(
+          (answer) => readingOf(answer, before),
+          (error: unknown) => ({ answer: before, gap: gapOf(error) }),
+        )
+        .then((reading) => void Object.assign(asked, { reading, isNew: true, pending: undefined }));
+    }
+    return asked;
+  }
+
+  /** False if no server answered. The known servers then stay. */
+  private async gather(timeoutMs?: number): Promise<boolean> {
+    this.gatheredAt = performance.now();
+    const status = ({ endpoint }: { readonly endpoint: string }) => this.caller.at(endpoint, STATUS, {}, { timeoutMs });
+    const known = this.servers.flatMap((row) => (row.status === undefined ? [] : row.endpoint));
+    const rows = await gatherStatus({ status }, known.length > 0 ? known : this.caller.endpoints);
+    const isAnswered = rows.some((row) => row.status !== undefined);
+    this.servers = isAnswered || known.length === 0 ? rows : this.servers;
+    return isAnswered;
+  }
+}
+
+function gapOf(error: unknown): string {
+  if (hasCode(error, "unsupported")) {
+    return GAP.old;
+  }
+  return hasCode(error, "connection", "timeout") ? GAP.silent : `gives no counts (${messageOf(error)})`;
+}

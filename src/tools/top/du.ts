@@ -1,0 +1,120 @@
+/** `synod du`: the number and size of the keys in each folder. Synod sums them up itself; other stores have to send every value. */
+
+import { Keyspace } from "../../api/gen/keyspace_pb.js";
+import { concatBytes, EMPTY_BYTES } from "../../base/bytes.js";
+import { folderLength } from "../../base/folders.js";
+import { formatBytes } from "../../base/quantities.js";
+import { Caller } from "../../client/calls/caller.js";
+import { hasCode } from "../../client/checks.js";
+import { readPages } from "../../client/store/reads.js";
+import { KV } from "../../client/wire/etcd.js";
+import { idOf, prefixSpan, type Span } from "../../client/wire/keys.js";
+import { methodOf } from "../../main/client-entry/admin-client.js";
+import { EXIT, refusal } from "../../terminal/errors.js";
+import type { Flags } from "../../terminal/flags.js";
+import { note, print, warn } from "../../terminal/output/print.js";
+import { renderTable } from "../../terminal/output/table.js";
+import { bytesOf, textOf } from "../../terminal/output/text.js";
+import { clientOptions } from "../common/connect/client-options.js";
+import { narrowedText } from "../keys/browse.js";
+import { withinRights } from "../keys/readable.js";
+import { depthOf, wantsJson } from "./flags.js";
+import { OTHERS, prefixText } from "./view.js";
+
+const USAGE = methodOf(Keyspace.method.usage);
+const TABLE_ROWS_MAX = 40;
+
+type Sum = { keys: number; bytes: number };
+type Folder = Sum & { readonly name: Uint8Array };
+type Query = { readonly caller: Caller; readonly prefix: Uint8Array; readonly depth: number };
+
+export async function runDu(prefix: string, flags: Flags): Promise<number> {
+  const depth = depthOf(flags, 0);
+  const connection = await clientOptions(flags);
+  await using caller = new Caller(connection.endpoints, connection);
+  const query = { caller, prefix: bytesOf(prefix), depth };
+  const read = async (spans: ReadonlyArray<Required<Span>>): Promise<readonly Folder[]> => {
+    // Usage leaves out in silence what the user may not read, while a range is refused.
+    await Promise.all(spans.map((span) => caller.read(KV.range, { ...span, countOnly: true })));
+    return added(summedByServer(query)).catch((error: unknown) =>
+      hasCode(error, "unsupported") ? added(readWhole(query, spans)) : Promise.reject(error),
+    );
+  };
+  const folders = await withinRights(caller, prefixSpan(query.prefix), read, (user) => note(narrowedText(user)));
+  const lineOf = ({ name, keys, bytes }: Folder): string => JSON.stringify({ prefix: textOf(name), keys, bytes });
+  await print(wantsJson(flags) ? folders.map(lineOf) : [usageTable(folders)]);
+  return EXIT.ok;
+}
+
+/** One entry for each name, the largest first. */
+async function added(pages: AsyncIterable<readonly Folder[]>): Promise<readonly Folder[]> {
+  const sums = new Map<string, Folder>();
+  for await (const page of pages) {
+    for (const { name, keys, bytes } of page) {
+      const id = idOf(name);
+      const sum = sums.get(id) ?? { name: new Uint8Array(name), keys: 0, bytes: 0 };
+      sum.keys += keys;
+      sum.bytes += bytes;
+      sums.set(id, sum);
+    }
+  }
+  return [...sums.values()].sort((a, b) => b.bytes - a.bytes);
+}
+
+async function* summedByServer({ caller, prefix, depth }: Query): AsyncGenerator<readonly Folder[]> {
+  let from: Uint8Array = EMPTY_BYTES;
+  let isConfirmed = true;
+  do {
+    const { entries, next, mayBeOld } = await caller.read(USAGE, { prefix, from, depth });
+    yield entries.map(({ name, keys, keyBytes = 0n, valueBytes }) => ({
+      name: concatBytes([prefix, name]),
+      keys: Number(keys),
+      bytes: Number(keyBytes + valueBytes),
+    }));
+    from = next;
+    isConfirmed &&= !mayBeOld;
+  } while (from.length > 0);
+  if (!isConfirmed) {
+    warn("no quorum has confirmed that these sizes are the newest.");
+  }
+}
+
+/** All at one revision. */
+async function* readWhole({ caller, prefix, depth }: Query, spans: ReadonlyArray<Required<Span>>): AsyncGenerator<readonly Folder[]> {
+  let at: number | undefined;
+  try {
+    for (const span of spans) {
+      for await (const { pairs, revision } of readPages(caller, span, { at })) {
+        at = revision;
+        yield pairs.map(({ key, value }) => ({
+          name: key.subarray(0, folderLength(key, depth, prefix.length)),
+          keys: 1,
+          bytes: key.length + value.length,
+        }));
+      }
+    }
+  } catch (error) {
+    const hint = "the command again, or a longer prefix";
+    throw hasCode(error, "compacted") ? refusal(`revision ${at} was compacted while it was read`, hint) : error;
+  }
+}
+
+/** `folders`: the largest first. The name comes last, so that a long one moves no number. */
+export function usageTable(folders: readonly Folder[]): string {
+  const sumOf = (some: readonly Sum[]): Sum =>
+    some.reduce((a, b) => ({ keys: a.keys + b.keys, bytes: a.bytes + b.bytes }), { keys: 0, bytes: 0 });
+  const total = sumOf(folders);
+  const cells = ({ keys, bytes }: Sum, name: string): readonly string[] => [
+    formatBytes(bytes),
+    total.bytes === 0 ? "" : `${Math.round((100 * bytes) / total.bytes)}%`,
+    keys.toLocaleString("en"),
+    name,
+  ];
+  const rest = folders.slice(TABLE_ROWS_MAX);
+  const rows = [
+    ...folders.slice(0, TABLE_ROWS_MAX).map((folder) => cells(folder, prefixText(folder.name))),
+    ...(rest.length === 0 ? [] : [cells(sumOf(rest), OTHERS)]),
+    cells(total, "(total)"),
+  ];
+  return renderTable(["SIZE", "SHARE", "KEYS", "PREFIX"], rows, [0, 1, 2]).trimEnd();
+}

@@ -1,0 +1,120 @@
+/** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
+import { setTimeout as pause } from "node:timers/promises";
+import { Caller } from "../../client/calls/caller.js";
+import { hasCode } from "../../client/checks.js";
+import { NEVER, within } from "../../client/waiting.js";
+import { badArgument, CliError, EXIT } from "../../terminal/errors.js";
+import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from "../../terminal/flags.js";
+import { print } from "../../terminal/output/print.js";
+import { interruption } from "../../terminal/processes.js";
+import { clientOptions } from "../common/connect/client-options.js";
+import { GAP, ORDERS } from "../common/operator/traffic.js";
+import { Counters, STATUS, TRAFFIC } from "./counters.js";
+import { depthOf, wantsJson } from "./flags.js";
+import { Screen, terminalSize } from "./screen.js";
+import type { Source } from "./source.js";
+import { sampleJson, sampleLines, type View } from "./view.js";
+import { Watched } from "./watched.js";
+
+const INTERVAL_MS = { usual: 1000, min: 100, max: 300_000 };
+/** Somebody is waiting in front of an empty screen. */
+const FIRST_SAMPLE_MS = 500;
+
+type Options = Pick<View, "by" | "order"> & { readonly depth: number; readonly intervalMs: number; readonly count: number | undefined };
+
+export async function runTop(flags: Flags): Promise<number> {
+  const options = optionsOf(flags);
+  const connection = await clientOptions(flags);
+  await using caller = new Caller(connection.endpoints, connection);
+  const stop = new AbortController();
+  try {
+    const source = await openSource(caller, options, stop.signal);
+    if (source.kind === "watch" && options.order !== "load" && options.order !== "writes" && options.order !== "in") {
+      throw new CliError(`There is no column to sort by. ${source.notes[0]}`, { exitCode: EXIT.serverError, hint: "--sort writes" });
+    }
+    interruption().addEventListener("abort", () => stop.abort());
+    return await showSamples(source, { ...options, isJson: wantsJson(flags) }, stop);
+  } catch (error) {
+    if (stop.signal.aborted) {
+      return options.count === undefined ? EXIT.ok : EXIT.unhealthy;
+    }
+    throw error;
+  } finally {
+    stop.abort();
+  }
+}
+
+function optionsOf(flags: Flags): Options {
+  const by = oneOf(textFlag(flags, "by") ?? "prefix", "--by", ["prefix", "caller"]);
+  if (by === "caller" && flags["depth"] !== undefined) {
+    throw badArgument("--depth is for prefixes, not for callers", "synod top --by caller");
+  }
+  const interval = textFlag(flags, "interval");
+  const intervalMs = interval === undefined ? INTERVAL_MS.usual : parseTimeout(interval, "--interval", INTERVAL_MS.usual);
+  if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max) {
+    throw badArgument(`--interval is '${interval}'; expected 100ms to 5m`, "--interval 1s");
+  }
+  const order = oneOf(textFlag(flags, "sort") ?? "load", "--sort", ORDERS);
+  return { by, order, intervalMs, depth: by === "caller" ? 0 : depthOf(flags, 1), count: numberFlag(flags, "count", 1) };
+}
+
+async function openSource(caller: Caller, { by, depth, intervalMs }: Options, signal: AbortSignal): Promise<Source> {
+  const watch = async (why: string, hint?: string): Promise<Source> => {
+    if (by === "caller") {
+      throw new CliError(`The callers are not known: ${why}.`, { exitCode: EXIT.serverError, hint });
+    }
+    const watched = new Watched(caller, { depth, why, signal });
+    await watched.begin();
+    return watched;
+  };
+  const request = { depth, keepMs: Math.ceil(2 * intervalMs) };
+  const counters = new Counters(caller, request);
+  // Both at once: a server under load takes long for each answer. If the first counts fail, the probe says why.
+  const first = counters.begin();
+  first.catch(() => undefined);
+  const refusal = await failureOf(caller.read(TRAFFIC, request), "unsupported", "permission-denied");
+  if (hasCode(refusal, "permission-denied")) {
+    return watch("only root may see the servers' counts", "synod top --by caller --user root\nor with --secret-file FILE");
+  }
+  if (refusal !== undefined && (await failureOf(caller.read(STATUS, {}), "unsupported")) !== undefined) {
+    return watch("etcd does not count them", "synod top --by prefix");
+  }
+  // The first counts also fail if the probe had to wait for the servers to start.
+  const old = (await first.catch(() => counters.begin())).missing.find(({ reason }) => reason === GAP.old);
+  // A watch sees the writes at all servers.
+  const needsWatch = by === "prefix" && (old !== undefined || refusal !== undefined);
+  return needsWatch ? watch(`${old?.server ?? "a server"} ${GAP.old}`) : counters;
+}
+
+/** The error of `call` if it has one of the codes. Any other is thrown. */
+function failureOf(call: Promise<unknown>, ...codes: ReadonlyArray<"unsupported" | "permission-denied">): Promise<unknown> {
+  return call.then(
+    () => undefined,
+    (error: unknown) => (hasCode(error, ...codes) ? error : Promise.reject(error)),
+  );
+}
+
+async function showSamples(source: Source, options: Options & { readonly isJson: boolean }, stop: AbortController): Promise<number> {
+  const { by, order, intervalMs, count = Number.POSITIVE_INFINITY, isJson } = options;
+  const { signal } = stop;
+  const view = { by, order, kind: source.kind, notes: source.notes };
+  const isLive = process.stdout.isTTY === true && variable(process.env, "TERM") !== "dumb" && !isJson && options.count === undefined;
+  using screen = isLive ? new Screen(() => stop.abort()) : undefined;
+  await screen?.show(async () => ["Taking the first sample."]);
+  const size = { columns: process.stdout.isTTY ? terminalSize().columns : Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
+  let isComplete = true;
+  for (let taken = 0; taken < count; taken++) {
+    await pause(isLive && taken === 0 ? Math.min(intervalMs, FIRST_SAMPLE_MS) : intervalMs, undefined, { signal });
+    const sample = await within(source.sample(), { endsAt: NEVER, signal }, "a sample");
+    const time = new Date();
+    isComplete &&= sample.missing.length === 0;
+    if (screen !== undefined) {
+      await screen.show((whole) => sampleLines(sample, view, time, whole));
+    } else {
+      await print(
+        isJson ? [sampleJson(sample, view, time)] : [...(taken > 0 ? [""] : []), ...(await sampleLines(sample, view, time, size))],
+      );
+    }
+  }
+  return isComplete ? EXIT.ok : EXIT.unhealthy;
+}

@@ -1,0 +1,77 @@
+/**
+ * How the servers of `synod up` are reached. The prompt connects with their secret, so it works with TLS and users too. The web page's
+ * token is made from it.
+ */
+import { randomBytes } from "node:crypto";
+import { Caller } from "../../client/calls/caller.js";
+import type { AdminOptions } from "../../main/client-entry/admin-client.js";
+import { readVersion } from "../../main/package.js";
+import { openSecretFile, readSecretText, usualSecretFile } from "../../main/settings/secret-file.js";
+import { resolveServerConfig, showSettings } from "../../main/settings/server-config.js";
+import { checkFilesExist } from "../../main/settings/sources/named-files.js";
+import { loadSources } from "../../main/settings/sources/read-sources.js";
+import { asTyped, shellWord } from "../../terminal/as-typed.js";
+import { warn } from "../../terminal/output/print.js";
+import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.js";
+import { storageError } from "../common/storage-error.js";
+import { Authentication } from "../common/wire.js";
+import type { UpPlan } from "./plan.js";
+import { lackingIn, namesOf, type Protection, protectionOf } from "./protection.js";
+
+export type Access = {
+  readonly secret: string;
+  /** The file of the secret; undefined if a variable holds it. */
+  readonly secretFile: string | undefined;
+  /** Whether the servers take clients without TLS. */
+  readonly plainText: boolean;
+  /** To be saved for the next `up`. */
+  readonly protection: Protection;
+};
+
+/**
+ * Settings that are not in the plan come from the environment, which the servers inherit. Adds what it lacks of the `saved` protection,
+ * unless `forgets`. Creates the secret if there is none.
+ */
+export async function prepareAccess({ servers }: UpPlan, saved: Protection | undefined, forgets: boolean): Promise<Access> {
+  const load = async () => ({ ...(await loadSources(servers[0]?.argument, {})), version: readVersion(), workingDir: process.cwd() });
+  const lacking = lackingIn(protectionOf(showSettings(await load())), saved);
+  const names = namesOf(lacking);
+  if (names !== "" && forgets) {
+    warn(`the cluster now runs without these settings of its last start: ${names}`);
+  } else if (names !== "") {
+    process.stdout.write(asTyped(`Kept from the last start: ${names}. To drop them: synod up --forget\n`));
+    Object.assign(process.env, lacking);
+  }
+  const resolved = resolveServerConfig(await load());
+  checkFilesExist(resolved);
+  const { plainText, secret, secretFile } = resolved.config;
+  const protection = protectionOf(resolved.shown);
+  return secret === null
+    ? { secret: openSecret(secretFile), secretFile, plainText, protection }
+    : { secret, secretFile: undefined, plainText, protection };
+}
+
+/** Whether users are on. In doubt they are not: the answer only completes a hint. */
+export async function hasUsers(options: AdminOptions): Promise<boolean> {
+  await using caller = new Caller(options.endpoints, options);
+  return (await caller.read(Authentication.status, {}).catch(() => undefined))?.enabled === true;
+}
+
+/** The flags that commands in another terminal need. They find a cluster in the usual directory, and for its TLS the usual secret. */
+export function clientFlags({ servers, dataDirShown }: UpPlan, { plainText, secretFile }: Access, areUsersOn: boolean): string {
+  const isFound = dataDirShown === DEFAULT_DATA_DIR;
+  const endpoints = isFound ? "" : ` --endpoints ${shellWord(servers.map(({ clientAddress }) => clientAddress).join())}`;
+  if (plainText ? !areUsersOn : isFound && (secretFile ?? usualSecretFile()) === usualSecretFile()) {
+    return endpoints;
+  }
+  return `${endpoints} ${secretFile === undefined ? "--user root" : `--secret-file ${shellWord(secretFile)}`}`;
+}
+
+function openSecret(path: string): string {
+  try {
+    openSecretFile(path, randomBytes); // created now, because the first server would create it too late for us
+  } catch (error) {
+    throw storageError(error) ?? error;
+  }
+  return readSecretText(path);
+}

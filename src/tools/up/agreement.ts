@@ -1,0 +1,39 @@
+/** Polls servers until they agree on a coordinator. It must never wait without a timeout. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { AdminClient } from "../../main/client-entry/admin-client.js";
+import { gatherStatus, type ServerRow } from "../common/operator/gather.js";
+
+const POLL_MS = 100;
+
+export type WaitOptions = {
+  readonly timeoutMs: number;
+  /** The known Paxos addresses, by client address. */
+  readonly paxosOf?: ReadonlyMap<string, string>;
+  /** Ends the waiting. */
+  readonly signal: AbortSignal;
+};
+
+/** The coordinator's Paxos address once every server of `endpoints` follows it, or undefined with the last rows when time is up. */
+export async function waitForAgreement(
+  client: AdminClient,
+  endpoints: () => readonly string[],
+  options: WaitOptions,
+): Promise<{ readonly coordinator: string | undefined; readonly rows: readonly ServerRow[] }> {
+  const endsAt = performance.now() + options.timeoutMs;
+  for (;;) {
+    const rows = await gatherStatus(client, endpoints(), options.paxosOf);
+    const coordinator = agreedCoordinator(rows, endpoints().length);
+    if (coordinator !== undefined || performance.now() >= endsAt || options.signal.aborted) {
+      return { coordinator, rows };
+    }
+    await delay(POLL_MS);
+  }
+}
+
+function agreedCoordinator(rows: readonly ServerRow[], expected: number): string | undefined {
+  const answers = rows.flatMap((row) => (row.status === undefined ? [] : [row.status]));
+  const followed = new Set(answers.map((status) => status.coordinator));
+  const [coordinator] = followed;
+  const works = answers.some((status) => status.role === "coordinator" && status.paxosAddress === coordinator && status.blocked === "");
+  return followed.size === 1 && works && expected > 0 && answers.length >= expected ? coordinator : undefined;
+}

@@ -1,0 +1,88 @@
+/** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
+
+import { insist } from "../../client/waiting.js";
+import type { AdminClient } from "../../main/client-entry/admin-client.js";
+import { refusal } from "../../terminal/errors.js";
+import { painter } from "../../terminal/output/table.js";
+import { type Asker, gatherStatus, probing, type ServerRow } from "../common/operator/gather.js";
+import { judge } from "../common/operator/health.js";
+import type { ReplCommand } from "../prompt/interpreter.js";
+import { renderStatus } from "../status/view.js";
+import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.js";
+import { describeNumbers, findServer } from "./naming.js";
+import { paxosOf } from "./plan.js";
+import type { ServerProcess } from "./server-process.js";
+import type { Trial } from "./trial/trial.js";
+
+/** How long START waits for the server to answer. Milliseconds. */
+const START_MS_MAX = 10_000;
+
+/** The commands over `cluster`, in the order of HELP. */
+export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Trial): readonly ReplCommand[] {
+  const byNumber = (name: string, summary: string, run: (number: number, signal: AbortSignal) => Promise<string>): ReplCommand => ({
+    name,
+    usage: `${name} server`,
+    summary,
+    wordsMin: 1,
+    wordsMax: 1,
+    run: async ([text = ""], signal) => run(await findServer(text, cluster.plan, () => rowsOf(cluster, client)), signal),
+  });
+  return [
+    {
+      name: "STATUS",
+      usage: "STATUS",
+      summary: "show every server and whether the cluster is healthy",
+      wordsMin: 0,
+      wordsMax: 0,
+      run: () => statusText(cluster, client),
+    },
+    {
+      name: "SERVERS",
+      usage: "SERVERS",
+      summary: "show addresses and processes",
+      wordsMin: 0,
+      wordsMax: 0,
+      run: async () => cluster.describe(),
+    },
+    byNumber("KILL", "crash a server (kill -9): KILL 1, or KILL coordinator", async (number) => {
+      await trial.cause("kill", [number]);
+      return `server ${number} is killed. START ${number} starts it again`;
+    }),
+    byNumber("STOP", "stop a server cleanly (SIGTERM)", async (number) => {
+      const server = cluster.processOf(number);
+      await trial.cause("stop", [number]);
+      const ending = await server?.ended;
+      const how = ending === undefined || ending.code === 0 ? "" : ` (${ending.signal ?? `status ${ending.code}`})`;
+      return `server ${number} is stopped${how}. START ${number} starts it again`;
+    }),
+    byNumber("START", "start a server again", async (number, signal) => {
+      await trial.cause("start", [number]);
+      const server = cluster.processOf(number);
+      return server === undefined ? `server ${number} ended right after its start` : startedText(server, client, signal);
+    }),
+  ];
+}
+
+async function startedText(server: ServerProcess, client: AdminClient, signal: AbortSignal): Promise<string> {
+  const { number } = server.planned;
+  const ask = () => client.status({ endpoint: server.planned.clientAddress }).then(() => true);
+  const answered = insist(ask, { endsAt: performance.now() + START_MS_MAX, signal }, () => true).catch(() => false);
+  const first = await Promise.race([answered, server.ended]);
+  if (typeof first === "object") {
+    throw refusal(`${describeServerEnding(server, first)} when it started:\n${server.tail()}`, describeFailedStart(server.planned, first));
+  }
+  return first
+    ? `server ${number} is running (process ${server.record.pid})`
+    : `server ${number} is started but does not answer yet; its log is ${server.planned.logFile}`;
+}
+
+function rowsOf({ plan }: Cluster, client: Asker): Promise<readonly ServerRow[]> {
+  const paxos = paxosOf(plan);
+  return gatherStatus(client, [...paxos.keys()], paxos);
+}
+
+async function statusText(cluster: Cluster, client: AdminClient): Promise<string> {
+  const rows = await rowsOf(cluster, probing(client));
+  const view = { format: "table", columns: process.stdout.columns, paint: painter(process.stdout, process.env) } as const;
+  return `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster.plan, rows)}`.trimEnd();
+}

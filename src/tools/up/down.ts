@@ -1,0 +1,86 @@
+/**
+ * `synod down`: stops the servers that `synod up` started, and removes their data on request. It must never end a process that is not ours.
+ */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { codeOf } from "../../base/errors.js";
+import { counted } from "../../base/quantities.js";
+import { FORMAT_FILE } from "../../core/storage/directory/layout.js";
+import { asTyped } from "../../terminal/as-typed.js";
+import { CliError, EXIT, refusal } from "../../terminal/errors.js";
+import { type Flags, isSet } from "../../terminal/flags.js";
+import { STOP_MS_MAX } from "./cluster.js";
+import { upDataDir } from "./plan.js";
+import { isRunning, type ProcessRecord } from "./processes.js";
+import { readClusterFile, readUpFile, stillRunning, unlockUp, wipe } from "./state.js";
+
+/** `up` waits STOP_MS_MAX for its servers before it kills them, and then needs time to report. */
+const UP_MS_MAX = STOP_MS_MAX + 5000;
+const POLL_MS = 50;
+
+/** Resolves to the exit status, which is 0 even if nothing was running. */
+export async function runDown(flags: Flags): Promise<number> {
+  const { dataDir, shown } = upDataDir(flags);
+  const cluster = readClusterFile(dataDir);
+  const { up, servers } = stillRunning(readUpFile(dataDir));
+  if (up !== undefined) {
+    await end([up], UP_MS_MAX);
+  }
+  await end(servers.filter(isRunning), STOP_MS_MAX);
+  process.stdout.write(
+    servers.length === 0 ? `No server is running in ${shown}.\n` : `Stopped ${counted(servers.length, "server")} in ${shown}.\n`,
+  );
+  if (cluster === undefined) {
+    if (isSet(flags, "wipe")) {
+      const own = otherStores(dataDir, shown);
+      const hint = own === "" ? "--data-dir with the directory of the cluster" : `deleting ${own} by hand, once those servers are stopped`;
+      throw refusal(`${shown} has no data of such a cluster; nothing was deleted`, hint);
+    }
+    return EXIT.ok;
+  }
+  unlockUp(dataDir);
+  if (isSet(flags, "wipe")) {
+    const removed = wipe(dataDir, cluster);
+    process.stdout.write(`Deleted ${removed.length === 0 ? shown : removed.join(", ")}.\n`);
+    const kept = otherStores(dataDir, shown);
+    process.stdout.write(kept && asTyped(`Kept, because synod up did not make them: ${kept}.\n`));
+  }
+  return EXIT.ok;
+}
+
+/** Names the data directories in `dataDir` that `synod up` did not make, for their owner to delete; empty if there is none. */
+function otherStores(dataDir: string, shown: string): string {
+  const names = existsSync(dataDir) ? readdirSync(dataDir).filter((name) => existsSync(join(dataDir, name, FORMAT_FILE))) : [];
+  return names.map((name) => join(shown, name)).join(", ");
+}
+
+/** Sends SIGTERM, then SIGKILL to the processes that are still running. */
+async function end(processes: readonly ProcessRecord[], timeoutMs: number): Promise<void> {
+  for (const signal of ["SIGTERM", "SIGKILL"] as const) {
+    const left = processes.filter(isRunning);
+    for (const one of left) {
+      send(one, signal);
+    }
+    const endsAt = performance.now() + timeoutMs;
+    while (left.some(isRunning) && performance.now() < endsAt) {
+      await delay(POLL_MS);
+    }
+  }
+}
+
+function send(target: ProcessRecord, signal: "SIGTERM" | "SIGKILL"): void {
+  try {
+    process.kill(target.pid, signal);
+    process.kill(target.pid, "SIGCONT"); // a paused server cannot handle the signal
+  } catch (error) {
+    if (codeOf(error) === "ESRCH") {
+      return; // it ended in between
+    }
+    throw new CliError(`process ${target.pid} cannot be stopped: ${String(error)}`, {
+      exitCode: EXIT.error,
+      hint: "the same command as the user who started the servers",
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,21 @@
+/** The lookout on a machine where answers take long. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { AdminClient } from "../../../main/client-entry/admin-client.js";
+import type { Cluster } from "../cluster.js";
+import { Lookout } from "./lookout.js";
+
+test("a slow coordinator is found, and keeps its place while it is late", async () => {
+  const planned = { number: 1, clientAddress: "a:1", paxosAddress: "a:2" };
+  const cluster = { running: [{ isPaused: false, planned }], plan: { servers: [planned] } };
+  const answerMs = [400, 400, 400, 400];
+  const status = async ({ timeoutMs }: { readonly timeoutMs: number }) => {
+    assert.ok((answerMs.shift() ?? 0) < timeoutMs, "too late");
+    return { role: "coordinator", blocked: "", ballot: "1.1", paxosAddress: "a:2" };
+  };
+  const lookout = new Lookout(cluster as unknown as Cluster, { status } as unknown as AdminClient);
+  const seen: number[] = [];
+  const isWanted = (): boolean => seen.push(lookout.coordinator) > 0 && answerMs.length > 0;
+  await lookout.watch(isWanted, () => {});
+  assert.deepEqual(seen, [0, 0, 1, 1, 1]);
+});

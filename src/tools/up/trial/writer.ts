@@ -1,0 +1,171 @@
+/**
+ * The client that writes while people break the cluster: one key after another, each read back at another server. Each key is written with
+ * one value only, so a write may be asked again anywhere. It must never take more than a share of one core.
+ */
+
+import { setTimeout as delay } from "node:timers/promises";
+import { MICROS_A_MILLI } from "../../../base/time.js";
+import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
+import { Connection } from "../../../client/calls/connection.js";
+import type { Settings } from "../../../client/calls/settings.js";
+import { isPassing } from "../../../client/checks.js";
+import { StoreError } from "../../../client/error.js";
+import { KV } from "../../../client/wire/etcd.js";
+import type { Method } from "../../../client/wire/protobuf.js";
+import type { TrialHistory } from "./trial-history.js";
+
+/** The prefix of the client's keys, which it removes again. */
+export const KEY_PREFIX = "synod-break-it/";
+/** Keys that are read once more together, and then removed. */
+const KEYS_A_PIECE = 200;
+/** Between two keys. Milliseconds. */
+const PAUSE_MS = 2;
+/** After this silence the client tries the next server. Milliseconds. */
+const ATTEMPT_MS = 250;
+/** A request without an answer after this counts as an error, as it would for most programs. Milliseconds. */
+const GIVE_UP_MS = 5000;
+/** The pause after all servers have failed. Milliseconds. */
+const ROUND_PAUSE_MS = 20;
+const COUNT_DIGITS = 9;
+
+export type WriterOptions = {
+  readonly settings: Settings;
+  readonly history: TrialHistory;
+  /** Checked before each key: whether the page is still open. */
+  readonly isWanted: () => boolean;
+  /** A write was answered after `ms`. */
+  readonly onAnswer: (ms: number) => void;
+};
+
+type Answer<T> = { readonly message: T; readonly start: number; readonly end: number; readonly server: number };
+
+export class Writer {
+  /** Writes that were refused or given up. */
+  errors = 0;
+  /** The start of the pending write on the clock of `performance.now`; null between two writes. */
+  waitsSince: number | null = null;
+  private readonly options: WriterOptions;
+  private readonly servers: readonly Connection[];
+  /** In the order in which they are asked. A server that fails moves to the end. */
+  private readonly order: Connection[];
+  /** Later keys sort after earlier ones, across runs too, so a delayed delete cannot hit newer keys. */
+  private readonly run = `${KEY_PREFIX}${Date.now()}/`;
+  private count = 0;
+
+  constructor(options: WriterOptions) {
+    this.options = options;
+    this.servers = options.settings.endpoints.map((endpoint) => new Connection(endpoint, options.settings));
+    this.order = [...this.servers];
+  }
+
+  /** Writes as long as it is wanted. */
+  async write(): Promise<void> {
+    const { isWanted, history } = this.options;
+    while (isWanted()) {
+      for (let i = 0; i < KEYS_A_PIECE && isWanted(); i++) {
+        await this.writeNext();
+        await delay(PAUSE_MS);
+      }
+      await this.readPiece();
+      history.endPiece();
+      await this.ask(KV.deleteRange, { key: utf8Encode(KEY_PREFIX), rangeEnd: utf8Encode(this.keyOf(this.count + 1)) }, 0);
+    }
+  }
+
+  close(): void {
+    for (const server of this.servers) {
+      server.close();
+    }
+  }
+
+  private keyOf(count: number): string {
+    return `${this.run}${String(count).padStart(COUNT_DIGITS, "0")}`;
+  }
+
+  private async writeNext(): Promise<void> {
+    const { history, onAnswer } = this.options;
+    const value = String(++this.count);
+    const key = this.keyOf(this.count);
+    const input = { op: "put", value } as const;
+    const from = performance.now();
+    this.waitsSince = from;
+    const answer = await this.ask(KV.put, { key: utf8Encode(key), value: utf8Encode(value) }, 0, (start, server) => {
+      history.add({ client: 0, server, key, input, start, end: null, outcome: "unknown", output: null });
+    });
+    this.waitsSince = null;
+    if (answer === undefined) {
+      this.errors++;
+      return;
+    }
+    const { start, end, server, message } = answer;
+    onAnswer(performance.now() - from);
+    const revision = message.header.revision;
+    history.add({ client: 0, server, key, input, start, end, outcome: "ok", output: { revision } });
+    await this.readBack(key);
+  }
+
+  /** Reads at a different server than the one that answered the write. */
+  private async readBack(key: string): Promise<void> {
+    const answer = await this.ask(KV.range, { key: utf8Encode(key) }, 1);
+    if (answer !== undefined) {
+      this.noteRead(key, answer, answer.message.kvs[0]?.value);
+    }
+  }
+
+  /** Reads all keys of the piece again: a write may get lost after it was read. */
+  private async readPiece(): Promise<void> {
+    const range = { key: utf8Encode(this.run), rangeEnd: utf8Encode(this.keyOf(this.count + 1)) };
+    const answer = await this.ask(KV.range, range, 2);
+    if (answer !== undefined) {
+      const found = new Map(answer.message.kvs.map(({ key, value }) => [utf8Decode(key) ?? "", value]));
+      for (const key of this.options.history.keys) {
+        this.noteRead(key, answer, found.get(key));
+      }
+    }
+  }
+
+  private noteRead(key: string, { start, end, server }: Answer<unknown>, value: Uint8Array | undefined): void {
+    const { history } = this.options;
+    const output = { value: value === undefined ? null : (utf8Decode(value) ?? ""), revision: null };
+    history.add({ client: 0, server, key, input: { op: "get" }, start, end, outcome: "ok", output });
+    history.judge(key);
+  }
+
+  /**
+   * Asks one server after another, beginning at `place`; undefined if none answers in time. `onDoubt` is called for each attempt that may
+   * have had an effect. Times are microseconds.
+   */
+  private async ask<I, O>(
+    method: Method<I, O>,
+    request: I,
+    place: number,
+    onDoubt: (start: number, server: number) => void = () => {},
+  ): Promise<Answer<O> | undefined> {
+    const endsAt = performance.now() + GIVE_UP_MS;
+    for (let tries = 1; performance.now() < endsAt; tries++) {
+      const at = place % this.order.length;
+      const server = this.order[at] as Connection;
+      const number = this.servers.indexOf(server);
+      const start = performance.now() * MICROS_A_MILLI;
+      try {
+        const message = await server.unary(method, method.encode(request), { endsAt: performance.now() + ATTEMPT_MS });
+        return { message, start, end: performance.now() * MICROS_A_MILLI, server: number };
+      } catch (error) {
+        if (!(error instanceof StoreError)) {
+          throw error;
+        }
+        if (error.outcome === "unknown") {
+          onDoubt(start, number);
+        }
+        if (!isPassing(error)) {
+          return undefined;
+        }
+        this.order.push(...this.order.splice(at, 1));
+      }
+      if (tries % this.order.length === 0) {
+        await delay(ROUND_PAUSE_MS);
+      }
+    }
+    return undefined;
+  }
+}

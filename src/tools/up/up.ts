@@ -1,0 +1,223 @@
+/**
+ * `synod up`: several servers on this machine and a prompt to use and break them; without a terminal it runs the commands on stdin.
+ * It must never leave a server running when it ends, and never remove data.
+ */
+
+import { counted } from "../../base/quantities.js";
+import { AdminClient, type AdminOptions } from "../../main/client-entry/admin-client.js";
+import { webAddress } from "../../main/web-address.js";
+import { asTyped } from "../../terminal/as-typed.js";
+import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.js";
+import { type Flags, isSet } from "../../terminal/flags.js";
+import { renderTable } from "../../terminal/output/table.js";
+import { harmless } from "../../terminal/output/text.js";
+import { readLine } from "../../terminal/stdin.js";
+import { dataDirFlag } from "../common/connect/local-cluster.js";
+import { judge } from "../common/operator/health.js";
+import { Interpreter } from "../prompt/interpreter.js";
+import { runPiped } from "../prompt/piped.js";
+import { Prompt } from "../prompt/prompt.js";
+import { openStore } from "../prompt/store.js";
+import { type Access, clientFlags, hasUsers, prepareAccess } from "./access.js";
+import { waitForAgreement } from "./agreement.js";
+import { Cluster, describeReady, describeReturn, describeServerEnding } from "./cluster.js";
+import { clusterCommands } from "./commands.js";
+import { clusterFileOf, paxosOf, planUp, type UpPlan, upDataDir } from "./plan.js";
+import { checkPortsFree } from "./ports.js";
+import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "./state.js";
+import { Trace } from "./trace.js";
+import { Trial } from "./trial/trial.js";
+import { warningsOnce } from "./warnings.js";
+
+/** How long to wait for a coordinator before the prompt opens anyway. Milliseconds. */
+const AGREE_MS_MAX = 15_000;
+/** The timeout of one status call. It is short because the call is repeated. Milliseconds. */
+const STATUS_MS = 1000;
+
+/** Where news of the servers go. A prompt takes both over, so that they do not break the line that is being typed. */
+type Reports = Record<"announce" | "warn", (text: string) => void>;
+const PLAIN_REPORTS: Readonly<Reports> = {
+  announce: (text) => void process.stdout.write(`${text}\n`),
+  warn: (text) => void process.stderr.write(`${text}\n`),
+};
+
+/** Requests to stop: the first is graceful, the second immediate. */
+type Stops = { readonly asked: AbortController; readonly hurry: AbortController; isTerminalGone: boolean };
+
+/** Runs until the user leaves or a signal comes. Resolves to the exit status. */
+export async function runUp(count: string | undefined, flags: Flags): Promise<number> {
+  const { dataDir, shown } = upDataDir(flags);
+  refuseIfRunning(dataDir, shown);
+  refuseForeign(dataDir, shown);
+  const saved = readClusterFile(dataDir);
+  const plan = planUp(count, flags, saved);
+  const access = await prepareAccess(plan, saved?.protection, isSet(flags, "forget"));
+  await checkPortsFree(plan);
+  writeClusterFile(dataDir, { ...clusterFileOf(plan), protection: access.protection });
+  lockUp(dataDir, shown);
+  const isResumed = saved !== undefined;
+  const stops = listenForStops();
+  const reports = { ...PLAIN_REPORTS };
+  const ended = new AbortController();
+  const cluster = new Cluster(plan, (server, ending) => {
+    const back = process.stdin.isTTY ? `. ${asTyped(describeReturn(server.planned, ending))}` : "";
+    trial.noteEnd(server, ending);
+    reports.announce(`${describeServerEnding(server, ending)}${back}. The last lines of its log:\n${indent(server.tail())}`);
+    if (cluster.running.length === 0) {
+      ended.abort();
+    }
+  });
+  const options = { endpoints: plan.servers.map((server) => server.clientAddress), secret: access.secret };
+  const url = `${access.plainText ? "http" : "https"}://${options.endpoints[0]}`;
+  const trial = new Trial(cluster, options, url);
+  cluster.answer = trial.answer;
+  cluster.onWarning = warningsOnce((text) => reports.warn(asTyped(harmless(text))));
+  const trace = new Trace(plan);
+  cluster.onTraced = (number, line) => trace.take(number, line);
+  let endedAlone = false;
+  let exitCode: number = EXIT.ok;
+  try {
+    process.stdout.write(`${intro(plan, isResumed)}\n`);
+    cluster.startAll(access.plainText ? "" : "https://");
+    const web = (clusterId: string): string => webAddress(url, access.secret, clusterId);
+    await reportAgreement(cluster, { ...options, web, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
+    if (!stops.asked.signal.aborted && !ended.signal.aborted) {
+      trace.follow((text) => reports.announce(harmless(text)));
+      exitCode = await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
+    }
+    endedAlone = ended.signal.aborted && !stops.asked.signal.aborted;
+  } finally {
+    trial.close();
+    trace.follow(() => {});
+    await stopCluster(cluster, stops);
+  }
+  if (stops.isTerminalGone) {
+    endHungUp();
+  }
+  if (endedAlone) {
+    throw refusal("no server is left running", `the logs, such as ${plan.servers[0]?.logFile}`);
+  }
+  return exitCode;
+}
+
+type ServeContext = {
+  readonly trial: Trial;
+  readonly stops: Stops;
+  readonly ended: AbortSignal;
+  readonly reports: Reports;
+};
+
+/** Runs the prompt, or the commands of a pipe. Resolves to the exit status. */
+async function serve(cluster: Cluster, options: AdminOptions, context: ServeContext): Promise<number> {
+  const stop = AbortSignal.any([context.stops.asked.signal, ...(process.stdin.isTTY ? [] : [context.ended])]);
+  using admin = new AdminClient(options);
+  await using store = openStore(options);
+  const interpreter = new Interpreter(store, clusterCommands(cluster, admin, context.trial));
+  if (!process.stdin.isTTY) {
+    return await servePipe(interpreter, stop);
+  }
+  process.stdout.write(
+    "Try PUT city Paris, then KILL 1 and GET city. HELP lists all commands. EXIT stops the servers and keeps their data.\n",
+  );
+  const prompt = new Prompt(interpreter);
+  const announce = (text: string): void => prompt.announce(text);
+  Object.assign(context.reports, { announce, warn: announce });
+  stop.addEventListener("abort", () => prompt.close(), { once: true });
+  await prompt.done;
+  Object.assign(context.reports, PLAIN_REPORTS);
+  return EXIT.ok;
+}
+
+/** Only EXIT or `stop` ends the servers. The input may be closed or unreadable, as under nohup or a service manager. */
+async function servePipe(interpreter: Interpreter, stop: AbortSignal): Promise<number> {
+  process.stdout.write("Running. Press Ctrl-C or send SIGTERM to stop.\n");
+  const stopped = new Promise<number>((resolve) => stop.addEventListener("abort", () => resolve(EXIT.ok), { once: true }));
+  const nextLine = (): Promise<string | undefined> =>
+    readLine().catch((error: unknown) => void (error instanceof CliError && process.stderr.write(renderError(error))));
+  const piped = runPiped(interpreter, { nextLine, output: process.stdout, errors: process.stderr }, stop);
+  return await Promise.race([stopped, piped.then(({ isExit, exitCode }) => (isExit ? exitCode : stopped))]);
+}
+
+type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string; readonly access: Access; readonly trace: Trace };
+
+async function reportAgreement(cluster: Cluster, { web, access, trace, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
+  using client = new AdminClient({ ...options, timeoutMs: STATUS_MS });
+  const endpoints = (): readonly string[] => cluster.running.map((server) => server.planned.clientAddress);
+  const { coordinator, rows } = await waitForAgreement(client, endpoints, {
+    timeoutMs: AGREE_MS_MAX,
+    paxosOf: paxosOf(cluster.plan),
+    signal,
+  });
+  if (signal.aborted) {
+    return;
+  }
+  const election = trace.election().map(harmless);
+  process.stdout.write(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
+  if (coordinator !== undefined) {
+    const clusterId = rows.map(({ status }) => status?.clusterId).find(Boolean) ?? "";
+    const flags = clientFlags(cluster.plan, access, await hasUsers(options));
+    process.stdout.write(`${describeReady(coordinator, web(clusterId), cluster.plan, flags)}\n`);
+    return;
+  }
+  const health = judge(rows);
+  process.stdout.write(
+    `Not ready after ${AGREE_MS_MAX / 1000} s: ${health.summary}\n${health.notes.map((note) => `  ${note}\n`).join("")}`,
+  );
+}
+
+async function stopCluster(cluster: Cluster, stops: Stops): Promise<void> {
+  stops.asked.abort();
+  const count = cluster.running.length;
+  if (count > 0) {
+    process.stdout.write(`Stopping ${counted(count, "server")} ...\n`);
+  }
+  await cluster.stopAll(stops.hurry.signal);
+  if (count > 0) {
+    const { dataDirShown } = cluster.plan;
+    const flag = dataDirFlag(dataDirShown);
+    process.stdout.write(
+      asTyped(`Stopped. The data is kept in ${dataDirShown}.\n  Start again:  synod up${flag}\n  Delete it:    synod down --wipe${flag}\n`),
+    );
+  }
+}
+
+/** The first signal asks to stop, any further one to hurry. */
+function listenForStops(): Stops {
+  const stops: Stops = { asked: new AbortController(), hurry: new AbortController(), isTerminalGone: false };
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    process.on(signal, () => (stops.asked.signal.aborted ? stops.hurry : stops.asked).abort());
+  }
+  // A closed terminal causes SIGHUP and stream errors, in any order. The servers must be stopped in either case.
+  const hangUp = (): void => {
+    stops.isTerminalGone = true;
+    stops.asked.abort();
+  };
+  process.on("SIGHUP", hangUp);
+  if (process.stdin.isTTY) {
+    process.stdin.on("error", hangUp);
+  }
+  process.stdout.removeAllListeners("error").on("error", hangUp);
+  return stops;
+}
+
+/** Ends the process by SIGHUP. An ordinary exit would try to reset the closed terminal, and Node aborts if that fails. */
+function endHungUp(): void {
+  process.removeAllListeners("SIGHUP");
+  process.kill(process.pid, "SIGHUP");
+}
+
+function intro(plan: UpPlan, isResumed: boolean): string {
+  const rows = plan.servers.map((server) => [String(server.number), server.clientAddress, server.paxosAddress, server.logFileShown]);
+  const what = counted(plan.servers.length, "server");
+  const how = isResumed ? `Starting ${what} with the data in` : `Starting ${what} with new data in`;
+  const failing =
+    plan.failRate === undefined ? "" : `, which fail ${Math.round(Number(plan.failRate) * 1000) / 10} % of Prepares and Proposes as a test`;
+  return `${how} ${plan.dataDirShown}${failing}\n\n${renderTable(["SERVER", "CLIENTS", "PAXOS", "LOG"], rows)}`;
+}
+
+function indent(text: string): string {
+  return text
+    .split("\n")
+    .map((line) => `  ${line}`)
+    .join("\n");
+}

@@ -1,0 +1,52 @@
+/** A loss of quorum that outlasts the request timeout many times: etcdctl waits it out, and Synod's own client is refused at once. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { connect, type StoreError } from "../../../src/client/index.js";
+import { withCluster } from "../../support/cluster.js";
+import { RawChannel } from "../../support/grpc-call.js";
+import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.js";
+
+const REQUEST_TIMEOUT_MS = 1000;
+/** The length of the outage. Go's client makes 100 attempts, which take 5 s if each is refused at once. */
+const OUTAGE_TIMEOUTS = 7;
+/** A RangeRequest for the key `k`. */
+const RANGE = Uint8Array.of(0x0a, 1, 0x6b);
+
+test("patient clients outlast a loss of quorum, and their writes are applied once", { skip: LACKS_ETCDCTL }, async () => {
+  await withCluster({ size: 3, settings: { quorum: "majority", request_timeout_ms: REQUEST_TIMEOUT_MS } }, async (cluster) => {
+    const left = cluster.server(await cluster.awaitCoordinator());
+    const others = cluster.others(left.index);
+    const etcdctl = new Etcdctl(left.clientAddress);
+    const patient = (words: string) => etcdctl.run({ words: `--command-timeout=90s ${words}` });
+    const options = { timeoutMs: 90_000, failsFast: true }; // it asks once, as the commands do
+    await using db = connect(left.clientAddress, options);
+    await db.put("k", "v");
+    const [, lease = "none"] = /lease (\w+) granted/.exec(await patient("lease grant 600")) ?? [];
+    const before = (await cluster.awaitEqual()).revision;
+
+    await Promise.all(others.map((server) => server.kill()));
+    const early = patient("put early 1"); // most likely proposed before the coordinator steps down
+    const channel = new RawChannel(left.clientAddress);
+    const read = async () => (await channel.call("/etcdserverpb.KV/Range", RANGE, 90_000)).code;
+    assert.equal(await read(), "UNAVAILABLE", "a read ends before its deadline, so that its client can try another server");
+    const late = [patient("put late 1"), patient("get k --print-value-only"), patient("role add r")];
+
+    // Our client is refused sooner than a call that came before it. Meanwhile etcdctl has time for all its attempts, were it refused too.
+    for (let round = 0; round < OUTAGE_TIMEOUTS; round++) {
+      const theirs = read();
+      const ours = db.get("k").catch((error: StoreError) => error.code);
+      assert.equal(await Promise.race([theirs, ours]), "unavailable");
+      assert.equal(await theirs, "UNAVAILABLE");
+    }
+    channel.close();
+    assert.match(await patient("lease list"), new RegExp(`found 1 leases\n${lease}\n`), "as on etcd, that needs no quorum");
+
+    cluster.start(...others.map(({ index }) => index));
+    const outputs = await Promise.all([early, ...late]);
+    assert.deepEqual(
+      outputs.map((output) => output.split("\n").slice(1).join(" ")),
+      ["OK [0] ", "OK [0] ", "v [0] ", "Role r created [0] "],
+    );
+    assert.equal(Number((await cluster.awaitEqual()).revision - before), 2);
+  });
+});

@@ -1,0 +1,131 @@
+/** Watches and live maps at their edges: slow readers, compactions, dead connections and a store that starts over. */
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import type { Change, Client } from "../../../../src/client/index.js";
+import { testOnBoth } from "../../../support/stores.js";
+import { useDefaultTimeouts } from "../../../support/timeouts.js";
+import { pause, until } from "../../../support/wait.js";
+import { eventually, Reader, scenesOf } from "./cast.js";
+
+useDefaultTimeouts();
+
+const lineOf = ({ type, key, value = "" }: Change<string>): string => `${type} ${key} ${value}`.trim();
+
+/** A reader of `key` whose watch has reached the server. */
+async function watching(db: Client, key: string): Promise<Reader<Change<string>>> {
+  const reader = new Reader(db.watch(key));
+  await db.put(key, "first");
+  await reader.sees("the first put", ({ value }) => value === "first");
+  return reader;
+}
+
+testOnBoth("watches", {}, async (servers, t) => {
+  const scene = scenesOf(servers, t);
+  const compact = async (db: Client) => await servers.ask(0, "kv/compaction", { revision: await db.revision(), physical: true });
+
+  await scene("a slow reader gets every change once, and holds up no other watch", async ({ db, relay, other }) => {
+    const changes = db.watch("slow");
+    const written = [await db.put("slow", "")];
+    const read: number[] = [];
+    for await (const { revision } of changes) {
+      if (read.push(revision) === 1) {
+        // Three times what the client queues for one watch.
+        written.push(...(await Promise.all(Array.from({ length: 48 }, () => other.put("slow", "x".repeat(256 * 1024))))));
+        written.sort((a, b) => a - b);
+        await watching(db, "quick");
+        relay.reset();
+      } else if (revision === written.at(-1)) {
+        break;
+      }
+    }
+    assert.deepEqual(read, written);
+  });
+
+  await scene("a compaction during a cut: watch throws, live reports the difference", async ({ db, relay, other }) => {
+    const truth = other.namespace("map/");
+    await Promise.all(["same", "changed", "deleted"].map((key) => truth.put(key, "old")));
+    const reader = await watching(db, "map/watched");
+    const live = await db.namespace("map/").live();
+    const heard: string[] = [];
+    live.onChange((changes) => heard.push(...changes.map(lineOf)));
+    relay.lose("everything");
+    await truth.put("changed", "new");
+    await truth.put("added", "new");
+    await truth.delete("deleted");
+    await compact(other);
+    relay.reset();
+    await assert.rejects(reader.ended, { code: "compacted" });
+    await live.catchUp();
+    await live.catchUp(await truth.put("later", "new"));
+    assert.deepEqual(heard, ["put changed new", "put added new", "delete deleted", "put later new"]);
+    assert.deepEqual(new Map(live), await truth.getAll());
+  });
+
+  // etcd before 3.4.34 skips such a deletion without an error (etcd#18089).
+  for (const when of ["resumes", "begins"]) {
+    await scene(`a deletion at the revision of a compaction is not skipped by a watch that ${when} there`, async ({ db, relay, other }) => {
+      await other.put(when, "");
+      const late = db.watch(when);
+      const resumed = when === "resumes" ? await watching(db, when) : void (await db.delete("absent"));
+      relay.lose("everything");
+      await other.delete(when);
+      await compact(other);
+      await other.put(when, "last");
+      relay.reset();
+      const reader = resumed ?? new Reader(late);
+      await reader
+        .sees("the last put", ({ value }) => value === "last")
+        .then(
+          () => assert.deepEqual(reader.items.slice(-2).map(lineOf), [`delete ${when}`, `put ${when} last`]),
+          () => assert.rejects(reader.ended, { code: "compacted" }),
+        );
+    });
+  }
+
+  await scene("catchUp waits for a deletion at the end of a burst of changes", async ({ db, relay, other }) => {
+    const live = await db.live({ prefix: "burst/" });
+    await live.catchUp(await other.put("burst/goes", ""));
+    let caughtUp: Promise<string[]> | undefined;
+    await relay.holdAnswers(async () => {
+      await other.put("burst/stays", "");
+      for (let count = 0; count < 20; count++) {
+        await other.put("burst/goes", "");
+      }
+      await other.delete("burst/goes");
+      caughtUp = live.catchUp().then(() => [...live.keys()]);
+      await pause(50); // its answer joins the burst
+    });
+    assert.deepEqual(await caughtUp, ["burst/stays"]);
+  });
+
+  await scene(
+    "a connection that died silently is replaced, even if there is no other endpoint",
+    async ({ db, relay, other }) => {
+      const reader = await watching(db, "stranded");
+      relay.strand();
+      await other.put("stranded", "second");
+      await reader.sees("the second put", ({ value }) => value === "second");
+      await eventually("the dead connection to be closed", () => relay.connections === 1);
+    },
+    { silenceMs: 1000 },
+  );
+
+  await scene(
+    "a store that starts over with lower revisions: watch throws, live shows the new content",
+    async ({ db, other }) => {
+      await other.put("wiped/gone", "");
+      const reader = await watching(db, "wiped/key");
+      const live = await db.namespace("wiped/").live();
+      await servers.kill(0);
+      await eventually("the map to admit that it is not current", () => !live.isCurrent);
+      assert.equal(live.get("key"), "first");
+      rmSync(servers.cluster.server(0).dataDir, { recursive: true });
+      servers.restart(0);
+      await until("a put", () => other.put("wiped/key", "again"));
+      await eventually("the map to follow", () => live.get("key") === "again");
+      assert.deepEqual([...live.keys()], ["key"]);
+      await assert.rejects(reader.ended, { code: "compacted", message: /went back/ });
+    },
+    { silenceMs: 1000 },
+  );
+});

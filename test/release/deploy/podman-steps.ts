@@ -1,0 +1,182 @@
+/** The image alone, and the compose file, under podman and runc. etcd's own etcdctl judges them from outside. Must run in the sandbox. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { runProgram, startLogged } from "../../support/processes.js";
+import { until } from "../../support/wait.js";
+import { IMAGE, ownLimits } from "./image.js";
+import { DEPLOY, output, run, step } from "./tools.js";
+
+const SOCKET = "unix:///run/podman.sock";
+const PORTS = { synod1: 2379, synod2: 22379, synod3: 32379 };
+type Service = keyof typeof PORTS;
+const SERVICES = Object.keys(PORTS) as readonly Service[];
+const MIB = 2 ** 20;
+
+const containerOf = (service: Service): string => `synod-${service}-1`;
+const inspect = (container: string, field: string): Promise<string> => run(`podman inspect --format={{.${field}}} ${container}`);
+const compose = (line: string): Promise<string> => run(`docker-compose -H ${SOCKET} -f`, join(DEPLOY, "compose.yaml"), ...line.split(" "));
+const etcdctl = (line: string, service: Service = "synod1"): Promise<string> =>
+  run(`etcdctl --endpoints=127.0.0.1:${PORTS[service]} ${line}`);
+/** Podman leaves the timer of a health check to systemd, which the sandbox lacks. */
+async function checkHealth(service: Service): Promise<void> {
+  const { status, stdout, stderr } = await runProgram("podman", ["healthcheck", "run", containerOf(service)]);
+  assert.equal(status, 0, stdout + stderr + (await inspect(containerOf(service), "State.Health.Log")));
+}
+
+export async function podmanSteps(archive: string): Promise<void> {
+  await step("podman", () => startPodman(archive));
+  await step("the image alone", runAlone);
+  await step("a limit of 256 MiB", fillMemory);
+  await step("any uid", runAsStranger);
+  await step("compose up", composeUp);
+  await step("what the kernel allows each server", checkConfinement);
+  await step("kill each in turn, and then all", killServers);
+  await step("stop two", stopTwo);
+  await step("compose down and up", async () => {
+    const before = await etcdctl("get --prefix key");
+    await compose("down");
+    await composeUp();
+    assert.equal(await etcdctl("get --prefix key"), before);
+    return "new containers have the data";
+  });
+}
+
+async function startPodman(archive: string): Promise<string> {
+  const settings = `
+    containers = { default_ulimits = ${JSON.stringify(await ownLimits())}, log_driver = "k8s-file" }
+    engine = { runtime = "runc", cgroup_manager = "cgroupfs", events_logger = "file" }
+    network = { network_backend = "netavark" }`;
+  writeFileSync("/etc/containers/containers.conf", settings);
+  await run("podman load --input", archive);
+  await run(`podman tag ${IMAGE}`, ...SERVICES.map((service) => `docker.io/library/synod-${service}`)); // as `compose build` names them
+  startLogged(["podman", "system", "service", "--time=0", SOCKET], "podman.log");
+  return run("podman --version");
+}
+
+/** The command of docs/operate/containers.md, with more flags. */
+async function startAlone(flags: string): Promise<void> {
+  const usual = "-p 127.0.0.1:2379:2379 -e ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379";
+  await run(`podman run -d --name=alone --pull=never --read-only --read-only-tmpfs=false --cap-drop=all ${usual} ${flags} ${IMAGE}`);
+  await until("the server", () => etcdctl("endpoint health"));
+}
+
+async function stopAlone(): Promise<void> {
+  await run("podman stop alone");
+  assert.equal(await inspect("alone", "State.ExitCode"), "0");
+  await run("podman rm alone");
+}
+
+async function runAlone(): Promise<string> {
+  const exec = (line: string): Promise<string> => run(`podman exec alone ${line}`);
+  await startAlone("-v alone:/var/lib/synod");
+  await exec("etcdctl put city Paris");
+  assert.match(await exec("etcdctl member list"), /^[0-9a-f]+, started, default,/);
+  await exec("etcdctl snapshot save saved.db");
+  await exec("etcdutl snapshot status saved.db");
+  await exec("etcdutl snapshot restore saved.db --data-dir restored");
+  await etcdctl("put city Rome");
+  const node = await exec("node -v");
+  await stopAlone();
+  await startAlone("-v alone:/var/lib/synod -e ETCD_DATA_DIR=restored");
+  assert.equal(await etcdctl("get city"), "city\nParis");
+  await stopAlone();
+  return `etcd, etcdctl and etcdutl save and restore, on Node ${node}`;
+}
+
+async function quotaMib(service: Service): Promise<number> {
+  const metrics = await (await fetch(`http://localhost:${PORTS[service]}/metrics`)).text();
+  return Number(/^etcd_server_quota_backend_bytes (.+)/m.exec(metrics)?.[1]) / MIB;
+}
+
+async function fillMemory(): Promise<string> {
+  const flags = "--memory=256m --memory-swap=256m -v small:/var/lib/synod";
+  const allocate = async (mib: number): Promise<number | null> =>
+    (await runProgram("podman", `run --rm --pull=never ${flags} ${IMAGE} node -e Buffer.alloc(${mib * MIB},1)`.split(" "))).status;
+  assert.deepEqual([await allocate(100), await allocate(300)], [0, 137]);
+  await startAlone(flags);
+  assert.equal(await quotaMib("synod1"), 31);
+  let written = 0;
+  await assert.rejects(async () => {
+    for (; written < 300; written++) {
+      await output(["etcdctl", "--endpoints=127.0.0.1:2379", "put", `key${written}`], { input: "x".repeat(MIB) });
+    }
+  }, /database space exceeded/);
+  assert.equal((await etcdctl("get key0 --print-value-only")).length, MIB);
+  await stopAlone();
+  return `the kernel kills a process of 300 MiB; the server refuses writes after ${written} MiB, and lives`;
+}
+
+async function runAsStranger(): Promise<string> {
+  await startAlone("--user=54321:0 -v alone2:/var/lib/synod");
+  await etcdctl("put city Paris");
+  await stopAlone();
+  return "54321, in group 0";
+}
+
+async function awaitHealth(): Promise<void> {
+  for (const service of SERVICES) {
+    await until(`${service} to answer`, () => etcdctl("endpoint health", service));
+    await until(`${service} to pass its health check`, () => checkHealth(service));
+  }
+}
+
+async function composeUp(): Promise<string> {
+  await compose("up --detach --no-build --pull=never");
+  await awaitHealth();
+  assert.match(await until("a healthy cluster", () => compose("exec -T synod1 synod status")), /1 2 3 \(quorum majority\)/);
+  for (const service of SERVICES) {
+    assert.equal(await inspect(containerOf(service), "RestartCount"), "0");
+  }
+  return "three voters share the secret that one of them made";
+}
+
+async function checkConfinement(): Promise<string> {
+  for (const service of SERVICES) {
+    const pid = await inspect(containerOf(service), "State.Pid");
+    for (const line of [/^Uid:(\t10001){4}$/m, /^CapBnd:\t0+$/m, /^NoNewPrivs:\t1$/m, /^Seccomp:\t2$/m]) {
+      assert.match(readFileSync(`/proc/${pid}/status`, "utf8"), line);
+    }
+    await assert.rejects(compose(`exec -T ${service} touch /file`), /Read-only file system/);
+    assert.equal(Number(await compose(`exec -T ${service} cat /sys/fs/cgroup/memory/memory.limit_in_bytes`)), 2048 * MIB);
+    assert.equal(await quotaMib(service), 962);
+  }
+  return "uid 10001, no capabilities, a read-only root, and 2 GiB, which give a quota of 962 MiB";
+}
+
+/** Behind podman's back, so that the restart policy must bring them back. */
+async function killServers(): Promise<string> {
+  const written: string[] = [];
+  const put = async (service: Service): Promise<void> => {
+    const key = `key${written.length}`;
+    await until("a put", () => etcdctl(`put ${key} x`, service));
+    written.push(key);
+  };
+  for (const victims of [...SERVICES.map((service) => [service]), SERVICES]) {
+    const pids = await Promise.all(victims.map((service) => inspect(containerOf(service), "State.Pid")));
+    await put(victims[0] ?? "synod1");
+    for (const pid of pids.map(Number)) {
+      assert.ok(pid > 0);
+      process.kill(pid, "SIGKILL");
+    }
+    await put(SERVICES.find((service) => !victims.includes(service)) ?? "synod1");
+    await awaitHealth();
+  }
+  for (const service of SERVICES) {
+    assert.equal(await inspect(containerOf(service), "RestartCount"), "2");
+    assert.deepEqual((await etcdctl("get --prefix --keys-only key", service)).split(/\s+/), written);
+  }
+  return "they restart by themselves, and each has the writes from just before and after every kill";
+}
+
+async function stopTwo(): Promise<string> {
+  for (const service of ["synod3", "synod2"] as const) {
+    await until("a put", () => etcdctl("put stopping x"));
+    await compose(`stop ${service}`);
+    assert.equal(await inspect(containerOf(service), "State.ExitCode"), "0");
+  }
+  await until("the health check to fail", () => assert.rejects(checkHealth("synod1"), /unhealthy/));
+  await compose("start");
+  await awaitHealth();
+  return "both exit with status 0, and the third is unhealthy until they are back";
+}

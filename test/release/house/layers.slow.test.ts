@@ -1,0 +1,91 @@
+/**
+ * A forbidden import does not compile. Gives the compiler, in memory, one more file of a layer, which imports what the layer must not see,
+ * and expects its refusal; a permitted import must compile.
+ */
+import assert from "node:assert/strict";
+import { join, relative } from "node:path";
+import { test } from "node:test";
+import ts from "typescript";
+import { root } from "./texts.js";
+
+const parsed = new Map<string, ts.SourceFile | undefined>();
+
+/** The compiler's errors for a lone file with the text `source` in the folder and under the rules of `layer`. */
+function compileIn(layer: string, source: string): string {
+  const folder = join(root, "src", layer);
+  const probe = join(folder, "probe.ts");
+  const config = ts.getParsedCommandLineOfConfigFile(
+    join(folder, "tsconfig.json"),
+    {},
+    { ...ts.sys, onUnRecoverableConfigFileDiagnostic: ({ messageText }) => assert.fail(`${messageText}`) },
+  );
+  assert.ok(config !== undefined);
+  const { options, projectReferences } = config;
+  const host = ts.createCompilerHost(options);
+  const { fileExists, getSourceFile } = host;
+  host.fileExists = (path) => path === probe || fileExists(path);
+  host.getSourceFile = (path, version) => {
+    if (path === probe) {
+      return ts.createSourceFile(path, source, version);
+    }
+    if (!parsed.has(path)) {
+      parsed.set(path, getSourceFile(path, version));
+    }
+    return parsed.get(path);
+  };
+  // The sources of other layers in place of their declarations, which may not be made yet.
+  Object.assign(host, { useSourceOfProjectReferenceRedirect: () => true });
+  const program = ts.createProgram({ rootNames: [probe], options, projectReferences: projectReferences ?? [], host });
+  const told = [
+    ...program.getOptionsDiagnostics(),
+    ...program.getSyntacticDiagnostics(program.getSourceFile(probe)),
+    ...program.getSemanticDiagnostics(program.getSourceFile(probe)),
+  ];
+  return ts.formatDiagnostics(told, host);
+}
+
+test("a permitted import compiles", () => {
+  assert.equal(compileIn("paxos", 'import { assert } from "../base/assert.js";\nassert(true, "");\n'), "");
+});
+
+// Both are relative to src/.
+for (const [layer, forbidden] of [
+  ["paxos", "core/kv/store"],
+  ["paxos", "core/server/terms/config"],
+  ["paxos/safety", "paxos/liveness/ping"],
+  ["paxos/safety", "paxos/membership/reconfiguration"],
+  ["paxos/terms", "paxos/safety/log"],
+  ["core/kv", "paxos/replica"],
+  ["core/ports", "paxos/replica"],
+  ["core/server", "core/offline/merge"],
+  ["core/server", "terminal/errors"],
+  ["core/server", "client/calls/caller"],
+  ["core/server", "../sim/run"],
+  ["core/storage", "grpc/server"],
+  ["grpc", "paxos/replica"],
+  ["grpc/http2", "grpc/server"],
+  ["client", "api/gen/etcd/rpc_pb"],
+  ["terminal", "client/error"],
+  ["main", "client/error"],
+  ["main/client-entry", "tools/common/confirm"],
+  ["tools/common/operator", "tools/common/confirm"],
+  ["tools/common/linearizability", "paxos/replica"],
+  ["tools", "../sim/run"],
+  ["../console", "client/index"],
+] as const) {
+  test(`${layer} cannot import ${forbidden}`, () => {
+    const path = relative(join("src", layer), join("src", forbidden));
+    assert.match(compileIn(layer, `export * from "${path}.js";\n`), /error TS(6059|6307)/);
+  });
+}
+
+for (const [layer, forbidden] of [
+  ["paxos", 'import { readFileSync } from "node:fs";\nexport const used = readFileSync;'],
+  ["core/kv", "export const used = process.pid;"],
+  ["core/storage", "export const used = setTimeout;"],
+  ["core/server", 'export const used = Buffer.from("");'],
+] as const) {
+  test(`src/${layer} sees no runtime: ${forbidden.split("\n")[0]}`, () => {
+    assert.match(compileIn(layer, `${forbidden}\n`), /error TS(2307|2304|2580|2591|2584)/);
+  });
+}

@@ -1,0 +1,67 @@
+/** The runner of the tests: what it runs where, and that a run repeats. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+import { ROOT } from "../../support/processes.js";
+
+const load = (name: string) => import(pathToFileURL(join(ROOT, "scripts/test", name)).href);
+const { GROUPS, jobsOf, onlyInFull, testFiles } = await load("jobs.js");
+const { runWeighted } = await load("schedule.js");
+
+const filesOf = (tier: string, isShort: boolean): string[] => testFiles({ tier, patterns: [], isShort }).files;
+const all = filesOf("all", false);
+
+test("the gate's two runs and the list of the rest have each file once", () => {
+  assert.deepEqual([...filesOf("quick", true), ...filesOf("slow", true), ...onlyInFull()].sort(), all);
+});
+
+test("each file is in one job, and a slow one has its process to itself", () => {
+  const { computing, withServers } = jobsOf(all);
+  const jobs: string[][] = [...computing, ...withServers].map(({ files }) => files);
+  assert.deepEqual(jobs.flat().sort(), all);
+  const sharing = jobs.filter((files) => files.length > 1).flat();
+  assert.ok(sharing.length > 200, `${sharing.length} files share a process`);
+  assert.deepEqual(
+    sharing.filter((file) => file.includes(".slow.")),
+    [],
+  );
+});
+
+test("the groups that run with other versions have their tests, and not the simulator's", () => {
+  const groupsOf = (file: string): string[] =>
+    Object.keys(GROUPS).filter((group) => testFiles({ tier: "all", patterns: [], isShort: false, group }).files.includes(file));
+  assert.deepEqual(["src/main/http/gateway.test.ts", "test/tools/migrate/manual.slow.test.ts", "sim/run.slow.test.ts"].map(groupsOf), [
+    ["--node-apis"],
+    ["--moves"],
+    [],
+  ]);
+});
+
+test("no test lets fast-check take its seed from the clock", () => {
+  assert.deepEqual(
+    all.filter((file) => /^import .* from "fast-check"/m.test(readFileSync(join(ROOT, file), "utf8"))),
+    [],
+  );
+});
+
+test("jobs start in order as they fit the budget, and one that never fits runs alone", async () => {
+  const weights = { a: 1, b: 1, huge: 4, c: 0.5, d: 0.5 };
+  const running = new Map<string, () => void>();
+  const done = runWeighted(
+    Object.entries(weights).map(([name, weight]) => ({ name, weight })),
+    1.5,
+    ({ name }: { name: string }) => new Promise<void>((resolve) => running.set(name, resolve)),
+  );
+  const seen = [[...running.keys()].join()];
+  for (const name of ["a", "c", "b", "d", "huge"]) {
+    running.get(name)?.();
+    running.delete(name);
+    await setImmediate();
+    seen.push([...running.keys()].join());
+  }
+  assert.deepEqual(seen, ["a,c", "c,b", "b,d", "d", "huge", ""]);
+  await done;
+});

@@ -1,0 +1,73 @@
+/** `npm run release -- samples COMMIT...`: builds each commit, lets its servers and commands write data, and packs that as a sample. */
+import assert from "node:assert/strict";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
+import { methodOf } from "../../src/main/client-entry/admin-client.js";
+import { freePorts } from "../support/processes.js";
+import { buildOf, RELEASES } from "../support/release.js";
+import { type OldBuild, OldCluster, populate } from "./old-cluster.js";
+import { BURST, pack, type Written } from "./sample.js";
+
+const BURST_WRITERS = 4;
+const BURST_KEYS = 20;
+const { putPair } = KeyValueStore.method;
+
+/** Kills the servers while writes are under way, and returns the keys that were acknowledged. */
+async function killAmidWrites(cluster: OldCluster): Promise<readonly string[]> {
+  const acknowledged: string[] = [];
+  let killed: Promise<void> | undefined;
+  const write = async (writer: number): Promise<void> => {
+    for (let count = 0; killed === undefined; count++) {
+      const key = `${BURST}${writer}/${count}`;
+      await cluster.caller.writeOnce(methodOf(putPair), { key, value: key });
+      if (acknowledged.push(key) === BURST_KEYS) {
+        killed = cluster.end("SIGKILL");
+      }
+    }
+  };
+  await Promise.allSettled(Array.from({ length: BURST_WRITERS }, (_, writer) => write(writer)));
+  await (killed ?? assert.fail("the writes failed before the kill"));
+  return acknowledged;
+}
+
+async function writeAlone(build: OldBuild): Promise<Written> {
+  const inFolder = (name: string): string => join(build.options.cwd, name);
+  const cluster = new OldCluster(build, await freePorts(2));
+  await cluster.start(["killed"]);
+  const written = await populate(cluster);
+  await cluster.command("backup", "backup");
+  await cluster.command("snapshot", "save", "snapshot");
+  for (const format of ["json", "yaml"]) {
+    const text = await cluster.command("export", "--output", format);
+    if (text !== undefined) {
+      writeFileSync(inFolder(`export.${format}`), text);
+    }
+  }
+  await cluster.end("SIGTERM");
+  cpSync(inFolder("killed"), inFolder("stopped"), { recursive: true, filter: (path) => !/\/lock\./.test(path) });
+  await cluster.start(["killed"]);
+  return { ...written, burst: await killAmidWrites(cluster) };
+}
+
+async function writeCluster(build: OldBuild): Promise<Written> {
+  const cluster = new OldCluster(build, await freePorts(6));
+  await cluster.start(["cluster-0", "cluster-1", "cluster-2"]);
+  return { ...(await populate(cluster)), burst: await killAmidWrites(cluster) };
+}
+
+for (const commit of process.argv.slice(2)) {
+  const { program, lack } = await buildOf(commit);
+  assert.ok(program !== undefined, lack);
+  const home = mkdtempSync(join(tmpdir(), "synod-sample-"));
+  const build = { program, options: { cwd: join(home, "files"), env: { HOME: home } } };
+  mkdirSync(build.options.cwd);
+  const alone = await writeAlone(build);
+  const cluster = RELEASES.some((release) => release === commit) ? { cluster: await writeCluster(build) } : {};
+  const format = Number(/format (\d+)/.exec(readFileSync(join(build.options.cwd, "stopped/synod-format"), "utf8"))?.[1]);
+  pack(commit, { format, alone, ...cluster }, build.options.cwd);
+  const made = readdirSync(build.options.cwd).join(" ");
+  rmSync(home, { recursive: true });
+  console.log(`${commit}: format ${format}, ${alone.writes.length} writes, ${alone.leases.length} leases; ${made}`);
+}

@@ -1,0 +1,162 @@
+/**
+ * The cache of compiled code, on a copy of the built loader with a program of one line. The program prints a word. A cache that is
+ * forged to print another word shows whether it was run.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { chmodSync, chownSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { Script } from "node:vm";
+import { crc32 } from "node:zlib";
+import { ROOT, runProgram, synod } from "../../support/processes.js";
+
+const STRANGER = 12_345;
+const NEEDS_ROOT = {
+  skip:
+    spawnSync("test", ["-x", tmpdir()], { uid: STRANGER }).status !== 0 && "it needs root, and a temporary folder that others can enter",
+};
+
+function install(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), "synod-cache-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  chmodSync(folder, 0o755);
+  const [main, loader, cache] = [join(folder, "main.cjs"), join(folder, "loader.cjs"), join(folder, "compile-cache")];
+  const write = (word: string): void => writeFileSync(main, `console.log("${word}");`);
+  const entry = (): string => join(cache, readdirSync(cache)[0] ?? "");
+  cpSync(join(ROOT, "dist/synod/loader.cjs"), loader);
+  write("genuine");
+
+  /** `first` is code that runs before the loader. */
+  async function run(env = {}, first = ""): Promise<string> {
+    const program = `${first}; require("./loader.cjs").load("./main.cjs")`;
+    const usual = { HOME: "", NODE_COMPILE_CACHE: "", NODE_DISABLE_COMPILE_CACHE: "" };
+    const { status, stdout, stderr } = await runProgram(process.execPath, ["-e", program], { cwd: folder, env: { ...usual, ...env } });
+    assert.deepEqual([status, stderr], [0, ""]);
+    return stdout.trim();
+  }
+
+  /** Leaves the code of another program in the cache, with the checksum of the genuine one. */
+  async function forge(): Promise<void> {
+    write("planted");
+    await run();
+    write("genuine");
+    const bytes = readFileSync(entry());
+    bytes.writeUInt32LE(crc32(bytes.subarray(0, -4), crc32(readFileSync(main), crc32(process.execPath))), bytes.length - 4);
+    writeFileSync(entry(), bytes);
+    assert.equal(await run(), "planted", "a cache that only its owner can write is run");
+  }
+  return { folder, loader, cache, entry, write, run, forge };
+}
+
+test("a cache that others may write is not run", async (t) => {
+  const { cache, entry, run, forge } = install(t);
+  await forge();
+  chmodSync(cache, 0o775);
+  assert.equal(await run(), "genuine");
+  chmodSync(cache, 0o755);
+  chmodSync(entry(), 0o646);
+  assert.equal(await run(), "genuine");
+  assert.equal(statSync(entry()).mode & 0o022, 0, "it is replaced");
+});
+
+test("a cache of another user is not run, unless that user owns the program", NEEDS_ROOT, async (t) => {
+  const { loader, cache, entry, run, forge } = install(t);
+  await forge();
+  chownSync(cache, STRANGER, STRANGER);
+  assert.equal(await run(), "genuine");
+  chownSync(entry(), STRANGER, STRANGER);
+  chownSync(loader, STRANGER, STRANGER);
+  assert.equal(await run(), "planted");
+  chownSync(loader, 0, 0);
+  chownSync(cache, 0, 0);
+  assert.equal(await run(), "genuine");
+});
+
+test("a user who may not write runs without a cache, and root leaves none in that user's installation", NEEDS_ROOT, async (t) => {
+  const { loader, cache, run } = install(t);
+  chownSync(loader, STRANGER, STRANGER);
+  assert.equal(await run({}, `process.setuid(${STRANGER})`), "genuine");
+  assert.equal(await run(), "genuine");
+  assert.equal(existsSync(cache), false);
+});
+
+test("a stale, cut or damaged cache is replaced", async (t) => {
+  const { entry, write, run } = install(t);
+  write("earlier");
+  await run();
+  write("genuine"); // of the same length, which is all that V8 compares
+  assert.equal(await run(), "genuine");
+  const whole = readFileSync(entry());
+  const changed = Buffer.from(whole.toString("latin1").replace("genuine", "damaged"), "latin1");
+  for (const bytes of [Buffer.alloc(0), whole.subarray(0, whole.length / 2), changed]) {
+    writeFileSync(entry(), bytes);
+    assert.equal(await run(), "genuine");
+    assert.notDeepEqual(readFileSync(entry()), bytes);
+  }
+});
+
+test("commands may start together, and leave a cache that the next one keeps", async (t) => {
+  const { entry, run } = install(t);
+  assert.deepEqual(await Promise.all([run(), run(), run(), run()]), Array(4).fill("genuine"));
+  const { mtimeMs } = statSync(entry());
+  await run();
+  assert.equal(statSync(entry()).mtimeMs, mtimeMs);
+});
+
+test("Node's variables move the cache or turn it off", async (t) => {
+  const { folder, cache, run } = install(t);
+  assert.equal(await run({ NODE_DISABLE_COMPILE_CACHE: "1" }), "genuine");
+  assert.equal(await run({ NODE_COMPILE_CACHE: join(folder, "main.cjs") }), "genuine");
+  assert.equal(await run({ NODE_COMPILE_CACHE: join(folder, "elsewhere") }), "genuine");
+  assert.equal(readdirSync(join(folder, "elsewhere/synod")).length, 1);
+  assert.equal(existsSync(cache), false);
+});
+
+test("every file of both programs is CommonJS, also those that few commands load", () => {
+  for (const folder of ["dist/synod", "packages/client/dist"].map((path) => join(ROOT, path))) {
+    for (const name of readdirSync(folder).filter((one) => one.endsWith(".cjs"))) {
+      const code = readFileSync(join(folder, name), "utf8");
+      assert.doesNotThrow(() => new Script(`() => {${code}\n}`), name);
+      assert.doesNotMatch(code, /\bimport\("/, name);
+    }
+  }
+});
+
+test("synod get loads neither the commands for servers nor their settings", async (t) => {
+  const { folder } = install(t);
+  /** The text of all files that the command has loaded, which are those that it has cached. */
+  const loadedBy = async (command: string): Promise<string> => {
+    const cache = join(folder, command);
+    await synod([command, "--help"], { env: { NODE_COMPILE_CACHE: cache, NODE_DISABLE_COMPILE_CACHE: "" } });
+    const names = readdirSync(join(cache, "synod")).map((name) => name.replace(/(?<=\.cjs)-.*/, ""));
+    return names.map((name) => readFileSync(join(ROOT, "dist/synod", name), "utf8")).join();
+  };
+  const [get, server] = [await loadedBy("get"), await loadedBy("server")];
+  for (const text of ["run one server", "minimum number of voters"]) {
+    assert.deepEqual([get.includes(text), server.includes(text)], [false, true], text);
+  }
+});
+
+test("only an archive on S3 loads AWS's library", async (t) => {
+  const { folder } = install(t);
+  const loadsLibrary = async (name: string, ...args: readonly string[]): Promise<boolean> => {
+    await synod(args, { env: { NODE_COMPILE_CACHE: join(folder, name), NODE_DISABLE_COMPILE_CACHE: "" } });
+    return readdirSync(join(folder, name, "synod")).some((file) => file.startsWith("s3-libraries"));
+  };
+  assert.equal(await loadsLibrary("server", "server", "--help"), false);
+  assert.equal(await loadsLibrary("directory", "archive", "list", join(folder, "none")), false);
+  assert.equal(await loadsLibrary("s3", "archive", "list", "s3://"), true);
+});
+
+test("a server keeps its heap's sizes, and can still use the compiled code of Node's own modules", async () => {
+  const report = `import v8 from "node:v8";
+    process.on("exit", () => console.error(v8.cachedDataVersionTag(), v8.getHeapStatistics().heap_size_limit));`;
+  const env = { NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(report)}` };
+  const figuresOf = async (program: string, ...words: string[]) => (await runProgram(program, words, { env })).stderr.split(" ");
+  const [plainTag] = await figuresOf("node", "-e", "0");
+  const [, limit] = await figuresOf("node", "--max-semi-space-size=8", "-e", "0");
+  assert.ok(Number(limit) > 0);
+  assert.deepEqual(await figuresOf("sh", join(ROOT, "bin/synod"), "server", "--help"), [plainTag, limit]);
+});

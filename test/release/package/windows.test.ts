@@ -1,0 +1,23 @@
+/** What people on Windows are told. Node is made to name that system, so this shows the messages and nothing of Windows itself. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ROOT, runProgram } from "../../support/processes.js";
+
+const AS_WINDOWS = ["--import", 'data:text/javascript,Object.defineProperty(process, "platform", { value: "win32" })'];
+const onWindows = (path: string, args: readonly string[], env = {}) =>
+  runProgram(process.execPath, [...AS_WINDOWS, join(ROOT, path), ...args], { env });
+
+test("on Windows, npm start, npm test and servers name WSL, and a client's command works", async () => {
+  const refused = await Promise.all([
+    onWindows("scripts/prepare.js", [], { npm_lifecycle_event: "prestart" }),
+    onWindows("scripts/prepare.js", ["--all"], { npm_lifecycle_event: "pretest" }),
+    onWindows("bin/synod", ["up"]),
+    onWindows("bin/synod", ["server"]),
+  ]);
+  for (const { status, stderr } of refused) {
+    assert.equal(status, 1);
+    assert.match(stderr, /^Error: .*not on Windows.*\ntry: .*WSL/);
+  }
+  assert.equal((await onWindows("bin/synod", ["get", "--help"])).status, 0);
+});

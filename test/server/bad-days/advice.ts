@@ -1,0 +1,64 @@
+/** Counts the false advice of Synod's logs, `synod status` and the console, on a day on which no link is bad for more than a moment. */
+import { StatusClient } from "../../../src/tools/common/connect/status-client.js";
+import { gatherStatus, runs } from "../../../src/tools/common/operator/gather.js";
+import { judge } from "../../../src/tools/common/operator/health.js";
+import { explain } from "../../../src/tools/common/operator/verdict.js";
+import type { ServerProcess } from "../../support/server-process.js";
+import { pause } from "../../support/wait.js";
+
+const ASK_EVERY_MS = 250;
+
+export class AdviceWatch {
+  private isLimited = false;
+  private readonly found = new Set<string>();
+  private readonly watching: Promise<void>;
+  private isOver = false;
+
+  constructor(servers: readonly ServerProcess[]) {
+    this.watching = this.watch(servers);
+  }
+
+  /** From now on a server has a CPU limit, so advice that names the CPU is true. */
+  expectCpu(): void {
+    this.isLimited = true;
+  }
+
+  /** Resolves to the distinct sentences that were false. */
+  async stop(): Promise<readonly string[]> {
+    this.isOver = true;
+    await this.watching;
+    return [...this.found];
+  }
+
+  private async watch(servers: readonly ServerProcess[]): Promise<void> {
+    const endpoints = servers.map(({ clientAddress }) => clientAddress);
+    let logs = servers.map(() => "");
+    let before: readonly ServerProcess[] = [];
+    while (!this.isOver) {
+      using client = new StatusClient({ endpoints, waitForStartMs: 0 }, () => undefined);
+      const lengths = logs.map(({ length }) => length);
+      logs = servers.map(({ log }) => log);
+      const rows = await gatherStatus(client, endpoints);
+      const now = servers.filter(({ clientAddress }) => rows.some((row) => row.endpoint === clientAddress && runs(row)));
+      const { summary, members, notes } = judge(rows);
+      const lines = logs.flatMap((log, at) => log.slice(lengths[at]).split("\n"));
+      const running = now.filter((server) => before.includes(server));
+      for (const text of [summary, ...members, ...notes, explain(rows).remedy, ...lines].filter((one) => this.isFalse(one, running))) {
+        this.found.add(text.replace(/^.*"msg":"([^"]*)".*$/, "$1"));
+      }
+      before = now;
+      await pause(ASK_EVERY_MS);
+    }
+  }
+
+  /** `running` has the servers that answered both before and after the text was made. */
+  private isFalse(text: string, running: readonly ServerProcess[]): boolean {
+    const [, named = ""] = /\bstart (.*?)(\. |\.?"|$)/i.exec(text) ?? [];
+    const subject = /^(it|them)\b/.test(named) ? text : named;
+    return (
+      running.some(({ clientAddress, paxosAddress }) => subject.includes(clientAddress) || subject.includes(paxosAddress)) ||
+      /check the network/i.test(text) ||
+      (/bandwidth/i.test(text) && !(this.isLimited && /CPU/.test(text)))
+    );
+  }
+}

@@ -1,0 +1,106 @@
+/** Text on its way through the prompt, `txn`, `import` and the JSON gateway into a real server, and out to a pipe or terminal. */
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fc } from "../../../src/base/testing/fast-check.js";
+import { bytes } from "../../../src/client/index.js";
+import { bytesOf, quote, textOf } from "../../../src/terminal/output/text.js";
+import { quoteWord } from "../../../src/tools/prompt/parse.js";
+import { ROOT } from "../../support/processes.js";
+import { User } from "./user.js";
+
+const SYNOD = join(ROOT, "bin", "synod");
+const user = await User.create();
+const { folder, endpoints } = user.cluster;
+const skip = spawnSync("script", ["--version"]).status !== 0 && "script is not installed";
+
+function file(content: string | Uint8Array): string {
+  writeFileSync(join(folder, "input"), content);
+  return join(folder, "input");
+}
+
+const post = (path: string, body: string) => fetch(`http://${endpoints[0]}/v3/${path}`, { method: "POST", body });
+const base64 = (data: string | Uint8Array): string => Buffer.from(data).toString("base64");
+
+test("property: any value survives the prompt, txn, the gateway, export and import", async () => {
+  const part = fc.oneof(
+    fc.uint8Array({ maxLength: 3 }),
+    fc.oneof(fc.constantFrom(..."'\"\\# \t\r\n-{}:\ufeff"), fc.string({ unit: "binary" })).map((text) => Buffer.from(text)),
+  );
+  const values = fc.sample(fc.array(part), { seed: 1, numRuns: 100 }).map((parts) => Buffer.concat(parts));
+  const script = (line: (key: number, text: string) => string): string =>
+    values.map((value, at) => `${line(100 + at, textOf(value))}\n`).join("");
+  await user.shell(`${SYNOD} client < ${file(bytesOf(script((key, text) => `PUT prompt/${key} ${quoteWord(text)}`)))}`);
+  await user.output("txn", { input: `\n${script((key, text) => `put -- txn/${key} ${quote(text)}`)}\n\n` });
+  const success = values.map((value, at) => ({ request_put: { key: `${base64(`gateway/${100 + at}`)}\n`, value: `${base64(value)}\n` } }));
+  equal((await post("kv/txn", JSON.stringify({ success }))).status, 200);
+  await user.shell("synodctl export txn/ | synodctl import json/; synodctl export txn/ -o yaml | synodctl import yaml/");
+  for (const prefix of ["prompt/", "txn/", "gateway/", "json/", "yaml/"]) {
+    const stored = await user.db.namespace(prefix).as(bytes).getAll();
+    deepEqual(
+      Array.from(stored.values(), (value) => Buffer.from(value)),
+      values,
+      prefix,
+    );
+  }
+});
+
+test("a script may be UTF-16 or hold raw bytes; a value from stdin or an editor is never decoded", async () => {
+  const marked = Buffer.from("\ufeffé\r\n", "utf16le");
+  await user.shell(`${SYNOD} client < ${file(Buffer.from('\ufeffPUT raw/a {"n":"é"}\r\n', "utf16le"))}`);
+  match(
+    await user.shell(`synodctl txn 2>&1 < ${file(Buffer.from("\nput raw/b caf\xe9\n\n\n", "latin1"))}`),
+    /^Warning: line 2 is not UTF-8/,
+  );
+  await user.shell(`synodctl put raw/c < ${file(marked)}; VISUAL='cp ${file(marked)}' synodctl edit raw/d`);
+  const stored = await user.db.namespace("raw/").as(bytes).getAll();
+  deepEqual(
+    Array.from(stored.values(), (value) => Buffer.from(value)),
+    [Buffer.from('{"n":"é"}'), Buffer.from("caf\xe9", "latin1"), marked, marked],
+  );
+  equal(await user.shell(`echo GET raw/b | ${SYNOD} client | base64`), `${base64(Buffer.from("caf\xe9\n", "latin1"))}\n`);
+});
+
+test("import reads a named file, and warns if its input is empty", async () => {
+  equal(await user.output(["import", "i/", file("db: {host: x}\n")]), "+ i/db/host = x\n");
+  const { status, stderr } = await user.run("import i/", { input: "" });
+  deepEqual([status, stderr], [0, "Warning: the input is empty: it has no keys\n0 keys written, 0 unchanged.\n"]);
+  match((await user.run("import i/ /no/file")).stderr, /could not be read from '\/no\/file': ENOENT/);
+});
+
+test("the prompt lists and watches keys", async () => {
+  const script = "LS w/\nWATCH w/\nPUT w/a/b 1\nPUT other 1\nDELETE w/a/b\nUNWATCH\nPUT w/a/c 1\nPUT 'w/t ' 1\nls w/\n";
+  equal(
+    (await user.shell(`${SYNOD} client < ${file(script)}`)).replace(/^\d\d:\d\d:\d\d +\d+ +/gm, ""),
+    "No keys.\nWatching the keys that begin with w/. UNWATCH ends it.\n+ w/a/b = 1\nOK\nOK\n- w/a/b = 1\nOK\nOK\nOK\nOK\na/     1 key\nt\\x20\n",
+  );
+});
+
+test("stored data sends no command to a terminal, and reaches a pipe unchanged", { skip }, async () => {
+  const title = "\u001b]2;TITLE\u0007";
+  await user.db.put("title", title);
+  equal(await user.output("get title --print-value-only"), `${title}\n`);
+  using terminal = user.inTerminal(`synodctl get title; echo GET title | ${SYNOD} client; ${SYNOD} client`);
+  await terminal.prints(/synod> /);
+  terminal.child.stdin.write("GET title\rWATCH title\r");
+  await terminal.prints(/Watching/);
+  await user.db.delete("title");
+  await terminal.prints(/(\\x1b\]2;TITLE\\a\r\n.*){4}/s);
+  doesNotMatch(terminal.output, /[^b]\]2;/);
+});
+
+test("the gateway takes several requests of a stream in one body, but only one of a plain call", async () => {
+  const { body } = await post("watch", '{"create_request":{"key":"dw==","watch_id":7}}\n{"cancel_request":{"watch_id":7}}');
+  let text = "";
+  for await (const piece of body ?? []) {
+    text += Buffer.from(piece);
+    if (text.includes("canceled")) {
+      break;
+    }
+  }
+  match(text, /"watch_id":"7","created":true.*\n.*"watch_id":"7","canceled":true/);
+  equal((await post("kv/deleterange", '{"key":"YQ=="}{"key":"Yg=="}')).status, 400);
+  equal((await post("kv/range", '\ufeff{"key":"YQ=="}')).status, 200);
+});

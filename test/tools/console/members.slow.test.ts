@@ -1,0 +1,65 @@
+/** The Members view in a real browser: people hand the coordination over, and remove a server, having read what that means. */
+import { equal, notEqual } from "node:assert/strict";
+import { test } from "node:test";
+import type { Page } from "playwright-core";
+import { PATIENCE_MS } from "../../support/wait.js";
+import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
+
+const rowOf = (page: Page, text: string) => page.getByRole("row").filter({ hasText: text });
+
+test("the members of a cluster", { skip: LACKS_BROWSER }, async (t) => {
+  await withConsole({ size: 3 }, async ({ cluster, open }) => {
+    const before = await cluster.awaitCoordinator();
+    const page = await open({ view: `token=${await tokenOf(cluster)}` });
+    page.setDefaultTimeout(PATIENCE_MS);
+    await page.getByRole("link", { name: "Members" }).click();
+
+    await t.test("the coordinator hands over, and the page names the new one", async () => {
+      await rowOf(page, cluster.server(before).clientAddress).getByRole("button", { name: "Hand over" }).click();
+      await page.getByText(/^Server \d coordinates now\.$/).waitFor();
+      const after = await cluster.awaitCoordinator();
+      notEqual(after, before);
+      await rowOf(page, cluster.server(after).clientAddress).filter({ hasText: "coordinates" }).waitFor();
+    });
+
+    const leaver = cluster.server(2);
+    const name = `server ${(await cluster.statusOf(2)).replicaId}`;
+    const ask = page.getByRole("button", { name: `Remove… ${name}` });
+    const confirm = page.getByRole("button", { name: `Remove ${name}`, exact: true });
+
+    await t.test("a removal is explained first, and can be cancelled", async () => {
+      await ask.click();
+      await page.getByText("Now 3 servers vote, and 1 may fail. Afterwards 2 servers vote, and none may fail.").waitFor();
+      await page.keyboard.press("Enter"); // on "Keep it"
+      await confirm.waitFor({ state: "detached" });
+      equal((await cluster.statusOf(0)).voters.length, 3);
+    });
+
+    for (const [width, scheme] of [
+      [1280, "light"],
+      [390, "dark"],
+    ] as const) {
+      await t.test(`it fits ${width} px, ${scheme}, and shuts nobody out`, async () => {
+        await page.setViewportSize({ width, height: 900 });
+        await page.emulateMedia({ colorScheme: scheme });
+        await ask.click();
+        await checkLooks(page);
+        await page.getByRole("button", { name: "Keep it" }).click();
+      });
+    }
+
+    await t.test("a server is removed", async () => {
+      await ask.click();
+      await confirm.click();
+      await rowOf(page, leaver.clientAddress).waitFor({ state: "detached" });
+      await leaver.ended();
+      await cluster.awaitVoters([0, 1]);
+    });
+
+    await t.test("without a token the page says what is needed", async () => {
+      const reader = await open({ view: "members" });
+      await reader.getByText("Open the address that synod console prints.").waitFor();
+      equal(await reader.getByRole("button", { name: "Hand over" }).isDisabled(), true);
+    });
+  });
+});
