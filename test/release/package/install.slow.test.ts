@@ -22,6 +22,8 @@ const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@10.34.10", "--"];
 /** Every file that the package may hold. */
 const SHIPPED =
   /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/\w+\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
+/** Only these pages may link into src/, which is not shipped. They are for readers who have a clone. */
+const MAPS_OF_THE_CODE = ["docs/start/paxos-tutorial.md", "docs/internals/architecture.md"];
 /** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
 const NOT_THE_PRODUCT = /runScenario|drawScenario|live-quorum|node:test|fast-check|sourceMappingURL/;
 
@@ -97,7 +99,12 @@ function checkContents(project: string, tarball: string): void {
   }
   for (const page of paths.filter((path) => path.endsWith(".md"))) {
     for (const [, link = ""] of read(page).matchAll(/\]\(([\w./-]+)[#)]/g)) {
-      assert.ok(existsSync(join(project, "node_modules/synod", dirname(page), link)), `${page} links to ${link}, which is not shipped`);
+      const target = join(dirname(page), link);
+      const isSource = MAPS_OF_THE_CODE.includes(page) && /^src(\/|$)/.test(target);
+      assert.ok(
+        existsSync(join(isSource ? ROOT : join(project, "node_modules/synod"), target)),
+        `${page} links to ${link}, which is not shipped`,
+      );
     }
   }
   assert.equal(JSON.parse(read("package.json")).scripts.prepare, undefined, "npm 11 would warn of it at each install");
