@@ -423,7 +423,7 @@ export const KeyValueStore: GenService<{
  */
 export const MultiPaxos: GenService<{
   /**
-   * Answers when the server is up and its event loop turns.
+   * Answers when the server is up and its event loop turns. The phase Ping is a message on Exchange.
    *
    * @generated from rpc keyvaluestore.MultiPaxos.Ping
    */
@@ -480,6 +480,12 @@ export const MultiPaxos: GenService<{
   },
   /**
    * The messages of the protocol (PROTOCOL §1.3): each server opens one such stream to each other server and speaks only on its own.
+   * The phases of Paxos are among them (src/paxos/terms/message.ts):
+   * - Ping, answered by Pong, finds out who is alive and who coordinates.
+   * - Prepare, answered by Promise or Nack, opens a ballot for all later slots.
+   * - Propose, answered by Accepted or Nack, asks the acceptors to store a batch of writes in one slot.
+   * - Inform, which has no answer, says up to which slot the log is decided.
+   * Initialize has no call of its own: a starting server learns the coordinator from a Ping, and fetches what it missed on these streams.
    *
    * @generated from rpc keyvaluestore.MultiPaxos.Exchange
    */
