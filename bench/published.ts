@@ -11,9 +11,9 @@ import { type Spread, spread } from "./statistics.js";
 
 /** The wins that the README shows, and the losses, with titles that need no other page. A loss that is not here keeps its own title. */
 const HEADLINE_ROWS: ReadonlyMap<string, string> = new Map([
-  ["production at saturation", "calls a second, under a load like Kubernetes'"],
+  ["production at saturation", "calls a second at saturation, under a load like Kubernetes'"],
   ["put 16x16", "small writes a second, 256 at once"],
-  ["coordinator killed", "pause of writes when the leader is killed"],
+  ["coordinator killed", "pause of writes when the leader's process is killed"],
   ["memory with a million keys", "memory of a server with a million keys"],
   ["one put every 20 ms", "time of one write on a quiet cluster"],
   ["keep-alive 16x16", "lease renewals a second"],
