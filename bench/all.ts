@@ -35,6 +35,8 @@ const TRIAL_KEYS_MAX = 1000;
 /** A program that takes longer is ended, so that the others still run. */
 const PROGRAM_MS_MAX = 600_000;
 const NOT_MEASURED = "Not measured.";
+/** The marks that are not on the page on performance, with their pages relative to docs/. */
+const OTHER_PAGES: Readonly<Record<string, string>> = { headline: "../README", archive: "../bench/results/archiver" };
 
 /** `marks` are the places in the page that `measure` fills. */
 type Part = { readonly name: string; readonly marks: readonly string[]; readonly measure: () => Promise<void> };
@@ -82,9 +84,9 @@ const synods = [...(flags.node === undefined ? [] : [synodAt(ROOT, { node: flags
 const synod = synods[0] as System;
 const etcd = etcdIfAny().find(({ version }) => isRecent(version)) ?? fail("this needs etcd 3.7 or newer\ntry: set SYNOD_ETCD to its path");
 
-function publish(mark: string, figures: string, page = "internals/performance"): void {
+function publish(mark: string, figures: string): void {
   if (flags.write) {
-    writeFigures(page, mark, figures);
+    writeFigures(OTHER_PAGES[mark] ?? "internals/performance", mark, figures);
   } else {
     console.log(`${figures}\n`);
   }
@@ -108,7 +110,7 @@ async function measureRows(): Promise<void> {
   const publishRun = (soFar: Run): void => {
     publish("production", publishedTable(soFar, isProduction));
     publish("benchmark", [publishedTable(soFar, (row) => !isProduction(row)), ...remarksText(soFar), ceilingText(soFar)].join("\n\n"));
-    publish("headline", headline(soFar, MACHINE.cores), "../README");
+    publish("headline", headline(soFar, MACHINE.cores));
     if (flags.write) {
       writeLatest(soFar, RESULTS);
     }

@@ -144,5 +144,5 @@ await withServers("Synod", { size: 1, settings: { history_max_bytes: 8 * ROUND_B
 const text = `${tableOf(["", "peak memory, MB"], rows)}\n\nSynod ${measuredSynod(ROOT).commit}. ${MACHINE_TEXT}`;
 console.log(text);
 if (flags.write) {
-  writeFigures("internals/performance", "archive-memory", text);
+  writeFigures("../bench/results/archiver", "archive-memory", text);
 }

@@ -1,4 +1,4 @@
-/** `npm run bench -- counts`: what a call costs, in counts that repeat on a busy machine. docs/internals/performance.md has the method. */
+/** `npm run bench -- counts`: what a call costs, in counts that repeat on a busy machine. bench/results/counts.md has the method. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -68,6 +68,6 @@ if (lines.length > 0) {
   const text = `${tableOf(["busiest server / all three", ...columns], lines)}\n\nSynod ${commit} on Node ${nodeVersion}; runs: ${runs}.`;
   console.log(text);
   if (flags.write) {
-    writeFigures("internals/performance", flags.instructions ? "instructions" : "counts", text);
+    writeFigures("../bench/results/counts", flags.instructions ? "instructions" : "counts", text);
   }
 }
