@@ -1,9 +1,12 @@
 /** The view that a server has of itself and of the cluster, as a plain value for `synod status`. It comes from memory, also while nothing can be decided. */
 
-import type { ReplicaStatus } from "../../paxos/replica.js";
+import { MICROS_A_MILLI } from "../../base/time.js";
+import { type ReplicaStatus, statusOf } from "../../paxos/replica.js";
 import type { KvStats, KvStore } from "../kv/kv-store.js";
+import type { Chore } from "./chores.js";
 import type { RequestTotals } from "./meters/request-meter.js";
 import type { WorkCounts } from "./meters/work-meter.js";
+import type { Parts } from "./parts.js";
 import type { Buffers } from "./terms/memory.js";
 import type { WatchCounts } from "./watch/watcher.js";
 
@@ -48,3 +51,48 @@ export type ServerStatus = {
   readonly blocked: string | null;
   readonly warnings: readonly string[];
 };
+
+/** `unreadable` says why the server applies nothing more, if it does not. */
+export function serverStatusOf(parts: Parts, chores: readonly Chore[], unreadable: string | null): ServerStatus {
+  const { config, storage } = parts;
+  const { version, clientAddress, dataDir, failRate } = config;
+  const removeAfterMs = config.quorum === "majority" ? 0 : config.removeAfterMs;
+  const replica = statusOf(parts.replica);
+  return {
+    ...{ version, clientAddress, paxosAddress: parts.replica.options.address, dataDir, failRate, removeAfterMs },
+    replica,
+    applied: parts.applier.applied,
+    store: parts.applier.store.stats(),
+    isMemoryFull: parts.memory.isFull,
+    stateHash: parts.applier.store.busy || parts.applier.isDropped ? null : parts.applier.store.stateHash(),
+    diskBytes: storage.diskBytes(),
+    uptimeMs: Math.floor((parts.clock.nowMicros() - parts.startedAt) / MICROS_A_MILLI),
+    blocked: unreadable ?? parts.knowledge.lackOf("own-log") ?? replica.blocked,
+    warnings: [config, storage, replica, ...chores].flatMap(({ warnings = [] }) => warnings),
+  };
+}
+
+export function countsOf(parts: Parts): ServerCounts {
+  const { meter, work } = parts;
+  const waiting = { waiting: parts.writes.waiting, waitingMs: meter.waitingMs };
+  const limits = { dataBytesMax: parts.memory.dataBytesMax, retentionCuts: parts.retention.cuts, buffers: parts.buffers.usage() };
+  const { leases, done } = parts.applier.store;
+  const { failures } = parts.failRate;
+  return { ...meter.totals(), ...waiting, ...limits, work, watches: parts.watches.counts(), leases: leases.size, done, failures };
+}
+
+export function inUseOf(parts: Parts): Readonly<Record<string, number>> {
+  const calls = { reads: parts.reads.count, earlyCalls: parts.knowledge.count, rightsListeners: parts.rights.listeners };
+  // The audit log follows lost writes for ever.
+  const buffers = parts.buffers
+    .usage()
+    .flatMap(({ name, usedBytes }) => (name === "audited_writes" ? [] : [[`buffer ${name}`, usedBytes] as const]));
+  return {
+    ...Object.fromEntries(buffers),
+    ...calls,
+    leaseCalls: parts.leases.waitingCalls,
+    ...parts.writes.inUse(),
+    ...parts.watches.inUse(),
+    ...parts.applier.store.inUse(),
+  };
+}

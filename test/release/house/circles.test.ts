@@ -39,6 +39,16 @@ test("no circle of imports", () => {
   assert.deepEqual(circular(importsOf(sources)), []);
 });
 
+test("the folders of the server import only those below them", () => {
+  const order = "start . bandwidth lease snapshots upkeep watch requests monitors meters recording loop lifecycle terms".split(" ");
+  const isOfServer = (path: string) => path.startsWith("src/core/server/") && !/\.test\.ts$|\/testing\//.test(path);
+  const rankOf = (path: string) => order.indexOf(posix.dirname(posix.relative("src/core/server", path)));
+  const imports = [...importsOf(readTexts().filter(({ path }) => isOfServer(path)))];
+  assert.equal(new Set(imports.map(([path]) => rankOf(path))).size, order.length, "give a new folder its place in the order");
+  const upward = imports.flatMap(([path, all]) => all.filter((to) => isOfServer(to) && rankOf(to) < rankOf(path)).map((to) => [path, to]));
+  assert.deepEqual(upward, []);
+});
+
 test("a circle is found, and what stands below it is not blamed", () => {
   const texts = [
     { path: "src/a.ts", text: 'import { b } from "./b.js";' },

@@ -33,7 +33,7 @@ export class Backlog {
   /** The speed of the links whose lasting overload holds back the writes here; infinite if none do. */
   speed = Number.POSITIVE_INFINITY;
   /** Names those links, if they are this server's. */
-  warning: string | null = null;
+  warnings: readonly string[] = [];
   private readonly parts: BandwidthParts;
   /** The coordinator's last report, and what this server had forwarded by then. */
   private report: (LinkReport & { readonly from: Address; readonly at: Micros; readonly forwardedBytes: number }) | null = null;
@@ -86,10 +86,10 @@ export class Backlog {
     }
     this.speed = speed;
     const warning = this.report === null && Number.isFinite(speed) ? this.describe(speed) : null;
-    if (warning !== null && this.warning === null) {
+    if (warning !== null && this.warnings.length === 0) {
       this.parts.log.log("warn", "link", warning);
     }
-    this.warning = warning;
+    this.warnings = warning === null ? [] : [warning];
   }
 
   /** A `measure` of the links that writes take from here: to the coordinator, or from it to its best quorum. */

@@ -49,10 +49,10 @@ export class LinkHandover {
     this.backlog = backlog;
   }
 
-  get warning(): string | null {
+  get warnings(): readonly string[] {
     const { address } = this.parts.driver.replica.options;
     const cause = this.slow && `it replicated only ${formatBytes(this.slow.speed)} a second`;
-    return cause && `${address} handed over, because ${cause}. ${SLOW_REPLICATION_REMEDY}`;
+    return cause === null ? [] : [`${address} handed over, because ${cause}. ${SLOW_REPLICATION_REMEDY}`];
   }
 
   /** At the coordinator: a voter has probed its links. Half the lead is enough here, because our own speed varies. */

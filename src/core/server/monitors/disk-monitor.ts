@@ -14,7 +14,7 @@ import type { ServerStorage } from "../terms/storage-port.js";
 
 export type DiskMonitorOptions = {
   readonly config: Pick<ServerConfig, "dataDir">;
-  readonly storage: Pick<ServerStorage, "spaceLow" | "freeBytes" | "isGone">;
+  readonly storage: Pick<ServerStorage, "spaceLow" | "freeBytes" | "isGone" | "logDamage">;
   readonly log: Logger;
   readonly driver: Pick<ReplicaDriver, "deliver" | "replica">;
 };
@@ -33,6 +33,10 @@ export class DiskMonitor {
     this.options = options;
   }
 
+  get warnings(): readonly string[] {
+    return [this.problem, this.options.storage.logDamage()?.text].filter((text) => text != null);
+  }
+
   tick(): void {
     const { storage, driver } = this.options;
     const low = storage.spaceLow();
@@ -45,7 +49,7 @@ export class DiskMonitor {
   }
 
   /** The disk's problem and its remedy; null if the disk is fine. */
-  get problem(): string | null {
+  private get problem(): string | null {
     const { config, storage, driver } = this.options;
     const { dataDir } = config;
     const disk = ownDisk(driver.replica);

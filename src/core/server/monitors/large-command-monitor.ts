@@ -19,6 +19,11 @@ export class LargeCommandMonitor {
     this.options = options;
   }
 
+  get warnings(): readonly string[] {
+    const { progress } = this;
+    return progress === null ? [] : [progress];
+  }
+
   /** Null unless a large command is being applied. */
   get progress(): string | null {
     const { store, applied } = this.options.applier;

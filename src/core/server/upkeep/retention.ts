@@ -7,6 +7,7 @@ import { MICROS_A_MILLI } from "../../../base/time.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import type { KvStore } from "../../kv/kv-store.js";
+import type { Clock } from "../../ports/clock.js";
 import type { ServerConfig } from "../terms/config.js";
 import type { Logger } from "../terms/logger.js";
 import { historyBytesWithin } from "../terms/memory.js";
@@ -24,6 +25,7 @@ const KUBERNETES_KEY = utf8Encode("compact_rev_key");
 export type RetentionOptions = {
   readonly config: Pick<ServerConfig, "historyMaxRevisions" | "historyMaxBytes" | "isSet">;
   readonly memory: { readonly bytes: number };
+  readonly clock: Pick<Clock, "nowMicros">;
   readonly log: Logger;
 };
 
@@ -38,7 +40,11 @@ export class Retention {
     this.options = options;
   }
 
-  warningsAt(now: Micros): readonly string[] {
+  get warnings(): readonly string[] {
+    return this.warningsAt(this.options.clock.nowMicros());
+  }
+
+  private warningsAt(now: Micros): readonly string[] {
     return this.warning !== null && now < this.warning.until ? [this.warning.text] : [];
   }
 

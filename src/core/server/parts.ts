@@ -1,0 +1,155 @@
+import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
+import { seedPrng } from "../../base/prng.js";
+import { blockedSentence, createReplica, longestDelay, ofBestQuorum, riskSentence } from "../../paxos/replica.js";
+import { type Address, NO_CLUSTER, type Slot } from "../../paxos/terms/ids.js";
+import type { KvStore } from "../kv/kv-store.js";
+import { Admission, commandBytesMax } from "./admission.js";
+import { Backlog } from "./bandwidth/backlog.js";
+import { LinkHandover } from "./bandwidth/link-handover.js";
+import { Departure } from "./departure.js";
+import { Intake } from "./intake.js";
+import { Knowledge, type KnowledgeOptions } from "./knowledge.js";
+import { Leases } from "./lease/leases.js";
+import { EventRing } from "./lifecycle/event-ring.js";
+import { Lifecycle } from "./lifecycle/lifecycle.js";
+import { Applier } from "./loop/applier.js";
+import { FailRate } from "./loop/fail-rate.js";
+import { MessageLog } from "./loop/message-log.js";
+import { ReplicaDriver, type ServerEffect } from "./loop/replica-driver.js";
+import { RequestMeter } from "./meters/request-meter.js";
+import { WorkMeter } from "./meters/work-meter.js";
+import { DiskMonitor } from "./monitors/disk-monitor.js";
+import { LargeCommandMonitor } from "./monitors/large-command-monitor.js";
+import { MemberNews } from "./monitors/member-news.js";
+import { MemoryMonitor } from "./monitors/memory-monitor.js";
+import { Notices } from "./monitors/notices.js";
+import { QuotaMonitor } from "./monitors/quota-monitor.js";
+import { Pulse } from "./pulse.js";
+import { Happenings } from "./recording/happenings.js";
+import { Recorder } from "./recording/recorder.js";
+import { replicaOptions } from "./replica-options.js";
+import { Changes } from "./requests/changes.js";
+import { Proposals } from "./requests/proposals.js";
+import { Reads } from "./requests/reads.js";
+import type { Reader } from "./requests/rights-gate.js";
+import { RightsNews } from "./requests/rights-news.js";
+import { LogSender } from "./snapshots/log-sender.js";
+import { Snapshots } from "./snapshots/snapshots.js";
+import { drawSeed } from "./terms/draws.js";
+import type { ServerOptions } from "./terms/server-options.js";
+import { Housekeeping } from "./upkeep/housekeeping.js";
+import { Reclaimer } from "./upkeep/reclaimer.js";
+import { Retention } from "./upkeep/retention.js";
+import { WatchHub } from "./watch/watch-hub.js";
+
+/** How the parts call their server. `Server` has a method of each name. */
+type Callbacks = {
+  readonly onTurnEnd: (mayCut: boolean) => boolean;
+  readonly onEffect: (effect: ServerEffect) => void;
+  readonly onApplied: (slot: Slot) => number;
+  readonly onTick: () => void;
+  readonly onUnreadable: (text: string) => void;
+  readonly obstacle: () => string | null;
+  readonly failAll: (why: string) => void;
+  readonly endWatches: (why: string) => void;
+  readonly close: (why: string) => Promise<void>;
+};
+type Owner = KnowledgeOptions["server"] & Reader;
+type Loop = ReturnType<typeof createLoop>;
+
+/** The parts, and the server's options. */
+export type Parts = Readonly<ReturnType<typeof createParts>>;
+
+/** Only the applier may keep `store`, so that its memory is freed when a snapshot replaces it. */
+export function createParts({ store, ...options }: ServerOptions, server: Owner, callbacks: Callbacks) {
+  const { config, random } = options;
+  const loop = createLoop(options, callbacks, (): void => pulse.stir());
+  const parts = { ...loop, ...createRequestPath(loop, store, server, callbacks) };
+  const { life, writes, reads, applier, knowledge } = parts;
+  const leases = new Leases({ ...parts, pingMs: config.pingMs });
+  const failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
+  const backlog = new Backlog(parts);
+  const linkHandover = new LinkHandover(parts, backlog);
+  const memory: MemoryMonitor = new MemoryMonitor({ ...parts, takeSnapshot: () => life.serves && snapshots.takeNow() });
+  const snapshots = new Snapshots({ ...parts, memory, failAll: callbacks.failAll });
+  const retention = new Retention({ ...parts, memory });
+  const disk = new DiskMonitor(parts);
+  const pulse: Pulse = new Pulse({
+    ...parts,
+    pingMs: config.pingMs,
+    onTick: callbacks.onTick,
+    hasChores: () => writes.hasWork || leases.hasWork || memory.isFilling || applier.isBusy,
+    hasRequests: () => writes.waiting + reads.count + knowledge.count > 0,
+  });
+  return {
+    ...parts,
+    ...{ leases, failRate, backlog, linkHandover, memory, snapshots, retention, disk, pulse },
+    intake: new Intake({ ...parts, backlog, linkHandover, leases, failRate }),
+    admission: new Admission({ ...parts, disk, memory, server }),
+    logSender: new LogSender(parts),
+    housekeeping: new Housekeeping({ ...parts, memory, retention, isNew: options.durable.clusterId === NO_CLUSTER }),
+    reclaimer: new Reclaimer(life, applier, options.sliceUnits),
+    quota: new QuotaMonitor(parts),
+    largeCommand: new LargeCommandMonitor(parts),
+    memberNews: new MemberNews(parts),
+    departure: new Departure({ ...parts, endWatches: callbacks.endWatches }),
+  };
+}
+
+/** The replica, the driver that steps it, and what observes them. */
+function createLoop(given: Omit<ServerOptions, "store">, { onEffect, onTurnEnd, close }: Callbacks, onStirred: () => void) {
+  const { config, clock, random, storage, network } = given;
+  const startedAt = clock.nowMicros();
+  const meter = new RequestMeter(clock);
+  const work = new WorkMeter(clock);
+  const replica = createReplica({ ...replicaOptions(config, drawSeed(random)), origin: given.rootPasswordHash });
+  const happenings = new Happenings(clock, given.log, () => replica.durable.replica);
+  const options = { ...given, log: happenings, replica };
+  const ring = new EventRing();
+  const life = new Lifecycle({ ...options, ring, close });
+  const recorder = new Recorder(options);
+  const messageLog = config.logLevel === "trace" ? new MessageLog(options) : null;
+  const driver = new ReplicaDriver({
+    ...options,
+    ...{ recorder, ring, life, onEffect, onTurnEnd, onStirred },
+    network: messageLog?.over(network) ?? network,
+    wal: work.timed(storage.wal),
+  });
+  const notices = new Notices({ ...options, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
+  return { ...options, startedAt, meter, work, happenings, life, recorder, messageLog, driver, notices };
+}
+
+/** What takes writes, reads and watches to the replica and the state machine. */
+function createRequestPath(loop: Loop, store: KvStore, server: Owner, { onApplied, onUnreadable, obstacle }: Callbacks) {
+  const { config, network, replica, driver, log } = loop;
+  const batchBytes = (to: Address | null): number =>
+    to === null ? (ofBestQuorum(replica, batchBytes) ?? Number.POSITIVE_INFINITY) : network.batchBytes(to);
+  const proposals = new Proposals({
+    ...loop,
+    batchBytes,
+    delay: (to) => (network.flow(to).isFull ? longestDelay(replica) : 0),
+    caps: { bytes: Math.min(config.batchMaxBytes, commandBytesMax(rulesOf(LEVEL_MIN))), commands: config.batchMaxCommands },
+    read: (waiter) => server.read(waiter),
+  });
+  const { writes } = proposals;
+  const rights = new RightsNews(store.auth);
+  // After a restart without a quorum, stale reads and watches must not find the rights from before the change.
+  rights.onRightsChanged(() => {
+    if (!applier.store.auth.isUnused) {
+      driver.deliver({ kind: "keepDecided" });
+    }
+  });
+  const applier: Applier = new Applier({
+    ...loop,
+    store,
+    sink: writes,
+    onApplied,
+    onChanged: ({ auth }) => rights.tell(auth),
+    onUnreadable,
+    isHeld: () => watches.isBehind,
+  });
+  const watches = new WatchHub({ ...loop, applier });
+  const reads = new Reads(driver, applier, loop.meter);
+  const knowledge = new Knowledge({ server, log, replica, applier, cutOffMs: config.requestTimeoutMs, obstacle });
+  return { proposals, writes, rights, applier, watches, reads, knowledge, changes: new Changes(loop) };
+}
