@@ -343,7 +343,7 @@ for (const [title, [point, cause, expected, hint]] of Object.entries(CASES)) {
       assert.match(error.hint ?? "", hint ?? /^/);
       if (!(error instanceof StoreError)) {
         assert.equal(error.exitCode, /\(interrupted\)/.test(error.message) ? 5 : 1);
-        places.add(/move\/(?!stops)[\w-]+\.[jt]s:\d+/.exec(error.stack ?? "")?.[0] ?? "");
+        places.add(/mirror\/(?!stops)[\w-]+\.[jt]s:\d+/.exec(error.stack ?? "")?.[0] ?? "");
       }
     });
   });
@@ -422,7 +422,7 @@ test("the mirror gives the whole time for restarts to a member that stops during
 
 test("each place at which the mirror stops has a case", () => {
   for (const file of readdirSync(SOURCES).filter((name) => name !== "stops.ts" && name.endsWith(".ts"))) {
-    const reached = [...places].filter((place) => place.startsWith(`move/${file.slice(0, -"ts".length)}`));
+    const reached = [...places].filter((place) => place.startsWith(`mirror/${file.slice(0, -"ts".length)}`));
     assert.equal(reached.length, readFileSync(new URL(file, SOURCES), "utf8").split(/\bstop\(/).length - 1, `${file}: ${reached}`);
   }
 });
