@@ -8,6 +8,7 @@
  *
  *   --short   fewer rounds and seeds, and without the tests that only a full run has: as in the gate of CI
  *   --node-apis, --moves   only that group of scripts/test/jobs.js, slow files too
+ *   --part=NAME   only that part of scripts/test/jobs.js
  *   --record  notes what each process costs in test/costs.json, for later runs; needs Linux
  *
  * Prints one line for each process as it ends, then the failures and the skipped tests, and last the totals.
@@ -77,12 +78,13 @@ async function runPhase(title, jobs, cores, result) {
 
 const words = process.argv.slice(2);
 const group = words.find((word) => Object.hasOwn(GROUPS, word));
-const patterns = words.filter((word) => !["--all", "--slow", "--short", "--record", group].includes(word));
+const part = words.find((word) => word.startsWith("--part="))?.slice("--part=".length);
+const patterns = words.filter((word) => !["--all", "--slow", "--short", "--record", group, `--part=${part}`].includes(word));
 const tier = words.includes("--slow") ? "slow" : words.includes("--all") || group !== undefined || patterns.length > 0 ? "all" : "quick";
 const isShort = words.includes("--short") || tier === "quick";
-const { files, leftOut } = testFiles({ tier, patterns, isShort, group });
+const { files, leftOut } = testFiles({ tier, patterns, isShort, group, part });
 if (files.length === 0) {
-  console.error(`Error: no test file matches ${patterns.join(" ")}`);
+  console.error(`Error: no test file matches ${words.join(" ")}`);
   process.exit(1);
 }
 setEnvironment(isShort);

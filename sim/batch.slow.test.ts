@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A batch: seeds in order, their sum, and an end when it is told to stop. Short seeds of the real cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

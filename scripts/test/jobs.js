@@ -25,6 +25,16 @@ export const GROUPS = {
   "--moves": /^test\/\w+\/(migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session|runbooks\/(runbooks|flags|discovery))\.)/,
 };
 
+/** The parts of `.ci/run --full PART`. A file belongs to the first that matches. */
+export const PARTS = {
+  simulator: /^sim\//,
+  client: /^(src|test)\/client\//,
+  tools: /^(src\/terminal|(src|test)\/tools|console)\//,
+  release: /^test\/release\//,
+  server: /^/,
+};
+
+const partOf = (file) => Object.keys(PARTS).find((name) => PARTS[name].test(file));
 const isSlow = (file) => file.endsWith(".slow.test.ts");
 
 /** The source of a built file, relative to the checkout. */
@@ -38,22 +48,20 @@ export function builtOf(source) {
   return join(ROOT, "dist", source.replace(/^console/, "console-logic").replace(/\.ts$/, ".js"));
 }
 
-/** The files that test/only-in-full.txt lists. */
-export function onlyInFull() {
-  return readFileSync(join(ROOT, "test", "only-in-full.txt"), "utf8").match(/^[^#\s]\S*/gm);
-}
+/** Whether short runs leave the file out, as its first line may ask. */
+export const isOnlyInFull = (file) => readFileSync(join(ROOT, file), "utf8").startsWith("// Only in a full run.\n");
 
 /** The sources of the tests to run, and how many more a full run would have. `tier` is "quick", "slow" or "all". */
-export function testFiles({ tier, patterns, isShort, group }) {
+export function testFiles({ tier, patterns, isShort, group, part }) {
   const chosen = ["test", "src", "console-logic", "sim"]
     .flatMap((folder) => readdirSync(join(ROOT, "dist", folder), { recursive: true }).map((name) => join("dist", folder, name)))
     .filter((path) => path.endsWith(".test.js") && patterns.every((pattern) => path.includes(pattern)))
     .map((path) => sourceOf(join(ROOT, path)))
     .filter((file) => tier === "all" || isSlow(file) === (tier === "slow"))
     .filter((file) => group === undefined || GROUPS[group].test(file))
+    .filter((file) => part === undefined || partOf(file) === part)
     .sort();
-  const listed = isShort ? onlyInFull() : [];
-  const files = chosen.filter((file) => !listed.includes(file));
+  const files = chosen.filter((file) => !(isShort && isOnlyInFull(file)));
   return { files, leftOut: chosen.length - files.length };
 }
 

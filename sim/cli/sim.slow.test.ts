@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * `npm run sim` as a user meets it: a process of its own with short seeds, its exit status, output and files. A planted bug
  * stands for a violation.

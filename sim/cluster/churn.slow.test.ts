@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Tests membership changes in whole runs: adding, removing and rejoining, losing servers one by one, and the limit on lost disks. */
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Tests how long processes stay down. A planned crash that never came has no effect, and a process that ended by itself is restarted. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";

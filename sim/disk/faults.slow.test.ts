@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Tests each disk fault against the real storage. The storage may wait or refuse, but never returns less than it acknowledged, unless the
  * disk was replaced.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The real storage on a disk whose process dies at every boundary of a scripted life, before and after it, by kill -9 and by
  * power loss, and whose next life dies again while it recovers; then random lives. Everything that was acknowledged comes back.

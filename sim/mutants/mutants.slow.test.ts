@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The planted bugs: each compiles, a copy without any runs like the program, and ten of them, drawn by the run's seed, are caught again by the
  * seed or test that caught them last.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Tests whole runs with an operator: every runbook works under each policy and probe, and such a run repeats exactly. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";

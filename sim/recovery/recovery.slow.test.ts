@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Runs that end in a forced recovery go on from it, beside servers of the old lineage and of another recovery. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Every subset of wiped members, in clusters of one to five that were founded whole or have grown. All start with their first settings. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A directory whose last delete got 0.4.0 killed for its memory, and does so again at each start. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Memory and large states: what is compacted is reclaimed, in slices, and reused; a delete and a read of many keys run in slices
  * while reads see the state before; sorting many keys. Sizes are hundreds of thousands.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Tests the merge of a forced recovery on what faults really leave behind: several times a second in a simulated storm, it merges every
  * subset of the synced disks. The result must keep what those disks know to be decided, and everything decided if they are a quorum.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * One server holds another log than the majority, and anything may happen meanwhile: elections, crashes, cuts, writes. The invariants hold in
  * the majority's log, no assertion ends a server, and once all reach each other that one is in quarantine, and it alone.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Tests the command as a user meets it: bin/synod as a process of its own, against fake servers in this one. Every test looks
  * at stdout, stderr and the exit status.

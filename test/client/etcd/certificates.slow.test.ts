@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Shows each certificate of the table to one server of Synod and one of etcd, on both ports and with both versions of TLS. Then a listener
  * shows it to those who dial: Synod's socket, which servers, commands and the npm client share, and etcdctl.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `etcdctl` prints the same whether it asks Synod or a real etcd, and `synodctl` prints what `etcdctl` prints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

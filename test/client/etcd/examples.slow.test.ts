@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The programs of docs/develop/other-languages.md, taken from its text, run on Synod and print what the page says. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

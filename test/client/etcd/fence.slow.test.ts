@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synod fence` on real servers of both stores: what it stops, what it does to rights, and that a restore starts without it. */
 import assert from "node:assert/strict";
 import { renameSync } from "node:fs";

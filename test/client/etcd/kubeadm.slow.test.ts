@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The calls with which kubeadm adds and removes a control plane node. They come from another host than the server's, at its advertised
  * address, with a client certificate. The commands are etcdctl's.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Large requests and answers at a follower of three servers, by gRPC, JSON and WebSocket: each waits its turn, and none is refused. */
 import assert from "node:assert/strict";
 import { once } from "node:events";

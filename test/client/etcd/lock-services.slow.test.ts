@@ -1,3 +1,4 @@
+// Only in a full run.
 /** etcd's Lock and Election services over real sockets: the same answers as a real etcd, and what becomes of calls that end early. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

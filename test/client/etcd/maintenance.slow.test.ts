@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Snapshots and hashes of three real servers, taken with the real etcdctl and with ours. */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";

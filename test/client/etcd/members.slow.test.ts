@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * etcd's runbooks for members, with real processes. One script runs on etcd and on Synod, and must print the same.
  * New servers are started with the variables that `member add` printed.

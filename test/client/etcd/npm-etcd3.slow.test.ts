@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Node programs on the npm package etcd3 run on Synod, and go on while the servers that they talk to are killed. The package is not a dependency:
  * SYNOD_NPM_ETCD3 names a folder into which it was installed (`.ci/run` does that).

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A loss of quorum that outlasts the request timeout many times: etcdctl waits it out, and Synod's own client is refused at once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * What only Debian's older Python clients do: python-etcd3, tooz by gRPC, and the login of Patroni 3.0. Their steps are in the scripts.
  * test/client/languages/ has the current releases.

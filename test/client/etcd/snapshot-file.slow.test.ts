@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A store goes from a real etcd into Synod and back as a snapshot file, and clients must read the same at each stop. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

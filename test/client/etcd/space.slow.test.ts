@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A store of three servers fills up and gets room again, as an operator sees it through etcdctl, `synod status` and the log. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

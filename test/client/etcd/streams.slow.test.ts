@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Long streams of Synod and of etcd 3.7, message by message. The random requests of the differential test are too small to be cut. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

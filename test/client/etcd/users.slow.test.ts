@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A short run of the comparison with etcd while users are on; `npm run check -- differential --users` makes a long one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** etcd's own Go client, with its package `concurrency`. The steps are in go/client/. */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** jetcd, and Java's own HttpClient at the JSON gateway. The steps are in java/. */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The storage layer of Kubernetes' API server passes the storage tests that Kubernetes exports. go/kubernetes/ lists them. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

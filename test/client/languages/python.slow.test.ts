@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The current Patroni, and OpenStack's tooz and etcd3gw, which all use the JSON gateway. The steps are in python/. */
 import assert from "node:assert/strict";
 import { join } from "node:path";

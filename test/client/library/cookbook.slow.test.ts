@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The code in docs/develop/client.md compiles, and does on both kinds of servers what the page says. The five programs run as processes,
  * most of them twice, while each server is killed in turn. The first example names the ports of `npm start`, so test/release/package runs it.

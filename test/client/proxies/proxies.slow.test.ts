@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The same clients on Synod and on etcd, behind real proxies with TLS on both sides: etcdctl, synodctl, curl, grpc-js and a WebSocket. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";

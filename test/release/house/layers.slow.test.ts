@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A forbidden import does not compile. Gives the compiler, in memory, one more file of a layer, which imports what the layer must not see,
  * and expects its refusal; a permitted import must compile.

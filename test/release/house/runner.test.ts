@@ -8,14 +8,30 @@ import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/processes.js";
 
 const load = (name: string) => import(pathToFileURL(join(ROOT, "scripts/test", name)).href);
-const { GROUPS, jobsOf, onlyInFull, testFiles } = await load("jobs.js");
+const { GROUPS, PARTS, jobsOf, isOnlyInFull, testFiles } = await load("jobs.js");
 const { runWeighted } = await load("schedule.js");
 
 const filesOf = (tier: string, isShort: boolean): string[] => testFiles({ tier, patterns: [], isShort }).files;
 const all = filesOf("all", false);
 
-test("the gate's two runs and the list of the rest have each file once", () => {
-  assert.deepEqual([...filesOf("quick", true), ...filesOf("slow", true), ...onlyInFull()].sort(), all);
+test("the gate's two runs and the files that are only in a full run have each file once", () => {
+  assert.deepEqual([...filesOf("quick", true), ...filesOf("slow", true), ...all.filter(isOnlyInFull)].sort(), all);
+});
+
+test("the parts that .ci/run --full names have each file once, and so has each group", () => {
+  const script = readFileSync(join(ROOT, ".ci/run"), "utf8");
+  const partsIn = (list: string) => new RegExp(`^${list}=\\((.*)\\)`, "m").exec(script)?.[1]?.split(" ") ?? [];
+  assert.deepEqual(partsIn("all_parts").sort(), Object.keys(PARTS).sort());
+  for (const [list = "", group] of [["all_parts"], ["with_moves", "--moves"], ["with_node_apis", "--node-apis"]]) {
+    const filesIn = (part?: string) => testFiles({ tier: "all", patterns: [], isShort: false, group, part }).files;
+    assert.deepEqual(
+      partsIn(list)
+        .flatMap((part) => filesIn(part))
+        .sort(),
+      filesIn(),
+      list,
+    );
+  }
 });
 
 test("each file is in one job, and a slow one has its process to itself", () => {

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** docs/start/first-app.md and docs/concepts/data-model.md, from their text. */
 import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The commands and the program of the README, from its text. test/release/package runs `npm start`, `npm test` and the install themselves. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";

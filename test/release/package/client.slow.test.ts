@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The package synod-client as a user gets it: packed, installed into a strict TypeScript project outside of the checkout, compiled as ESM
  * and as CommonJS by the oldest and the newest compiler, and run against a server on two versions of Node.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The manual's ways to install, with the npm in the folder SYNOD_OTHER_NPM. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";

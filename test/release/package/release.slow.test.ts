@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `npm run release`, on a copy of the working tree. */
 import assert from "node:assert/strict";
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

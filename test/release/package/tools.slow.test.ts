@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Both tarballs under their users' tools: Jest and ts-jest on each Node, TypeScript's ways to find a module, a bundler, TypeDoc, publint and
  * arethetypeswrong. The tools are large, so the test installs them itself. It skips without git or the npm registry.

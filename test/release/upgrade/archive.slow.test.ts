@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The archiver of an earlier release and this one take turns on one archive, and then run at once. Each must read what the other wrote. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

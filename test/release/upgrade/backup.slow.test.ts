@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synod backup` of older builds against a cluster at the newest level: the real releases, and this build as if it knew a level less. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Users through upgrades. From 0.1.0 they are refused before the upgrade is finished, and then kept through restore and recovery.
  * Beside 0.2.0 they work throughout.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The campaign's faults that meet a server while it starts or joins, each once, with users on and under load. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A campaign's followers, contenders for locks and outsiders report what is wrong: each test makes real servers tell or do just that. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Disks that are full or hang, under real servers: the errors of clients, `synod status` and `synod member list` name the server, its disk
  * and the remedy. Each server has a file system of its own; these are made below `unshare`, so the tests run as root alone.

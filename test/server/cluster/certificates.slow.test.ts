@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Certificates with real servers: for clients, here @grpc/grpc-js, with a change of all files while the server runs; and between servers, in
  * place of the secret.

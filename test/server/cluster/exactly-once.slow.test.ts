@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Exactly once, seen from clients: they count up by compare-and-set and store unique values through all servers, while the coordinator
  * and the servers that they ask are killed with kill -9 and started again. No outcome is unknown, each acknowledged swap counted once

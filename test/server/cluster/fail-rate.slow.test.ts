@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Acceptors that refuse or ignore three of ten Prepares and Proposes must not fail a single client write: five servers at
  * fail_rate 0.3, driven by the scripted tour of `synod client ADDRESS true` and by 400 puts through all servers in turn, by both APIs.

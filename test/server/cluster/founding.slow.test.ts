@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * How a cluster comes to be from the servers' lists of replicas: whatever their order and spelling, if they name the same
  * servers; never while one is awaited, which status and log name; never from lists that differ, and the differing addresses are named.

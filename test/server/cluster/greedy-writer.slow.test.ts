@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A greedy connection fills the write queue of a server, whose peers are stopped so that nothing leaves it. Other clients' writes are still
  * taken, and pass those that wait. Little memory keeps the queue short.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A cluster of one server grows to three, five and six by servers that join, one of them is wiped and comes back under a new id, and it
  * shrinks to three again, the founder gone: all while clients write. No write fails or is in doubt, and each is there once.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A foreign HTTP/2 stack (nghttp2, by h2load) at full speed against a cluster: every call answered with 2xx, and the store's revision
  * counts each put once. No timing is judged. Skipped, aloud, where h2load is not installed.

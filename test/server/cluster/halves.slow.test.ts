@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A network that falls into parts, servers on machines of their own, writers in every part: only one part accepts writes, however long it
  * lasts and whichever server lost its vote meanwhile. Healed, all vote again and hold the same, and nothing acknowledged is lost.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** What real servers answer while they start, join or are behind. Callers poll through each of these times, by etcd's JSON gateway. */
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { execFileSync } from "node:child_process";

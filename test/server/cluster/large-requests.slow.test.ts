@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Requests far above the defaults, on three real servers whose flags allow them: by every door, and through every way of recovery. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

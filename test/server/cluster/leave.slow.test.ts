@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Servers leave in order, one after another down to one, while writers go on: by `remove`, for good, the coordinator too, and by
  * SIGTERM, each after the change before is settled. No write fails, none is in doubt, and none is lost.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Membership changes, made as an operator makes them: by commands, against real processes. A server is added by one command on its machine,
  * observers are promoted, servers replaced and removed, the coordinator and the server that is asked among them, and every value written on

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Nobody waits behind another's slow request, on another connection or on the same: behind a reader that stops reading, a
  * request of 1 MiB that stops half way, a request that waits for a coordinator. The slow clients are node:http2 ones, whose

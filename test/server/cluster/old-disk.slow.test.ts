@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A data directory that is copied back has forgotten what its server promised since. While others run that remember, the server must neither
  * vote nor serve. Where nobody remembers, a write may be lost: then the servers must not go on with two logs. `synod status` must say

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Five servers fail one after another by kill -9, each after the change before is settled, and writers go on meanwhile. Followers may
  * fail down to one. The coordinator may fail each time down to two: of those the one that breaks ties is needed, and everybody says so.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Servers that die together. kill -9 of all five at once under load loses nothing; two of five down change nothing; three down
  * stop every write with an error that names the missing servers, and one of them coming back is enough.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Members that restart as pods do: at an IP address that is new or was a sibling's, and that their name follows seconds later. Each address
  * is a network namespace, and one without a member is silent. The members are listed by name, and two advertise their IP address.

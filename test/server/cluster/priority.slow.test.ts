@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `coordinator_priority` with real servers: the move, what an operator sees of it, and an operator's own choice. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

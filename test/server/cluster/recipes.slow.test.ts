@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The recipes of docs/operate/security.md and docs/operate/users.md, and those that commands print, run from their own text but for ports
  * and hosts.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The recordings of one write by five server processes, put on one axis of time: there are offsets of their clocks with which no message
  * arrives before it left. Then the coordinator is killed, and people are told who took over.

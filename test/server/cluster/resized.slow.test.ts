@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The kernel's limit of a running server changes, as when Kubernetes resizes a pod. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** etcd's runbooks on real servers with etcd's flags: restore on every member, move a member, force a new cluster. The cases build on each other. */
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";

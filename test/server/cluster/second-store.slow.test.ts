@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The first member of a cluster that grew by `member add`, as kubeadm grows one, loses its directory and starts with its old flags.
  * It must never serve a second store beside the others. One cluster lives through all cases; stopped processes stand for a partition.

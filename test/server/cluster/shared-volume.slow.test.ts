@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Servers with etcd's flags on one data directory. Two mounts by bindfs stand for two machines with one network volume: file locks pass
  * between them, and Unix sockets do not. Each case ends with a new start, which must have every write that any server has acknowledged.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A real server that is told of 256 MiB stays within them, whatever is written. Linux reports the most that it has had. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";

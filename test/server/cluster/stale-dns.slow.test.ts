@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A server comes back at a new address, as a pod does, and one of the others still finds the old one. Each server has a hosts file of
  * its own, which stands for its DNS cache.

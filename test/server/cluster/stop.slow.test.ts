@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * How a server ends: SIGTERM hands over, drains, syncs and exits 0 while clients write, and no acknowledged write is lost; a second
  * signal ends it at once. A stopped server stays a voter, and comes back as the one it was.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Users as an operator meets them: three processes that are founded with a root password, the commands, a restart, and `synod up`. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Nobody who watches loses an event or gets one twice: while the coordinator is killed with kill -9, while a server stops in good order and
  * comes back, and while the very server that is watched falls behind and gets its state from another one as a snapshot.

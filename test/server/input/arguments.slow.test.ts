@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Wrong arguments, variables and configuration files: a table of what is typed with the exit status and the message it gets. Each
  * runs the command as a user does. A mistake names the field, its value and what is allowed, on stderr, without a stack.

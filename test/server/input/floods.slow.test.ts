@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Floods at the ports of running servers: the connection that floods ends, idle ones make room, and everybody else is served meanwhile.
  * The bounds of memory have their tests in src/grpc/connections.test.ts.

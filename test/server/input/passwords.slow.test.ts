@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A password in the wrong place is not printed: by the library, an embedded server, any setting, or a command. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

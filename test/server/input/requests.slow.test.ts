@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Wrong requests and wrong bytes at both ports of a running server: a table of gRPC calls with the status and message of each, and
  * one of byte streams with how the connection ends. After all of it the same server still serves, and has not lost its place.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Users are turned on, and passwords changed, under a running watch, lock and keep-alive of etcdctl 3.5. */
 import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** etcdctl's watchers behind a real `etcd grpc-proxy`, while tokens and rights end. The first script runs on both stores. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { dirname, join } from "node:path";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synod archive run` and `extract` on buckets with the policies of companies: a real MinIO, and gateways before it. */
 import assert from "node:assert/strict";
 import { once } from "node:events";

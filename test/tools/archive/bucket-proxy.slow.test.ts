@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The built command behind a real proxy, Tinyproxy with a login. S3 and the sources of roles are a stand-in. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

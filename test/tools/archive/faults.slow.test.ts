@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Two archivers record a cluster under writes, leases and compaction, while they, the coordinator and the S3 server are killed. Afterwards
  * the archive must have no gap, and its extract must equal what was read live at 100 revisions. ARCHIVE_ROUNDS makes it longer.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** An archiver records a real etcd, and keeps running while `synod migrate` moves it to Synod and back. */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * `synod archive revert` against a twin: a cluster with the archive's id and another history. Each store is stopped, its directory is
  * replaced by a copy from before the recorded writes, and it then takes other writes.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * `synod archive revert` on real servers of Synod and etcd, from an archive that the real archiver wrote. The cases of a kind share one
  * cluster and one archive, and each has a prefix of its own. Races are placed by a caller that acts around its first transaction.

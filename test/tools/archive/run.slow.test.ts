@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synod archive run` as an operator meets it, on one server of Synod and of etcd. The cases share the server, and each has its archive. */
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The counts of `npm run bench -- counts` repeat, on whatever machine, and see the work of each server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

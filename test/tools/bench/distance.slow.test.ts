@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `npm run bench -- distance` runs, and the servers' bytes really cross its links. A slow machine cannot break these bounds. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";

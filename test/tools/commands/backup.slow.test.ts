@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * A backup taken through each server while writes go on: every write acknowledged before it began is in it, in what is restored from it,
  * and in the servers that join that. The state is larger than what a stream may queue, so that its flow is held back.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The commands that `synod certs` prints, run as they stand but for their ports; and its files under etcd. */
 import { equal, match } from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";

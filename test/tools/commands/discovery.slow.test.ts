@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `--discovery-srv` with a name server of the test's own. The same lines run on Synod and on etcd, each with its own etcdctl. */
 import { equal, match, notEqual } from "node:assert/strict";
 import { LACKS_ETCD_35, play } from "../../client/etcd/runbooks/play.js";

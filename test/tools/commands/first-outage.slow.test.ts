@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A new user's first outage: `synod up`, then servers die, and no command is given --endpoints. Each answer must be true and of use. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Commands that are open while servers die. They name no address, so the test needs port 8000, on a network of its own. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The last resort with real processes: of five servers three lose their disks at once. `synod recover` makes one directory of the two
  * that are left; its server goes on alone with everything they held, wiped servers join it, and one with its old disk is turned away.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Text on its way through the prompt, `txn`, `import` and the JSON gateway into a real server, and out to a pipe or terminal. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Who may take a snapshot, and run the archiver, from another host than the server's. Each host is a network namespace. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

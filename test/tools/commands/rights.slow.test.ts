@@ -1,3 +1,4 @@
+// Only in a full run.
 /** What commands show and say to a user with few rights, on Synod and on a real etcd. */
 import { equal, match } from "node:assert/strict";
 import { connect } from "../../../src/client/index.js";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The commands that keep running, under signals, a frozen server and a revoked lease. */
 import { equal, match } from "node:assert/strict";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Clients with the system's resolver and name servers of the test's own: a name that moves, then a first name server that is silent. */
 import { equal, match } from "node:assert/strict";
 import { createSocket } from "node:dgram";

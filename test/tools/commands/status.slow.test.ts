@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synod status`, `member list` and `console` on a secured cluster: with a login and no quorum, and with settings that differ. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The commands that etcdctl does not have, run as a user runs them against a real server. Each test has its own keys. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synod top` and `synod du` against real servers of Synod and etcd, with a greedy and a polite client. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { createInterface } from "node:readline";

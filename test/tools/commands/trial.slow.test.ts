@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * People break a cluster of `synod up`: each fault does what it says to real processes and is undone, what it cost is told, the client's own
  * history bears out its counts, and a write that really is lost is told as lost. `synod up` ends with all of its servers, also those that stand still.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Commands and the library begin before their servers. A server is started only after each has said that it waits. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The Break it view in a real browser, against a cluster of `synod up`: people kill its coordinator, see what it cost, and undo it. */
 import { equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The Clients view in a real browser: the callers, a lock with one waiter, and a watch whose client does not read. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The frame of the console and its Cluster view, in a real browser against five real servers, of which some are killed. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The console by TLS, where the browser speaks HTTP/2 and opens WebSockets beside that. */
 import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";

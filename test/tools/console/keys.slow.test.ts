@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The Keys view in a browser: what people do with keys, two at a time, with many keys, with bytes that are not text, and with the keyboard
  * alone.

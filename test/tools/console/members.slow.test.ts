@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The Members view in a real browser: people hand the coordination over, and remove a server, having read what that means. */
 import { equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The pages of `npm run sim -- --html`, opened from their files in a real browser. No case depends on what a seed happens to hold. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * docs/operate/continuous-backup.md from its own text, from top to bottom: with default settings, on machines of their own, with Garage as
  * S3 and a key of the real age. Only keys and the time `10m ago` are filled in. The history is made to have the revisions that the page

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The pages on backups and recovery, from their text: with default settings, on machines of their own. Only the names of files and members
  * are filled in. Each kind of copy is restored, and each kind of restore is used.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Three members on hosts of their own move to Synod and back, in each layout of their disks, while a forgotten program writes. */
 import assert from "node:assert/strict";
 import { CutNetwork } from "../../support/cut-network.js";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The refusals of `synod migrate` that no other file of this folder meets, each with its exit status. On real servers. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `sudo synod migrate`, for a service that runs as another user. On real servers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

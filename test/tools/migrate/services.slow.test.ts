@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * One member moves both ways, in each layout of its settings: flags, variables, a file, and their mixes. A move is either refused by the
  * names of its differences, or the same callers are admitted and refused after it as before. SYNOD_ETCD chooses the release of etcd.

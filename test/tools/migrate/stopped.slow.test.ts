@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The ways out of a Synod that does not run: its stopped directories, and an undo that loses writes. On real servers. */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** What must stop a move, and what must not: late changes, wrong set-ups, and kills of the command itself. On real servers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** An exact mirror's reading of its source: with a backlog too long to hold, and with a watch that hangs while other calls work. */
 import { equal, ok } from "node:assert/strict";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** What an exact mirror carries over, in both directions between a real etcd and a real Synod. The cases of a direction share its stores. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";

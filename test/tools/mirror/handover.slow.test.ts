@@ -1,3 +1,4 @@
+// Only in a full run.
 /** An exact mirror succeeds only if it has seen the fence hold until every old server stopped. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";

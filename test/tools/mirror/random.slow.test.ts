@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Random requests go to a source of three members, while the mirror and the leaders of both stores are killed. */
 import { equal, match, ok } from "node:assert/strict";
 import { describe, test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Each reason for which an exact mirror must stop before the fence, on real servers. Where it may go on afterwards, it does. */
 import { equal } from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Long answers of every kind over real sockets, against the short encoding of the same pairs: many readers at once, writes beside them,
  * compaction under them, and readers that stop.

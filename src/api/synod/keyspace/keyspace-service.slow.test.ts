@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The tree, the search and the history of keys, asked of a state machine alone.
  * Long answers are made in slices, and writes go on in between.

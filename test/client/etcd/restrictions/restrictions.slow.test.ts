@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Starts both stores with each row of table.ts, and lets the same callers try every address. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

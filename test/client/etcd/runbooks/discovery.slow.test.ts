@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Discovery by SRV records, with a name server of the test's own: one script on both stores, and Synod's answers to wrong records. */
 import assert from "node:assert/strict";
 import { type DnsServer, startDnsServer } from "../../../support/dns-server.js";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Unusual starts and calls that work on etcd, each played unchanged on both stores. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

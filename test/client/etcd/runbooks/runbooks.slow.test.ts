@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Operators' scripts, each played unchanged on Synod and on etcd. The run on etcd shows that the script asks for nothing more. */
 import { test } from "node:test";
 import { ADDRESSES } from "./addresses.js";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Runs the text of "Secure a running cluster" in docs/operate/security.md with real etcdctl, but for its addresses. A program writes all
  * the time. Whenever a member is down, the other two must take a write, so no step can rely on a quick restart.

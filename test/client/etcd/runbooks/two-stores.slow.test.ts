@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Where a script meets both stores, or a mistake that only Synod can make: each must refuse, and name the way on. */
 import assert from "node:assert/strict";
 import { networkInterfaces } from "node:os";

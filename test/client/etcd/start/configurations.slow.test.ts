@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Each real configuration of etcd starts a server, which etcdctl then uses at the URL that it advertises. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

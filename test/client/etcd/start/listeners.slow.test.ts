@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Real servers on Unix sockets, on both IP families, with TLS for metrics, and with a log file. */
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Real servers, started with etcd's flags and read as its launchers and log filters read them. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Starts that use etcd's ports 2379 and 2380, each in a network of its own: real processes, judged by etcdctl. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

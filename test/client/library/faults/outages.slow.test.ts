@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Watches, locks and writes keep their guarantees while the client's server is killed or paused. outage.ts has the witnesses. */
 import { testOnBoth } from "../../../support/stores.js";
 import { useDefaultTimeouts } from "../../../support/timeouts.js";

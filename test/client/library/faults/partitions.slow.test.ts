@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Watches, locks and writes keep their guarantees while the network drops the packets of the client's server. See outage.ts. */
 import { test } from "node:test";
 import { CutNetwork } from "../../../support/cut-network.js";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The client as a guest in a process: it keeps it alive only while the program waits for something, leaves no rejection unhandled, and does
  * not leak. Each program runs in a process of its own, and has to end by itself with nothing on stderr.
