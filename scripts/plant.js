@@ -105,7 +105,8 @@ function functionsOf(path, text) {
 }
 
 function functionsNamed(name) {
-  const files = [...readSources()].filter(([, text]) => text.includes(name));
+  const declaration = new RegExp(`^[a-z *]*\\b${name}[<(]`, "m"); // spares the parser most files that only call it
+  const files = [...readSources()].filter(([, text]) => text.includes(name) && declaration.test(text));
   return files.flatMap(([path, text]) => functionsOf(path, text)).filter((one) => one.name === name);
 }
 
@@ -169,6 +170,23 @@ export function plant(bug) {
   return texts;
 }
 
+/** Divides the bugs into few copies of the sources. Each copy maps a path to one bug, and the text with it. */
+function copiesWith(bugs) {
+  const copies = [];
+  for (const bug of bugs) {
+    const texts = [...plant(bug)];
+    const hasRoom = (copy) => texts.every(([path]) => !copy.has(path));
+    if (!copies.some(hasRoom)) {
+      copies.push(new Map());
+    }
+    const copy = copies.find(hasRoom);
+    for (const [path, text] of texts) {
+      copy.set(path, { name: bug.name, text });
+    }
+  }
+  return copies;
+}
+
 /** The compiler's errors in the changed sources. A correct patch causes none. */
 export function typeErrors(bugs) {
   const { options } = ts.parseJsonConfigFileContent(
@@ -180,18 +198,17 @@ export function typeErrors(bugs) {
   const host = ts.createCompilerHost(loose, true);
   const unchanged = new Map();
   let program;
-  return bugs.flatMap((bug) => {
-    const texts = plant(bug);
+  return copiesWith(bugs).flatMap((texts) => {
     const getSourceFile = (path, target) => {
       if (texts.has(path)) {
-        return ts.createSourceFile(path, texts.get(path), target, true);
+        return ts.createSourceFile(path, texts.get(path).text, target, true);
       }
       unchanged.set(path, unchanged.get(path) ?? host.getSourceFile(path, target));
       return unchanged.get(path);
     };
     program = ts.createProgram([...texts.keys()], loose, { ...host, getSourceFile }, program);
     const errors = [...texts.keys()].flatMap((path) => program.getSemanticDiagnostics(program.getSourceFile(path)));
-    return errors.map(({ messageText }) => `${bug.name}: ${ts.flattenDiagnosticMessageText(messageText, "\n")}`);
+    return errors.map(({ file, messageText }) => `${texts.get(file.fileName).name}: ${ts.flattenDiagnosticMessageText(messageText, "\n")}`);
   });
 }
 

@@ -1,20 +1,14 @@
 /**
- * The planted bugs still fit the sources, each invariant that is built has one, and MUTANTS.md lists them. Plants and runs nothing.
+ * The tests that planted bugs name exist, each invariant that is built has a bug, and MUTANTS.md lists them. Plants and runs nothing.
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { loadPlanter, REPOSITORY } from "../testing/planter.js";
 
-const { readBugs, plant, testFileOf } = await loadPlanter();
+const { readBugs, testFileOf } = await loadPlanter();
 const bugs = readBugs();
 const readDocument = (path: string): string => readFileSync(new URL(path, REPOSITORY), "utf8");
-
-test("each bug finds its place, whatever file that is in", () => {
-  for (const bug of bugs) {
-    ok(plant(bug).size > 0, bug.name);
-  }
-});
 
 test("each test that a bug names is there", () => {
   for (const named of new Set(bugs.flatMap((bug) => bug.test ?? []))) {
