@@ -1,8 +1,8 @@
 /**
  * Runs the tests of the built tree under node's own runner: first those that only compute, then those with real servers.
  *
- *   npm test                everything but the files named *.slow.test.ts, as a short run
- *   npm run test:slow       only those, whole
+ *   npm test                everything but the files named *.slow.test.ts and the tests marked SLOW, as a short run
+ *   npm run test:slow       only those files, whole
  *   npm run test:all        everything, whole
  *   npm test -- PATTERN     the files whose path contains PATTERN, slow ones too, whole
  *
@@ -49,8 +49,9 @@ function hasMemoryFolder() {
 }
 
 /** src/base/testing/run-settings.ts reads these variables. */
-function setEnvironment(isShort) {
+function setEnvironment(tier, isShort) {
   const { env } = process;
+  env.TEST_QUICK = tier === "quick" ? "1" : "";
   env.TEST_SHORT = isShort ? "1" : "";
   env.TEST_DISK_TMPDIR = tmpdir();
   env.AWS_EC2_METADATA_DISABLED = "true"; // no test may ask for the role of the machine that runs it
@@ -87,7 +88,7 @@ if (files.length === 0) {
   console.error(`Error: no test file matches ${words.join(" ")}`);
   process.exit(1);
 }
-setEnvironment(isShort);
+setEnvironment(tier, isShort);
 process.setMaxListeners(0); // each run adds its own
 
 const result = { passed: 0, leftOut: 0, skipped: [], failed: [], printed: [], costs: {} };
@@ -98,7 +99,8 @@ if (words.includes("--record")) {
   recordCosts(result.costs, isShort);
 }
 const { passed, skipped, failed, printed } = result;
-const note = result.leftOut + leftOut > 0 ? [`A short run: ${leftOut} files and ${result.leftOut} more tests run only in a full one.`] : [];
+const note =
+  result.leftOut + leftOut > 0 ? [`A short run: ${leftOut} files and ${result.leftOut} more tests run only in a longer one.`] : [];
 const totals = [`${skipped.length} skipped`, `${passed} passed, ${failed.length} failed`];
 console.log(["", ...printed, ...failed, ...skipped, ...note, ...totals].join("\n"));
 process.exitCode = failed.length > 0 ? 1 : 0;

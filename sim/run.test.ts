@@ -1,7 +1,7 @@
 /** A few whole runs: they are clean, and a seed gives the same trace twice in one process. run.slow.test.ts has more. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { sized } from "../src/base/testing/run-settings.js";
+import { SLOW, sized } from "../src/base/testing/run-settings.js";
 import { type RunResult, runScenario } from "./run.js";
 import { drawScenario } from "./scenario/draw.js";
 import { drain } from "./testing/drain.js";
@@ -12,7 +12,7 @@ function run(seed: number): Promise<RunResult> {
   return runScenario(drawScenario(seed, { minutes: sized({ short: 0.1, full: 0.5 }) }), { drain });
 }
 
-test("the same seed gives the same run, another seed another", async () => {
+test("the same seed gives the same run, another seed another", SLOW, async () => {
   const first = new Map<number, RunResult>();
   for (const seed of SEEDS) {
     const result = await run(seed);

@@ -11,8 +11,8 @@ import { builtOf, ROOT } from "./jobs.js";
 
 /** A process that takes longer than this hangs, even on a busy machine. */
 const JOB_MS_MAX = 900_000;
-/** `ONLY_IN_FULL` of src/base/testing/run-settings.ts. */
-const ONLY_IN_FULL = "only in a full run";
+/** The reason that `ONLY_IN_FULL` and `SLOW` give, in src/base/testing/run-settings.ts. */
+const LEFT_OUT = "only in a longer run";
 const TICKS_A_SECOND = 100;
 
 /** The CPU time of all processes that have ended below this one. Only Linux tells it. */
@@ -60,7 +60,7 @@ async function runProgram(path, name, result) {
   let hasFailed = false;
   for await (const { type, data } of run({ files: [path], timeout: JOB_MS_MAX })) {
     const place = () => placeInSource(data.file ?? path, data.line, data.column) ?? name;
-    if (type === "test:pass" && data.skip === ONLY_IN_FULL) {
+    if (type === "test:pass" && data.skip === LEFT_OUT) {
       result.leftOut++;
     } else if (type === "test:pass" && data.skip !== undefined) {
       result.skipped.push(`SKIPPED ${name}: ${data.name}: ${data.skip}`);

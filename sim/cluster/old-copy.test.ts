@@ -5,6 +5,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { present } from "../../src/base/assert.js";
+import { SLOW } from "../../src/base/testing/run-settings.js";
 import type { Policy } from "../scenario/scenario.js";
 import { TestCluster } from "../testing/test-cluster.js";
 
@@ -34,10 +35,10 @@ async function sidesThatWrite(quorum: Policy) {
   return [await writes(first), await writes(other)];
 }
 
-test("under majority only one side acknowledges writes", async () => {
+test("under majority only one side acknowledges writes", SLOW, async () => {
   deepEqual(await sidesThatWrite("majority"), [false, true]);
 });
 
-test("under shrinking both do, because the coordinator has become a quorum by itself", async () => {
+test("under shrinking both do, because the coordinator has become a quorum by itself", SLOW, async () => {
   deepEqual(await sidesThatWrite("shrinking"), [true, true]);
 });

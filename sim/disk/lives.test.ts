@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
-import { sized } from "../../src/base/testing/run-settings.js";
+import { SLOW, sized } from "../../src/base/testing/run-settings.js";
 import { StorageFailure } from "../../src/core/storage/storage-failure.js";
 import { Tally } from "../engine/tally.js";
 import type { DiskFault } from "../scenario/faults.js";
@@ -74,7 +74,7 @@ async function liveAll(seed: number, faults: readonly DiskFault[]): Promise<Stor
   return world;
 }
 
-test("lives with faults that damage nothing", async () => {
+test("lives with faults that damage nothing", SLOW, async () => {
   const tally = new Tally();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const world = await liveAll(seed, HARMLESS);
@@ -86,7 +86,7 @@ test("lives with faults that damage nothing", async () => {
   }
 });
 
-test("lives with damage as well", async () => {
+test("lives with damage as well", SLOW, async () => {
   const tally = new Tally();
   for (let seed = 1; seed <= SEEDS; seed++) {
     tally.addAll((await liveAll(seed, [...HARMLESS, ...DAMAGING])).tally);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { present } from "../../src/base/assert.js";
+import { SLOW } from "../../src/base/testing/run-settings.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import { runScenario } from "../run.js";
 import { serverAddresses } from "../scenario/addresses.js";
@@ -54,7 +55,7 @@ test("a long run keeps one stretch whole, and the landmarks of the rest", () => 
   assert.deepEqual(record(99), { ids: [0, 21], total: 22, whole: null });
 });
 
-test("recording changes no run, and each message that arrives was sent to that server", async () => {
+test("recording changes no run, and each message that arrives was sent to that server", SLOW, async () => {
   const scenario = drawScenario(3, { minutes: 0.02, servers: 3, faults: [] });
   const recorder = new Recorder();
   const { traceHash } = await runScenario(scenario, { drain, observers: [recorder] });

@@ -10,6 +10,7 @@ import { Gate } from "../../src/api/rpc/gate.js";
 import { ANONYMOUS } from "../../src/api/rpc/terms/identity.js";
 import { sessionService } from "../../src/api/synod/session-service.js";
 import { seedPrng } from "../../src/base/prng.js";
+import { SLOW } from "../../src/base/testing/run-settings.js";
 import { kvError } from "../../src/core/kv/error.js";
 import { NO_SESSION } from "../../src/core/kv/model.js";
 import { BatchBuilder } from "../../src/core/kv/operations/batch.js";
@@ -168,7 +169,7 @@ function checkManners(world: Fake): void {
   }
 }
 
-test("without trouble everything is answered, swaps succeed and fail, and reads say what was written", async () => {
+test("without trouble everything is answered, swaps succeed and fail, and reads say what was written", SLOW, async () => {
   const world = new Fake();
   const history = await runFor(world, clientsOf(world), 20);
   checkManners(world);

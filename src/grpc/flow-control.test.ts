@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../base/testing/fast-check.js";
+import { SLOW } from "../base/testing/run-settings.js";
 import { ERROR, encodeFrame, encodeSettings, FRAME, readU32, SETTING } from "./http2/frames.js";
 import { OUTPUT_BYTES_HIGH } from "./http2/sender.js";
 import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
@@ -146,7 +147,7 @@ test("a reply that waits for a slow reader is counted, and never becomes an erro
   assert.equal(client.framesOf(3).at(-1)?.fields?.["grpc-status"], String(GRPC_STATUS.OK));
 });
 
-test("received DATA is granted back in bulk; the connection's window too", () => {
+test("received DATA is granted back in bulk; the connection's window too", SLOW, () => {
   const { services } = testServices();
   const client = new WireClient(services);
   client.send(client.headers(1, RAW));

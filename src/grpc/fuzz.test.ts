@@ -8,7 +8,7 @@ import { gzipSync } from "node:zlib";
 import { concatBytes } from "../base/bytes.js";
 import { fc } from "../base/testing/fast-check.js";
 import { type Mutation, mutate } from "../base/testing/mutation.js";
-import { sized } from "../base/testing/run-settings.js";
+import { SLOW, sized } from "../base/testing/run-settings.js";
 import { ClientConnection } from "./client-connection.js";
 import type { HttpHandler } from "./http-stream.js";
 import { encodeFrame, encodeSettings, FLAG, FRAME, SETTING } from "./http2/frames.js";
@@ -151,7 +151,7 @@ function mutated(bytes: Uint8Array, mutations: readonly Mutation[]): Buffer {
   return Buffer.from(mutations.reduce(mutate, bytes));
 }
 
-test("mutated sessions, in any cut, never throw at the server, and end with nothing open or held", () => {
+test("mutated sessions, in any cut, never throw at the server, and end with nothing open or held", SLOW, () => {
   const sessions = fc.constantFrom(whole, deferredSession());
   fc.assert(
     fc.property(

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes } from "../base/bytes.js";
+import { SLOW } from "../base/testing/run-settings.js";
 import { CONTROL_BUDGET, LATER_CANCEL_COST, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "./http2/flood-guard.js";
 import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, readU32, SETTING } from "./http2/frames.js";
 import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX, OUTPUT_BYTES_PAUSE, RECEIVE_FRAME_BYTES_MAX } from "./http2/session.js";
@@ -220,7 +221,7 @@ for (const [what, code, bytes] of CONNECTION_ERRORS) {
   });
 }
 
-test("short streams that the client cancels after their first answer are no flood, however many there are", () => {
+test("short streams that the client cancels after their first answer are no flood, however many there are", SLOW, () => {
   const client = new WireClient(testServices().services);
   for (let stream = 1; stream < 20 * RESET_BUDGET.burst; stream += 2) {
     client.send(client.headers(stream, requestFields("/test.Service/Chat")), dataFrame(stream, grpcMessage(HELLO), false));
@@ -230,7 +231,7 @@ test("short streams that the client cancels after their first answer are no floo
   assert.equal(client.connection.closed, false);
 });
 
-test("a client may give up on all the calls that max_concurrent_streams allows, at once", () => {
+test("a client may give up on all the calls that max_concurrent_streams allows, at once", SLOW, () => {
   const { services, log } = testServices();
   const client = new WireClient(services);
   const streams = Array.from({ length: DEFAULT_LIMITS.concurrentStreamsMax }, (_, i) => 1 + 2 * i);
@@ -339,7 +340,7 @@ test("odd but valid input passes: unknown settings and frames, a largest frame, 
   assert.deepEqual(messagesOf(client.framesOf(7)), [HELLO]);
 });
 
-test("a peer that never reads makes us stop reading, not remember", () => {
+test("a peer that never reads makes us stop reading, not remember", SLOW, () => {
   const { client } = openClient();
   const session = client.connection.session;
   const large = requestFields(`/test.Service/${"None".repeat(300)}`);

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MalformedBytes } from "../base/bytes.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../base/prng.js";
-import { sized } from "../base/testing/run-settings.js";
+import { SLOW, sized } from "../base/testing/run-settings.js";
 import { decodeEnvelope, type Envelope, encodeEnvelope, MESSAGE_KIND } from "./codec/message-codec.js";
 import { genesisConfiguration } from "./terms/configuration.js";
 import { type Address, address, clusterId, diskId, replicaId, SLOT_ZERO } from "./terms/ids.js";
@@ -92,7 +92,7 @@ function decode(bytes: Uint8Array): Envelope | null {
   }
 }
 
-test("members that lie end no server, and leave it a disk that it starts on", () => {
+test("members that lie end no server, and leave it a disk that it starts on", SLOW, () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const prng = seedPrng(seed);

@@ -2,9 +2,10 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { flawOf, PROBES } from "./probes.js";
 
-test("during a large command a server stays ready, and says how far it is; without a coordinator it is not", async (t) => {
+test("during a large command a server stays ready, and says how far it is; without a coordinator it is not", SLOW, async (t) => {
   const cluster = await TestCluster.started(3);
   await cluster.outcomeOf(cluster.put(0, "k", "v"));
   await cluster.run(1000);

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { SEED, sized } from "../../base/testing/run-settings.js";
+import { SEED, SLOW, sized } from "../../base/testing/run-settings.js";
 import { listUsers } from "../kv/auth/listing.js";
 import { OPERATOR } from "../kv/auth/model.js";
 import type { KvStore } from "../kv/kv-store.js";
@@ -91,7 +91,7 @@ test("a store comes back as it was when its export began", async () => {
   }
 });
 
-test("thousands of keys and leases are sorted in slices, while they are deleted and compacted", async () => {
+test("thousands of keys and leases are sorted in slices, while they are deleted and compacted", SLOW, async () => {
   const store = Store.empty();
   const scattered = (i: number) => leaseId(BigInt(i) * 0x7123_4567_89ab_cdefn);
   for (let i = 1; i <= 2100; i++) {

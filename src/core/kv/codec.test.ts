@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MAX } from "../../base/levels.js";
 import { nextInt, seedPrng } from "../../base/prng.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import type { SessionId } from "./model.js";
 import { BATCH_VERSION, BatchBuilder, BatchCursor } from "./operations/batch.js";
 import { checkBatch, decodeCommand, encodeCommand, encodePlainPut } from "./operations/command.js";
@@ -22,7 +23,7 @@ function readable(decode: (input: Uint8Array) => unknown, input: Uint8Array): bo
   }
 }
 
-test("commands: encoding the decoded gives the same bytes; cuts and flips never do harm", () => {
+test("commands: encoding the decoded gives the same bytes; cuts and flips never do harm", SLOW, () => {
   const prng = seedPrng(7);
   for (let i = 0; i < 400; i++) {
     const encoded = encodeCommand(randomCommand(prng, 50, 10));
@@ -99,7 +100,7 @@ test("batches: groups, counts and the bound on their size", () => {
   ]);
 });
 
-test("a batch that is cut, of another version, or not a batch is malformed", () => {
+test("a batch that is cut, of another version, or not a batch is malformed", SLOW, () => {
   const payload = payloadOf([
     { session: 0, seq: 1, firstUnacked: 0, command: { kind: "put", key: bytes("key"), value: bytes("value") } },
     { session: 0, seq: 2, firstUnacked: 0, command: { kind: "setQuota", bytes: 5 } },

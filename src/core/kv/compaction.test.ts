@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes } from "../../base/bytes.js";
 import { LEVEL_MAX } from "../../base/levels.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { utf8Decode } from "../../base/utf8.js";
 import type { HistoryImage, KvStore } from "./kv-store.js";
 import { FIRST_KEY, OPEN_END } from "./model.js";
@@ -97,7 +98,7 @@ test("an image, a view and a follower from before the compaction stay whole; a r
   assert.equal((scan.result() as { kind?: string }).kind, "compacted");
 });
 
-test("a large delete gives up its size at once and its memory soon; later compactions count right however far that has got", () => {
+test("a large delete gives up its size at once and its memory soon; later compactions count right however far that has got", SLOW, () => {
   for (const units of [0, 2100, 2900, 5000, 1e9]) {
     const store = Store.empty();
     for (let i = 0; i < 3000; i++) {

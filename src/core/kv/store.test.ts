@@ -11,7 +11,7 @@ import { Model } from "../../../sim/model/model.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { SEED, sized } from "../../base/testing/run-settings.js";
+import { SEED, SLOW, sized } from "../../base/testing/run-settings.js";
 import type { KvStore } from "./kv-store.js";
 import { FIRST_KEY, type LeaseId, OPEN_END } from "./model.js";
 import { Store } from "./store.js";
@@ -164,7 +164,7 @@ function applyReadable(store: KvStore, slot: number, payload: Uint8Array, units:
   }
 }
 
-test("a damaged batch does the same on every replica, and ends none", () => {
+test("a damaged batch does the same on every replica, and ends none", SLOW, () => {
   const prng = seedPrng(1);
   const model = new Model(LIMITS.sessions);
   const [whole, sliced] = [Store.empty(LIMITS), Store.empty(LIMITS)];

@@ -1,4 +1,4 @@
-/** Tests what the pacer writes to a stream. The test plays the stream and the peer. sim/network/full-links.test.ts has whole clusters. */
+/** Tests what the pacer writes to a stream. The test plays the stream and the peer. sim/network/full-links.slow.test.ts has whole clusters. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { hashOfWords } from "../../base/hash64.js";

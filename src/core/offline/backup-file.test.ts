@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
 import { chainHash, hashBytes, ZERO_HASH } from "../../base/hash64.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { atLevel, levelOf } from "../../paxos/terms/configuration.js";
 import { address, slot } from "../../paxos/terms/ids.js";
@@ -159,7 +160,7 @@ test("after any sequence of restores, revisions go on above all that were given 
   assert.ok(Number.isSafeInteger(2 * (await restore("/backups/old")).state.revision));
 });
 
-test("every bit of damage and every cut is refused, with the file and a remedy", async () => {
+test("every bit of damage and every cut is refused, with the file and a remedy", SLOW, async () => {
   const disk = newDisk();
   await writeBackup(tools(disk).fileSystem, FILE, streamOf(partsOf(store(3))));
   const { length } = disk.inode(FILE).view();

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { ballot } from "../../paxos/terms/ballot.js";
 import { commandsBatch } from "../../paxos/terms/batch.js";
 import { genesisConfiguration, MEMBERS_MAX } from "../../paxos/terms/configuration.js";
@@ -260,7 +261,7 @@ test("an address that no member has: told, and refused where it would be a membe
   assert.equal(await refusal(prepareRecovery(options(full, { from: ["/one"] }))), "prepared");
 });
 
-test("a power cut at any step leaves nothing that a server starts on, until the last one", async () => {
+test("a power cut at any step leaves nothing that a server starts on, until the last one", SLOW, async () => {
   const original = await survivors();
   const whole = original.clone();
   const recovery = await prepareRecovery(options(whole));

@@ -13,7 +13,7 @@ import { TestClock } from "../../../sim/testing/test-clock.js";
 import { assert, present } from "../../base/assert.js";
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { sized } from "../../base/testing/run-settings.js";
+import { SLOW, sized } from "../../base/testing/run-settings.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { Forward, ForwardReply } from "../../paxos/terms/message.js";
@@ -335,7 +335,7 @@ class Swarm {
   }
 }
 
-test(`in ${SEEDS} random lives of three servers every write runs at most once, and its answer is true`, () => {
+test(`in ${SEEDS} random lives of three servers every write runs at most once, and its answer is true`, SLOW, () => {
   const counts = new Map<string, number>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const swarm = new Swarm(seed);

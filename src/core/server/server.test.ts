@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { rulesOf } from "../../base/levels.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { OPEN_END } from "../kv/model.js";
 import { encodePlainPut } from "../kv/operations/command.js";
@@ -64,7 +65,7 @@ test("writes in flight through every server when the coordinator dies are applie
   equal(cluster.server(survivor).status().store.revision, revision + boxes.length);
 });
 
-test("a late answer to a server's former life does not acknowledge a write of its present one", async () => {
+test("a late answer to a server's former life does not acknowledge a write of its present one", SLOW, async () => {
   const LATE_MS = 10_000;
   const cluster = await TestCluster.started(3);
   const a = present(cluster.coordinator(), "there is a coordinator");
@@ -149,7 +150,7 @@ test("all servers lose power under load; every acknowledged write is there again
   }
 });
 
-test("a server that was away catches up by a snapshot when the log was trimmed, and serves", async () => {
+test("a server that was away catches up by a snapshot when the log was trimmed, and serves", SLOW, async () => {
   const cluster = await TestCluster.started(3, { snapshotEverySlots: 20, keepSlots: 5, keepBytes: 0 });
   const at = present(cluster.coordinator(), "there is a coordinator");
   const away = at === 0 ? 1 : 0;
@@ -208,7 +209,7 @@ test("a graceful stop hands over, and no request fails meanwhile", async () => {
   equal(await cluster.outcomeOf(cluster.get(other, "k")), "v");
 });
 
-test("servers stopped one after another, whoever coordinates first, leave a last one that serves alone", async () => {
+test("servers stopped one after another, whoever coordinates first, leave a last one that serves alone", SLOW, async () => {
   const cluster = await TestCluster.started(3, { removeAfterMs: 1000 });
   const left = new Set([0, 1, 2]);
   while (left.size > 1) {
@@ -227,7 +228,7 @@ test("servers stopped one after another, whoever coordinates first, leave a last
   }
 });
 
-test("history is compacted by age and by bytes, through the log", async () => {
+test("history is compacted by age and by bytes, through the log", SLOW, async () => {
   const cluster = await TestCluster.started(3, { historyMaxAgeMs: 3000 });
   for (let k = 0; k < 10; k++) {
     await cluster.outcomeOf(cluster.put(0, "k", `v${k}`));
@@ -246,16 +247,20 @@ test("the quota of the configuration reaches the replicated state and refuses wr
   equal(await cluster.outcomeOf(cluster.put(1, "k", "small")), "ok");
 });
 
-test("a large write goes through every server, whatever the coordinator's limits; one that no batch holds is refused at once", async () => {
-  const cluster = await TestCluster.started(3, { maxRequestBytes: 1024, batchMaxBytes: 1024, windowBytes: 1024 });
-  const roomAt = (level: number) => commandBytesMax(rulesOf(level)) - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
-  for (let i = 0; i < 3; i++) {
-    equal(await cluster.outcomeOf(cluster.put(i, "k", "v".repeat(roomAt(9) + 2000))), "ok");
-  }
-  const { outcome } = cluster.put(0, "k", "v".repeat(roomAt(10) + 1));
-  equal(outcome?.error?.outcome, "not-applied");
-  equal(outcome?.text, "The write takes 71302145 bytes, at most 71302144 are allowed. Nothing was written.");
-});
+test(
+  "a large write goes through every server, whatever the coordinator's limits; one that no batch holds is refused at once",
+  SLOW,
+  async () => {
+    const cluster = await TestCluster.started(3, { maxRequestBytes: 1024, batchMaxBytes: 1024, windowBytes: 1024 });
+    const roomAt = (level: number) => commandBytesMax(rulesOf(level)) - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
+    for (let i = 0; i < 3; i++) {
+      equal(await cluster.outcomeOf(cluster.put(i, "k", "v".repeat(roomAt(9) + 2000))), "ok");
+    }
+    const { outcome } = cluster.put(0, "k", "v".repeat(roomAt(10) + 1));
+    equal(outcome?.error?.outcome, "not-applied");
+    equal(outcome?.text, "The write takes 71302145 bytes, at most 71302144 are allowed. Nothing was written.");
+  },
+);
 
 test("a large write that was accepted and not decided reaches the next coordinator in a Promise", async () => {
   const cluster = await TestCluster.started(3);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { ballot } from "../../paxos/terms/ballot.js";
 import { segmentName } from "./directory/layout.js";
 import { accept, commit, DIRECTORY, IDENTITY, openWorld, textOf } from "./testing/storage-world.js";
@@ -34,7 +35,7 @@ async function live(disk: TestDisk, round: number) {
   return storage.durable;
 }
 
-test("any number of starts on a full disk keeps the values, the promise, and the name of the start before", async () => {
+test("any number of starts on a full disk keeps the values, the promise, and the name of the start before", SLOW, async () => {
   const disk = await fullDisk();
   let before = await live(disk, 2);
   for (let round = 3; round < 100; round++) {
@@ -44,7 +45,7 @@ test("any number of starts on a full disk keeps the values, the promise, and the
   }
 });
 
-test("the power may fail anywhere in such a start", async () => {
+test("the power may fail anywhere in such a start", SLOW, async () => {
   const disk = await fullDisk();
   let longest = 0;
   for (let round = 2; round < 14; round++) {

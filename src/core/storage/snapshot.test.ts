@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
 import { present } from "../../base/assert.js";
 import { MalformedBytes, toHex } from "../../base/bytes.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_SERVED_KEEP_MS } from "./limits.js";
@@ -238,7 +239,7 @@ test("a new reception replaces the one before", async () => {
   assert.equal(await second.finish(), true);
 });
 
-test("every byte of a snapshot flipped: loaded as written or refused", async () => {
+test("every byte of a snapshot flipped: loaded as written or refused", SLOW, async () => {
   const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);

@@ -9,6 +9,7 @@ import { TxnResponseSchema, WatchResponseSchema } from "../../api/gen/etcd/rpc_p
 import { outflowOf } from "../../api/rpc/long/outflows.js";
 import { encode } from "../../api/rpc/messages.js";
 import { present } from "../../base/assert.js";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { type Answer, type Asked, ask, askHttp2, connectHttp2, SECRET, serve, WEB_FOLDER } from "./testing/serving.js";
 import { makeToken } from "./token.js";
 
@@ -135,7 +136,7 @@ test("many large requests of one connection wait in their client, and none is re
   deepEqual(new Set(answers.map(({ status }) => status)), new Set([200]));
 });
 
-test("a connection is read again after a burst, also if nothing was answered", async (t) => {
+test("a connection is read again after a burst, also if nothing was answered", SLOW, async (t) => {
   const { port, calls } = await serve(t);
   const session = await connectHttp2(t, port);
   for (let i = 0; i < 3000; i++) {

@@ -2,12 +2,13 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
+import { SLOW } from "../../base/testing/run-settings.js";
 import { ask, serve } from "./testing/serving.js";
 
 const RANGE = "/v3/kv/range";
 const base64 = (length: number): string => Buffer.alloc(length, "x").toString("base64");
 
-test("a body may be compressed with gzip, and is bounded by what it unpacks to", async (t) => {
+test("a body may be compressed with gzip, and is bounded by what it unpacks to", SLOW, async (t) => {
   const { port } = await serve(t, "anybody", { messageBytesMax: 10_000 });
   const send = async (body: Uint8Array | string, encoding = "gzip"): Promise<readonly [status: number, text: string]> => {
     const { status, text } = await ask(port, RANGE, { body, headers: { "content-encoding": encoding } });

@@ -14,7 +14,7 @@ const { runWeighted } = await load("schedule.js");
 const filesOf = (tier: string, isShort: boolean): string[] => testFiles({ tier, patterns: [], isShort }).files;
 const all = filesOf("all", false);
 
-test("the gate's two runs and the files that are only in a full run have each file once", () => {
+test("a file is quick, slow, or slow and only in a full run", () => {
   assert.deepEqual([...filesOf("quick", true), ...filesOf("slow", true), ...all.filter(isOnlyInFull)].sort(), all);
 });
 

@@ -1,4 +1,4 @@
-/** A program for guest.test.ts: starts, uses and stops servers in memory, then checks that its process is as it was. It prints nothing. */
+/** A program for guest.slow.test.ts: starts, uses and stops servers in memory, then checks that its process is as it was. It prints nothing. */
 import assert from "node:assert/strict";
 import { startCluster, startServer } from "../../../src/main/embedded/index.js";
 import { askHttp, openHttp } from "../../support/http-ask.js";

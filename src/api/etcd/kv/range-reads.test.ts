@@ -4,6 +4,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import { FIRST_KEY, leaseId, NO_LEASE, OPEN_END } from "../../../core/kv/model.js";
 import type { CallStatus } from "../../../grpc/channel.js";
 import { connect } from "../../../grpc/client.js";
@@ -47,7 +48,7 @@ async function start(t: TestContext) {
   return { backend, channel, stream };
 }
 
-test("a long range: the same whole and as a stream, at one revision, with other calls in between", async (t) => {
+test("a long range: the same whole and as a stream, at one revision, with other calls in between", SLOW, async (t) => {
   const { backend, channel, stream } = await start(t);
   const answers: string[] = [];
   const whole = channel.unary("/etcdserverpb.KV/Range", toBinary(RangeRequestSchema, create(RangeRequestSchema, ALL)));
@@ -81,7 +82,7 @@ test("a long range: the same whole and as a stream, at one revision, with other 
   );
 });
 
-test("a stream is cut as etcd cuts it, but below 4 MiB, and its last pairs come with the header", async (t) => {
+test("a stream is cut as etcd cuts it, but below 4 MiB, and its last pairs come with the header", SLOW, async (t) => {
   const { backend, stream } = await start(t);
   for (let i = 0; i < 9; i++) {
     backend.apply({ kind: "put", key: bytes(`large${i}`), value: new Uint8Array(1_000_000), lease: NO_LEASE });
@@ -105,7 +106,7 @@ test("a stream is cut as etcd cuts it, but below 4 MiB, and its last pairs come 
   }
 });
 
-test("a stream goes no faster than its client, and a compaction meanwhile does not end it", async (t) => {
+test("a stream goes no faster than its client, and a compaction meanwhile does not end it", SLOW, async (t) => {
   const { backend, stream } = await start(t);
   const events = new EventEmitter();
   const { call, end } = stream(ALL, () => events.emit("part"));

@@ -6,6 +6,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import { SESSION_SECRET_BYTES } from "../../../core/kv/limits.js";
 import { type LeaseId, sessionId } from "../../../core/kv/model.js";
 import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.js";
@@ -135,7 +136,7 @@ test("revoke, time to live with keys, and the list", async () => {
   deepEqual(await call("timeToLive", { ID, keys: true }), { ID: String(ID), TTL: "-1" });
 });
 
-test("many keys of a lease are told whole, as of one moment, and not in one turn of the event loop", async () => {
+test("many keys of a lease are told whole, as of one moment, and not in one turn of the event loop", SLOW, async () => {
   const { backend, call, put } = newService();
   await call("grant", { ID, TTL: 10n });
   const names = Array.from({ length: 30_000 }, (_, at) => `key ${at}`);

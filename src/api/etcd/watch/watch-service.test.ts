@@ -7,6 +7,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Client, type ClientDuplexStream, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import { buffersWithin } from "../../../core/server/terms/memory.js";
 import { StoreError } from "../../../core/server/terms/store-error.js";
 import { WatchHub } from "../../../core/server/watch/watch-hub.js";
@@ -271,7 +272,7 @@ test("a revision that is too large for one request comes in parts where the watc
   equal(whole?.fragment, false);
 });
 
-test("a client that does not read delays nobody, and loses nothing", async (context) => {
+test("a client that does not read delays nobody, and loses nothing", SLOW, async (context) => {
   const world = await World.start(context);
   const [slow, quick] = [world.watch().begin("", ALL), world.watch().begin("", ALL)];
   await Promise.all([slow.hear(1), quick.hear(1)]);
@@ -361,7 +362,7 @@ test("a server that stops ends the calls, those without watchers too", async (co
   equal((await idle.status).code, GRPC_STATUS.UNAVAILABLE);
 });
 
-test("a revision too large to copy reaches every watcher, whole or in fragments, live or from the history", async (t) => {
+test("a revision too large to copy reaches every watcher, whole or in fragments, live or from the history", SLOW, async (t) => {
   const world = await World.start(t);
   const keys = Array.from({ length: 12_000 }, (_, i) => `k${String(i).padStart(5, "0")}`);
   const valueAt = (i: number): string => (i % 4000 === 0 ? "v".repeat(600_000) : "v");

@@ -3,6 +3,7 @@ import { deepEqual, equal, notEqual, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { MalformedBytes } from "../../../base/bytes.js";
 import { LEVEL_MIN } from "../../../base/levels.js";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import type { KvStore } from "../kv-store.js";
 import { type Command, levelOfCommand } from "../operations/command.js";
 import { Store } from "../store.js";
@@ -136,7 +137,7 @@ test("a user with too many tokens loses its oldest, and nobody else loses one", 
   );
 });
 
-test("users and roles are bounded, and a record larger than a chunk goes through a snapshot", () => {
+test("users and roles are bounded, and a record larger than a chunk goes through a snapshot", SLOW, () => {
   const store = storeWith({ ann: [] });
   const long = "n".repeat(AUTH_BYTES_MAX / 4);
   const outcomes = ["1", "2", "3", "4", "5"].map((end) => manage(store, { kind: "addRole", role: long + end }));

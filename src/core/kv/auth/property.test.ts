@@ -5,6 +5,7 @@ import { Model } from "../../../../sim/model/model.js";
 import { MalformedBytes } from "../../../base/bytes.js";
 import { LEVEL_MAX } from "../../../base/levels.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.js";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import type { KvStore } from "../kv-store.js";
 import { type Command, checkBatch, decodeCommand, encodeSigned, readSignature, type Signature } from "../operations/command.js";
 import { Store } from "../store.js";
@@ -32,7 +33,7 @@ function randomRequest(prng: Prng, model: Model, slot: number) {
   return { slot, session, seq: nextInt(prng, 0, 12), firstUnacked: 0, command, signature };
 }
 
-test("every reply and every right is the model's", () => {
+test("every reply and every right is the model's", SLOW, () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 20; seed++) {
     const prng = seedPrng(seed);

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareBytes } from "../../../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { sized } from "../../../base/testing/run-settings.js";
+import { SLOW, sized } from "../../../base/testing/run-settings.js";
 import { FIRST_KEY, OPEN_END } from "../model.js";
 import { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW } from "../versions/versions.js";
@@ -109,7 +109,7 @@ function insertAgain(mvcc: Mvcc, key: Uint8Array): void {
   mvcc.putDraft(false, ++mvcc.visibleRevision);
 }
 
-test("a queue: 200,000 keys in at the end and out at the beginning stay few leaves", () => {
+test("a queue: 200,000 keys in at the end and out at the beginning stay few leaves", SLOW, () => {
   const mvcc = new Mvcc();
   for (let index = 0; index < 200_000; index++) {
     insert(mvcc, numbered(index));

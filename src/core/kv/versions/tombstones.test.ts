@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { LEVEL_MAX } from "../../../base/levels.js";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import type { KvStore } from "../kv-store.js";
 import { FIRST_KEY, OPEN_END } from "../model.js";
 import { Store } from "../store.js";
@@ -29,7 +30,7 @@ for (const [count, keyBytes, valueBytes] of [
   [3000, 2000, 4],
   [10, 700_000, 4],
 ] as const) {
-  test(`deleting ${count} keys of ${keyBytes} bytes takes ${KEY_BYTES} bytes for each, also after a restart`, () => {
+  test(`deleting ${count} keys of ${keyBytes} bytes takes ${KEY_BYTES} bytes for each, also after a restart`, SLOW, () => {
     const store = filled(count, keyBytes, valueBytes);
     const [before, { revision }] = [memoryOf(store), store];
     run(store, { kind: "deleteRange", ...ALL });

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import type { LeaseId } from "../../kv/model.js";
 import { SESSION_EXPIRY_SLOTS_MIN, SESSION_IDLE_MS } from "../upkeep/housekeeping.js";
 
@@ -29,7 +30,7 @@ test("a lease that nobody renews ends at every server", async () => {
   equal(holders(), 0);
 });
 
-test("history ends at history_max_age", async () => {
+test("history ends at history_max_age", SLOW, async () => {
   const cluster = await TestCluster.started(3, { historyMaxAgeMs: 60_000 });
   for (const value of ["a", "b", "c"]) {
     await cluster.outcomeOf(cluster.put(0, "k", value));
@@ -40,7 +41,7 @@ test("history ends at history_max_age", async () => {
   ok(cluster.server(1).store.compactedRevision > before);
 });
 
-test("the session that a restart leaves behind ends after SESSION_IDLE_MS", async () => {
+test("the session that a restart leaves behind ends after SESSION_IDLE_MS", SLOW, async () => {
   const cluster = await TestCluster.started(1);
   await cluster.outcomeOf(cluster.put(0, "k", "v"));
   cluster.kill(0);

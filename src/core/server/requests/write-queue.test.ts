@@ -6,6 +6,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../../sim/testing/test-clock.js";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import { address } from "../../../paxos/terms/ids.js";
 import type { Caller } from "../../kv/auth/model.js";
@@ -511,7 +512,7 @@ test("a client that asks here for what another server asks for shares the write,
   deepEqual(world.told, ["a: put 3"]);
 });
 
-test("a full queue refuses what is new, and takes note of what it holds, however often it is asked", () => {
+test("a full queue refuses what is new, and takes note of what it holds, however often it is asked", SLOW, () => {
   const world = new World();
   const all = numbers(1, WRITES_WAITING_MAX);
   for (const id of [10, 11, 12]) {

@@ -11,6 +11,7 @@ import { TestDisk } from "../../../../sim/testing/test-disk.js";
 import { present } from "../../../base/assert.js";
 import { ZERO_HASH } from "../../../base/hash64.js";
 import { crc32 } from "../../../base/native.js";
+import { SLOW } from "../../../base/testing/run-settings.js";
 import { createReplica } from "../../../paxos/replica.js";
 import { genesisConfiguration } from "../../../paxos/terms/configuration.js";
 import { address, diskId, slot } from "../../../paxos/terms/ids.js";
@@ -119,27 +120,31 @@ function refuseSnapshots(disk: SimDisk, stage: (typeof STAGES)[number]): { count
 }
 
 for (const stage of STAGES) {
-  test(`a disk without space at ${stage} costs the snapshot, not the server, and the next one comes when there is space`, async () => {
-    const cluster = await TestCluster.started(1, { snapshotEverySlots: 10 });
-    const disk = cluster.disk(0);
-    const putAll = async (count: number): Promise<void> => {
-      for (let k = 0; k < count; k++) {
-        equal(await cluster.outcomeOf(cluster.put(0, `k${k}`, "v")), "ok");
-      }
-    };
-    const refused = refuseSnapshots(disk, stage);
-    await putAll(50); // each snapshot that fails is still being given up when the next is due
-    ok(refused.count >= 2);
-    equal(cluster.server(0).replicaStatus().snapshotSlot, 0);
-    disk.refuse = () => null;
-    await putAll(50);
-    await cluster.until(() => cluster.server(0).replicaStatus().snapshotSlot > 50);
-    deepEqual(cluster.exits, []);
-  });
+  test(
+    `a disk without space at ${stage} costs the snapshot, not the server, and the next one comes when there is space`,
+    SLOW,
+    async () => {
+      const cluster = await TestCluster.started(1, { snapshotEverySlots: 10 });
+      const disk = cluster.disk(0);
+      const putAll = async (count: number): Promise<void> => {
+        for (let k = 0; k < count; k++) {
+          equal(await cluster.outcomeOf(cluster.put(0, `k${k}`, "v")), "ok");
+        }
+      };
+      const refused = refuseSnapshots(disk, stage);
+      await putAll(50); // each snapshot that fails is still being given up when the next is due
+      ok(refused.count >= 2);
+      equal(cluster.server(0).replicaStatus().snapshotSlot, 0);
+      disk.refuse = () => null;
+      await putAll(50);
+      await cluster.until(() => cluster.server(0).replicaStatus().snapshotSlot > 50);
+      deepEqual(cluster.exits, []);
+    },
+  );
 }
 
 for (const stage of STAGES) {
-  test(`a disk without space at ${stage} delays the snapshot that a server needs from another, and ends nobody`, async () => {
+  test(`a disk without space at ${stage} delays the snapshot that a server needs from another, and ends nobody`, SLOW, async () => {
     const cluster = await TestCluster.started(3, { snapshotEverySlots: 20, keepSlots: 5, keepBytes: 0 });
     const at = present(cluster.coordinator(), "there is a coordinator");
     const away = at === 0 ? 1 : 0;

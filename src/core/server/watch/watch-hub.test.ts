@@ -10,7 +10,7 @@ import { TestClock } from "../../../../sim/testing/test-clock.js";
 import { compareBytes } from "../../../base/bytes.js";
 import { LEVEL_MAX, LEVEL_MIN } from "../../../base/levels.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { ONLY_IN_FULL, sized } from "../../../base/testing/run-settings.js";
+import { ONLY_IN_FULL, SLOW, sized } from "../../../base/testing/run-settings.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type HistoryEvent, isOpenEnd, OPEN_END, prefixEnd, type Revision } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
@@ -198,7 +198,7 @@ function runSeed(seed: number): { readonly events: number; readonly compacted: n
   };
 }
 
-test("random watchers see exactly the history, in order, or are told that it was compacted", () => {
+test("random watchers see exactly the history, in order, or are told that it was compacted", SLOW, () => {
   let events = 0;
   let compacted = 0;
   for (let seed = 1; seed <= sized({ short: 12, full: 40 }); seed++) {
@@ -501,7 +501,7 @@ test("the end of the server ends every watcher, with its reason", () => {
   deepEqual([client.error, client.keys], [GONE, ""]);
 });
 
-test("watchers that are behind share one walk of the history, wherever in it they start, and whenever they come", () => {
+test("watchers that are behind share one walk of the history, wherever in it they start, and whenever they come", SLOW, () => {
   const world = new World();
   const old = 30_000;
   world.apply(...Array.from({ length: old }, (_, i) => request(`old${i}`).command));

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { sized } from "../../../base/testing/run-settings.js";
+import { SLOW, sized } from "../../../base/testing/run-settings.js";
 import { checkHistory } from "./check.js";
 import { cutAt, findContradiction, forget } from "./contradiction.js";
 import { HashedSet, Memo } from "./memo.js";
@@ -168,7 +168,7 @@ test("a contradiction that may cost nothing is the whole history", () => {
 
 const LARGE: HistoryShape = { clients: 20, operations: 10_000, keys: 4, values: 0, unknown: 0.02, untold: 0.05, failed: 0.02, spanMax: 40 };
 
-test("large histories of a register are good, whatever their values", () => {
+test("large histories of a register are good, whatever their values", SLOW, () => {
   for (const values of [0, 2, 50]) {
     assert.deepEqual(
       checkHistory(makeHistory(seedPrng(SEED + values), { ...LARGE, values })),

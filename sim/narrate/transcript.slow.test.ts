@@ -1,6 +1,6 @@
 /**
  * A failing seed of a planted bug gives the recorded trace byte for byte, and shrinks. Each file in testdata/ has the run above a rule and
- * its last lines below. To record again: `node dist/sim/narrate/transcript.test.js --rewrite`.
+ * its last lines below. To record again: `node dist/sim/narrate/transcript.slow.test.js --rewrite`.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
