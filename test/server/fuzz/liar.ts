@@ -86,6 +86,11 @@ export class Liar {
     return liar;
   }
 
+  /** How many servers have sent the messages that it keeps. */
+  get serversHeard(): number {
+    return new Set(this.heard.map(({ header }) => header.from)).size;
+  }
+
   /** The frames for one stream: a Hello that is believed, and then lies. */
   draw(prng: Prng): readonly Frame[] {
     const frames: Frame[] = [this.say(this.hello())];

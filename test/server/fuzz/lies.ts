@@ -22,6 +22,9 @@ export async function liesOfMember({ cluster, watch }: Watched, options: RoundOp
   }
   const liar = await Liar.inPlaceOf(cluster.server(cluster.servers.length - 1));
   const honest = cluster.servers.slice(0, -1);
+  // With a long suspect_ms, each new stream of the liar makes a server replace its pending dial, which then never connects.
+  await until("the others to reach the liar", async () => (liar.serversHeard === honest.length ? true : null));
+  const heardBefore = liar.heardCount;
   const problems = [
     ...(await inLanes(options, async (prng) => {
       const server = cluster.server(nextInt(prng, 0, honest.length));
@@ -54,5 +57,5 @@ export async function liesOfMember({ cluster, watch }: Watched, options: RoundOp
   }
   const after = await watch.look();
   const wrong = [...found, ...after.problems].filter((text) => !REMOVED.test(text));
-  return { answered: liar.heardCount, writes: WRITES, grownMib, problems: [...wrong, ...problems] };
+  return { answered: liar.heardCount - heardBefore, writes: WRITES, grownMib, problems: [...wrong, ...problems] };
 }
