@@ -1,5 +1,5 @@
 /** etcdctl's formats `json`, `fields` and `table`, byte for byte. It must never round a 64-bit id. */
-import { quote, textOf } from "./text.js";
+import { quote, textOf, viewOf } from "./text.js";
 
 /** The fields whose name in etcd's protocol is not the camelCase name of our tables. */
 const WIRE_NAMES: Readonly<Record<string, string>> = {
@@ -22,7 +22,7 @@ const WIRE_NAMES: Readonly<Record<string, string>> = {
 /** JSON with bigints as bare numbers and bytes in base64. */
 export function goJson(value: unknown): string {
   if (value instanceof Uint8Array) {
-    return `"${Buffer.from(value).toString("base64")}"`;
+    return `"${viewOf(value).toString("base64")}"`;
   }
   if (Array.isArray(value)) {
     return `[${value.map(goJson)}]`;

@@ -13,12 +13,17 @@ const SEQUENCE = /[\xc0-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf7][\
 const ESCAPED = '\x07\b\f\n\r\t\v"\\';
 const LETTERS = 'abfnrtv"\\';
 
+/** The same memory with Buffer's methods. */
+export function viewOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 /** The text of `bytes`. */
 export function textOf(bytes: Uint8Array): string {
   if (isUtf8(bytes)) {
-    return Buffer.from(bytes).toString();
+    return viewOf(bytes).toString();
   }
-  return Buffer.from(bytes)
+  return viewOf(bytes)
     .toString("latin1")
     .replace(SEQUENCE, (latin1) => {
       const sequence = Buffer.from(latin1, "latin1");
@@ -40,7 +45,7 @@ export function strayAt(text: string): number {
 
 /** Every byte as `\x41`. */
 export function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex").replace(/../g, "\\x$&");
+  return viewOf(bytes).toString("hex").replace(/../g, "\\x$&");
 }
 
 /** A key or value on one line, with all that is invisible escaped. That includes a space at either end. */
