@@ -132,7 +132,7 @@ export class Server {
 
   /** Runs an effect of the replica. Messages and records are not among them: the driver takes them to the network and the log. */
   private onEffect(effect: ServerEffect): void {
-    const { replica, applier, proposals, reads, changes, departure, network, logSender, snapshots, log, notices } = this.parts;
+    const { replica, applier } = this.parts;
     if (takeOrigin(this.store, replica.durable)) {
       this.rights.tellOfRights();
     }
@@ -140,33 +140,33 @@ export class Server {
       case "apply": // its slot is decided; the state machine's replies go to the queue of writes, which answers the calls
         return applier.add(effect.slot, effect.batch, levelOf(configurationAt(replica, effect.slot)));
       case "refused":
-        return proposals.askAgain();
+        return this.parts.proposals.askAgain();
       case "coordination":
         return this.onCoordination(effect);
       case "readReady":
-        return reads.onReady(effect.ids, effect.index);
+        return this.parts.reads.onReady(effect.ids, effect.index);
       case "changeDone":
-        return changes.onDone(effect);
+        return this.parts.changes.onDone(effect);
       case "handoverDone":
-        return departure.onHandoverDone();
+        return this.parts.departure.onHandoverDone();
       case "dial":
-        return network.dial(effect.address);
+        return this.parts.network.dial(effect.address);
       case "forget":
-        return network.forget(effect.address);
+        return this.parts.network.forget(effect.address);
       case "sendEvicted":
-        return logSender.send(effect);
+        return this.parts.logSender.send(effect);
       case "takeSnapshot":
-        return void snapshots.takeNow();
+        return void this.parts.snapshots.takeNow();
       case "sendChunk":
       case "receiveSnapshot":
       case "storeChunk":
       case "loadSnapshot":
-        return snapshots.onEffect(effect);
+        return this.parts.snapshots.onEffect(effect);
       case "trim":
         return; // its record, which was persisted before, is what frees the log
       case "notice":
-        log.log(effect.level, effect.code, effect.text);
-        return notices.add(effect);
+        this.parts.log.log(effect.level, effect.code, effect.text);
+        return this.parts.notices.add(effect);
       case "leaving":
         this.endWatches("This server was removed from its cluster.");
         return this.parts.onLeaving();
@@ -174,8 +174,8 @@ export class Server {
         this.onQuarantined(effect.text);
         return this.parts.onQuarantined?.();
       case "halt":
-        log.log("fatal", "halted", effect.text);
-        return void departure.halt(effect.text);
+        this.parts.log.log("fatal", "halted", effect.text);
+        return void this.parts.departure.halt(effect.text);
       default:
         unreachable(effect);
     }
