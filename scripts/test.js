@@ -96,7 +96,9 @@ const { computing, withServers } = jobsOf(files);
 await runPhase("tests without servers", computing, CORES, result);
 await runPhase("tests with servers", withServers, SERVERS_SHARE * CORES, result);
 if (words.includes("--record")) {
-  recordCosts(result.costs, isShort);
+  // A part has only some of the files that share a process.
+  const whole = Object.entries(result.costs).filter(([name]) => part === undefined || files.includes(name));
+  recordCosts(Object.fromEntries(whole), isShort);
 }
 const { passed, skipped, failed, printed } = result;
 const note =

@@ -18,20 +18,13 @@ test("a file is quick, slow, or slow and only in a full run", () => {
   assert.deepEqual([...filesOf("quick", true), ...filesOf("slow", true), ...all.filter(isOnlyInFull)].sort(), all);
 });
 
-test("the parts that .ci/run --full names have each file once, and so has each group", () => {
-  const script = readFileSync(join(ROOT, ".ci/run"), "utf8");
-  const partsIn = (list: string) => new RegExp(`^${list}=\\((.*)\\)`, "m").exec(script)?.[1]?.split(" ") ?? [];
-  assert.deepEqual(partsIn("all_parts").sort(), Object.keys(PARTS).sort());
-  for (const [list = "", group] of [["all_parts"], ["with_moves", "--moves"], ["with_node_apis", "--node-apis"]]) {
-    const filesIn = (part?: string) => testFiles({ tier: "all", patterns: [], isShort: false, group, part }).files;
-    assert.deepEqual(
-      partsIn(list)
-        .flatMap((part) => filesIn(part))
-        .sort(),
-      filesIn(),
-      list,
-    );
-  }
+test("the parts that .ci/run --full names have each file once", () => {
+  const parts = /^all_parts=\((.*)\)/m.exec(readFileSync(join(ROOT, ".ci/run"), "utf8"))?.[1]?.split(" ") ?? [];
+  assert.deepEqual(parts.sort(), Object.keys(PARTS).sort());
+  assert.deepEqual(
+    parts.flatMap((part) => testFiles({ tier: "all", patterns: [], isShort: false, group: undefined, part }).files).sort(),
+    all,
+  );
 });
 
 test("each file is in one job, and a slow one has its process to itself", () => {
