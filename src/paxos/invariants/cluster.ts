@@ -386,7 +386,7 @@ export function checkPromise(durable: Durable, parts: readonly PromiseReply[]): 
   }
 }
 
-/** A replica hands `batch` out as decided in `slot` (1, 10, 15). */
+/** A replica hands `batch` out as decided in `slot` (1, 10, 15, 52). */
 export function checkApply(history: History, slot: Slot, batch: Batch): void {
   const known = history.decided[slot - 1];
   if (known !== undefined) {
@@ -395,12 +395,14 @@ export function checkApply(history: History, slot: Slot, batch: Batch): void {
   }
   demand(slot === history.decided.length + 1, 12, () => `slot ${slot} is decided before slot ${history.decided.length + 1}`);
   demand(!history.refused.has(batch.digest), 22, () => `slot ${slot} holds a batch that its proposer said it never proposed`);
-  const voted = chosenVotes(history, slot).some(({ digest }) => digest === batch.digest);
-  demand(voted, 10, () => `slot ${slot} is decided without a quorum that has it on disk in one ballot`);
+  const votes = chosenVotes(history, slot).filter(({ digest }) => digest === batch.digest);
+  demand(votes.length > 0, 10, () => `slot ${slot} is decided without a quorum that has it on disk in one ballot`);
   addDecided(history, batch);
   const current = history.configurations.at(-1)?.configuration;
   if (isNext(history, batch) && current !== undefined) {
     demandNone(configurationFault(current, batch.configuration, history.members));
+    const isJoint = votes.some(({ acceptors }) => isQuorumOf(batch.configuration, (voter) => acceptors.has(voter)));
+    demand(isJoint, 52, () => `the configuration in slot ${slot} is decided without a quorum of its new voters`);
     takeEffect(history, slot + 1, batch.configuration);
   } else if (batch.kind === "configuration") {
     history.staleEntries++;

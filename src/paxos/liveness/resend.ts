@@ -6,7 +6,7 @@
 
 import { currentConfiguration, informPart } from "../safety/log.js";
 import { transferTime } from "../safety/patience.js";
-import { otherVoters, peerOf } from "../safety/peers.js";
+import { otherAcceptors, otherVoters, peerOf } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
 import { equalBallots } from "../terms/ballot.js";
 import { type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
@@ -37,7 +37,7 @@ export function expectAnswer(state: ReplicaState, peer: Peer): void {
 /** Batches were just proposed: every voter owes an answer to them. */
 export function expectAcceptances(state: ReplicaState): void {
   const oldest = state.coordinator?.proposals.values().next().value;
-  for (const peer of otherVoters(state)) {
+  for (const peer of otherAcceptors(state)) {
     if (oldest?.sentAt === state.now) {
       peer.resendAt = NOT_DUE; // drop the slower timer of an already decided proposal
     }
@@ -131,7 +131,7 @@ export function tickResend(state: ReplicaState, out: Outbox): void {
   if (state.candidate === null && state.coordinator === null) {
     return;
   }
-  for (const peer of otherVoters(state)) {
+  for (const peer of otherAcceptors(state)) {
     if (state.now >= peer.failingAt) {
       peer.failingAt = NOT_DUE;
       askAgain(state, out, peer, (slot) => peer.failing.has(slot));

@@ -2,7 +2,7 @@
  * Adjusts the voters automatically, at the coordinator (PROTOCOL §4.1, §4.2). An electable observer votes once it has caught up. Under
  * `shrinking`, a voter that is unfit, or unheard by a whole quorum, for removeAfterMs becomes an observer. Operators' requests go first.
  *
- * The previous voters decide each change through the log, so a wrong guess costs a needless change, never agreement.
+ * Each change is decided through the log, so a wrong guess costs a needless change, never agreement.
  */
 import { present } from "../../base/assert.js";
 import { currentConfiguration } from "../safety/log.js";

@@ -32,7 +32,7 @@ export function applyChange(current: Configuration, change: MembershipChange, by
     case "moveTieBreak":
       return moveTieBreak(current, change.replica);
     case "move":
-      return move(current, change, by);
+      return move(current, change);
     case "raiseLevel":
       return change.level <= levelOf(current) ? DONE : next(atLevel(current, change.level), current, by);
   }
@@ -150,7 +150,8 @@ function moveTieBreak(current: Configuration, replica: ReplicaId): ChangeResult 
   return current.tieBreak === replica ? DONE : next(current, { voters: current.voters, roster: current.roster }, replica);
 }
 
-function move(current: Configuration, { replica, address }: Pick<RosterEntry, "replica" | "address">, by: ReplicaId): ChangeResult {
+/** The tie-break stays. Otherwise the new quorum might need the member, which counts at its new address only once the entry is decided. */
+function move(current: Configuration, { replica, address }: Pick<RosterEntry, "replica" | "address">): ChangeResult {
   const entry = rosterEntry(current, replica);
   if (entry === undefined) {
     return refuseUnknown(current, replica);
@@ -161,7 +162,8 @@ function move(current: Configuration, { replica, address }: Pick<RosterEntry, "r
   if (current.roster.some((other) => other.address === address)) {
     return { kind: "refused", text: `Another member is at ${address}: remove it first.` };
   }
-  return next(current, { voters: current.voters, roster: current.roster.map((one) => (one === entry ? { ...one, address } : one)) }, by);
+  const roster = current.roster.map((one) => (one === entry ? { ...one, address } : one));
+  return next(current, { voters: current.voters, roster }, current.tieBreak);
 }
 
 function refuseUnknown(current: Configuration, replica: ReplicaId): ChangeResult {

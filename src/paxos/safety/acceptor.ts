@@ -137,10 +137,14 @@ function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose
  *
  * A slot that we accepted before is accepted again even on a full disk.
  * A new coordinator must decide that slot before it can answer reads, so refusing it would block reads too.
+ * So would refusing a configuration entry that needs us as a new voter. Such entries are small and rare.
  */
 function lackOfRoom(state: ReplicaState, { slot, batch }: Propose): NackReason | null {
   if (slot > state.decided + 2 * state.options.windowSlots || (slot > state.decided && isDiskFarBehind(state))) {
     return "behind";
+  }
+  if (batch.kind === "configuration") {
+    return null;
   }
   return state.spaceLow && slot > state.decided && !state.durable.accepted.has(slot) && !passesFullDisks(state, batch) ? "noSpace" : null;
 }
@@ -149,7 +153,7 @@ function accept(state: ReplicaState, out: Outbox, peer: Peer, { ballot, slot, ba
   const { accepted, promised } = state.durable;
   const acknowledge = [{ to: [peer.address], message: { kind: "accepted", ballot, slots: [slot], boot: state.durable.boot } as const }];
   if (slot <= state.decided) {
-    // The slot is already decided with this batch (see isOverruled). Our log or snapshot holds it, which is as good as an acceptance.
+    // Our log holds this batch as decided (see isOverruled). In a trimmed slot it may differ, but then finds no quorum (PROTOCOL §4.4).
     persist(state, out, compareBallots(ballot, promised) > 0 ? [{ kind: "promise", ballot }] : [], acknowledge);
     return;
   }

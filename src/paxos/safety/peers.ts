@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { LEVEL_MIN } from "../../base/levels.js";
+import { type Batch, configurationAfter } from "../terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH, isMajority, isQuorum, isVoter, levelOf, rosterEntry } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, type Origin } from "../terms/kinship.js";
@@ -74,6 +75,28 @@ export function otherVoters(state: ReplicaState): Peer[] {
     }
   }
   return peers;
+}
+
+/** The observer that gets a vote if `batch` is decided next. */
+function promotedBy(state: ReplicaState, batch: Batch | undefined): ReplicaId | undefined {
+  if (batch?.kind !== "configuration") {
+    return undefined;
+  }
+  const current = currentConfiguration(state);
+  return configurationAfter(current, batch).voters.find((voter) => !isVoter(current, voter));
+}
+
+/** Whether our ballot asks `replica`: it votes, or our newest proposal promotes it (PROTOCOL §4.3). */
+export function isAcceptor(state: ReplicaState, replica: ReplicaId): boolean {
+  return isVoter(currentConfiguration(state), replica) || replica === promotedBy(state, state.coordinator?.newest?.batch);
+}
+
+/** The other voters, and the observer that our newest proposal promotes. */
+export function otherAcceptors(state: ReplicaState, newest: Batch | undefined = state.coordinator?.newest?.batch): Peer[] {
+  const voters = otherVoters(state);
+  const promoted = promotedBy(state, newest);
+  const peer = promoted === undefined ? undefined : peerOf(state, promoted);
+  return peer === undefined || voters.includes(peer) ? voters : [...voters, peer];
 }
 
 /**

@@ -7,12 +7,11 @@ import { assert, present } from "../../base/assert.js";
 import { rulesOf } from "../../base/levels.js";
 import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.js";
 import type { Batch } from "../terms/batch.js";
-import { isVoter } from "../terms/configuration.js";
 import { type Slot, slotAfter } from "../terms/ids.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import { NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
 import { currentConfiguration, informPart, isLoading } from "./log.js";
-import { currentLevel, hasIdentity, otherVoters } from "./peers.js";
+import { currentLevel, hasIdentity, isAcceptor, otherAcceptors } from "./peers.js";
 import { isDiskFarBehind, isFarBehind, isShortOfRoom } from "./suspicion.js";
 
 /**
@@ -48,7 +47,7 @@ export function propose(state: ReplicaState, out: Outbox, batch: Batch): void {
   assert(coordinator.configuration === currentConfiguration(state), "invariant 8: a ballot proposes under one configuration");
   assert(equalBallots(state.durable.promised, ballot), "a coordinator that promised a higher ballot has stepped down");
   assert(coordinator.proposals.size < state.options.windowSlots, "invariant 26: the window bounds undecided proposals");
-  const voters = otherVoters(state)
+  const voters = otherAcceptors(state, batch)
     .filter((peer) => !isFarBehind(state, peer))
     .map((peer) => peer.address);
   send(state, out, voters, { kind: "propose", ballot, slot, batch, inform: informPart(state) });
@@ -111,11 +110,11 @@ export function stepDown(state: ReplicaState, out: Outbox, reason: string): void
 
 /**
  * Abandons our ballot, as coordinator or candidate, if `ballot` is higher.
- * If we know of the ballot only from a peer's report, pass that peer as `voter`. Reports from non-voters are ignored (PROTOCOL §1.6).
+ * If we know of the ballot only from a peer's report, pass that peer as `voter`. It counts only if our ballot asks it (PROTOCOL §1.6).
  */
 export function stepDownIfBelow(state: ReplicaState, out: Outbox, ballot: Ballot, reason: string, voter?: Peer): void {
   const own = state.coordinator?.ballot ?? state.candidate?.ballot;
-  const mayDepose = voter === undefined || (hasIdentity(state) && isVoter(currentConfiguration(state), voter.replica));
+  const mayDepose = voter === undefined || (hasIdentity(state) && isAcceptor(state, voter.replica));
   if (mayDepose && own !== undefined && compareBallots(ballot, own) > 0) {
     stepDown(state, out, reason);
   }

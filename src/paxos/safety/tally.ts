@@ -1,18 +1,19 @@
 /**
  * The coordinator's half of phase 2b: counts acceptances and decides slots in order (PROTOCOL §1.5).
- * It counts its own acceptance only after its own sync, and never counts a replica that is not a voter in the ballot's configuration.
+ * It counts its own acceptance only after its own sync, and a replica only in a configuration in which it votes.
  */
 
 import { equalBallots } from "../terms/ballot.js";
-import { isVoter } from "../terms/configuration.js";
-import { slotAfter } from "../terms/ids.js";
+import { configurationAfter } from "../terms/batch.js";
+import { isMajority, isQuorum } from "../terms/configuration.js";
+import { type ReplicaId, slotAfter } from "../terms/ids.js";
 import type { Accepted } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
 import { type Coordinator, type Peer, type Proposal, type ReplicaState, smoothed } from "../terms/state.js";
 import { remember } from "./disk-memory.js";
 import { advance, decidedDigest } from "./log.js";
 import { recentLongest } from "./patience.js";
-import { hasQuorum } from "./peers.js";
+import { hasQuorum, isAcceptor } from "./peers.js";
 import { pumpAdopted, stepDown } from "./proposer.js";
 import { isUnresponsive } from "./suspicion.js";
 
@@ -26,7 +27,7 @@ export function onAccepted(state: ReplicaState, peer: Peer, accepted: Accepted):
     remember(peer, accepted.boot, slot, accepted.ballot);
   }
   const { coordinator } = state;
-  if (coordinator === null || !equalBallots(accepted.ballot, coordinator.ballot) || !isVoter(coordinator.configuration, peer.replica)) {
+  if (coordinator === null || !equalBallots(accepted.ballot, coordinator.ballot) || !isAcceptor(state, peer.replica)) {
     return;
   }
   for (const slot of accepted.slots) {
@@ -71,14 +72,19 @@ export function decideAccepted(state: ReplicaState, out: Outbox): void {
  * A quorum is a majority, or under `shrinking` exactly half of the voters including the one that the configuration names to break ties.
  * Half means fewer copies, so we wait for a majority unless all other voters are unresponsive.
  * In a healthy cluster of two, both voters therefore hold every write (PROTOCOL §1.5).
+ *
+ * A configuration entry needs a quorum of its new voters too. Otherwise they could go on in a lower ballot than this one, and a leftover
+ * proposal of a ballot in between would outrank what they decide (PROTOCOL §4.4).
  */
-function mayDecide(state: ReplicaState, { configuration }: Coordinator, { acks }: Proposal): boolean {
-  if (!hasQuorum(state, (replica) => acks.has(replica), configuration)) {
+function mayDecide(state: ReplicaState, { configuration }: Coordinator, { acks, batch }: Proposal): boolean {
+  const hasAccepted = (replica: ReplicaId): boolean => acks.has(replica);
+  if (!hasQuorum(state, hasAccepted, configuration)) {
     return false;
   }
-  return (
-    acks.size * 2 > configuration.voters.length || configuration.voters.every((voter) => acks.has(voter) || isUnresponsive(state, voter))
-  );
+  if (batch.kind === "configuration" && !isQuorum(configurationAfter(configuration, batch), hasAccepted)) {
+    return false;
+  }
+  return isMajority(configuration, hasAccepted) || configuration.voters.every((voter) => acks.has(voter) || isUnresponsive(state, voter));
 }
 
 function close(coordinator: Coordinator, proposal: Proposal): void {

@@ -14,10 +14,9 @@ export function diskOf(state: ReplicaState, replica: ReplicaId): DiskState {
 }
 
 /** Explains why no new value can be decided although a quorum answers; null if a quorum has working disks. */
-export function disksSentence(state: ReplicaState): string | null {
-  const configuration = currentConfiguration(state);
+export function disksSentence(state: ReplicaState, configuration: Configuration = currentConfiguration(state)): string | null {
   const isQuorumWithout = (unfit: readonly ReplicaId[]): boolean =>
-    hasQuorum(state, (replica) => answers(state, replica) && !unfit.includes(replica));
+    hasQuorum(state, (replica) => answers(state, replica) && !unfit.includes(replica), configuration);
   const full = answeringWith(state, configuration, "full");
   const stalled = isProgressing(state) ? [] : answeringWith(state, configuration, "stalled");
   if (isQuorumWithout([...full, ...stalled])) {

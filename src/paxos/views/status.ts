@@ -15,9 +15,10 @@ import { currentConfiguration } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
 import { isQuarantined, quarantineText } from "../safety/quarantine.js";
 import { answers, isLive } from "../safety/suspicion.js";
-import type { Ballot } from "../terms/ballot.js";
-import { type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.js";
-import type { Address, ClusterId, ReplicaId, Slot } from "../terms/ids.js";
+import { type Ballot, equalBallots } from "../terms/ballot.js";
+import { configurationAfter } from "../terms/batch.js";
+import { type Configuration, type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.js";
+import { type Address, type ClusterId, type ReplicaId, type Slot, slotAfter } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
@@ -162,11 +163,11 @@ function roleOf(state: ReplicaState): ReplicaStatus["role"] {
   return votes(state) ? "replica" : "observer";
 }
 
-function votersOf(state: ReplicaState): ReplicaStatus["voters"] {
+function votersOf(state: ReplicaState, configuration?: Configuration): ReplicaStatus["voters"] {
   if (!hasIdentity(state)) {
     return [];
   }
-  const { voters, roster } = currentConfiguration(state);
+  const { voters, roster } = configuration ?? currentConfiguration(state);
   return roster
     .filter((entry) => voters.includes(entry.replica))
     .map(({ replica, address }) => ({ replica, address, live: counts(state, replica) }));
@@ -296,8 +297,21 @@ export function blockedSentence(state: ReplicaState): string | null {
     return forgedRoundText(state);
   }
   return hasQuorum(state, (replica) => counts(state, replica))
-    ? disksSentence(state)
+    ? (openChangeSentence(state) ?? disksSentence(state))
     : (leftBehindSentence(state) ?? contradictionSentence(state) ?? missingSentence(state));
+}
+
+/** Our coordinator proposes a change whose new voters have no quorum, and nothing is decided before it is (PROTOCOL §4.3). */
+function openChangeSentence(state: ReplicaState): string | null {
+  const open = state.durable.accepted.get(slotAfter(state.decided));
+  const ballot = followedCoordinator(state)?.ballot;
+  if (open?.batch.kind !== "configuration" || ballot === undefined || !equalBallots(open.ballot, ballot) || !votes(state)) {
+    return null;
+  }
+  const next = configurationAfter(currentConfiguration(state), open.batch);
+  return hasQuorum(state, (replica) => counts(state, replica), next)
+    ? disksSentence(state, next)
+    : `A change of the members waits for its new voters. ${missingSentence(state, next)}`;
 }
 
 function unansweredJoinSentence(state: ReplicaState): string {
@@ -329,13 +343,12 @@ function leftBehindSentence(state: ReplicaState): string | null {
   return successor === undefined ? null : turnedAwayText(state, successor);
 }
 
-/** Which voters must come back: the voters are those of the newest configuration known here, and nobody else can help. */
-function missingSentence(state: ReplicaState): string {
-  const voters = votersOf(state);
+/** Which voters of `configuration` must come back. Nobody else can help. */
+function missingSentence(state: ReplicaState, configuration: Configuration = currentConfiguration(state)): string {
+  const voters = votersOf(state, configuration);
   const silent = voters.filter((voter) => !voter.live);
   const emptied = silent.filter(({ replica }) => hasLostDisk(state, replica));
   const missing = silent.filter((voter) => !emptied.includes(voter));
-  const configuration = currentConfiguration(state);
   const troubles = missing.map(({ replica }) => troubleOf(state, present(rosterEntry(configuration, replica), "a voter is a member")));
   const stopped = missing.filter(({ address }, at) => troubles[at] === null && seemsDown(state, address));
   const answering = voters.length - silent.length;
@@ -345,7 +358,7 @@ function missingSentence(state: ReplicaState): string {
       ? ""
       : ` ${addresses(emptied)} came back with an empty disk, which cannot vote for the one that was lost: put the data back where it still exists.`;
   const isEnough = (added: readonly Voter[]): boolean =>
-    hasQuorum(state, (replica) => counts(state, replica) || added.some((voter) => voter.replica === replica));
+    hasQuorum(state, (replica) => counts(state, replica) || added.some((voter) => voter.replica === replica), configuration);
   if (!isEnough(missing)) {
     return `${head}.${lost} If the data is lost for good, stop all servers and use \`synod recover\`.`;
   }
