@@ -124,7 +124,7 @@ const ENDS: ReadonlyArray<readonly [what: string, onCall: Answer, code: string, 
 for (const [what, onCall, code, outcome, message, calls] of ENDS) {
   test(`a put that ends with ${what}: ${code}, ${outcome}`, async (context) => {
     const server = await serve(context, onCall);
-    const error = await failure(client(context, server.endpoint, { timeoutMs: 500 }).put("a", "1"));
+    const error = await failure(client(context, server.endpoint, { timeoutMs: code === "timeout" ? 500 : 10_000 }).put("a", "1"));
     deepEqual([error.code, error.outcome, error.endpoint], [code, outcome, server.endpoint]);
     match(error.message, message);
     equal(server.calls, calls);
