@@ -11,6 +11,8 @@ const SHARED = {
   "unit tests of server/, api/ and storage/": /^src\/(core\/(server|storage|offline)|api|main\/http)\//,
   "other unit tests": /^(src|console)\//,
 };
+/** Slow files that share it too: compiling a whole server would take longer than their tests. */
+const SLOW_AND_SHARED = /^src\/(core\/server|api)\//;
 /** A file that changes its process, ends it, or has hooks or mocks for every test in it, runs alone. */
 const NEEDS_OWN_PROCESS = /\bprocess\.(env\b[^\n;]*\] = |env, |chdir|exit|on\b|once\b|argv)|^(before|beforeEach|afterEach)\(|^mock\./m;
 /** These start real servers, and run after the tests that only compute. */
@@ -67,7 +69,8 @@ export function testFiles({ tier, patterns, isShort, group, part }) {
 
 function jobNameOf(file) {
   const shared = Object.keys(SHARED).find((name) => SHARED[name].test(file));
-  return shared === undefined || isSlow(file) || NEEDS_OWN_PROCESS.test(readFileSync(join(ROOT, file), "utf8")) ? file : shared;
+  const isLong = isSlow(file) && (isOnlyInFull(file) || !SLOW_AND_SHARED.test(file));
+  return shared === undefined || isLong || NEEDS_OWN_PROCESS.test(readFileSync(join(ROOT, file), "utf8")) ? file : shared;
 }
 
 export function jobsOf(files) {

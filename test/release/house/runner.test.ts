@@ -27,14 +27,14 @@ test("the parts that .ci/run --full names have each file once", () => {
   );
 });
 
-test("each file is in one job, and a slow one has its process to itself", () => {
+test("each file is in one job, and a slow one shares its process only if it tests the server or its API", () => {
   const { computing, withServers } = jobsOf(all);
   const jobs: string[][] = [...computing, ...withServers].map(({ files }) => files);
   assert.deepEqual(jobs.flat().sort(), all);
   const sharing = jobs.filter((files) => files.length > 1).flat();
   assert.ok(sharing.length > 200, `${sharing.length} files share a process`);
   assert.deepEqual(
-    sharing.filter((file) => file.includes(".slow.")),
+    sharing.filter((file) => file.includes(".slow.") && (isOnlyInFull(file) || !/^src\/(core\/server|api)\//.test(file))),
     [],
   );
 });

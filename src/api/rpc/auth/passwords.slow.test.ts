@@ -2,7 +2,6 @@
 
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { after, test } from "node:test";
-import { SLOW } from "../../../base/testing/run-settings.js";
 import { nodePorts } from "../../testing/users-of.js";
 import { isBcryptHash, Passwords, WAITING_MAX } from "./passwords.js";
 
@@ -69,7 +68,7 @@ async function judgedBeforeHer(origin: string, attempts: readonly { readonly nam
   return size;
 }
 
-test("a user passes the guesses for her name that wait on other connections of her address, even a flood of them", SLOW, async () => {
+test("a user passes the guesses for her name that wait on other connections of her address, even a flood of them", async () => {
   const judged = await judgedBeforeHer(
     "nat",
     Array.from({ length: WAITING_MAX }, (_, at) => ({ name: "ada", port: 1 + (at % 5) })),
@@ -163,7 +162,7 @@ test("a connection that repeats a known wrong password goes after the user's", a
   deepEqual(order, [1, 0, 2]);
 });
 
-test("a new connection cannot take all places before its first failure", SLOW, async () => {
+test("a new connection cannot take all places before its first failure", async () => {
   const hash = await passwords.hash("good", from("greedy"));
   let isGone = false;
   const login = (password: string, port: number) =>

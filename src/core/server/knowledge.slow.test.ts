@@ -2,7 +2,6 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { SLOW } from "../../base/testing/run-settings.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { slot } from "../../paxos/terms/ids.js";
 import { NO_LEASE, newFound } from "../kv/model.js";
@@ -149,7 +148,7 @@ test("a restarted server waits for a voter that only the others hear, and not ag
   deepEqual(knowledge.unconnectedVoters, []);
 });
 
-test("it waits for a minute at most", SLOW, async () => {
+test("it waits for a minute at most", async () => {
   const { cluster, knowledge, other } = await withOneWayRestart();
   await cluster.run(50_000);
   deepEqual(knowledge.unconnectedVoters, [cluster.addresses[other]]);

@@ -7,7 +7,6 @@ import { type TestContext, test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
 import { LEVEL_MAX } from "../../../base/levels.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
@@ -83,7 +82,7 @@ test("a lease that is renewed through any server lives, and one that nobody rene
   deepEqual([await answerTo(cluster, ask(cluster, 0, true)), await answerTo(cluster, ask(cluster, 1, false))], [null, null]);
 });
 
-test("renewals are answered when a round trip takes longer than the wait before they are asked again", SLOW, async () => {
+test("renewals are answered when a round trip takes longer than the wait before they are asked again", async () => {
   const cluster = await TestCluster.started(3, { quorum: "majority" });
   await submit(cluster, 0, { kind: "grantLease", lease: LEASE, ttlSeconds: 600 });
   cluster.delay = () => 800;
@@ -338,7 +337,7 @@ test("a long lease keeps its age over a restart, and the time without a quorum d
   await cluster.until(() => !isHeld(cluster, 0), 1500);
 });
 
-test("while the disks are full, a long lease is not used up, and no renewal is promised that the log lacks", SLOW, async () => {
+test("while the disks are full, a long lease is not used up, and no renewal is promised that the log lacks", async () => {
   const cluster = await withLongLease(3);
   const { store } = cluster.server(0);
   await cluster.until(() => store.leases.beats === 2);
@@ -394,7 +393,7 @@ function keepBusy(t: TestContext, cluster: TestCluster, i: number): () => void {
   return () => t.mock.restoreAll();
 }
 
-test("renewals are answered, and keep their lease, while the coordinator applies a command for longer than it lasts", SLOW, async (t) => {
+test("renewals are answered, and keep their lease, while the coordinator applies a command for longer than it lasts", async (t) => {
   const { cluster, at, others } = await withLease(3);
   await answerTo(cluster, ask(cluster, at, true));
   const goOn = keepBusy(t, cluster, at);

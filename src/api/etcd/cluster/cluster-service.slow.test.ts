@@ -5,7 +5,6 @@ import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
 import { pathOf } from "../../../grpc/terms/path.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
 import { Cluster, Maintenance } from "../../gen/etcd/rpc_pb.js";
@@ -65,7 +64,7 @@ test("member ids keep their formula, and differ between clusters", () => {
   notEqual(memberIdOf(clusterId(3n), replicaId(2)), 0x3c6ef372fe94f82bn);
 });
 
-test("a dead member without a vote looks as before, also to a server that has not heard it; once back, it can lead", SLOW, async () => {
+test("a dead member without a vote looks as before, also to a server that has not heard it; once back, it can lead", async () => {
   const { cluster, leader, follower, other } = await threeServers(1000);
   cluster.kill(other);
   await cluster.run(4000);

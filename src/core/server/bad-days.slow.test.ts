@@ -2,7 +2,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { SLOW } from "../../base/testing/run-settings.js";
 
 const AUTOPILOT = { removeAfterMs: 1000, stableMs: 500 };
 
@@ -15,7 +14,7 @@ async function withoutOneFollower(quorum: "majority" | "shrinking") {
   return { cluster, coordinator, dead, other, status: () => cluster.server(coordinator).status() };
 }
 
-test("shrinking: the status warns from the moment that one disk is a quorum, and until it is not", SLOW, async () => {
+test("shrinking: the status warns from the moment that one disk is a quorum, and until it is not", async () => {
   const { cluster, dead, other, status } = await withoutOneFollower("shrinking");
   equal(status().replica.quorumDisks, 1);
   match(status().warnings.join(), /^Two voters are left, and 127\.0\.0\.1:900\d is a quorum alone/);

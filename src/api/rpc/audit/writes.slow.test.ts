@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { nextInt, seedPrng } from "../../../base/prng.js";
-import { SLOW, sized } from "../../../base/testing/run-settings.js";
+import { sized } from "../../../base/testing/run-settings.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 import { kvError } from "../../../core/kv/error.js";
 import { FIRST_KEY, leaseId, OPEN_END, type Operation, type SessionId } from "../../../core/kv/model.js";
@@ -163,7 +163,7 @@ function covers({ op, key = "", range_end: end, revision, deleted }: Line, event
   return isInside && op === event.op && revision === event.revision && deleted !== 0;
 }
 
-test("the audit logs name each change that a watch sees, and no other", SLOW, async () => {
+test("the audit logs name each change that a watch sees, and no other", async () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const world = await play(seed);
