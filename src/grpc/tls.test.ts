@@ -158,6 +158,25 @@ test("with an authority for callers, its certificates and the secret are proofs;
   assert.deepEqual(refused, ["it showed no certificate", `its certificate ${flaw}`]);
 });
 
+test("a caller's certificate has its signature checked once, and its authority and dates at every handshake", async (context) => {
+  const ours = await serve(context, { certificate: pairOf("server"), callerCa: pem("ca") });
+  const theirs = await serve(context, { certificate: pairOf("server"), callerCa: pem("other-ca") });
+  const security = { kind: "certificate", trustsAnyone: true, own: pairOf("client") } as const;
+  const { mock } = context.mock.method(X509Certificate.prototype, "verify");
+  await answers(ours.port, security);
+  assert.ok(mock.callCount() > 0);
+  mock.resetCalls();
+  await answers(ours.port, security);
+  assert.equal(mock.callCount(), 0);
+  await answers(theirs.port, security);
+  context.mock.timers.enable({ apis: ["Date"], now: Date.parse(new X509Certificate(pem("client")).validTo) + 1000 });
+  await answers(ours.port, security);
+  assert.deepEqual(
+    [...ours.callers, ...theirs.callers].map(({ proof, flaw }) => proof?.kind ?? flaw),
+    ["certificate", "certificate", "has expired", "was signed by an authority that is not trusted here"],
+  );
+});
+
 type Admitted = Pick<Caller, "proof" | "flaw"> & { readonly isResumed: boolean };
 
 /** A port that notes what the TLS server of `options` finds out about each caller, and says goodbye. */

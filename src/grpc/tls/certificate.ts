@@ -28,8 +28,18 @@ export type Fields = {
   readonly extensions: ReadonlyMap<string, { readonly isCritical: boolean; readonly der: Buffer }>;
 };
 
+/** Calls `read` once for each certificate. Its result must depend on nothing else, such as the time. */
+export function onceEach<T>(read: (certificate: X509Certificate) => T): (certificate: X509Certificate) => T {
+  const results = new WeakMap<X509Certificate, T>();
+  return (certificate) => {
+    const result = results.get(certificate) ?? read(certificate);
+    results.set(certificate, result);
+    return result;
+  };
+}
+
 /** Throws if the certificate is malformed, or has an extension twice. */
-export function fieldsOf(certificate: X509Certificate): Fields {
+export const fieldsOf = onceEach((certificate): Fields => {
   const all = inside(inside(valuesIn(certificate.raw)[0])[0]);
   const isVersion1 = all[0]?.tag !== VERSION;
   const [, algorithm, issuer, , subject, , ...rest] = isVersion1 ? all : all.slice(1);
@@ -43,7 +53,7 @@ export function fieldsOf(certificate: X509Certificate): Fields {
   check(extensions.size === listed.length);
   const names = { issuer: contentOf(issuer), subject: contentOf(subject) };
   return { isVersion1, algorithm: contentOf(inside(algorithm)[0]).toString("hex"), ...names, extensions };
-}
+});
 
 /** The items of an extension that is a list; none if it is absent. */
 export function itemsOf({ extensions }: Fields, id: string): readonly Value[] {
@@ -58,9 +68,7 @@ export function pathLengthOf(fields: Fields): number {
 }
 
 /** As in Go, the last of several counts: Active Directory writes `CN=Users/CN=alice`. */
-export function commonNameOf(certificate: X509Certificate): string {
-  return [certificate.toLegacyObject().subject?.CN].flat().at(-1) ?? "";
-}
+export const commonNameOf = onceEach((certificate): string => [certificate.toLegacyObject().subject?.CN].flat().at(-1) ?? "");
 
 /** The DNS names among its alternative names, in lower case. */
 export function hostNamesOf(certificate: X509Certificate): readonly string[] {

@@ -7,7 +7,7 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { EXTENSION, type Fields, fieldsOf, itemsOf, pathLengthOf } from "./certificate.js";
+import { EXTENSION, type Fields, fieldsOf, itemsOf, onceEach, pathLengthOf } from "./certificate.js";
 import { valuesIn } from "./der.js";
 import { certificateFlaw } from "./reasons.js";
 import { idOf, type Revoked } from "./revocation.js";
@@ -36,6 +36,15 @@ const [BIT_STRING, OBJECT_ID] = [0x03, 0x06];
 const MALFORMED = "is malformed: a field cannot be read, or an extension is there twice";
 /** Bounds the signatures that a caller can make us check. Real chains have up to four certificates. */
 const SHOWN_MAX = 10;
+const PARSED_MAX = 32;
+
+/**
+ * The certificates that were shown last, by their bytes: a Kubernetes API server opens 200 connections with the same one. Only what
+ * follows from a certificate's bytes is remembered, never a verdict.
+ */
+const parsed = new Map<string, X509Certificate>();
+/** The issuers whose signature on a certificate has been checked and found good. */
+const signersOf = onceEach(() => new WeakSet<X509Certificate>());
 
 /** The certificates in PEM text. It skips a damaged one, which then admits nobody. */
 export function certificatesIn(pem = ""): readonly X509Certificate[] {
@@ -56,8 +65,18 @@ export function shownOn(socket: TLSSocket, anchors: Trust["anchors"]): Chain | u
   }
   const [first, ...rest] = [...linked]
     .slice(0, SHOWN_MAX)
-    .flatMap((one) => (one?.raw === undefined ? [] : (anchors.find(({ raw }) => raw.equals(one.raw)) ?? parse(one.raw))));
+    .flatMap((one) => (one?.raw === undefined ? [] : (anchors.find(({ raw }) => raw.equals(one.raw)) ?? parseOnce(one.raw))));
   return first && [first, ...rest];
+}
+
+function parseOnce(der: Buffer): X509Certificate {
+  const key = der.toString("latin1");
+  const certificate = parsed.get(key) ?? parse(der);
+  parsed.set(key, certificate);
+  if (parsed.size > PARSED_MAX) {
+    parsed.delete(parsed.keys().next().value ?? "");
+  }
+  return certificate;
 }
 
 /** The chain by which `shown` is trusted, or its flaw. That text completes a sentence that begins "The certificate". */
@@ -108,11 +127,22 @@ function candidatesFor(shown: Chain, anchors: Trust["anchors"]): readonly Chain[
 
 /** From the anchor down, so that no work is done with a stranger's key. */
 function isSigned(chain: Chain): boolean {
+  return chain.toReversed().every((issuer, at, down) => {
+    const child = down[at + 1];
+    return child === undefined || hasSigned(issuer, child);
+  });
+}
+
+function hasSigned(issuer: X509Certificate, child: X509Certificate): boolean {
+  const signers = signersOf(child);
   try {
-    return chain.toReversed().every((issuer, at, down) => down[at + 1]?.verify(issuer.publicKey) ?? true);
+    if (!signers.has(issuer) && child.verify(issuer.publicKey)) {
+      signers.add(issuer);
+    }
   } catch {
     return false; // a key of a kind that Node cannot load
   }
+  return signers.has(issuer);
 }
 
 function flawOfChain(chain: Chain, trust: Trust): string | undefined {
