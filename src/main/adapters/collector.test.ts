@@ -6,16 +6,20 @@ import { Collector } from "./collector.js";
 
 const MIB = 1024 * 1024;
 
-mock.timers.enable({ apis: ["setTimeout"] });
+mock.timers.enable({ apis: ["setTimeout", "Date"] });
 
 function processOf(residentMib: number) {
-  const seen = { arrayMib: 0, collections: 0, looks: 0 };
+  const seen = { arrayMib: 0, collections: 0, looks: 0, peeks: 0 };
   const collector = new Collector(() => 1024 * MIB, {
+    nowMs: () => Date.now(),
     residentBytes: () => {
       seen.looks++;
       return residentMib * MIB;
     },
-    arrayBytes: () => seen.arrayMib * MIB,
+    arrayBytes: () => {
+      seen.peeks++;
+      return seen.arrayMib * MIB;
+    },
     collect: () => void seen.collections++,
   });
   const allocate = (mib: number): number => {
@@ -24,7 +28,7 @@ function processOf(residentMib: number) {
     mock.timers.tick(200);
     return seen.collections;
   };
-  return { seen, allocate };
+  return { seen, allocate, collector };
 }
 
 test("far from the limit, garbage is left to V8", () => {
@@ -41,7 +45,31 @@ test("an idle process is left alone", () => {
   for (let i = 0; i < 10; i++) {
     mock.timers.tick(1000);
   }
-  equal(seen.looks, 2);
+  deepEqual([seen.looks, seen.peeks], [1, 2]);
+});
+
+test("ticks that leave next to no arrays start no timer, and do not read the resident memory", () => {
+  const { seen, allocate, collector } = processOf(900);
+  allocate(1);
+  for (let tick = 0; tick < 10; tick++) {
+    seen.arrayMib += 1 / 1024;
+    collector.watch();
+    const { peeks } = seen;
+    mock.timers.tick(100);
+    equal(seen.peeks, peeks);
+  }
+  equal(seen.looks, 1);
+});
+
+test("arrays that grow by a little at each tick are collected in the end", () => {
+  const { allocate } = processOf(900);
+  equal(
+    Array(9 * 32)
+      .fill(1 / 32)
+      .map(allocate)
+      .at(-1),
+    1,
+  );
 });
 
 test("a busy process is left alone soon after its server has stopped", () => {

@@ -17,14 +17,17 @@ const STEP_BYTES = 8 * MIB;
 /** No work fills memory faster, so the time until the next look follows from the room that is left. */
 const BYTES_A_MILLI = 2 * MIB;
 const LOOK_MS = { min: 4, max: 200 };
+/** Pings leave arrays too, but take seconds for this much. */
+const CHANGE_BYTES_MIN = 64 * 1024;
 /** One call of `watch` lasts this long. So it ends with its server, although the process may go on. */
 const WATCH_MS = 1000;
 /** A larger heap would stand still for too long. */
 const PAUSED_HEAP_BYTES_MAX = 64 * MIB;
 
-export type Runtime = { residentBytes(): number; arrayBytes(): number; collect(): void };
+export type Runtime = { nowMs(): number; residentBytes(): number; arrayBytes(): number; collect(): void };
 
 const V8: Runtime = {
+  nowMs: () => performance.now(),
   residentBytes: () => process.memoryUsage.rss(),
   arrayBytes: () => getHeapStatistics().external_memory,
   collect: () => (getHeapStatistics().used_heap_size > PAUSED_HEAP_BYTES_MAX ? promptCollection() : collectGarbage()),
@@ -35,7 +38,10 @@ export class Collector implements MemoryLimit {
   private readonly runtime: Runtime;
   private isWatching = false;
   private leftMs = 0;
-  /** The bytes of arrays at the last look, and the fewest since the last collection. */
+  /** How long the room that was left at the last change lasts at least, and when `watch` looks again. */
+  private waitMs = 0;
+  private dueMs = 0;
+  /** The bytes of arrays at their last change, and the fewest since the last collection. */
   private seenBytes = 0;
   private keptBytes = 0;
 
@@ -50,31 +56,32 @@ export class Collector implements MemoryLimit {
 
   watch(): void {
     this.leftMs = WATCH_MS;
-    if (!this.isWatching) {
-      this.lookIn(LOOK_MS.min);
+    if (!this.isWatching && this.runtime.nowMs() >= this.dueMs) {
+      this.look();
+      this.dueMs = this.runtime.nowMs() + this.waitMs;
     }
   }
 
-  private lookIn(millis: number): void {
-    this.isWatching = true;
-    this.leftMs -= millis;
-    setTimeout(() => this.look(), millis).unref();
-  }
-
-  /** It goes on looking while the arrays change, so an idle server is left alone. */
+  /** A timer goes on looking while the arrays change. An idle server is not woken for it. */
   private look(): void {
     const { runtime } = this;
-    const roomBytes = this.bytes * SHARE_NEAR - MARGIN_BYTES - runtime.residentBytes();
     const bytes = runtime.arrayBytes();
+    this.isWatching = false;
+    if (Math.abs(bytes - this.seenBytes) < CHANGE_BYTES_MIN) {
+      return;
+    }
+    const roomBytes = this.bytes * SHARE_NEAR - MARGIN_BYTES - runtime.residentBytes();
+    this.seenBytes = bytes;
     this.keptBytes = Math.min(this.keptBytes, bytes);
     if (roomBytes <= 0 && bytes - this.keptBytes >= STEP_BYTES) {
       runtime.collect();
       this.keptBytes = runtime.arrayBytes();
     }
-    this.isWatching = false;
-    if (bytes !== this.seenBytes && this.leftMs > 0) {
-      this.seenBytes = bytes;
-      this.lookIn(Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, Math.floor(roomBytes / BYTES_A_MILLI))));
+    this.waitMs = Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, Math.floor(roomBytes / BYTES_A_MILLI)));
+    if (this.leftMs > 0) {
+      this.leftMs -= this.waitMs;
+      this.isWatching = true;
+      setTimeout(() => this.look(), this.waitMs).unref();
     }
   }
 }
