@@ -33,6 +33,7 @@ export function choresOf(parts: Parts, missing: () => string): readonly Chore[] 
     parts.notices,
     parts.memberNews,
     parts.housekeeping,
+    parts.reclaimer,
     { tick: (now) => parts.life.serves && parts.snapshots.tick(now) },
     { tick: () => meter.mark(parts.writes.waiting) },
     { tick: (now) => work.look(now, parts.applier, replica.peers, replica.stalled) },

@@ -26,6 +26,14 @@ test("an idle server ticks once for each of its Pings, and its clock keeps up", 
   ok(stalled() - before.stalled < 90_000);
 });
 
+test("an idle follower sets no timer that is shorter than its ticks", async (t) => {
+  const { cluster, coordinator } = await atRest();
+  const { mock } = t.mock.method(cluster.server((coordinator + 1) % 3).clock, "after");
+  await cluster.run(3000);
+  const millis = mock.calls.map((call) => call.arguments[0]);
+  ok(millis.length > 0 && Math.min(...millis) >= 300, millis.join());
+});
+
 test("a lone write sets no timer but that of its Inform", async () => {
   const { cluster, coordinator } = await atRest();
   const before = cluster.events.of("tick");

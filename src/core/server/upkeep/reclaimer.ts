@@ -6,9 +6,7 @@ import type { TimerHandle } from "../../ports/clock.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
 
-/** The pause between slices, with and without work to do. Milliseconds. */
-const BUSY_MS = 1;
-const IDLE_MS = 250;
+const PAUSE_MS = 1;
 /** When the store has let go of this much memory, the runtime is prompted to return it to the system. */
 const RETURN_BYTES = 32 * 1024 * 1024;
 
@@ -16,7 +14,8 @@ export class Reclaimer {
   private readonly life: Lifecycle;
   private readonly applier: Applier;
   private readonly sliceUnits: number;
-  private timer: TimerHandle;
+  /** Runs between the slices of one piece of work. */
+  private timer: TimerHandle | null = null;
   /** The most memory that the store had since that was last done. */
   private peakBytes: number;
 
@@ -25,15 +24,16 @@ export class Reclaimer {
     this.life = life;
     this.applier = applier;
     this.peakBytes = 2 * applier.store.stats().memoryBytes; // a start leaves behind what it read from the disk
-    this.timer = this.arm(IDLE_MS);
   }
 
   stop(): void {
-    this.timer.cancel();
+    this.timer?.cancel();
   }
 
-  private arm(millis: number): TimerHandle {
-    return this.life.after(millis, () => this.slice());
+  tick(): void {
+    if (this.timer === null) {
+      this.slice();
+    }
   }
 
   private slice(): void {
@@ -45,6 +45,6 @@ export class Reclaimer {
       this.peakBytes = memoryBytes;
       promptCollection();
     }
-    this.timer = this.arm(done ? IDLE_MS : BUSY_MS);
+    this.timer = done ? null : this.life.after(PAUSE_MS, () => this.slice());
   }
 }
