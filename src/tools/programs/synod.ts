@@ -1,5 +1,6 @@
 /** The entry of the command `synod`. It must import nothing heavy, so that `synod get` starts fast. */
 
+import { collectAsHeapGrows } from "../../main/adapters/heap-growth.js";
 import { keepThreadPoolAwake } from "../../main/adapters/thread-pool.js";
 import { runProgram } from "../common/frame/run.js";
 import { COMMANDS } from "./shared-commands.js";
@@ -11,6 +12,9 @@ export async function main(argv: readonly string[]): Promise<void> {
   // A server asks for its free space all the time, which does the same.
   if (!isOfStore && argv[2] !== "server") {
     keepThreadPoolAwake();
+  }
+  if (argv[2] === "server" || argv[2] === "up") {
+    collectAsHeapGrows();
   }
   return runProgram(isOfStore ? STORE_PROGRAM : (await import("./program.js")).SYNOD, argv);
 }
