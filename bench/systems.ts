@@ -37,6 +37,9 @@ export function start({ kind, options }: System, size: number): Promise<Servers>
   return Servers.start(kind, { ...options, size });
 }
 
+/** How a client of a system in production proves itself, and checks the server. */
+export const PRODUCTION_ACCESS = { ca: readFileSync(pemPath("ca"), "utf8"), own: CLIENT_PAIR };
+
 /** The system as production runs it: started by etcd's flags, the same for both kinds, with mutual TLS for clients and peers. */
 export function inProduction(system: System): System {
   const tls = ["", "peer-"].flatMap((side) => [
@@ -45,8 +48,7 @@ export function inProduction(system: System): System {
     `--${side}trusted-ca-file=${pemPath("ca")}`,
     `--${side}client-cert-auth`,
   ]);
-  const access = { ca: readFileSync(pemPath("ca"), "utf8"), own: CLIENT_PAIR };
-  const options = { ...system.options, ...access, byEtcdFlags: true, etcdFlags: [...tls, QUOTA_FLAG] };
+  const options = { ...system.options, ...PRODUCTION_ACCESS, byEtcdFlags: true, etcdFlags: [...tls, QUOTA_FLAG] };
   return { ...system, protocol: { api: "etcd", isEncrypted: true }, options };
 }
 

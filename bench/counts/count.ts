@@ -5,9 +5,11 @@ import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { splitAddress } from "../../src/base/address.js";
 import { connect } from "../../src/grpc/client.js";
+import { pemPath } from "../../test/support/measured.js";
 import { ending, ROOT, startProgram } from "../../test/support/processes.js";
 import { Servers } from "../../test/support/stores.js";
 import { until } from "../../test/support/wait.js";
+import { PRODUCTION_ACCESS } from "../systems.js";
 import { Lockstep, SteppedServer } from "./lockstep.js";
 import { type Row, rest } from "./rows.js";
 
@@ -102,7 +104,10 @@ async function countWork(all: readonly SteppedServer[], work: () => Promise<unkn
 
 /** The counts of all `row.counted` units, for the coordinator and then for each follower. */
 export async function count(row: Row, options: CountOptions): Promise<Counts[]> {
-  const servers = await Servers.start("Synod", { size: 3, program: programOf(options), settings: { quorum: "majority" }, waits: false });
+  const tls = row.isEncrypted ? { cert: pemPath("server"), key: pemPath("server-key"), client_ca: pemPath("ca") } : {};
+  const access = row.isEncrypted ? PRODUCTION_ACCESS : undefined;
+  const settings = { quorum: "majority", ...tls };
+  const servers = await Servers.start("Synod", { size: 3, program: programOf(options), settings, ...access, waits: false });
   const lockstep = new Lockstep();
   try {
     lockstep.servers = await Promise.all(servers.cluster.servers.map(({ pid = 0 }) => SteppedServer.attach(options.folder, pid)));
@@ -111,8 +116,9 @@ export async function count(row: Row, options: CountOptions): Promise<Counts[]> 
     const first = await lockstep.run(until("a coordinator", () => servers.leader(), START_MS));
     const all = [...lockstep.servers.slice(first), ...lockstep.servers.slice(0, first)];
     const events = { onConnected: () => {}, onRefused: () => {}, onClosed: () => {} }; // the calls fail too
-    const channel = (i: number) => connect({ ...splitAddress(servers.endpoint((first + i) % 3)), connectTimeoutMs: START_MS }, events);
-    const stage = { lockstep, channels: [channel(0), channel(1), channel(2)] as const };
+    const how = { connectTimeoutMs: START_MS, security: access && { kind: "certificate" as const, ...access } };
+    const channel = (i: number) => connect({ ...splitAddress(servers.endpoint((first + i) % 3)), ...how }, events);
+    const stage = { lockstep, channels: [channel(0), channel(1), channel(2)] as const, dial: () => channel(0) };
     lockstep.servers = all;
     const work = await row.setUp(stage);
     await work.prepare?.(row.warmUp);

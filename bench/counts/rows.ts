@@ -3,15 +3,18 @@ import assert from "node:assert/strict";
 import { create, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { Compare_CompareTarget, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
 import type { Channel } from "../../src/grpc/channel.js";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import type { Lockstep } from "./lockstep.js";
 
-/** `channels` lead to the servers of `lockstep`, of which the coordinator is the first. */
-export type Stage = { readonly lockstep: Lockstep; readonly channels: readonly [Channel, Channel, Channel] };
+/** `channels` lead to the servers of `lockstep`, of which the coordinator is the first. `dial` opens one more to that one. */
+export type Stage = { readonly lockstep: Lockstep; readonly channels: readonly [Channel, Channel, Channel]; readonly dial: () => Channel };
 
 export type Row = {
   /** How many units of the work warm the servers up, and how many are then counted. */
   readonly warmUp: number;
   readonly counted: number;
+  /** Whether clients come by mutual TLS. */
+  readonly isEncrypted?: boolean;
   readonly setUp: (stage: Stage) => Promise<Work>;
 };
 
@@ -94,6 +97,26 @@ const renewals = (length: number) => async (channel: Channel) => {
   return () => Promise.all(leases.map(async ({ ID }) => assert.equal((await renew({ ID })).TTL, TTL)));
 };
 
+/** Each unit is a new connection by mutual TLS, which stays open. The first ones of a server are the ones that matter. */
+function connections(use: (channel: Channel) => Promise<unknown>): Row {
+  const setUp: Row["setUp"] = async ({ lockstep, channels, dial }) => {
+    await lockstep.run(puts(OBJECT)(channels[0]).then((put) => put()));
+    return { run: (units) => repeat(lockstep, units, () => use(dial()), TICK_MS) };
+  };
+  return { warmUp: 10, counted: 200, isEncrypted: true, setUp };
+}
+
+const shakeHands = async (channel: Channel): Promise<void> =>
+  assert.equal((await channel.unary("/no/call", SMALL)).status, GRPC_STATUS.UNIMPLEMENTED);
+
+async function listAndWatch(channel: Channel): Promise<void> {
+  const range = { key: Buffer.from("/registry/pods/"), rangeEnd: Buffer.from("/registry/pods0") };
+  const { kvs, header } = await call(channel, KV.method.range, range);
+  const value = { ...range, startRevision: (header?.revision ?? 0n) + 1n, prevKv: true, progressNotify: true };
+  const { created } = await open(channel, Watch.method.watch)({ requestUnion: { case: "createRequest", value } });
+  assert.deepEqual([kvs.length, created], [1, true]);
+}
+
 export const rest = (lockstep: Lockstep, seconds: number): Promise<void> =>
   repeat(lockstep, (seconds * 1000) / TICK_MS, async () => {}, TICK_MS);
 
@@ -121,5 +144,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   renewal: calls(renewals(1)),
   "64 renewals": calls(renewals(64), 1200, 400),
   "put of 100 KB": calls(puts(LARGE), 400, 400),
+  handshake: connections(shakeHands),
+  "handshake with list and watch": connections(listAndWatch),
   "MB of catch-up": { warmUp: 20, counted: 80, setUp: catchUp },
 };
