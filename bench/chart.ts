@@ -25,7 +25,7 @@ const NOTE = "The longer a bar, the larger the difference; thin lines span all r
 const MIDDLE = (NAME_WIDTH + WIDTH - RATIO_WIDTH) / 2;
 const HALF = (WIDTH - RATIO_WIDTH - NAME_WIDTH) / 2 - 10;
 
-const STYLE = `
+export const STYLE = `
   text { font: 13px system-ui, -apple-system, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f2328 }
   .title { font-size: 16px; font-weight: 600 }
   .note { font-size: 12px; fill: #59636e }
@@ -49,7 +49,7 @@ export function ratioText(ratio: number): string {
   return `${ratio.toFixed(ratio >= 10 ? 0 : ratio >= 2 ? 1 : 2)}x`;
 }
 
-const escaped = (text: string): string => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
+export const escaped = (text: string): string => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
 
 /** `worse` and `better` name the two sides of the middle. */
 export function drawChart(title: string, sides: { readonly worse: string; readonly better: string }, bars: readonly Bar[]): string {

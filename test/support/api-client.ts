@@ -23,6 +23,7 @@ import { splitAddress } from "../../src/base/address.js";
 import type { CallStatus, Channel, ClientStream, UnaryReply } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
 import type { Metadata } from "../../src/grpc/terms/metadata.js";
+import type { Security } from "../../src/grpc/tls/client.js";
 import { within } from "./wait.js";
 
 const CALL_MS = 20_000;
@@ -48,10 +49,12 @@ export class ApiClient {
   /** The token of a login, sent with each call; "" for none. */
   token: string;
   private readonly address: string;
+  private readonly security: Security | undefined;
   private dialled: Channel | undefined;
 
-  constructor(address: string, token = "") {
+  constructor(address: string, token = "", security?: Security) {
     this.address = address;
+    this.security = security;
     this.token = token;
   }
 
@@ -63,7 +66,7 @@ export class ApiClient {
     if (!this.dialled?.usable) {
       const ignore = (): void => {}; // a lost connection fails its calls
       const events = { onConnected: ignore, onRefused: ignore, onClosed: ignore };
-      this.dialled = connect({ ...splitAddress(this.address), messageBytesMax: 2 ** 30 }, events);
+      this.dialled = connect({ ...splitAddress(this.address), security: this.security, messageBytesMax: 2 ** 30 }, events);
     }
     return this.dialled;
   }

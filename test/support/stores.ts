@@ -122,6 +122,11 @@ export class Servers {
     return this.cluster.endpoints;
   }
 
+  /** The process ids of the servers that run. */
+  get pids(): readonly number[] {
+    return this.cluster.servers.flatMap((server) => server.pid ?? []);
+  }
+
   /** `host:port` of one server. */
   endpoint(index: number): string {
     return this.cluster.server(index).clientAddress;

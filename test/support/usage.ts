@@ -1,4 +1,5 @@
-/** The CPU time and memory of a process, from /proc. */
+/** The CPU time and memory of a process, from /proc, and the size of its files. */
+import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 
 /** Linux counts CPU time in ticks of 10 ms. */
@@ -13,7 +14,20 @@ export function cpuMicros(pid: number): number {
   return Math.max(exact, (Number(fields[11]) + Number(fields[12])) * MICROS_PER_TICK);
 }
 
-/** The same for one thread, by default the main one. */
+/** Tells the CPU time that the processes have used together since now. Microseconds. */
+export function cpuSince(pids: readonly number[]): () => number {
+  const total = (): number => pids.reduce((sum, pid) => sum + cpuMicros(pid), 0);
+  const before = total();
+  return () => total() - before;
+}
+
+/** Tells the percent of one core that the processes have used together since now. */
+export function cpuMeter(pids: readonly number[]): () => number {
+  const [from, usedMicros] = [performance.now(), cpuSince(pids)];
+  return () => (100 * usedMicros()) / ((performance.now() - from) * 1000);
+}
+
+/** As `cpuMicros` for one thread, by default the main one. */
 export function threadMicros(pid: number, thread = `${pid}`): number {
   try {
     return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10) / 1000;
@@ -26,4 +40,9 @@ export function threadMicros(pid: number, thread = `${pid}`): number {
 export function residentBytes(pid: number): number {
   const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"));
   return Number(line?.[1] ?? 0) * 1024;
+}
+
+/** The space that a folder takes on disk. Bytes. A file that is deleted meanwhile makes `du` fail, but it still prints the rest. */
+export function diskBytes(folder: string): number {
+  return Number.parseInt(spawnSync("du", ["-sk", folder], { encoding: "utf8" }).stdout, 10) * 1024;
 }

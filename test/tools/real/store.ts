@@ -1,7 +1,6 @@
 /** The three servers under a scenario, and the resources that they use. A scenario must never get a store that is tuned for it. */
-import { execFileSync } from "node:child_process";
 import { ROOT_PASSWORD, type Servers } from "../../support/stores.js";
-import { cpuMicros, residentBytes } from "../../support/usage.js";
+import { cpuMicros, diskBytes, residentBytes } from "../../support/usage.js";
 import { pause, until } from "../../support/wait.js";
 
 const SAMPLE_EVERY_MS = 250;
@@ -62,17 +61,17 @@ export class Store {
   usage(): readonly string[] {
     this.sample();
     const cpuSeconds = [...this.cpuMicrosByPid.values()].reduce((sum, micros) => sum + micros, 0) / 1e6;
-    const diskKib = this.servers.cluster.servers.map(({ dataDir }) => Number.parseInt(execFileSync("du", ["-sk", dataDir]).toString(), 10));
+    const disks = this.servers.cluster.servers.map(({ dataDir }) => diskBytes(dataDir));
     return [
       `duration         ${((performance.now() - this.startedAt) / 1000).toFixed(0)} s`,
       `CPU time         ${cpuSeconds.toFixed(1)} s, all store servers together, with ${this.cpuMicrosByPid.size} starts`,
       `resident memory  ${Math.round(this.residentBytesMax / 2 ** 20)} MiB, the peak of the largest server`,
-      `disk             ${Math.round(Math.max(...diskKib) / 1024)} MiB, the largest data directory at the end`,
+      `disk             ${Math.round(Math.max(...disks) / 2 ** 20)} MiB, the largest data directory at the end`,
     ];
   }
 
   private sample(): void {
-    for (const pid of this.servers.cluster.servers.flatMap((server) => server.pid ?? [])) {
+    for (const pid of this.servers.pids) {
       this.cpuMicrosByPid.set(pid, cpuMicros(pid));
       this.residentBytesMax = Math.max(this.residentBytesMax, residentBytes(pid));
     }

@@ -1,0 +1,81 @@
+/** `npm run bench -- soak`: memory and disk of a small store under hours of light load, on Synod and etcd at the same time. */
+import { parseArgs } from "node:util";
+import { MICROS_A_SECOND } from "../../src/base/time.js";
+import { isRecent } from "../../test/support/etcd.js";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
+import { HARDWARE_TEXT, writeFigures, writeResult } from "../../test/support/page.js";
+import { ROOT } from "../../test/support/processes.js";
+import type { Servers } from "../../test/support/stores.js";
+import { cpuSince, diskBytes, residentBytes } from "../../test/support/usage.js";
+import { pause } from "../../test/support/wait.js";
+import { fullName } from "../report.js";
+import { etcdIfAny, inProduction, type System, start, synodAt } from "../systems.js";
+import { SoakLoad } from "./load.js";
+import { type Sample, type Series, soakChart, soakTable } from "./report.js";
+
+const SAMPLES = 240;
+const MS_A_MINUTE = 60_000;
+const MIB = 2 ** 20;
+const HELP = `Usage: npm run bench -- soak [options]
+
+  --minutes N   its length; default 120
+  --speed N     does everything N times as often, to see the growth of hours in minutes
+  --node PATH   the Node.js on which Synod runs
+  --write       put the table and the chart into docs/internals/performance.md`;
+
+const flag = { type: "boolean", default: false } as const;
+const text = (usual: string) => ({ type: "string", default: usual }) as const;
+const options = { minutes: text("120"), speed: text("1"), node: text(process.execPath), write: flag, help: flag } as const;
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- soak --help");
+if (flags.help) {
+  console.log(HELP);
+  process.exit(0);
+}
+const minutes = numberOf("minutes", flags.minutes, { min: 0.01, max: 7 * 24 * 60, isWhole: false });
+const speed = numberOf("speed", flags.speed, { min: 1, max: 1000, isWhole: false });
+const synod = synodAt(ROOT, { node: flags.node });
+const systems = [synod, ...etcdIfAny()];
+if (flags.write && (speed !== 1 || !systems.some(({ kind, version }) => kind === "etcd" && isRecent(version)))) {
+  fail("--write needs the usual speed, and etcd 3.7 or newer\ntry: no --speed, and SYNOD_ETCD set to the path of that program");
+}
+
+async function sample(name: string, { cluster, pids }: Servers): Promise<Series> {
+  const [from, usedMicros] = [performance.now(), cpuSince(pids)];
+  const samples: Sample[] = [];
+  for (let at = 0; at <= SAMPLES; at++) {
+    const minute = (minutes * at) / SAMPLES;
+    await pause(Math.max(0, from + minute * MS_A_MINUTE - performance.now()));
+    cluster.assertNoCrash();
+    const residentMiB = Math.max(...pids.map(residentBytes)) / MIB;
+    const diskMiB = Math.max(...cluster.servers.map(({ dataDir }) => diskBytes(dataDir))) / MIB;
+    samples.push({ minute, residentMiB, diskMiB, cpuSeconds: usedMicros() / MICROS_A_SECOND });
+    if (at % (SAMPLES / 12) === 0) {
+      console.error(`${name}, minute ${minute.toFixed(1)}: ${residentMiB.toFixed(0)} MiB of memory, ${diskMiB.toFixed(0)} MiB on disk`);
+    }
+  }
+  return { name, samples };
+}
+
+async function soak(system: System): Promise<Series> {
+  const servers = await start(inProduction(system), 3);
+  try {
+    const load = new SoakLoad(servers.endpoints);
+    await load.fill();
+    const [series] = await Promise.all([sample(system.name, servers), load.run(minutes * MS_A_MINUTE, speed)]);
+    for (const failure of new Set(load.failures)) {
+      console.error(`FAILED on ${system.name}: ${failure}`);
+      process.exitCode = 1;
+    }
+    return series;
+  } finally {
+    await servers.close();
+  }
+}
+
+const all = await Promise.all(systems.map(soak));
+const table = `${soakTable(all)}\n\n${systems.map(fullName).join(" and ")}, Node ${synod.node?.version}.\n${HARDWARE_TEXT}.`;
+console.log(table);
+if (flags.write && process.exitCode === undefined) {
+  writeFigures("internals/performance", "soak", table);
+  writeResult("soak.svg", soakChart(all));
+}
