@@ -14,9 +14,9 @@ import { HARDWARE_TEXT, MACHINE, RESULTS, writeFigures } from "../test/support/p
 import { ROOT } from "../test/support/processes.js";
 import type { Pace } from "./contest.js";
 import { FULL, measureAll } from "./measure.js";
-import { ceilingText, headline, isProduction, publishedTable } from "./published.js";
+import { ceilingText, headline, publishedTable, TABLES } from "./published.js";
 import { fullName, type Run, remarksText, writeLatest } from "./report.js";
-import { pickRows } from "./rows.js";
+import { API_SERVER, pickRows } from "./rows.js";
 import { type Played, scenarioTable } from "./scenarios.js";
 import { etcdIfAny, type System, synodAt } from "./systems.js";
 
@@ -30,6 +30,8 @@ const TRIAL: Pace = {
   pacedCallsMin: 0,
   ageMs: 0,
   idleMs: 500,
+  apiServerAgeMs: 0,
+  apiServerRestMs: 500,
 };
 const TRIAL_KEYS_MAX = 1000;
 /** A program that takes longer is ended, so that the others still run. */
@@ -51,7 +53,7 @@ function printedBy(name: string, script: string, words: () => readonly string[])
 }
 
 const PARTS: readonly Part[] = [
-  { name: "rows", marks: ["production", "benchmark"], measure: measureRows },
+  { name: "rows", marks: TABLES, measure: measureRows },
   { name: "scenarios", marks: ["scenarios"], measure: playScenarios },
   printedBy("waits", "waits.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
   printedBy("command", "command.js", () => (flags.node === undefined ? [] : ["--node", process.execPath])),
@@ -104,12 +106,13 @@ async function run(script: string, words: readonly string[]): Promise<string> {
 }
 
 async function measureRows(): Promise<void> {
-  const rows = pickRows(undefined, false).map((row) =>
+  const rows = [API_SERVER, ...pickRows(undefined, false)].map((row) =>
     flags.trial ? { ...row, load: { ...row.load, keys: Math.min(row.load.keys, TRIAL_KEYS_MAX) } } : row,
   );
   const publishRun = (soFar: Run): void => {
-    publish("production", publishedTable(soFar, isProduction));
-    publish("benchmark", [publishedTable(soFar, (row) => !isProduction(row)), ...remarksText(soFar), ceilingText(soFar)].join("\n\n"));
+    publish("api-server", publishedTable(soFar, "api-server"));
+    publish("production", publishedTable(soFar, "production"));
+    publish("benchmark", [publishedTable(soFar, "benchmark"), ...remarksText(soFar), ceilingText(soFar)].join("\n\n"));
     publish("headline", headline(soFar, MACHINE.cores));
     if (flags.write) {
       writeLatest(soFar, RESULTS);

@@ -7,7 +7,8 @@ import { type ChildProcess, fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Servers } from "../test/support/stores.js";
-import { cpuMicros, residentBytes, threadMicros } from "../test/support/usage.js";
+import { cpuMeter, cpuMicros, residentBytes, threadMicros } from "../test/support/usage.js";
+import { underApiServers } from "./api-server.js";
 import type { Fault, Job, Order, Outcome, Reply } from "./load/job.js";
 import { fill, restart } from "./restart.js";
 import type { Row } from "./rows.js";
@@ -32,6 +33,9 @@ export type Pace = {
   readonly ageMs: number;
   readonly idleMs: number;
   readonly faultMs: number;
+  /** How long an API server rests before its store's CPU time counts, and how long that is then counted. */
+  readonly apiServerAgeMs: number;
+  readonly apiServerRestMs: number;
 };
 
 /** The figures of one turn; the row's kind decides which there are. */
@@ -43,7 +47,7 @@ export type Figures = {
   /** Percent of one core, as the mean of all servers. */
   readonly cpuPercent?: number;
   readonly residentMiB?: number;
-  /** From the start of a killed server to its first read; its CPU time; and that of its Node.js alone. */
+  /** From the start of a killed server to its first read; its CPU time, or the cluster's for an API server's start; that of Node.js alone. */
   readonly startMs?: number;
   readonly startCpuMs?: number;
   readonly bareNodeCpuMs?: number;
@@ -114,6 +118,8 @@ export class Contest {
           await this.endWarm();
           throw error;
         });
+      case "api-server":
+        return await this.apiServers(row, systems);
       case "cold":
         return await this.inTurns(row, systems, (system) =>
           this.withClusters(row, [system], ([cluster]) => this.load(row, cluster as Cluster, [])),
@@ -134,11 +140,25 @@ export class Contest {
   }
 
   private async inTurns<Side>(row: Row, sides: readonly Side[], measure: (side: Side) => Promise<Figures>): Promise<Figures[][]> {
-    const rounds = Math.round(this.pace.rounds * row.roundsFactor);
     const figures: Figures[][] = sides.map(() => []);
-    for (let round = 0; round < rounds; round++) {
-      for (const side of turns(sides.length, round)) {
-        figures[side]?.push(await measure(sides[side] as Side));
+    for (const side of this.roundsOf(row, sides.length).flat()) {
+      figures[side]?.push(await measure(sides[side] as Side));
+    }
+    return figures;
+  }
+
+  /** The order of the sides in each round. */
+  private roundsOf({ roundsFactor }: Row, sides: number): number[][] {
+    return Array.from({ length: Math.round(this.pace.rounds * roundsFactor) }, (_, round) => turns(sides, round));
+  }
+
+  private async apiServers(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+    const figures: Figures[][] = systems.map(() => []);
+    for (const order of this.roundsOf(row, systems.length)) {
+      const inOrder = order.map((side) => systems[side] as System);
+      const round = await this.withClusters(row, inOrder, (clusters) => underApiServers(row, clusters.map(serversOf), this.pace));
+      for (const [at, side] of order.entries()) {
+        figures[side]?.push(round[at] as Figures);
       }
     }
     return figures;
@@ -325,7 +345,7 @@ async function startAll(row: Row, systems: readonly System[]): Promise<readonly 
   const clusters: Cluster[] = [];
   try {
     for (const system of systems) {
-      const setUp = row.kind === "production" ? inProduction(system) : system;
+      const setUp = row.kind === "production" || row.kind === "api-server" ? inProduction(system) : system;
       const servers = await start(setUp, row.servers);
       clusters.push({ system, protocol: setUp.protocol, servers });
       await system.prepare?.(servers);
@@ -338,6 +358,7 @@ async function startAll(row: Row, systems: readonly System[]): Promise<readonly 
 }
 
 const closeAll = (clusters: readonly Cluster[]): Promise<unknown> => Promise.all(clusters.map(({ servers }) => servers.close()));
+const serversOf = ({ servers }: Cluster): Servers => servers;
 const shareOf = ({ system }: Cluster): number => (system.kind === "etcd" ? ETCD_WARM_UP_SHARE : 1);
 
 function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "token" | "ports" | "pids" | "warmUpMs"> {
@@ -354,15 +375,8 @@ function portsOf({ kind, toFollower }: Row, { servers }: View): readonly number[
   return (kind === "production" ? servers : toFollower ? servers.slice(1, 2) : servers.slice(0, 1)).map((server) => server.port);
 }
 
-const pidsOf = ({ servers }: Cluster): readonly number[] => servers.cluster.servers.flatMap((server) => server.pid ?? []);
+const pidsOf = ({ servers }: Cluster): readonly number[] => servers.pids;
 const meanMiB = (pids: readonly number[]): number => sum(pids.map(residentBytes)) / pids.length / 2 ** 20;
-
-/** Tells the percent of one core that the processes have used together since now. */
-function cpuMeter(pids: readonly number[]): () => number {
-  const from = performance.now();
-  const before = sum(pids.map(cpuMicros));
-  return () => (100 * (sum(pids.map(cpuMicros)) - before)) / ((performance.now() - from) * 1000);
-}
 
 /** Tells the main thread's share of the CPU time that the process has used since now. */
 function mainThreadMeter(pid: number): () => number {

@@ -19,7 +19,11 @@ const HEADLINE_ROWS: ReadonlyMap<string, string> = new Map([
   ["keep-alive 16x16", "lease renewals a second"],
 ]);
 
-export const isProduction = ({ kind }: Row): boolean => kind === "production";
+/** The tables of the page, by their marks. */
+export const TABLES = ["api-server", "production", "benchmark"] as const;
+type Table = (typeof TABLES)[number];
+
+const tableOfRow = ({ kind }: Row): Table => (kind === "api-server" || kind === "production" ? kind : "benchmark");
 
 /** A store is better only if it was so in every round. */
 function betterOne({ row, figures }: RowResult): "Synod" | "etcd" | "neither" {
@@ -30,9 +34,9 @@ function betterOne({ row, figures }: RowResult): "Synod" | "etcd" | "neither" {
 const overEtcd = ({ row, figures }: RowResult): Spread => ratioOf(figures, row.judged.figure) as Spread;
 const majorOf = ({ systems }: Run): string => `Node ${Number.parseInt(systems[0]?.node?.version ?? "", 10)}`;
 
-/** The rows that `isShown` picks: the first Node.js in full, and the ratio of the second beside it. */
-export function publishedTable(run: Run, isShown: (row: Row) => boolean): string {
-  const [main = run, ...others] = pairsOf({ ...run, results: run.results.filter(({ row }) => isShown(row)) });
+/** The rows of one table: the first Node.js in full, and the ratio of the second beside it. */
+export function publishedTable(run: Run, table: Table): string {
+  const [main = run, ...others] = pairsOf({ ...run, results: run.results.filter(({ row }) => tableOfRow(row) === table) });
   const lines = main.results.map((result, at) => [
     result.row.title,
     `${cell(result.figures, result.row.judged.figure)}${result.row.judged.unit}`,
@@ -63,23 +67,25 @@ its own, if batches stayed as large, and disks and network kept up. No such mach
 ${tableOf(["", "main thread, µs a call", "estimated calls a second"], lines)}`;
 }
 
-/** For the README, in their units: a few rows that Synod wins, and every row that etcd wins. The better figure is bold. */
+/** For the README, in their units: the API server's rows, a few that Synod wins, and every row that etcd wins. The better figure is bold. */
 export function headline(run: Run, cores: number): string {
   const [main = run] = pairsOf(run);
-  const linesWonBy = (winner: "Synod" | "etcd"): string[][] =>
-    main.results.flatMap((result) => {
-      const { name, title, judged } = result.row;
-      if (betterOne(result) !== winner || (winner === "Synod" && !HEADLINE_ROWS.has(name))) {
-        return [];
-      }
-      const unit = judged.unit.replace(/^\/s$| CPU$/, "");
-      const [ours, theirs] = cell(result.figures, judged.figure)
-        .split(" / ")
-        .map((figure) => figure + unit);
-      return [[HEADLINE_ROWS.get(name) ?? title, ...(winner === "Synod" ? [`**${ours}**`, `${theirs}`] : [`${ours}`, `**${theirs}**`])]];
-    });
+  const isOfApiServer = ({ row }: RowResult): boolean => row.kind === "api-server";
+  const others = main.results.filter((result) => !isOfApiServer(result));
+  const shown = [
+    ...others.filter((result) => betterOne(result) === "Synod" && HEADLINE_ROWS.has(result.row.name)),
+    ...main.results.filter(isOfApiServer),
+    ...others.filter((result) => betterOne(result) === "etcd"),
+  ];
+  const lineOf = (result: RowResult): string[] => {
+    const { name, title, judged } = result.row;
+    const unit = judged.unit.replace(/^\/s$| CPU$/, "");
+    const bold = ["Synod", "etcd"].indexOf(betterOne(result));
+    const figures = cell(result.figures, judged.figure).split(" / ");
+    return [HEADLINE_ROWS.get(name) ?? title, ...figures.map((figure, side) => (side === bold ? `**${figure}${unit}**` : figure + unit))];
+  };
   return tableOf(
     [`On one machine with ${cores} cores`, `Synod on ${majorOf(main)}`, ...main.systems.slice(1).map(fullName)],
-    [...linesWonBy("Synod"), ...linesWonBy("etcd")],
+    shown.map(lineOf),
   );
 }

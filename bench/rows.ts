@@ -27,10 +27,11 @@ export type Row = {
   /**
    * `production`: as `load`, but at all servers in turn, on clusters that are set up as in production and keep their keys.
    * `load`: all clusters run, and are loaded in turns. `light`: all are loaded at the same time, at each server. `idle`: nobody uses them.
+   * `api-server`: new clusters as in production for each round, each under a kube-apiserver, which must be on the PATH.
    * `restart`: a lone server with the row's keys is killed and started, in turns. Else a new cluster for each turn, whose coordinator gets
    * this signal under writes to all servers; or, for `cold`, which is loaded at once.
    */
-  readonly kind: "production" | "load" | "cold" | "light" | "idle" | "restart" | Fault;
+  readonly kind: "production" | "api-server" | "load" | "cold" | "light" | "idle" | "restart" | Fault;
   readonly judged: Judged;
   /** More lines of the table from the same measurement. */
   readonly also: ReadonlyArray<{ readonly name: string; readonly title: string; readonly judged: Judged }>;
@@ -89,7 +90,26 @@ function production(perSecond: number): Row {
   return row(name, { ...PRODUCTION, everyMs: 1000 / perSecond, judged: CALL_CPU, title: `${load}: CPU time for a call`, also });
 }
 
+const underApiServer = (title: string, judged: Judged): Row["also"][number] => ({ name: title, title, judged });
+
+export const API_SERVER: Row = row("API server", {
+  kind: "api-server",
+  keys: 2000,
+  valueBytes: 2048,
+  streams: 8,
+  roundsFactor: 0.8,
+  isExtra: true,
+  title: "CPU time while an API server starts",
+  judged: START_CPU,
+  also: [
+    underApiServer("CPU time of a server beside an API server at rest", CPU),
+    underApiServer("CPU time for an object that an API server creates", CALL_CPU),
+    underApiServer("memory of a server under an API server", MEMORY),
+  ],
+});
+
 export const ROWS: readonly Row[] = [
+  API_SERVER,
   production(100),
   production(600),
   row("production at saturation", { ...PRODUCTION, streams: 64, title: "saturation: calls a second" }),

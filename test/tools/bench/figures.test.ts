@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { drawChart } from "../../../bench/chart.js";
-import { ceilingText, headline, isProduction, publishedTable } from "../../../bench/published.js";
+import { ceilingText, headline, publishedTable } from "../../../bench/published.js";
 import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/report.js";
-import { pickRows, ROWS, type Row } from "../../../bench/rows.js";
+import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/rows.js";
 import { bothWays, pairRatios, spread, turns } from "../../../bench/statistics.js";
 import { RESULTS } from "../../support/page.js";
 import { ROOT } from "../../support/processes.js";
@@ -108,7 +108,7 @@ test("each runtime has its table against etcd, in which a lost row names etcd", 
 });
 
 test("the manual has the first runtime in full, and the ratio of the second", () => {
-  const text = publishedTable(runOfThree(), isProduction);
+  const text = publishedTable(runOfThree(), "production");
   assert.ok(text.includes("| Synod on Node 20 / etcd | median of ratios | range | better | ratio on Node 24 |"), text);
   assert.ok(text.includes("| 100 calls a second: p99 of updates | 20 / 10 ms | **2.0x** | 2.0x to 2.0x | etcd | 3.0x |"), text);
   assert.doesNotMatch(text, /small writes/);
@@ -136,6 +136,19 @@ test("the headline has its units, a few wins and every loss, and no row without 
   assert.ok(text.includes("| memory of a server with a million keys | 20 MiB | **10 MiB** |"), text);
   assert.ok(text.includes("| 600 calls a second: p99 of updates | 20 ms | **10 ms** |"), text);
   assert.doesNotMatch(text, /renewals|rate of reads/);
+});
+
+test("the headline has all rows of the API server, whoever wins them", () => {
+  const rounds = (cpuPercent: readonly number[], startCpuMs: number, clusterMicros: number) =>
+    cpuPercent.map((percent) => ({ cpuPercent: percent, startCpuMs, clusterMicros, residentMiB: 100 }));
+  const figures = [rounds([1, 3], 20, 5), rounds([1, 3], 20, 5), rounds([2, 2], 10, 6)];
+  const text = headline({ ...runOfThree(), results: [{ row: API_SERVER, figures }] }, 2);
+  assert.deepEqual(text.split("\n").slice(2), [
+    "| CPU time while an API server starts | 20 ms | **10 ms** |",
+    "| CPU time of a server beside an API server at rest | 2 % | 2 % |",
+    "| CPU time for an object that an API server creates | **5 µs** | 6 µs |",
+    "| memory of a server under an API server | 100 MiB | 100 MiB |",
+  ]);
 });
 
 test("the README has the headline of the last benchmark", () => {
