@@ -228,7 +228,7 @@ export const SETTING_TABLE = {
   historyMaxRevisions: number("count", [0, 0, Number.MAX_SAFE_INTEGER], "number of revisions to keep in the history; 0: no limit"),
   historyMaxBytes: number("bytes", [0, 256 * MIB, 1024 * GIB], "maximum size of old versions; if unset, a retention may take more"),
   segmentBytes: number("bytes", [256 * KIB, 16 * MIB, GIB], "size of one log file"),
-  snapshotEverySlots: number("count", [1, 100_000, 1_000_000_000], "least slots between two snapshots; more with a large state"),
+  snapshotEverySlots: number("count", [1, 20_000, 1_000_000_000], "least slots between two snapshots; more with a large state"),
   snapshotEveryBytes: number("bytes", [64 * KIB, 128 * MIB, 1024 * GIB], "least log bytes between two snapshots; more with a large state"),
   keepSlots: number("count", [0, 10_000, 1_000_000_000], "slots kept in the log for slow servers"),
   keepBytes: number("bytes", [0, 64 * MIB, 1024 * GIB], "bytes kept in the log for slow servers"),

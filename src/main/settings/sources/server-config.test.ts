@@ -112,7 +112,7 @@ test("defaults", () => {
     historyMaxAgeMs: 365 * 24 * 3_600_000,
     historyMaxBytes: 268_435_456,
     segmentBytes: 16_777_216,
-    snapshotEverySlots: 100_000,
+    snapshotEverySlots: 20_000,
     snapshotEveryBytes: 134_217_728,
     keepSlots: 10_000,
     keepBytes: 67_108_864,
