@@ -70,10 +70,12 @@ export interface ClientStream {
 }
 
 /**
- * The events of a connection: `onConnected` at most once, `onChange` at any time after it, then exactly one of `onRefused` and `onClosed`,
- * unless the owner closed it. All are called from the event loop, never from inside `connect`.
+ * The events of a connection: `onSecured` and `onConnected` at most once, `onChange` at any time after them, then exactly one of `onRefused`
+ * and `onClosed`, unless the owner closed it. All are called from the event loop, never from inside `connect`.
  */
 export interface ChannelEvents {
+  /** The TLS handshake is done: a live process has proved itself. Its SETTINGS take another round trip. */
+  readonly onSecured?: () => void;
   /** The server's first SETTINGS came: a live process that speaks HTTP/2, not merely a kernel that accepts. */
   readonly onConnected: () => void;
   /** `usable` or `hasRoom` may have changed by the server's word: it said goodbye, or takes another number of calls at once. */

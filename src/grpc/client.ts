@@ -72,6 +72,12 @@ class SocketChannel implements Channel, ClientOwner {
     socket.on("error", (error: NodeJS.ErrnoException) => {
       this.failure = error.code;
     });
+    socket.once("secureConnect", () => {
+      // The listener of `openSocket` came first, and has destroyed the socket if the certificate is bad.
+      if (!socket.destroyed && !this.silent) {
+        events.onSecured?.();
+      }
+    });
     this.link.attach(this.connection);
   }
 

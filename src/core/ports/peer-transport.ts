@@ -25,7 +25,7 @@ export type Dial = {
  * - `refused`: nobody listens at that port.
  * - `unreached`, `slow`: the timeout passed before the machine answered, or after that.
  * - `lost`: the connection broke.
- * - `reset`: only the stream ended, because of a limit or a proxy.
+ * - `reset`: only the stream ended, because of a limit or a proxy; or the peer hung up right after the handshake.
  * - `misdirected`: another server has that address; `reason` names it.
  * - `turned-away`: one side does not accept the other, for `reason`.
  */

@@ -96,6 +96,8 @@ class ExchangeCall implements OutboundStream {
   /** Null once the stream has ended. */
   private events: StreamEvents | null;
   private call: ClientStream | null = null;
+  /** The call begins with the end of the TLS handshake, a round trip before the peer's SETTINGS. */
+  private phase: "dialled" | "secured" | "connected" = "dialled";
 
   constructor(options: GrpcPeerTransportOptions, { peer, run, ips, timeoutMs, refusals }: Dial, events: StreamEvents) {
     this.options = options;
@@ -108,10 +110,18 @@ class ExchangeCall implements OutboundStream {
       messageBytesMax: PEER_MESSAGE_BYTES_MAX,
       streamQueueBytesMax: Number.POSITIVE_INFINITY, // the link keeps the limit: a piece must not be dropped
     };
+    const reach = (phase: "secured" | "connected"): void => {
+      const isFirst = this.phase === "dialled";
+      this.phase = phase;
+      if (isFirst) {
+        this.begin([...buildHeaders(options.build()), [TO, peer], [RUN, run]]);
+      }
+    };
     this.channel = options.connect(settings, {
-      onConnected: () => this.onConnected([...buildHeaders(options.build()), [TO, peer], [RUN, run]]),
+      onSecured: () => reach("secured"),
+      onConnected: () => reach("connected"),
       onRefused: () => this.report({ kind: "refused" }),
-      onClosed: (reason, code) => this.report(endOfConnection(reason, code)),
+      onClosed: (reason, code) => this.report(endOfConnection(reason, code, this.phase === "secured")),
     });
   }
 
@@ -148,7 +158,7 @@ class ExchangeCall implements OutboundStream {
     this.channel.abort();
   }
 
-  private onConnected(metadata: Metadata): void {
+  private begin(metadata: Metadata): void {
     const events = {
       onHeaders: (headers: Metadata) => {
         const run = metadataGet(headers, RUN);
@@ -192,9 +202,10 @@ class ExchangeCall implements OutboundStream {
   }
 }
 
-function endOfConnection(reason: string, code: string | undefined): StreamEnd {
+/** `isUnanswered`: the handshake was done, and no SETTINGS came. As `lost`, it would be dialled again without a pause, for ever. */
+function endOfConnection(reason: string, code: string | undefined, isUnanswered: boolean): StreamEnd {
   if (code === NOT_PROVED) {
     return { kind: "turned-away", reason };
   }
-  return { kind: code === TOO_SLOW ? "slow" : code === UNREACHED ? "unreached" : "lost" };
+  return { kind: code === TOO_SLOW ? "slow" : code === UNREACHED ? "unreached" : isUnanswered ? "reset" : "lost" };
 }
