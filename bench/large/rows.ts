@@ -1,6 +1,6 @@
 /** The rows of `npm run bench -- large`. Each gets a new server, and a size of which 1 is the full one. None may take a wrong answer for a success. */
 import assert from "node:assert/strict";
-import { fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { create, toBinary } from "@bufbuild/protobuf";
@@ -57,12 +57,18 @@ async function fill(store: Store, count: number, valueBytes?: number): Promise<K
   return keys;
 }
 
-/** Gives `order` to a new process, so that its work does not delay the polite client, and returns its report. */
-async function inProcess<Report>(script: string, order: Order | Reading): Promise<Report> {
-  const child = fork(fileURLToPath(new URL(script, import.meta.url)));
+/** A load has a process of its own, so that its work does not delay the polite client. */
+const forked = (script: string): ChildProcess => fork(fileURLToPath(new URL(script, import.meta.url)));
+
+async function reportOf<Report>(child: ChildProcess, order: Order | Reading): Promise<Report> {
   child.send(order);
-  const [report] = await once(child, "message", { signal: AbortSignal.timeout(PATIENCE_MS) }).finally(() => child.kill());
+  const [report] = await once(child, "message", { signal: AbortSignal.timeout(PATIENCE_MS) });
   return report;
+}
+
+function readInProcess(reading: Reading): Promise<Read> {
+  const child = forked("readers.js");
+  return reportOf<Read>(child, reading).finally(() => child.kill());
 }
 
 function* politeFigures({ p99Ms, failures }: Noticed): Generator<Figure> {
@@ -100,7 +106,7 @@ async function* readers(store: Store, size: number): AsyncGenerator<Figure> {
   const { address, residentBytes } = store;
   const call = { address, path: "/etcdserverpb.KV/Range", request: request.toString("base64"), answerBytesMin: count * valueBytes };
   store.takePeakBytes();
-  const [noticed, read] = await politelyBeside(address, () => inProcess<Read>("readers.js", { ...call, readers: 50, ms: loadMs(size) }));
+  const [noticed, read] = await politelyBeside(address, () => readInProcess({ ...call, readers: 50, ms: loadMs(size) }));
   for (const failure of new Set(read.failures)) {
     console.error(`A reader failed: ${failure}`);
   }
@@ -113,9 +119,10 @@ async function* readers(store: Store, size: number): AsyncGenerator<Figure> {
 async function* writers(store: Store, size: number, inFlight: number): AsyncGenerator<Figure> {
   const calls = { connections: 1, streams: Math.ceil(inFlight * size), keys: 1000, valueBytes: 256, putShare: 1, mayFail: true };
   const job: Job = { api: "etcd", isEncrypted: false, ports: [store.port], pids: [], warmUpMs: 0, measureMs: loadMs(size), ...calls };
-  const write = (streams: number): Promise<Reply> => inProcess("../load/generator.js", { id: 1, job: { ...job, streams } });
-  await write(Math.min(job.streams, WARM_UP_PUTS));
-  const [noticed, reply] = await politelyBeside(store.address, () => write(job.streams));
+  const generator = forked("../load/generator.js"); // the warm-up is for its code too
+  const write = (streams: number) => (): Promise<Reply> => reportOf(generator, { id: 1, job: { ...job, streams } });
+  const warmUp = write(Math.min(job.streams, WARM_UP_PUTS));
+  const [noticed, reply] = await politelyBeside(store.address, write(job.streams), warmUp).finally(() => generator.kill());
   assert.ok("outcome" in reply, JSON.stringify(reply));
   yield { name: "puts a second", value: reply.outcome.calls / reply.outcome.seconds };
   yield { name: "puts that failed", value: reply.outcome.failures, target: { atMost: 0 } };
@@ -207,7 +214,7 @@ async function* largest(store: Store, size: number): AsyncGenerator<Figure> {
   }
   const { address } = store;
   const backup = { address, path: "/etcdserverpb.Maintenance/Snapshot", request: "", answerBytesMin: count * LARGE_VALUE_BYTES };
-  const [noticed, read] = await politelyBeside(address, () => inProcess<Read>("readers.js", { ...backup, readers: 1, ms: 0 }));
+  const [noticed, read] = await politelyBeside(address, () => readInProcess({ ...backup, readers: 1, ms: 0 }));
   assert.deepEqual(read.failures, []);
   yield { name: "streaming a backup, s", value: read.seconds };
   yield { name: "polite client meanwhile: p99, ms", value: noticed.p99Ms };
