@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
 import { MACHINE_TEXT, writeResult } from "../../test/support/page.js";
 import { ROOT } from "../../test/support/processes.js";
+import { awaitCalm } from "../calm.js";
 import { numberText } from "../report.js";
 import { etcdIfAny, type System, synodAt } from "../systems.js";
 import { type Figure, ROWS, type Row } from "./rows.js";
@@ -17,6 +18,8 @@ import { Store } from "./store.js";
 import { type Run, type Side, textOf } from "./table.js";
 
 const RESULTS = join(ROOT, "bench", "results", "large.json");
+/** At the full size. etcd's readers leave 10 GB to be handed back. */
+const CALM_WAIT_MS_MAX = 120_000;
 const NAMES = ROWS.map(({ name }) => name);
 const HELP = `Usage: npm run bench -- large [options]
 
@@ -27,6 +30,7 @@ const HELP = `Usage: npm run bench -- large [options]
 
 async function measure(system: System, row: Row, size: number): Promise<Side> {
   const memoryBytesMax = totalmem() * (row.isAlone ? 0.75 : 0.5);
+  await awaitCalm(CALM_WAIT_MS_MAX * size);
   const store = await Store.start(system, memoryBytesMax);
   const figures: Figure[] = [];
   let failure: string | undefined;
