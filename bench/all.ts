@@ -12,6 +12,7 @@ import { isRecent } from "../test/support/etcd.js";
 import { fail, flagsOf } from "../test/support/flags.js";
 import { HARDWARE_TEXT, MACHINE, RESULTS, writeFigures } from "../test/support/page.js";
 import { ROOT } from "../test/support/processes.js";
+import { awaitCalm, CALM_WAIT_MS_MAX } from "./calm.js";
 import type { Pace } from "./contest.js";
 import { FULL, measureAll } from "./measure.js";
 import { ceilingText, headline, publishedTable, TABLES } from "./published.js";
@@ -65,7 +66,7 @@ const NAMES = PARTS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench -- all [options]
 
-Measures every table of docs/internals/performance.md, in about 35 minutes. It needs etcd 3.7, kube-apiserver and Patroni.
+Measures every table of docs/internals/performance.md, in about 50 minutes. It needs etcd 3.7, kube-apiserver and Patroni.
 
   --node PATH   the Node.js of the image, on which Synod is measured; some tables have the running Node.js beside it
   --write       write the page, the chart and the README's figures
@@ -162,6 +163,7 @@ function begin(): void {
 
 begin();
 for (const { name, measure } of parts) {
+  await awaitCalm(flags.trial ? 0 : CALM_WAIT_MS_MAX);
   await measure().catch((error: Error) => {
     console.error(`FAILED ${name}: ${error.message}\ntry: the same command with --only ${name}`);
     process.exitCode = 1;

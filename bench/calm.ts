@@ -7,6 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pause } from "../test/support/wait.js";
 
+/** Enough for the 10 GB that etcd's greedy readers leave. */
+export const CALM_WAIT_MS_MAX = 120_000;
 /** Longer than the time between two such stops. */
 const CALM_MS = 3000;
 const STALL_MS = 60;

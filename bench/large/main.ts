@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
 import { MACHINE_TEXT, writeResult } from "../../test/support/page.js";
 import { ROOT } from "../../test/support/processes.js";
-import { awaitCalm } from "../calm.js";
+import { awaitCalm, CALM_WAIT_MS_MAX } from "../calm.js";
 import { numberText } from "../report.js";
 import { etcdIfAny, type System, synodAt } from "../systems.js";
 import { type Figure, ROWS, type Row } from "./rows.js";
@@ -18,8 +18,6 @@ import { Store } from "./store.js";
 import { type Run, type Side, textOf } from "./table.js";
 
 const RESULTS = join(ROOT, "bench", "results", "large.json");
-/** At the full size. etcd's readers leave 10 GB to be handed back. */
-const CALM_WAIT_MS_MAX = 120_000;
 const NAMES = ROWS.map(({ name }) => name);
 const HELP = `Usage: npm run bench -- large [options]
 
