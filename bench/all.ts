@@ -31,8 +31,6 @@ const TRIAL: Pace = {
   pacedCallsMin: 0,
   ageMs: 0,
   idleMs: 500,
-  apiServerAgeMs: 0,
-  apiServerRestMs: 500,
 };
 const TRIAL_KEYS_MAX = 1000;
 /** A program that takes longer is ended, so that the others still run. */

@@ -37,14 +37,14 @@ async function inTurns(sides: readonly Side[], work: (side: Side) => Promise<voi
 }
 
 /** One round on new clusters with mutual TLS. Each gets its own API server. They take turns in this order, but rest at the same time. */
-export async function underApiServers({ load }: Row, clusters: readonly Servers[], pace: Pace): Promise<Figures[]> {
+export async function underApiServers({ load }: Row, clusters: readonly Servers[], { ageMs }: Pace): Promise<Figures[]> {
   const ports = await freePorts(clusters.length);
   const sides = clusters.map((servers, at) => ({ servers, api: new ApiServer(servers.cluster.folder, ports[at] ?? 0) }));
   try {
     const startMs = await inTurns(sides, start);
-    await pause(pace.apiServerAgeMs);
+    await pause(2 * ageMs); // the first minute still has the work of the start
     const meters = clusters.map(({ pids }) => cpuMeter(pids));
-    await pause(pace.apiServerRestMs);
+    await pause(ageMs);
     const restPercents = meters.map((percent) => percent());
     const createMs = await inTurns(sides, (side) => create(side, load));
     return clusters.map(({ cluster, pids }, at) => {

@@ -33,9 +33,6 @@ export type Pace = {
   readonly ageMs: number;
   readonly idleMs: number;
   readonly faultMs: number;
-  /** How long an API server rests before its store's CPU time counts, and how long that is then counted. */
-  readonly apiServerAgeMs: number;
-  readonly apiServerRestMs: number;
 };
 
 /** The figures of one turn; the row's kind decides which there are. */

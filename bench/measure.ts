@@ -15,8 +15,6 @@ export const FULL: Pace = {
   ageMs: 30_000,
   idleMs: 2000,
   faultMs: 3000,
-  apiServerAgeMs: 60_000,
-  apiServerRestMs: 30_000,
 };
 
 /** `onRow` gets the run so far after each row. */
