@@ -11,7 +11,6 @@ const VALUE = Buffer.alloc(2048, "v");
 const WATCHERS = 30;
 const HELD_LEASES = 10;
 const LEASE_SECONDS = 60n;
-const LATE_MS_MAX = 10_000;
 
 /** How often each thing is done at the usual speed. Updates and gets are the production mix, at 20 calls a second. */
 const EVERY_MS = { update: 1000 / 12, get: 1000 / 8, renew: 1000, abandonLease: 1000, reconnect: 1000, compact: 300_000 } as const;
@@ -47,20 +46,20 @@ export class SoakLoad {
     this.compactTo = this.revision;
   }
 
-  /** Does each chore at `speed` times its usual pace. A late one catches up, so that both stores get the same calls. */
+  /** Does each chore at `speed` times its usual pace. Calls leave on time, whether or not earlier ones are answered. */
   async run(millis: number, speed: number): Promise<void> {
     const from = performance.now();
+    const open = new Set<Promise<unknown>>();
     const repeat = async (chore: Chore): Promise<void> => {
       for (let turn = 1; (turn * EVERY_MS[chore]) / speed < millis; turn++) {
-        if (performance.now() > from + millis + LATE_MS_MAX) {
-          this.failures.push(`${chore}: it fell behind, and got only ${turn - 1} turns`);
-          return;
-        }
         await pause(Math.max(0, from + (turn * EVERY_MS[chore]) / speed - performance.now()));
-        await this[chore](turn).catch((error: Error) => this.failures.push(`${chore}: ${error.message}`));
+        const call = this[chore](turn).catch((error: Error) => this.failures.push(`${chore}: ${error.message}`));
+        open.add(call);
+        void call.then(() => open.delete(call));
       }
     };
     await Promise.all((Object.keys(EVERY_MS) as Chore[]).map(repeat));
+    await Promise.all(open);
     for (const client of [...this.clients, ...this.watchers.map((watcher) => watcher?.client)]) {
       client?.close();
     }
