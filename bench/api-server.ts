@@ -7,11 +7,11 @@ import { freePorts } from "../test/support/processes.js";
 import type { Servers } from "../test/support/stores.js";
 import { cpuMeter, cpuSince, residentBytes } from "../test/support/usage.js";
 import { eachOf, pause } from "../test/support/wait.js";
-import type { Figures, Pace } from "./contest.js";
 import type { Row } from "./rows.js";
 
 const TLS_FLAGS = [`--etcd-cafile=${pemPath("ca")}`, `--etcd-certfile=${pemPath("client")}`, `--etcd-keyfile=${pemPath("client-key")}`];
 
+type Costs = Readonly<Record<"startCpuMs" | "cpuPercent" | "clusterMicros" | "residentMiB", number>>;
 type Side = { readonly servers: Servers; readonly api: ApiServer };
 
 function start({ servers, api }: Side): Promise<void> {
@@ -37,7 +37,7 @@ async function inTurns(sides: readonly Side[], work: (side: Side) => Promise<voi
 }
 
 /** One round on new clusters with mutual TLS. Each gets its own API server. They take turns in this order, but rest at the same time. */
-export async function underApiServers({ load }: Row, clusters: readonly Servers[], { ageMs }: Pace): Promise<Figures[]> {
+export async function underApiServers({ load }: Row, clusters: readonly Servers[], ageMs: number): Promise<Costs[]> {
   const ports = await freePorts(clusters.length);
   const sides = clusters.map((servers, at) => ({ servers, api: new ApiServer(servers.cluster.folder, ports[at] ?? 0) }));
   try {

@@ -153,7 +153,7 @@ export class Contest {
     const figures: Figures[][] = systems.map(() => []);
     for (const order of this.roundsOf(row, systems.length)) {
       const inOrder = order.map((side) => systems[side] as System);
-      const round = await this.withClusters(row, inOrder, (clusters) => underApiServers(row, clusters.map(serversOf), this.pace));
+      const round = await this.withClusters(row, inOrder, (clusters) => underApiServers(row, clusters.map(serversOf), this.pace.ageMs));
       for (const [at, side] of order.entries()) {
         figures[side]?.push(round[at] as Figures);
       }
