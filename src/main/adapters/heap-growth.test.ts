@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import { collectAsHeapGrows } from "./heap-growth.js";
 
 const MIB = 1024 * 1024;
-const LOOK_MS = 10_000;
+const LOOK_MS = 60_000;
 
 /** The looks that bring a collection, if they find these MiB of heap and of arrays. */
 function collectionsAt(context: TestContext, looks: ReadonlyArray<readonly [heap: number, arrays: number]>): number[] {
@@ -24,12 +24,12 @@ test("a process that does not grow is never collected, however much it holds", (
 });
 
 test("heap and arrays count together, from the least since the last collection", (context) => {
-  const looks = [24, 26, 28, 26, 24, 26, 28].map((heap) => [heap, heap - 14] as const);
+  const looks = [24, 28, 32, 28, 24, 28, 32].map((heap) => [heap, heap - 14] as const);
   deepEqual(collectionsAt(context, looks), [2, 6]);
 });
 
 test("a large heap may grow by more", (context) => {
-  const looks = [0, 50, 99, 100].map((arrays) => [400, arrays] as const);
+  const looks = [0, 100, 199, 200].map((arrays) => [400, arrays] as const);
   deepEqual(collectionsAt(context, looks), [3]);
 });
 

@@ -4,10 +4,10 @@
  */
 import { promptCollection } from "../../base/native.js";
 
-/** Under a heavy load, a collection at every second look costs next to nothing. */
-const LOOK_MS = 10_000;
+/** A light load leaves a few MiB of garbage in this time. Under a heavy one, a collection at every second look costs next to nothing. */
+const LOOK_MS = 60_000;
 /** A collection takes time in proportion to the heap, so it waits until the heap and the arrays have grown by this share of it. */
-const GROWTH_SHARE = 1 / 4;
+const GROWTH_SHARE = 1 / 2;
 
 /** `heapBytes` leaves out young objects, which V8 collects often by itself. */
 export type HeapUse = { readonly heapBytes: number; readonly arrayBytes: number };
