@@ -39,6 +39,7 @@ export { isAtRest } from "./liveness/rest.js";
 export { nextTieBreak } from "./membership/change-requests.js";
 export { peersAtLevel } from "./membership/upgrade.js";
 export { bytesFrom, configurationAt, snapshotBase } from "./safety/log.js";
+export { LONG_STALL_MS } from "./safety/patience.js";
 export { currentLevel, hasIdentity, otherVoters, votes } from "./safety/peers.js";
 export { canPropose } from "./safety/proposer.js";
 export { longestDelay, ownDisk, unsyncedFor } from "./safety/suspicion.js";

@@ -1,7 +1,7 @@
 /** What a write must pass before it is queued: room on the disk and in memory, its size, its caller's rights, the cluster's level. */
 import { LEVEL_MAX, type LevelRules, lowestLevel, rulesOf } from "../../base/levels.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { currentLevel, hasIdentity, statusOf } from "../../paxos/replica.js";
+import { currentLevel, hasIdentity, type ReplicaStatus } from "../../paxos/replica.js";
 import { type Caller, NOBODY } from "../kv/auth/model.js";
 import { stampOf } from "../kv/auth/rights.js";
 import { type Command, encodeCommand, encodeSigned, levelOfCommand } from "../kv/operations/command.js";
@@ -23,8 +23,10 @@ export function commandBytesMax({ batchBytesMax }: LevelRules): number {
   return batchBytesMax - 1024;
 }
 
+export type AdmittingServer = Reader & { replicaStatus(): ReplicaStatus };
+
 type Parts = Pick<ServerOptions, "clock" | "finishesUpgrade" | "buffers"> & {
-  readonly server: Reader;
+  readonly server: AdmittingServer;
   readonly life: Lifecycle;
   readonly driver: ReplicaDriver;
   readonly disk: DiskMonitor;
@@ -72,7 +74,7 @@ export class Admission {
         life.serves ? writes.submit(encoded, waiter, number, caller) : waiter.fail(life.absence()),
       );
     } else {
-      waiter.fail(new StoreError("unavailable", "not-applied", whatIsMissing(statusOf(driver.replica))));
+      waiter.fail(new StoreError("unavailable", "not-applied", whatIsMissing(this.parts.server.replicaStatus())));
     }
   }
 

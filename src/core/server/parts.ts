@@ -3,7 +3,7 @@ import { seedPrng } from "../../base/prng.js";
 import { blockedSentence, createReplica, longestDelay, ofBestQuorum, riskSentence } from "../../paxos/replica.js";
 import { type Address, NO_CLUSTER, type Slot } from "../../paxos/terms/ids.js";
 import type { KvStore } from "../kv/kv-store.js";
-import { Admission, commandBytesMax } from "./admission.js";
+import { Admission, type AdmittingServer, commandBytesMax } from "./admission.js";
 import { Backlog } from "./bandwidth/backlog.js";
 import { LinkHandover } from "./bandwidth/link-handover.js";
 import { Departure } from "./departure.js";
@@ -31,7 +31,6 @@ import { replicaOptions } from "./replica-options.js";
 import { Changes } from "./requests/changes.js";
 import { Proposals } from "./requests/proposals.js";
 import { Reads } from "./requests/reads.js";
-import type { Reader } from "./requests/rights-gate.js";
 import { RightsNews } from "./requests/rights-news.js";
 import { LogSender } from "./snapshots/log-sender.js";
 import { Snapshots } from "./snapshots/snapshots.js";
@@ -54,7 +53,7 @@ type Callbacks = {
   readonly endWatches: (why: string) => void;
   readonly close: (why: string) => Promise<void>;
 };
-type Owner = KnowledgeOptions["server"] & Reader;
+type Owner = KnowledgeOptions["server"] & AdmittingServer;
 type Loop = ReturnType<typeof createLoop>;
 
 /** The parts, and the server's options. */

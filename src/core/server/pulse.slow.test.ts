@@ -1,5 +1,5 @@
 /** How often the servers of a cluster in virtual time wake and speak: rarely at rest, and soon enough when something happens. */
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { step } from "../../paxos/replica.js";
@@ -75,3 +75,23 @@ test("followers at rest replace a silent coordinator within a grant and the long
     ok([0, 1, 2].some((i) => i !== coordinator && cluster.server(i).replicaState.coordinator !== null));
   }
 });
+
+for (const fault of ["stall", "suspension"]) {
+  test(`replicaStatus advises to start no server between a ${fault} and the next tick`, async () => {
+    const { cluster } = await atRest();
+    const { host, clock } = cluster.machine(0);
+    const said = () => `${cluster.server(0).replicaStatus().blocked}\n${cluster.server(0).status().replica.blocked}`;
+    cluster.kill(1);
+    cluster.kill(2);
+    await cluster.run(7000);
+    match(said(), /start one of .*\n.*start one of /);
+    host?.pause();
+    if (fault === "suspension") {
+      clock.suspend();
+    }
+    await cluster.start(1);
+    await cluster.start(2);
+    await cluster.run(10_000);
+    match(said(), /waiting for .*\n.*waiting for /);
+  });
+}

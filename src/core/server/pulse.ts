@@ -4,7 +4,7 @@
  */
 
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { isAtRest } from "../../paxos/replica.js";
+import { isAtRest, LONG_STALL_MS } from "../../paxos/replica.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
 import type { Lifecycle } from "./lifecycle/lifecycle.js";
 import type { ReplicaDriver } from "./loop/replica-driver.js";
@@ -33,6 +33,8 @@ export class Pulse {
   private isResting = false;
   /** Wall clock minus monotonic clock, ms, when last compared. */
   private offsetMs = 0;
+  /** When the next tick is due, by the wall clock, which also runs while the machine is suspended. */
+  private dueMs = Number.POSITIVE_INFINITY;
 
   constructor(options: PulseOptions) {
     this.options = options;
@@ -57,16 +59,22 @@ export class Pulse {
     }
   }
 
+  /** Whether the server has stood still for long, and the tick that tells its replica is yet to come. */
+  get isOverdue(): boolean {
+    return this.options.clock.wallMillis() - this.dueMs >= LONG_STALL_MS;
+  }
+
   private mayRest(): boolean {
     return isAtRest(this.options.driver.replica) && !this.options.hasChores();
   }
 
   private arm(rests: boolean): void {
-    const { life, pingMs, driver } = this.options;
+    const { clock, life, pingMs, driver } = this.options;
     const { nextPingAt, now } = driver.replica;
     // Timers count whole milliseconds and may be early by one. Such a tick would find no Ping due.
     const millis = rests ? Math.ceil((nextPingAt - now) / MICROS_A_MILLI) + 1 : Math.floor(pingMs / TICKS_PER_PING);
     this.isResting = rests;
+    this.dueMs = clock.wallMillis() + millis;
     this.timer = life.after(Math.max(1, millis), () => this.beat());
   }
 

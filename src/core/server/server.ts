@@ -10,7 +10,7 @@
 
 import { unreachable } from "../../base/assert.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { CHECKPOINT_SLOTS, configurationAt, type ReplicaState, type ReplicaStatus, statusOf } from "../../paxos/replica.js";
+import { CHECKPOINT_SLOTS, configurationAt, type ReplicaState, type ReplicaStatus } from "../../paxos/replica.js";
 import { levelOf } from "../../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../paxos/terms/message.js";
@@ -37,7 +37,7 @@ import type { ReadWaiter } from "./requests/reads.js";
 import type { RightsNews } from "./requests/rights-news.js";
 import type { WriteNumber, WriteWaiter } from "./requests/write.js";
 import { Backup } from "./snapshots/backup.js";
-import { countsOf, inUseOf, type ServerCounts, type ServerStatus, serverStatusOf } from "./status.js";
+import { countsOf, inUseOf, replicaStatusOf, type ServerCounts, type ServerStatus, serverStatusOf } from "./status.js";
 import type { Buffers } from "./terms/memory.js";
 import type { ServerOptions } from "./terms/server-options.js";
 import { StoreError } from "./terms/store-error.js";
@@ -348,7 +348,7 @@ export class Server {
   }
 
   replicaStatus(): ReplicaStatus {
-    return statusOf(this.parts.replica);
+    return replicaStatusOf(this.parts);
   }
 
   status(): ServerStatus {

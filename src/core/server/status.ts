@@ -52,12 +52,17 @@ export type ServerStatus = {
   readonly warnings: readonly string[];
 };
 
+/** A call may come before the first tick after a stall or a suspension. What the replica knew before is no ground for advice. */
+export function replicaStatusOf({ replica, pulse }: Pick<Parts, "replica" | "pulse">): ReplicaStatus {
+  return statusOf(pulse.isOverdue ? { ...replica, wokeAt: replica.now } : replica);
+}
+
 /** `unreadable` says why the server applies nothing more, if it does not. */
 export function serverStatusOf(parts: Parts, chores: readonly Chore[], unreadable: string | null): ServerStatus {
   const { config, storage } = parts;
   const { version, clientAddress, dataDir, failRate } = config;
   const removeAfterMs = config.quorum === "majority" ? 0 : config.removeAfterMs;
-  const replica = statusOf(parts.replica);
+  const replica = replicaStatusOf(parts);
   return {
     ...{ version, clientAddress, paxosAddress: parts.replica.options.address, dataDir, failRate, removeAfterMs },
     replica,

@@ -9,7 +9,7 @@ import { otherVoters } from "./peers.js";
 /** In each Ping interval, a peer's delay shrinks by this share of itself: it halves in 14 s. */
 const SHRINK_SHARE = 1 / 200;
 /** After a stall of this length, what this server knows of its peers is out of date. */
-const LONG_STALL_MS = 1000;
+export const LONG_STALL_MS = 1000;
 /** It shrinks by at most this share of the time that passes, so that stalls of minutes are still known when the next one comes. */
 const SHRINK_RATE_MAX = 1 / 10;
 /** A batch above this size is expected to travel at 20 MB a second, and is given up only if it takes TRANSFERS times as long. */
