@@ -314,13 +314,15 @@ function openChangeSentence(state: ReplicaState): string | null {
     : `A change of the members waits for its new voters. ${missingSentence(state, next)}`;
 }
 
+/** Servers that still found their cluster ignore a new one, so silence alone does not show that they are down. */
 function unansweredJoinSentence(state: ReplicaState): string {
   const { join } = state.options;
-  const areDown = join.every((address) => seemsDown(state, address));
-  const check = areDown ? "Check that they run, and that these are their addresses for servers (my_paxos)." : null;
+  const check = join.every((address) => state.peers.get(address)?.gone)
+    ? "Check that they run, and that these are their addresses for servers (my_paxos)."
+    : "They answer only at their addresses for servers (my_paxos), and only once their cluster is founded.";
   const remedy = remedyText(
     state,
-    check,
+    join.every((address) => seemsDown(state, address)) ? check : null,
     join.map((address) => refusalOf(state, address)),
   );
   return remedy === "" && hasJustStarted(state)
