@@ -64,7 +64,7 @@ async function goOn(host: Host): Promise<void> {
   using leader = start(host, `synod elect boss me --ttl ${TTL_SECONDS}`);
   using namedWatch = start(host, "synod watch a --rev 2 --endpoints :8000 2>&1 >named-watch.txt");
   using prompt = await openPrompt(host, "");
-  using namedPrompt = await openPrompt(host, ":8000");
+  using namedPrompt = await openPrompt(host, ":8000 --command-timeout 5s"); // the 30 s of `play` would race with `prints`
   await Promise.all([renewer.prints(/keepalived/), watch.prints(/one/), lock.prints(/job\//), leader.prints(/boss\//)]);
   await host.repeat("cat named-watch.txt", /one/);
 
