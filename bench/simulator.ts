@@ -17,6 +17,7 @@ import { Tally } from "../sim/engine/tally.js";
 import { runScenario } from "../sim/run.js";
 import { drawScenario } from "../sim/scenario/draw.js";
 import type { Scenario } from "../sim/scenario/scenario.js";
+import { flagsOf } from "../test/support/flags.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const SIMULATOR = join(root, "dist", "simulator", "main.js");
@@ -164,15 +165,14 @@ function page(runs: readonly Run[], speed: Speed | null, facts: readonly string[
   return lines.join("\n");
 }
 
-const { values } = parseArgs({
-  options: {
-    from: { type: "string", default: "1" },
-    seeds: { type: "string", default: "0" },
-    jobs: { type: "string", default: "2" },
-    speed: { type: "boolean", default: false },
-    write: { type: "boolean", default: false },
-  },
-});
+const options = {
+  from: { type: "string", default: "1" },
+  seeds: { type: "string", default: "0" },
+  jobs: { type: "string", default: "2" },
+  speed: { type: "boolean", default: false },
+  write: { type: "boolean", default: false },
+} as const;
+const values = flagsOf(() => parseArgs({ options }).values, "npm run bench -- sim [--from N] [--seeds N] [--jobs N] [--speed] [--write]");
 const git = (...args: string[]): string => execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();
 const commit = git("rev-parse", "--short", "HEAD");
 const speed = values.speed ? await measureSpeed() : null;
