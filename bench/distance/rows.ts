@@ -6,7 +6,7 @@ import { ApiClient } from "../../test/support/api-client.js";
 import { BalancingClient } from "../../test/support/balancing-client.js";
 import { PERFECT } from "../../test/support/links/links.js";
 import { addMember, awaitProbe, removeMember } from "../../test/support/runbook.js";
-import { eachOf, pause, until } from "../../test/support/wait.js";
+import { eachOf, pause, pauseUntil, until } from "../../test/support/wait.js";
 import { spread } from "../statistics.js";
 import { SIZE, type Trio } from "./trio.js";
 
@@ -127,7 +127,7 @@ function overload(thin: "coordinator" | "all"): Row["measure"] {
     };
     const puts = [];
     for (const start = performance.now(); puts.length < (warmUpMs / 1000 + seconds) * perSecond; puts.push(put(puts.length))) {
-      await pause(Math.max(0, start + (puts.length * 1000) / perSecond - performance.now()));
+      await pauseUntil(start + (puts.length * 1000) / perSecond);
     }
     const ends = (await Promise.all(puts)).slice((warmUpMs / 1000) * perSecond);
     const done = ends.filter(({ code }) => code === GRPC_STATUS.OK).length;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Compare_CompareTarget, KV, Lease } from "../../src/api/gen/etcd/rpc_pb.js";
 import { ApiClient, type WatchStream } from "../../test/support/api-client.js";
-import { eachOf, pause } from "../../test/support/wait.js";
+import { eachOf, pauseUntil } from "../../test/support/wait.js";
 import { PRODUCTION_ACCESS } from "../systems.js";
 
 const GROUPS = 10;
@@ -52,7 +52,7 @@ export class SoakLoad {
     const open = new Set<Promise<unknown>>();
     const repeat = async (chore: Chore): Promise<void> => {
       for (let turn = 1; (turn * EVERY_MS[chore]) / speed < millis; turn++) {
-        await pause(Math.max(0, from + (turn * EVERY_MS[chore]) / speed - performance.now()));
+        await pauseUntil(from + (turn * EVERY_MS[chore]) / speed);
         const call = this[chore](turn).catch((error: Error) => this.failures.push(`${chore}: ${error.message}`));
         open.add(call);
         void call.then(() => open.delete(call));

@@ -7,7 +7,7 @@ import { HARDWARE_TEXT, writeFigures, writeResult } from "../../test/support/pag
 import { ROOT } from "../../test/support/processes.js";
 import type { Servers } from "../../test/support/stores.js";
 import { cpuSince, diskBytes, residentBytes } from "../../test/support/usage.js";
-import { pause } from "../../test/support/wait.js";
+import { pauseUntil } from "../../test/support/wait.js";
 import { fullName } from "../report.js";
 import { etcdIfAny, inProduction, type System, start, synodAt } from "../systems.js";
 import { SoakLoad } from "./load.js";
@@ -44,7 +44,7 @@ async function sample(name: string, { cluster, pids }: Servers): Promise<Series>
   const samples: Sample[] = [];
   for (let at = 0; at <= SAMPLES; at++) {
     const minute = (minutes * at) / SAMPLES;
-    await pause(Math.max(0, from + minute * MS_A_MINUTE - performance.now()));
+    await pauseUntil(from + minute * MS_A_MINUTE);
     cluster.assertNoCrash();
     const residentMiB = Math.max(...pids.map(residentBytes)) / MIB;
     const diskMiB = Math.max(...cluster.servers.map(({ dataDir }) => diskBytes(dataDir))) / MIB;

@@ -37,6 +37,13 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
+/** Pauses until `performance.now()` is `at`. A late caller gets no timer: that would limit it to one step in each turn of the event loop. */
+export async function pauseUntil(at: number): Promise<void> {
+  if (at > performance.now()) {
+    await pause(at - performance.now());
+  }
+}
+
 /** `promise`, or a rejection that names `what` after `withinMs`. */
 export async function within<T>(what: string, promise: Promise<T>, withinMs: number = PATIENCE_MS): Promise<T> {
   let timer: NodeJS.Timeout | undefined;

@@ -6,6 +6,7 @@ import { soakChart, soakTable } from "../../../bench/soak/report.js";
 import { inProduction, synodAt } from "../../../bench/systems.js";
 import { ROOT } from "../../support/processes.js";
 import { withServers } from "../../support/stores.js";
+import { pauseUntil } from "../../support/wait.js";
 
 test("the soak's load passes its checks, and notices an update that is not its own", async () => {
   await withServers("Synod", inProduction(synodAt(ROOT)).options, async (servers) => {
@@ -15,6 +16,17 @@ test("the soak's load passes its checks, and notices an update that is not its o
     await load.run(1500, 1);
     assert.deepEqual(load.failures.toSorted(), ["get: the value is current", "update: the guard holds"]);
   });
+});
+
+test("pauseUntil lets a late caller go on in the same turn of the event loop, and an early one wait", async () => {
+  let hasTurned = false;
+  setImmediate(() => {
+    hasTurned = true;
+  });
+  await pauseUntil(performance.now() - 1);
+  assert.equal(hasTurned, false);
+  await pauseUntil(performance.now() + 1000);
+  assert.equal(hasTurned, true);
 });
 
 test("the soak's table has the median memory of each quarter, and the chart a line for each store and figure", () => {
