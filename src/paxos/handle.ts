@@ -188,6 +188,9 @@ function onPersisted(state: ReplicaState, out: Outbox, lsn: number): void {
   }
   if (state.founding.identityLsn !== null && state.founding.identityLsn <= lsn) {
     state.founding.identityLsn = null;
+    for (const peer of state.peers.values()) {
+      peer.heardSince = state.now; // no Ping of ours has left so far
+    }
     resendGenesis(state, out);
   }
 }

@@ -271,7 +271,6 @@ export function takeIdentity(
   recoverLog(state, out);
   noteConfiguration(state, out);
   for (const peer of state.peers.values()) {
-    peer.heardSince = state.now; // no Ping of ours has been answered so far
     // Hellos that arrived before we had an identity can only now be checked against it.
     if (peer.replica !== UNASSIGNED && kinshipOf({ clusterId: cluster, lineage }, peer) !== "same") {
       peer.foreign = true;

@@ -113,7 +113,7 @@ export type Peer = {
   refusal: StreamRefusal | null;
   /** When this replica heard of it for the first time. */
   readonly heardOf: Micros;
-  /** When it was heard again after a silence, or when it or this server got an identity. Only messages for people depend on it. */
+  /** When it was heard again after a silence, or when it or this server stored an identity. Only messages for people depend on it. */
   heardSince: Micros;
   lastHeard: Micros;
   lastPong: Micros;

@@ -4,6 +4,7 @@ import { hasIdentity, isCounted, sameCluster, votes } from "../safety/peers.js";
 import { answers, isHeard, isLive } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
 import type { Address, ReplicaId } from "../terms/ids.js";
+import { isNamed } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState, type StreamRefusal } from "../terms/state.js";
 import { uncountedTexts } from "./explain.js";
 
@@ -111,11 +112,11 @@ function movedText(runsAt: Address, listedAt: Address): string {
   return `The member ${listedAt} runs at ${runsAt}, where it does not vote: correct its name in DNS, or its address with \`synodctl member update\`.`;
 }
 
-/** A peer that has just been heard again has had no time to answer a Ping. One that still joins answers none. */
+/** A peer that has just been heard again has had no time to answer a Ping. A server that still joins sends and answers none. */
 function deafnessOf(state: ReplicaState, peer: Peer): Trouble | null {
   const isDeaf = peer.lastHeard - Math.max(peer.lastPong, peer.heardSince) >= micros(CONNECTING_MS);
   const rest = "not answer this server: check the network and DNS.";
-  return isCounted(state, peer) && isHeard(state, peer) && isDeaf && !hasJustWoken(state)
+  return isNamed(state) && isCounted(state, peer) && isHeard(state, peer) && isDeaf && !hasJustWoken(state)
     ? { address: peer.address, one: `runs, but does ${rest}`, many: `run, but do ${rest}` }
     : null;
 }
