@@ -34,7 +34,12 @@ export class AdviceChecker implements Observer {
     this.troubledAt.set(`${server}`, at);
   }
 
-  /** A fault that is shorter than SAMPLE_MICROS changes the advice only by ending a connection, so such events are sampled too. */
+  /** A fault may be shorter than SAMPLE_MICROS. It still holds when its end is told. */
+  fault(at: number): void {
+    this.sample(at);
+  }
+
+  /** The advice changes at once when a connection opens or ends. */
   stepped(at: number, _server: number, { kind }: Event): void {
     if (at - this.sampledAt >= SAMPLE_MICROS || kind === "connected" || kind === "peerGone") {
       this.sampledAt = at;
@@ -53,8 +58,8 @@ export class AdviceChecker implements Observer {
         this.troubledAt.set(`${index}`, at);
       }
       for (const { index: to } of machines) {
-        const { trouble, lagMicros } = network.link(index, to);
-        if (!trouble.calm || trouble.isRefused || trouble.isSilent || lagMicros > STEP_MICROS_MAX || !network.names.areRight) {
+        const { trouble, delayMicros } = network.link(index, to);
+        if (!trouble.calm || trouble.isRefused || trouble.isSilent || delayMicros > STEP_MICROS_MAX || !network.names.areRight) {
           this.troubledAt.set(pairOf(index, to), at);
         }
       }
