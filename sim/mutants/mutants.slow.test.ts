@@ -16,7 +16,13 @@ type Hunter = {
   readonly hunt: (bug: Bug, record: unknown) => Promise<unknown>;
 };
 
-const SAMPLE = 10;
+const SAMPLE = drawSample((await loadPlanter()).readBugs(), 10);
+
+function drawSample(bugs: readonly Bug[], size: number): readonly Bug[] {
+  const prng = seedPrng(SEED);
+  const left = [...bugs];
+  return Array.from({ length: size }, () => left.splice(nextInt(prng, 0, left.length), 1)).flat();
+}
 
 test("the compiler accepts the sources with each bug, and names a patch that is wrong", async () => {
   const { readBugs, typeErrors } = await loadPlanter();
@@ -33,13 +39,10 @@ test("a copy without a bug does what the program does", { skip: ONLY_IN_FULL }, 
   }
 });
 
-test("ten of them, drawn by the seed, are caught again", { skip: ONLY_IN_FULL }, async (context) => {
-  const { readRecord, hunt } = (await import(new URL("scripts/mutants.js", REPOSITORY).href)) as Hunter;
-  const prng = seedPrng(SEED);
-  const left = [...(await loadPlanter()).readBugs()];
-  const sample = Array.from({ length: SAMPLE }, () => left.splice(nextInt(prng, 0, left.length), 1)).flat();
-  context.diagnostic(`${sample.map(({ name }) => name).join(", ")}; the same again with TEST_SEED=${SEED}`);
-  for (const bug of sample) {
+// Each hunt is a test of its own, because a few long ones together would exceed the time that the runner gives to a test.
+for (const bug of SAMPLE) {
+  test(`the planted bug ${bug.name} is caught again`, { skip: ONLY_IN_FULL }, async () => {
+    const { readRecord, hunt } = (await import(new URL("scripts/mutants.js", REPOSITORY).href)) as Hunter;
     notEqual(await hunt(bug, readRecord().get(bug.name)), null, `npm run mutants -- ${bug.name}`);
-  }
-});
+  });
+}
