@@ -84,6 +84,7 @@ export const LOG_CODES = {
   "snapshot-failed": "The disk is too full for a snapshot. Free space.",
   "snapshot-loaded": "This server has caught up by a peer's snapshot.",
   "snapshot-rejected": "A peer's snapshot could not be loaded. If it recurs, check both servers' disks.",
+  "snapshot-skipped": "This server joined without a snapshot, and serves once it has one. Write a key at another.",
   "snapshot-taken": "A snapshot was written.",
   starting: "The server starts on its data directory.",
   "state-differs": "A peer's state differs at the same slot. Reset the server in quarantine, and report it.",

@@ -22,17 +22,17 @@ import { persistDecided } from "./membership/settling.js";
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
 import { remindPeers } from "./safety/disk-memory.js";
-import { evictBatches, recoverLog, trimLog } from "./safety/log.js";
+import { evictBatches, hasSkippedSnapshot, recoverLog, trimLog } from "./safety/log.js";
 import { noteTransfer, recentLongest } from "./safety/patience.js";
 import { allPeers, hasIdentity } from "./safety/peers.js";
 import { canPropose, propose } from "./safety/proposer.js";
-import { tellQuarantine } from "./safety/quarantine.js";
+import { isQuarantined, tellQuarantine } from "./safety/quarantine.js";
 import type { Event } from "./terms/effect.js";
 import { type Address, UNASSIGNED } from "./terms/ids.js";
 import { notice, type Outbox } from "./terms/outbox.js";
 import { durableDecided, highestHeld } from "./terms/record.js";
 import { micros, NEVER, NOT_DUE, type ReplicaState } from "./terms/state.js";
-import { forgedRoundText } from "./views/explain.js";
+import { forgedRoundText, SKIPPED_SNAPSHOT } from "./views/explain.js";
 import { blockedSentence } from "./views/status.js";
 
 export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, { kind: "receive" }>): void {
@@ -124,6 +124,9 @@ function onStart(state: ReplicaState, out: Outbox, durable: ReplicaState["durabl
   const forged = forgedRoundText(state);
   if (forged !== null) {
     notice(state, out, "error", "forged-round", forged);
+  }
+  if (hasSkippedSnapshot(state) && !isQuarantined(state)) {
+    notice(state, out, "error", "snapshot-skipped", SKIPPED_SNAPSHOT);
   }
   tellQuarantine(state, out);
 }

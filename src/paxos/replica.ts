@@ -38,7 +38,7 @@ export { ofBestQuorum } from "./liveness/quorum-link.js";
 export { isAtRest } from "./liveness/rest.js";
 export { nextTieBreak } from "./membership/change-requests.js";
 export { peersAtLevel } from "./membership/upgrade.js";
-export { bytesFrom, configurationAt, snapshotBase } from "./safety/log.js";
+export { bytesFrom, configurationAt, hasSkippedSnapshot, snapshotBase } from "./safety/log.js";
 export { LONG_STALL_MS } from "./safety/patience.js";
 export { currentLevel, hasIdentity, otherVoters, votes } from "./safety/peers.js";
 export { canPropose } from "./safety/proposer.js";

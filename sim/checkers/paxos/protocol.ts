@@ -25,7 +25,7 @@ import {
 } from "../../../src/paxos/invariants/cluster.js";
 import { isSameConfiguration, settledFault } from "../../../src/paxos/invariants/configuration.js";
 import type { ReplicaState } from "../../../src/paxos/replica.js";
-import { currentConfiguration, needsSnapshot } from "../../../src/paxos/safety/log.js";
+import { currentConfiguration, hasSkippedSnapshot, needsSnapshot } from "../../../src/paxos/safety/log.js";
 import { type Ballot, equalBallots } from "../../../src/paxos/terms/ballot.js";
 import type { Batch } from "../../../src/paxos/terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH } from "../../../src/paxos/terms/configuration.js";
@@ -316,6 +316,9 @@ export class ProtocolChecker implements Observer {
     }
     checkAlarms(effects);
     life.isJoining = needsSnapshot(state);
+    if (hasSkippedSnapshot(state)) {
+      throw new Violation("21", `replica ${state.durable.replica} has a decided slot on disk before its first snapshot`);
+    }
     life.timings.note(event, effects);
     if (event.kind === "receive" && event.message.kind === "pong" && this.lives.get(this.addresses.indexOf(event.address))?.isIntact) {
       life.hearing.note(event, state);

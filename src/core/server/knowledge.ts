@@ -3,7 +3,7 @@
  * It must never report more than the state machine holds: in doubt a call waits, and fails at its deadline.
  */
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { awaitsVote, isListedAt, type ReplicaState, unconnectedVoters } from "../../paxos/replica.js";
+import { awaitsVote, hasSkippedSnapshot, isListedAt, type ReplicaState, unconnectedVoters } from "../../paxos/replica.js";
 import type { KvStore } from "../kv/kv-store.js";
 import type { Applier } from "./loop/applier.js";
 import type { ReadWaiter } from "./requests/reads.js";
@@ -16,7 +16,7 @@ import { type Outage, verdictOf } from "./terms/wait-policy.js";
  *
  * | stage       | the server                                                                                   |
  * |-------------|----------------------------------------------------------------------------------------------|
- * | `nothing`   | has not applied its own log yet, so even the users that it knows may be those of long ago    |
+ * | `nothing`   | has not applied its own log yet, or has skipped its first snapshot: its users may be wrong   |
  * | `own-log`   | has applied it; the log may be empty, or far behind                                          |
  * | `data`      | has the cluster's data of some moment since it joined, and no coordinator to ask for more    |
  * | `caught-up` | had all that was decided at some moment since its start; under `majority` it also votes      |
@@ -101,7 +101,7 @@ export class Knowledge {
     if (this.has(need)) {
       return null;
     }
-    if (this.stage === "nothing" && this.options.server.serves) {
+    if (this.isReplaying) {
       return replayText(applier.store, this.ownLogLast);
     }
     return obstacle() ?? (this.round === "answered" ? AWAITS_VOTE : `This server catches up, and has applied slot ${applier.applied}.`);
@@ -116,7 +116,7 @@ export class Knowledge {
       return;
     }
     const lack = this.lackOf(need);
-    const obstacle = this.stage === "nothing" && server.serves ? "starting" : undefined;
+    const obstacle = this.isReplaying ? "starting" : undefined;
     lack === null
       ? waiter.answer()
       : waiter.fail(new StoreError(verdict === "wait" ? "unavailable" : verdict, "not-applied", lack, obstacle));
@@ -167,9 +167,14 @@ export class Knowledge {
     }
   }
 
+  private get isReplaying(): boolean {
+    const { server, replica } = this.options;
+    return this.stage === "nothing" && server.serves && !hasSkippedSnapshot(replica);
+  }
+
   private reached(): Stage {
     const { applier, replica } = this.options;
-    if (applier.isDropped || applier.applied < this.ownLogLast) {
+    if (applier.isDropped || applier.applied < this.ownLogLast || hasSkippedSnapshot(replica)) {
       return this.stage;
     }
     // As in etcd, a new member that answers is a voter: runbooks stop the next member when it does. Under `shrinking` the vote takes

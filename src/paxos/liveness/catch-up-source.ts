@@ -1,6 +1,6 @@
 /** Serves a peer that catches up (PROTOCOL §1.7): with decided entries, or with the chunks of a snapshot. */
 import { present } from "../../base/assert.js";
-import { bytesFrom, chainAt, decidedDigest, trimLog, valueAt } from "../safety/log.js";
+import { bytesFrom, chainAt, decidedDigest, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
 import { slot as asSlot, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { CatchUp, SnapshotMeta, SnapshotRequest } from "../terms/message.js";
 import { headerOf, type Outbox, persist, send } from "../terms/outbox.js";
@@ -16,14 +16,9 @@ const FETCHING_MS = 40_000;
 
 /** Serves decided entries from memory or from the disk. Below the trim point, it offers the snapshot. */
 export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, maxBytes }: CatchUp): void {
-  const { durable } = state;
-  if (from <= durable.trimmed) {
-    if (durable.snapshot !== null) {
-      send(state, out, [peer.address], { kind: "snapshotOffer", meta: durable.snapshot });
-    } else if (state.decided > SLOT_ZERO) {
-      state.catchUp.waiting.add(peer.address);
-      out.push({ kind: "takeSnapshot" });
-    }
+  if (from <= state.durable.trimmed) {
+    // Who asks for slot 0 has decided nothing, unless it has skipped its first snapshot.
+    offerSnapshot(state, out, peer, from === SLOT_ZERO ? (peer.hello?.decided ?? SLOT_ZERO) : SLOT_ZERO);
     return;
   }
   peer.servedAt = state.now;
@@ -32,6 +27,20 @@ export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, 
     ? peer.servedAhead.slice(1)
     : [sendEntries(state, out, peer, { from, slots: slotsOfReply(state, from, maxBytes) })];
   serveAhead(state, out, peer, Math.min(maxBytes / CATCH_UP_BYTES, PARTS_AHEAD_MAX));
+}
+
+/** Offers a snapshot of a slot after `decided`, and takes one first if need be. */
+function offerSnapshot(state: ReplicaState, out: Outbox, peer: Peer, decided: Slot): void {
+  const { snapshot } = state.durable;
+  if (needsSnapshot(state)) {
+    return;
+  }
+  if (snapshot !== null && snapshot.index > decided) {
+    send(state, out, [peer.address], { kind: "snapshotOffer", meta: snapshot });
+  } else if (state.decided > decided) {
+    state.catchUp.waiting.add(peer.address);
+    out.push({ kind: "takeSnapshot" });
+  }
 }
 
 /**
@@ -83,7 +92,7 @@ function slotsOfReply(state: ReplicaState, from: Slot, maxBytes: number): readon
 
 export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, { index, chunk }: SnapshotRequest): void {
   const { snapshot, trimmed } = state.durable;
-  if (snapshot === null || snapshot.index < index) {
+  if (snapshot === null || snapshot.index < index || needsSnapshot(state)) {
     return;
   }
   const asked = [snapshot, peer.servedSnapshot].find((held) => held?.index === index);

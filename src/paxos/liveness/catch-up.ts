@@ -8,7 +8,7 @@ import { crc32c } from "../../base/crc32c.js";
 import { rulesOf } from "../../base/levels.js";
 import { crc32 } from "../../base/native.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
-import { isLoading, needsSnapshot } from "../safety/log.js";
+import { awaitsSnapshot, isLoading, needsSnapshot } from "../safety/log.js";
 import { patienceWithLink } from "../safety/patience.js";
 import { isKin, peerOf, votes } from "../safety/peers.js";
 import { isDiskFarBehind, isHeard } from "../safety/suspicion.js";
@@ -225,7 +225,7 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
     peer.decided = reply.decided; // may be lower than the peer reported before
   }
   const known = state.decided - reply.from + 1;
-  if (isLoading(state) || known < 0 || needsSnapshot(state)) {
+  if (awaitsSnapshot(state) || known < 0) {
     return;
   }
   if (reply.entries.length <= known) {

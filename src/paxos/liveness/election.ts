@@ -5,7 +5,7 @@
 import { nextInt } from "../../base/prng.js";
 import { nack, onPrepare } from "../safety/acceptor.js";
 import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
-import { isLoading } from "../safety/log.js";
+import { awaitsSnapshot, isLoading } from "../safety/log.js";
 import { patienceWithBatches, recentLongest } from "../safety/patience.js";
 import { hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.js";
 import { isDiskOk, isHeard, longestDelay, ownDiskTime } from "../safety/suspicion.js";
@@ -42,7 +42,7 @@ export function scheduleFirstNomination(state: ReplicaState): void {
 
 /** Whether this replica may stand for election once its wait is over. */
 function mayNominate(state: ReplicaState): boolean {
-  if (!hasIdentity(state) || !votes(state) || !hasRoundLeft(state) || !isDiskOk(state) || isLoading(state)) {
+  if (!hasIdentity(state) || !votes(state) || !hasRoundLeft(state) || !isDiskOk(state) || awaitsSnapshot(state)) {
     return false;
   }
   const grant = currentGrant(state);

@@ -11,7 +11,7 @@ import type { PromiseEntry, PromiseReply } from "../terms/message.js";
 import { type Outbox, persist } from "../terms/outbox.js";
 import type { Candidate, Peer, PromiseCollection, ReplicaState } from "../terms/state.js";
 import { remember } from "./disk-memory.js";
-import { isLoading, knownEntries } from "./log.js";
+import { awaitsSnapshot, knownEntries } from "./log.js";
 import { hasQuorum, isCounted, otherVoters, peerOf, votes } from "./peers.js";
 import { activate } from "./proposer.js";
 import { refuse } from "./refusals.js";
@@ -105,7 +105,7 @@ function contradicts(state: ReplicaState, { promises }: Candidate, parts: readon
  */
 export function concludePhase1(state: ReplicaState, out: Outbox): void {
   const { candidate } = state;
-  if (candidate === null || candidate.lsn > state.persistedLsn || !votes(state) || isLoading(state)) {
+  if (candidate === null || candidate.lsn > state.persistedLsn || !votes(state) || awaitsSnapshot(state)) {
     return;
   }
   const replies = countedReplies(state, candidate);

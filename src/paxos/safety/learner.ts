@@ -13,7 +13,7 @@ import type { CatchUpReply, InformPart, SnapshotMeta } from "../terms/message.js
 import { type Outbox, persist } from "../terms/outbox.js";
 import type { WalRecord } from "../terms/record.js";
 import type { ReplicaState } from "../terms/state.js";
-import { advance, isLoading, resetLog, valueAt } from "./log.js";
+import { advance, awaitsSnapshot, resetLog, valueAt } from "./log.js";
 
 /** The coordinator of `inform.ballot` says that everything up to `inform.decided` is decided. */
 export function onInform(state: ReplicaState, out: Outbox, inform: InformPart): void {
@@ -42,7 +42,7 @@ export function followInform(state: ReplicaState, out: Outbox): void {
 }
 
 function follow(state: ReplicaState, out: Outbox, inform: InformPart): void {
-  const batches = isLoading(state) ? null : acceptedThrough(state, inform);
+  const batches = awaitsSnapshot(state) ? null : acceptedThrough(state, inform);
   for (const batch of batches ?? []) {
     advance(state, out, batch);
   }

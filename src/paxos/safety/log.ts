@@ -159,7 +159,8 @@ export function trimLog(state: ReplicaState, out: Outbox, keepSlots = state.opti
   while (last < Math.min(index, lastMax) && (state.decided - last > keepSlots || bytesFrom(state, slotAfter(last)) > keepBytes)) {
     last = slotAfter(last);
   }
-  if (last === durable.trimmed) {
+  // A trim would make a skipped snapshot look installed.
+  if (last === durable.trimmed || needsSnapshot(state)) {
     return;
   }
   const base = snapshotBase(state, last);
@@ -172,14 +173,24 @@ export function trimLog(state: ReplicaState, out: Outbox, keepSlots = state.opti
   out.push({ kind: "trim", slot: last });
 }
 
-/** Whether the state machine is loading a snapshot. The decided slot does not advance meanwhile. */
+/** Whether the state machine is loading a snapshot. */
 export function isLoading(state: ReplicaState): boolean {
   return state.catchUp.receiving?.loading === true;
 }
 
-/** Whether this replica joined an existing cluster and has no log yet. Its log will start from a peer's snapshot. */
-export function needsSnapshot({ durable }: ReplicaState): boolean {
+/** Whether this replica joined an existing cluster and has installed no snapshot yet. It lacks the state and configuration before slot 1. */
+export function needsSnapshot({ durable }: Pick<ReplicaState, "durable">): boolean {
   return durable.trimmed === 0 && durable.trimmedConfiguration !== null && durable.trimmedConfiguration.epoch > FOUNDING_EPOCH;
+}
+
+/** Whether only a peer's snapshot may move the decided slot now. Such a replica learns no entry, and does not coordinate. */
+export function awaitsSnapshot(state: ReplicaState): boolean {
+  return isLoading(state) || needsSnapshot(state);
+}
+
+/** Whether a release up to 0.6.0 applied slots before the first snapshot. The log is right, but the state may not be (PROTOCOL §4.7). */
+export function hasSkippedSnapshot(state: Pick<ReplicaState, "durable">): boolean {
+  return needsSnapshot(state) && durableDecided(state.durable) > 0;
 }
 
 /** Every value accepted or learned above our decided slot, in slot order. A Promise must report all of them (invariant 34). */

@@ -10,7 +10,7 @@ import type { Batch } from "../terms/batch.js";
 import { type Slot, slotAfter } from "../terms/ids.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import { NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
-import { currentConfiguration, informPart, isLoading } from "./log.js";
+import { awaitsSnapshot, currentConfiguration, informPart } from "./log.js";
 import { currentLevel, hasIdentity, isAcceptor, otherAcceptors } from "./peers.js";
 import { isDiskFarBehind, isFarBehind, isShortOfRoom } from "./suspicion.js";
 
@@ -78,7 +78,7 @@ export function activate(
   { ballot, adopted, recovered }: { readonly ballot: Ballot; readonly adopted: Batch[]; readonly recovered: Slot },
 ): void {
   assert(equalBallots(state.durable.promised, ballot), "a coordinator's own acceptor has promised its ballot");
-  assert(!isLoading(state), "no replica coordinates while it loads a snapshot");
+  assert(!awaitsSnapshot(state), "no replica coordinates while it awaits a snapshot");
   state.coordinator = {
     ballot,
     configuration: currentConfiguration(state),

@@ -143,3 +143,8 @@ export function removalText(state: ReplicaState): string {
     "To bring the machine back, start it with an empty data directory and --join (with etcd's flags: --initial-cluster-state existing)."
   );
 }
+
+export const SKIPPED_SNAPSHOT =
+  "This server joined without its first snapshot, so its data may be wrong: it serves no client. " +
+  "It takes a snapshot from another server with Synod 0.7.0 or later, after the next write there. " +
+  "If no other server can take a write, stop all and run `synod recover` on their directories.";

@@ -11,7 +11,7 @@ import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/se
 import { isRemoved } from "../membership/strangers.js";
 import { buildOf, buildOfMember } from "../membership/upgrade.js";
 import { hasRoundLeft } from "../safety/candidate.js";
-import { currentConfiguration } from "../safety/log.js";
+import { currentConfiguration, hasSkippedSnapshot } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
 import { isQuarantined, quarantineText } from "../safety/quarantine.js";
 import { answers, isLive } from "../safety/suspicion.js";
@@ -35,7 +35,15 @@ import {
   troubleOf,
 } from "./absence.js";
 import { diskOf, disksSentence } from "./disks.js";
-import { awaitedForFounding, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
+import {
+  awaitedForFounding,
+  forgedRoundText,
+  joiningText,
+  peerWarnings,
+  removalText,
+  SKIPPED_SNAPSHOT,
+  turnedAwayText,
+} from "./explain.js";
 import { claimedText, foundingSentence } from "./founding.js";
 import { quorumDisks, riskSentence } from "./risk.js";
 
@@ -292,6 +300,9 @@ export function blockedSentence(state: ReplicaState): string | null {
   }
   if (isRemoved(state)) {
     return removalText(state);
+  }
+  if (hasSkippedSnapshot(state)) {
+    return SKIPPED_SNAPSHOT;
   }
   if (!hasRoundLeft(state)) {
     return forgedRoundText(state);
