@@ -3,7 +3,9 @@
  * expected result, and makes one new directory of them. It must never write to what it reads, and write nothing before it is confirmed.
  */
 
+import { chainHash, ZERO_HASH } from "../../base/hash64.js";
 import { LEVEL_MIN } from "../../base/levels.js";
+import { hasSkippedSnapshot } from "../../paxos/safety/log.js";
 import { configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
 import { MEMBERS_MAX } from "../../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
@@ -81,7 +83,7 @@ export async function prepareRecovery(options: RecoveryOptions): Promise<Recover
 /** Merges directories, and replays the result. Rejects with a StorageFailure or RecoveryRefused. */
 export async function mergeDirectories(read: readonly ReadDirectory[]): Promise<MergedState> {
   const found = mergeSurvivors(read.map(({ directory, durable }) => ({ name: directory, durable })));
-  const differing = read.flatMap(quarantineText);
+  const differing = [...read.flatMap(quarantineText), ...read.filter(hasSkippedSnapshot).map(skippedText)];
   if (found.kind === "refused") {
     throw new RecoveryRefused([found.text, ...differing].join(" "));
   }
@@ -165,6 +167,10 @@ function quarantineText({ directory, durable: { quarantinedAt } }: ReadDirectory
     : [`${directory}: the state after slot ${quarantinedAt} is not what the other servers had, and is used only if no other is given.`];
 }
 
+function skippedText({ directory }: ReadDirectory): string {
+  return `${directory}: its server joined without a snapshot, so its state is used only if no other is given. Users may be off in it.`;
+}
+
 /** Exceeding the member limit would produce a log that no server can read. */
 function refuseOneTooMany({ configuration: { roster } }: Merged, address: Address): void {
   if (roster.length >= MEMBERS_MAX && !roster.some((entry) => entry.address === address)) {
@@ -186,7 +192,7 @@ function carryOut(
     const configuration = onlyVoter(before, options.address, disk.diskId);
     const snapshot =
       base === null || source === undefined
-        ? null
+        ? await firstSnapshot(disk, merged)
         : await (isTorn ? copyMended(disk, base, source) : copySnapshot(disk, base, source.chunks(base)));
     return recordsOfNewLife({
       clusterId,
@@ -195,10 +201,21 @@ function carryOut(
       replica: configuration.tieBreak,
       snapshot,
       baseConfiguration: merged.baseConfiguration,
-      entries: [...merged.entries, skipRevisions(skip), configurationBatch(configuration)],
+      entries: [...(base === null && snapshot !== null ? [] : merged.entries), skipRevisions(skip), configurationBatch(configuration)],
       round: merged.promised.round,
     });
   });
+}
+
+/** A log that skipped its first snapshot lacks the configuration of slot 1, so the new one begins after its last slot. Null for any other. */
+async function firstSnapshot(disk: NewDisk, merged: Merged): Promise<SnapshotMeta | null> {
+  if (!hasSkippedSnapshot(merged.survivor)) {
+    return null;
+  }
+  const { store } = await rehearse(merged, undefined);
+  const chain = merged.entries.reduce((before, { digest }) => chainHash(before, digest), ZERO_HASH);
+  const base = { index: merged.last, chain, stateHash: store.stateHash(), configuration: merged.configuration };
+  return await copySnapshot(disk, base, chunksOfStore(store));
 }
 
 /** Copies a snapshot, chunk by chunk, under the facts of `base`. */

@@ -5,9 +5,10 @@
  */
 import { present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
+import { hasSkippedSnapshot, needsSnapshot } from "../../paxos/safety/log.js";
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../../paxos/terms/ballot.js";
 import type { Batch } from "../../paxos/terms/batch.js";
-import { type Configuration, FOUNDING_EPOCH, isQuorum, type RosterEntry } from "../../paxos/terms/configuration.js";
+import { type Configuration, isQuorum, type RosterEntry } from "../../paxos/terms/configuration.js";
 import { formatClusterId, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../paxos/terms/ids.js";
 import { kinshipOf } from "../../paxos/terms/kinship.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
@@ -70,9 +71,9 @@ export function mergeSurvivors(given: readonly Survivor[]): MergeResult {
     return refused(refusal);
   }
   const survivors = given.map((one): Disk => ({ ...one, decided: decidedOf(one.durable) }));
-  const holders = survivors.filter(({ durable }) => holdsState(durable));
+  const holders = survivors.filter(holdsState);
   const sound = holders.filter(isSound);
-  // The state of a quarantined replica is used only as a last resort. Its log counts like any other.
+  // A state that is not sound is used only as a last resort. Its log counts like any other.
   const first = (sound.length > 0 ? sound : holders).reduce<Disk | null>(
     (best, one) => (best === null || baseSlot(one) > baseSlot(best) ? one : best),
     null,
@@ -124,13 +125,13 @@ function refuseCopies(survivors: readonly Survivor[]): string | null {
 }
 
 /** A server that joined has no log from the first slot on: until its first snapshot it holds no state. */
-function holdsState({ snapshot, trimmed, trimmedConfiguration }: Durable): boolean {
-  return snapshot !== null || (trimmed === SLOT_ZERO && trimmedConfiguration?.epoch === FOUNDING_EPOCH);
+function holdsState(survivor: Survivor): boolean {
+  return !needsSnapshot(survivor) || hasSkippedSnapshot(survivor);
 }
 
-/** Whether its state was never found to differ from a majority's. */
-function isSound({ durable }: Survivor): boolean {
-  return durable.quarantinedAt === SLOT_ZERO;
+/** Whether its state began where the cluster's did, and was never found to differ from a majority's. */
+function isSound(survivor: Survivor): boolean {
+  return survivor.durable.quarantinedAt === SLOT_ZERO && !hasSkippedSnapshot(survivor);
 }
 
 function baseSlot({ durable }: Survivor): Slot {
