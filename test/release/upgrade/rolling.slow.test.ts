@@ -29,6 +29,7 @@ const SECOND = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(REL
 const THIRD = { version: "0.3.0", level: 11, format: "9", ...(await buildOf(RELEASES[3])) };
 const FOURTH = { version: "0.4.0", level: 12, format: "10", ...(await buildOf(RELEASES[4])) };
 const FIFTH = { version: "0.5.0", level: 13, format: "11", ...(await buildOf(RELEASES[5])) };
+const SIXTH = { version: "0.6.0", level: 13, format: "11", ...(await buildOf(RELEASES[6])) };
 const OURS = { version: readVersion(), level: 13, format: "11" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
@@ -185,7 +186,7 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   });
 }
 
-for (const release of [FIRST, SECOND, THIRD, FOURTH, FIFTH]) {
+for (const release of [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH]) {
   test(`from ${release.version}: one server at a time, back, and on to level ${OURS.level}`, needing(release), (t) =>
     upgradeFrom(release, t),
   );
@@ -218,7 +219,7 @@ test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgr
   });
 });
 
-test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[5]));
+test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[6]));
 
 for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
   test(`kill -9 while the upgrade is finished, round ${round + 1}`, needing(SECOND), async (t) => {
