@@ -14,7 +14,7 @@ import { resolvePoint } from "../../src/tools/archive/read/point.js";
 import { openArchive } from "../../src/tools/archive/read/reader.js";
 import { readState } from "../../src/tools/archive/read/state.js";
 import { freePorts, synod } from "../support/processes.js";
-import { RELEASES, sampleTestOptions } from "../support/release.js";
+import { RELEASES } from "../support/release.js";
 import { type ArchiveSample, archiveSamplePath, bytesOf, checkUsers, pairsAt, textOf, unpackFile } from "./sample.js";
 
 const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`);
@@ -22,7 +22,7 @@ const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`)
 const OF_RELEASES = RELEASES.slice(RELEASES.indexOf("dc01e650"));
 
 for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
-  describe(`an archive of ${sample}`, sampleTestOptions(sample), () => {
+  describe(`an archive of ${sample}`, () => {
     const cwd = mkdtempSync(join(tmpdir(), "synod-test-"));
     after(() => rmSync(cwd, { recursive: true, force: true }));
     const { states, leases } = unpackFile<ArchiveSample>(archiveSamplePath(sample), cwd);

@@ -16,7 +16,7 @@ import { methodOf } from "../../src/main/client-entry/admin-client.js";
 import { startServer } from "../../src/main/embedded/index.js";
 import type { ServerOptions } from "../../src/main/embedded/types.js";
 import { freePorts, synod } from "../support/processes.js";
-import { RELEASES, sampleTestOptions } from "../support/release.js";
+import { RELEASES } from "../support/release.js";
 import {
   BURST,
   bytesOf,
@@ -124,7 +124,7 @@ function checkExport(file: string, written: Written): Promise<void> {
 
 const formats = new Set<number>();
 for (const commit of sampledCommits()) {
-  test(`the data of ${commit} opens whole`, sampleTestOptions(commit), async (t) => {
+  test(`the data of ${commit} opens whole`, async (t) => {
     const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
     t.after(() => rmSync(folder, { recursive: true, force: true }));
     const at = (name: string): string => join(folder, name);

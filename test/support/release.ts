@@ -10,13 +10,6 @@ import { ROOT, runProgram } from "./processes.js";
 export const RELEASES = ["8fd0f06", "3278735", "63da72f3", "dc01e650", "c451f8e7", "c147493d", "17c6ce29"] as const;
 /** The one that the gate of CI runs beside the checkout. */
 export const LAST_RELEASE = RELEASES.at(-1) ?? RELEASES[0];
-/** Releases whose formats, of data and of archives, the next release writes too. */
-const SAME_FORMATS_AS_NEXT: readonly string[] = ["c147493d"];
-
-/** The options of a test that opens the sample or the archive of `commit`. Of releases with the same formats, a short run takes the last. */
-export function sampleTestOptions(commit: string): { readonly skip: string | false } {
-  return { skip: SAME_FORMATS_AS_NEXT.includes(commit) && ONLY_IN_FULL };
-}
 
 /** The output of a download that found no network. */
 const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
