@@ -83,7 +83,7 @@ export async function prepareRecovery(options: RecoveryOptions): Promise<Recover
 /** Merges directories, and replays the result. Rejects with a StorageFailure or RecoveryRefused. */
 export async function mergeDirectories(read: readonly ReadDirectory[]): Promise<MergedState> {
   const found = mergeSurvivors(read.map(({ directory, durable }) => ({ name: directory, durable })));
-  const differing = [...read.flatMap(quarantineText), ...read.filter(hasSkippedSnapshot).map(skippedText)];
+  const differing = read.flatMap(quarantineText);
   if (found.kind === "refused") {
     throw new RecoveryRefused([found.text, ...differing].join(" "));
   }
@@ -94,7 +94,9 @@ export async function mergeDirectories(read: readonly ReadDirectory[]): Promise<
   }
   const { store, isTorn } = await rehearse(merged, source);
   const mended = isTorn ? [`${source?.directory}: ${TORN}`] : [];
-  return { merged, source, store, isTorn, warnings: [...read.flatMap(({ warnings }) => warnings), ...differing, ...dropped, ...mended] };
+  const skipped = read.filter(hasSkippedSnapshot).map((one) => skippedText(one, merged));
+  const warnings = [...read.flatMap((one) => one.warnings), ...differing, ...skipped, ...dropped, ...mended];
+  return { merged, source, store, isTorn, warnings };
 }
 
 async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): Promise<Omit<Recovery, "release">> {
@@ -167,8 +169,11 @@ function quarantineText({ directory, durable: { quarantinedAt } }: ReadDirectory
     : [`${directory}: the state after slot ${quarantinedAt} is not what the other servers had, and is used only if no other is given.`];
 }
 
-function skippedText({ directory }: ReadDirectory): string {
-  return `${directory}: its server joined without a snapshot, so its state is used only if no other is given. Users may be off in it.`;
+function skippedText({ directory }: ReadDirectory, { survivor }: Merged): string {
+  const outcome = hasSkippedSnapshot(survivor)
+    ? "and no healthy state is given. USERS MAY BE OFF: check `synod auth status` before clients can connect."
+    : "so its state is not used. Writes that only it allowed, such as those without a login, are left out.";
+  return `${directory}: its server joined without a snapshot, ${outcome}`;
 }
 
 /** Exceeding the member limit would produce a log that no server can read. */

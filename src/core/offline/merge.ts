@@ -53,7 +53,7 @@ export type Merged = {
   readonly absent: readonly RosterEntry[];
   /** Whether the absent voters could have decided something on their own. Only then can acknowledged writes be lost. */
   readonly absentQuorum: boolean;
-  /** Whether the survivors are a quorum without those in quarantine: their servers can simply be started. */
+  /** Whether the survivors with a sound state are a quorum: their servers can simply be started. */
   readonly canStart: boolean;
   /** The slots after the first gap whose values are discarded; null if there are none. */
   readonly beyond: { readonly first: Slot; readonly last: Slot; readonly count: number } | null;
