@@ -1,6 +1,6 @@
 /**
  * One server of a transcript: the real core, a disk that syncs when it is told to, and a state machine that is a
- * hash. Runs the effects one by one and checks every step against the history of the whole cluster. It has no time, no
+ * hash. Runs the effects one by one, and lets server-checks.ts see each step. It has no time, no
  * network and no randomness of its own: the transcript decides when things happen and what is lost.
  */
 import { assert, present, unreachable } from "../../base/assert.js";
@@ -8,36 +8,15 @@ import { ByteReader, ByteWriter, concatBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.js";
 import { readHash, writeHash } from "../codec/message-fields.js";
-import {
-  checkActivation,
-  checkAlarms,
-  checkApply,
-  checkInstall,
-  checkPledge,
-  checkPromise,
-  checkProposal,
-  checkRecords,
-  checkRefused,
-  checkReplica,
-  checkSettled,
-  checkSynced,
-  entriesOf,
-  type History,
-  historyAfterRecovery,
-  noteRestoredFounding,
-  noteStart,
-} from "../invariants/cluster.js";
+import type { History } from "../invariants/cluster.js";
 import { foundersConfiguration } from "../membership/restored.js";
-import { settlingSlot } from "../membership/settling.js";
 import { createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.js";
-import { currentConfiguration } from "../safety/log.js";
-import { peerOf } from "../safety/peers.js";
-import { type Ballot, equalBallots } from "../terms/ballot.js";
 import type { Batch } from "../terms/batch.js";
 import type { Effect, Event } from "../terms/effect.js";
 import { type Address, type DiskId, type Micros, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
-import type { Header, Message, PromiseReply, SnapshotMeta } from "../terms/message.js";
-import { applyRecord, copyDurable, type Durable, durableDecided, emptyDurable } from "../terms/record.js";
+import type { Header, Message, SnapshotMeta } from "../terms/message.js";
+import { applyRecord, copyDurable, type Durable, emptyDurable } from "../terms/record.js";
+import { ServerChecks } from "./server-checks.js";
 
 export type PersistEffect = Extract<Effect, { kind: "persist" }>;
 export type SnapshotFile = { readonly meta: SnapshotMeta; readonly chunks: Map<number, Uint8Array> };
@@ -73,18 +52,15 @@ export class ScriptedServer {
   /** Null while the process is down. */
   state: ReplicaState | null = null;
   private readonly hooks: ScriptedHooks;
-  private history: History;
-  /** The history of the others, where this server's log went another way: what it accepts from them counts there until it is found out. */
-  private historyOfOthers: History | null = null;
+  /** Null if the invariants are off. */
+  private readonly checks: ServerChecks | null;
   /** Names each start, whatever its disk says of those before. */
   private starts = 0;
-  /** Stands for the snapshot that the disk was restored from. */
-  private restored: Batch | null = null;
 
-  constructor(parts: { options: ReplicaOptions; disk: DiskId; hooks: ScriptedHooks; history: History }) {
+  constructor(parts: { options: ReplicaOptions; disk: DiskId; hooks: ScriptedHooks; history: History | null }) {
     this.options = parts.options;
     this.hooks = parts.hooks;
-    this.history = parts.history;
+    this.checks = parts.history && new ServerChecks(this, parts.history);
     this.disk = { durable: emptyDurable(parts.disk), queue: [], snapshots: new Map(), incoming: null };
     this.machine = { index: SLOT_ZERO, hash: ZERO_HASH };
   }
@@ -102,8 +78,7 @@ export class ScriptedServer {
   start(now: Micros): readonly Effect[] {
     assert(this.state === null && this.disk.queue.length === 0, "a server starts once it is down");
     applyRecord(this.disk.durable, { kind: "boot", diskId: this.disk.durable.diskId, boot: this.life + 1, start: ++this.starts });
-    noteStart(this.history, this.address, this.disk.durable.diskId);
-    this.noteDurable();
+    this.checks?.started();
     this.loadMachine();
     this.state = createReplica({ ...this.options, seed: this.options.seed + this.life });
     return this.deliver({ kind: "start", durable: copyDurable(this.disk.durable), now });
@@ -111,8 +86,7 @@ export class ScriptedServer {
 
   /** From slot 1 on its disk holds these values as decided, whatever the others decided: its log is judged by itself from now on. */
   learnOther(decided: readonly Batch[]): void {
-    this.historyOfOthers = this.history;
-    this.history = historyAfterRecovery(this.history, decided);
+    this.checks?.diverged(decided);
     decided.forEach((batch, i) => {
       applyRecord(this.disk.durable, { kind: "learn", slot: slot(i + 1), batch });
     });
@@ -121,7 +95,7 @@ export class ScriptedServer {
   /** The cluster that it founds gets another id than the first, and is judged by itself. */
   foundApart(history: History): void {
     this.options = { ...this.options, seed: this.options.seed + 1000 };
-    this.history = history;
+    this.checks?.judgeBy(history);
   }
 
   /** Makes the empty disk that of a restored founder, with the state after `batch` in slot 1. */
@@ -130,7 +104,7 @@ export class ScriptedServer {
     const configuration = foundersConfiguration(this.options.list, this.address, durable.diskId);
     const base = { index: slot(1), chain: chainHash(ZERO_HASH, batch.digest), configuration };
     applyRecord(durable, { kind: "snapshotInstalled", meta: this.writeSnapshot(base, batch.digest) });
-    this.restored = batch;
+    this.checks?.restoredFrom(batch);
   }
 
   /** A copy of the synced state. */
@@ -143,7 +117,7 @@ export class ScriptedServer {
   putBack(copy: ScriptedDisk): void {
     assert(this.state === null, "a disk is exchanged while its server is down");
     this.disk = copy;
-    this.history.pledged.delete(copy.durable.replica);
+    this.checks?.forgetPledges();
   }
 
   /** The process ends at once. Of what was written but not synced the first `kept` persists survive. */
@@ -158,50 +132,7 @@ export class ScriptedServer {
   /** One step of the core, checked. The effects are not yet run. */
   deliver(event: Event): readonly Effect[] {
     const state = present(this.state, "a server that is down gets no events");
-    const promisedBefore = state.durable.promised;
-    const { candidate } = state;
-    const own = candidate === null ? [] : entriesOf(state.durable);
-    const effects = step(state, event);
-    this.checkEffects(promisedBefore, effects);
-    if (candidate !== null && state.coordinator !== null && equalBallots(state.coordinator.ballot, candidate.ballot)) {
-      const counted = [...candidate.promises].flatMap(([replica, { complete }]): Array<[typeof replica, readonly PromiseReply[]]> => {
-        const peer = peerOf(state, replica);
-        return complete === null || peer?.replica !== replica || peer.contradicts ? [] : [[replica, complete]];
-      });
-      const phase1 = { ballot: candidate.ballot, decided: state.decided, own, counted: new Map(counted) };
-      checkActivation(this.history, phase1);
-    }
-    for (const effect of effects) {
-      if (effect.kind === "send" && effect.message.kind === "propose") {
-        checkProposal(this.history, { ...effect.message, epoch: effect.header.epoch });
-      }
-    }
-    if (state.durable.replica !== 0) {
-      checkReplica(this.history, state.durable.replica, {
-        decided: state.decided,
-        chain: state.chain,
-        promised: state.durable.promised,
-        configuration: currentConfiguration(state),
-      });
-    }
-    this.checkMembers(state);
-    return effects;
-  }
-
-  /** A change that the server calls settled must be on the disks of a quorum. */
-  private checkMembers(state: ReplicaState): void {
-    const current = state.configurations.at(-1)?.configuration;
-    const entry = this.history.configurations.find(({ configuration }) => configuration.epoch === current?.epoch);
-    if (entry !== undefined && entry.from > 1 && state.coordinator !== null && settlingSlot(state) === null) {
-      checkSettled(this.history, entry.configuration, (entry.from - 1) as Slot);
-    }
-  }
-
-  /** Up to where our disk knows everything to be decided. */
-  private noteDurable(): void {
-    const { durable } = this.disk;
-    const known = Math.max(this.history.durable.get(durable.replica) ?? 0, durableDecided(durable));
-    this.history.durable.set(durable.replica, known as Slot);
+    return this.checks === null ? step(state, event) : this.checks.step(state, event);
   }
 
   /** Runs one effect; a crash may come between any two. */
@@ -215,7 +146,7 @@ export class ScriptedServer {
         break;
       case "apply":
         assert(effect.slot === this.machine.index + 1, `slot ${effect.slot} is applied next to ${this.machine.index}`);
-        this.machine = { index: effect.slot, hash: chainHash(this.machine.hash, effect.batch.digest) };
+        this.machine = { index: effect.slot, hash: chainHash(effect.slot === 1 ? this.origin() : this.machine.hash, effect.batch.digest) };
         break;
       case "readReady":
         assert(effect.index <= this.machine.index, "a read is answered from a state that has applied its slot");
@@ -257,6 +188,12 @@ export class ScriptedServer {
     this.hooks.ran(this, effect);
   }
 
+  /** The state before slot 1, which a real server takes from its first configuration too. */
+  private origin(): Hash64 {
+    const origin = this.state?.durable.trimmedConfiguration?.origin;
+    return origin === undefined ? ZERO_HASH : hashBytes(origin);
+  }
+
   /** A peer that joins needs a snapshot. */
   private snapshotSoon(): void {
     const meta = this.takeSnapshot();
@@ -276,7 +213,7 @@ export class ScriptedServer {
 
   /** A pledge whose record is synced leaves. */
   sendPledge(pledge: PersistEffect["thenSend"][number]): void {
-    checkPledge(this.history, pledge, { boot: this.life, synced: this.disk.durable });
+    this.checks?.pledged(pledge);
     this.hooks.send(this, pledge.to, pledge.header, pledge.message);
   }
 
@@ -307,38 +244,11 @@ export class ScriptedServer {
     return meta;
   }
 
-  private checkEffects(promisedBefore: Ballot, effects: readonly Effect[]): void {
-    for (const effect of effects) {
-      if (effect.kind === "apply") {
-        if (this.restored !== null) {
-          noteRestoredFounding(this.history, this.restored, effect.batch);
-        }
-        checkApply(this.history, effect.slot, effect.batch);
-      } else if (effect.kind === "refused") {
-        checkRefused(this.history, effect.batch);
-      } else if (effect.kind === "persist") {
-        const parts = effect.thenSend.flatMap(({ message }) => (message.kind === "promise" ? [message] : []));
-        if (parts.length > 0) {
-          checkPromise(present(this.state, "the server is up").durable, parts);
-        }
-      }
-    }
-    checkAlarms(effects);
-    checkRecords(
-      promisedBefore,
-      effects.flatMap((effect) => (effect.kind === "persist" ? effect.records : [])),
-    );
-  }
-
   private applySynced(effect: PersistEffect): void {
     const { durable } = this.disk;
     for (const record of effect.records) {
       applyRecord(durable, record);
-      checkSynced(this.history, { address: this.address, replica: durable.replica }, record);
-      if (this.historyOfOthers !== null && record.kind === "accept" && record.ballot.replica !== durable.replica) {
-        checkSynced(this.historyOfOthers, { address: this.address, replica: durable.replica }, record);
-      }
-      this.noteDurable();
+      this.checks?.synced(record);
       if (record.kind === "snapshot" || record.kind === "snapshotInstalled") {
         for (const index of this.disk.snapshots.keys()) {
           if (index < record.meta.index) {
@@ -394,9 +304,7 @@ export class ScriptedServer {
     if (incoming.chunks.size !== meta.chunks || hashBytes(contentOf(incoming)) !== meta.hash) {
       return false;
     }
-    this.history = this.historyOfOthers ?? this.history;
-    this.historyOfOthers = null;
-    checkInstall(this.history, this.machine.index, meta);
+    this.checks?.installing(meta);
     this.disk.snapshots.set(meta.index, incoming);
     this.disk.incoming = null;
     this.machine = machineOf(incoming);

@@ -32,8 +32,6 @@ export type Filter = {
 const ABOUT_MESSAGE = / (sends|receives) | is (lost|held)/;
 /** Timers that are due within this time run without a `tick`. */
 const MOMENT_MICROS = 1000;
-/** Ticks come in this rhythm while time passes. */
-const TICK_MICROS = 10_000;
 /** More deliveries than this for one command: the dialogue does not end. */
 const DELIVERIES_MAX = 10_000;
 
@@ -85,6 +83,10 @@ export class TranscriptCluster {
   readonly failing = new Map<string, number>();
   private readonly hidden = new Set([...NOISE.values()].flat());
   now = 0;
+  /** Ticks come in this rhythm while time passes. */
+  tickMicros = 10_000;
+  /** Whether the servers that are created from now on are held to the invariants. */
+  checksInvariants = true;
   /** Told of each effect after it has run. */
   onEffect: (name: string, effect: Effect) => void = () => {};
   private readonly cuts = new Set<string>();
@@ -115,7 +117,10 @@ export class TranscriptCluster {
     };
     for (const name of names) {
       const disk = diskId(Number(name.slice(1)).toString(16).padStart(32, "0"));
-      this.servers.set(name, new ScriptedServer({ options: optionsOf(name, list, limits), disk, hooks, history: this.history }));
+      this.servers.set(
+        name,
+        new ScriptedServer({ options: optionsOf(name, list, limits), disk, hooks, history: this.checksInvariants ? this.history : null }),
+      );
     }
   }
 
@@ -154,7 +159,7 @@ export class TranscriptCluster {
   }
 
   isCut(from: string, to: string): boolean {
-    return this.cuts.has(`${from}>${to}`);
+    return this.cuts.size > 0 && this.cuts.has(`${from}>${to}`);
   }
 
   /** Opens the stream of one server to another, which begins with a Hello. */
@@ -163,7 +168,8 @@ export class TranscriptCluster {
   }
 
   private send(addressed: Flight): void {
-    const flight = { ...addressed, to: this.leads.get(addressed.to) ?? addressed.to };
+    const led = this.leads.get(addressed.to);
+    const flight = led === undefined ? addressed : { ...addressed, to: led };
     const receiver = this.servers.get(flight.to);
     if (this.isCut(flight.from, flight.to)) {
       this.note(flight, "is lost: the link is cut");
@@ -217,6 +223,13 @@ export class TranscriptCluster {
         this.connect(other, name);
       }
     }
+  }
+
+  /** The server, which is down, is known by another name from now on. */
+  rename(from: string, to: string): void {
+    this.servers.set(to, this.server(from)).delete(from);
+    this.wakes.delete(from);
+    this.heldDisks.delete(from);
   }
 
   step(name: string, event: Event): void {
@@ -396,8 +409,8 @@ export class TranscriptCluster {
   private arrive(flight: Flight): void {
     const { from, to, header } = flight;
     const message = this.forged.some((filter) => matches(filter, flight)) ? forge(flight.message) : flight.message;
-    const { state } = this.server(to);
-    if (state === null) {
+    const state = this.servers.get(to)?.state;
+    if (state == null) {
       return;
     }
     this.arrived.push(flight);
@@ -427,7 +440,7 @@ export class TranscriptCluster {
     while (this.now < end) {
       const wakes = [...this.wakes].filter(([name]) => !asleep.has(name)).map(([, at]) => at);
       const due = Math.max(Math.min(...wakes, this.timers.peek()?.at ?? end), this.now + 1);
-      this.now = Math.min(due, this.now - (this.now % TICK_MICROS) + TICK_MICROS, end);
+      this.now = Math.min(due, this.now - (this.now % this.tickMicros) + this.tickMicros, end);
       const before = this.lines.length;
       for (const name of this.servers.keys()) {
         if (!asleep.has(name)) {

@@ -6,6 +6,7 @@
 import { rulesOf } from "../../base/levels.js";
 import type { ReplicaOptions } from "../replica.js";
 import { type Address, address } from "../terms/ids.js";
+import { memoized } from "./memoized.js";
 
 /** Times and limits of a transcript's servers unless its `cluster` line says otherwise. */
 export type Limits = {
@@ -30,14 +31,10 @@ export type Limits = {
 };
 
 /** `n1` of `n1:1`. */
-export function nameOf(named: Address): string {
-  return named.slice(0, named.indexOf(":"));
-}
+export const nameOf = memoized((named: Address): string => named.slice(0, named.indexOf(":")));
 
 /** `n1:1` of `n1`. */
-export function addressOf(name: string): Address {
-  return address(`${name}:1`);
-}
+export const addressOf = memoized((name: string): Address => address(`${name}:1`));
 
 /** How the server `name` of a cluster that lists `list` is told to behave. */
 export function optionsOf(name: string, list: readonly string[], limits: Limits): ReplicaOptions {

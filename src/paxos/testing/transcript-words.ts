@@ -9,6 +9,7 @@ import { type Ballot, ballot } from "../terms/ballot.js";
 import { type Batch, commandsBatch } from "../terms/batch.js";
 import { replicaId, type Slot, slot } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
+import { memoized } from "./memoized.js";
 import type { Filter } from "./transcript-cluster.js";
 import { addressOf } from "./transcript-servers.js";
 
@@ -18,7 +19,7 @@ const WORD = /"[^"]*"|\S+/g;
 /** The plain words in order, those of the form `name=value`, and the quoted texts without their quotes. */
 export type Words = { readonly plain: readonly string[]; readonly named: ReadonlyMap<string, string>; readonly texts: readonly string[] };
 
-export function parseWords(command: string): Words {
+export const parseWords = memoized((command: string): Words => {
   const all: readonly string[] = command.match(WORD) ?? [];
   const texts = all.filter((word) => word.startsWith('"')).map((word) => word.slice(1, -1));
   const unquoted = all.filter((word) => !word.startsWith('"'));
@@ -26,7 +27,7 @@ export function parseWords(command: string): Words {
     unquoted.filter((word) => word.includes("=")).map((word) => [word.slice(0, word.indexOf("=")), word.slice(word.indexOf("=") + 1)]),
   );
   return { plain: unquoted.filter((word) => !word.includes("=")), named, texts };
-}
+});
 
 function named(words: Words, name: string): string {
   return present(words.named.get(name), `${name}= is given`);
@@ -54,11 +55,13 @@ export function hashOf(words: Words): Hash64 {
   return hash64(named(words, "state").padStart(16, "0"));
 }
 
+const zeroBatch = memoized((bytes: number): Batch => commandsBatch(new Uint8Array(bytes)));
+
 /** The text in quotes, or as many bytes as `bytes=` says: for what does not fit into one message. */
 export function textBatch(words: Words): Batch {
   const bytes = words.named.get("bytes");
   if (bytes !== undefined) {
-    return commandsBatch(new Uint8Array(Number(bytes)));
+    return zeroBatch(Number(bytes));
   }
   return commandsBatch(utf8Encode(present(words.texts[0], "a text in quotes is given")));
 }
@@ -74,7 +77,7 @@ export function changeOf([kind = "", name = "", role = ""]: readonly string[]): 
   if (kind === "raiseLevel") {
     return { kind, level: Number(name) };
   }
-  if (kind !== "promote" && kind !== "remove" && kind !== "moveTieBreak") {
+  if (kind !== "promote" && kind !== "remove" && kind !== "suspend" && kind !== "moveTieBreak") {
     throw new Error(`no such change: ${kind}`);
   }
   return { kind, replica: replicaId(Number(name.slice(1))) };

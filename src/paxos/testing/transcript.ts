@@ -9,9 +9,10 @@ import { utf8Encode } from "../../base/utf8.js";
 import { checkSynced, createHistory } from "../invariants/cluster.js";
 import { blockedSentence, isActiveCoordinator, type ReplicaOptions, statusOf } from "../replica.js";
 import { commandsBatch } from "../terms/batch.js";
-import { genesisConfiguration } from "../terms/configuration.js";
+import { type Configuration, genesisConfiguration } from "../terms/configuration.js";
 import { clusterId, diskId, replicaId } from "../terms/ids.js";
 import { applyRecord, type WalRecord } from "../terms/record.js";
+import { memoized } from "./memoized.js";
 import type { ScriptedDisk } from "./scripted-server.js";
 import { type Filter, type Flight, matches, TranscriptCluster } from "./transcript-cluster.js";
 import { addressOf, type Limits, nameOf } from "./transcript-servers.js";
@@ -39,6 +40,7 @@ const DEFAULT_PING_MS = 100;
 const DEFAULT_GRANT_MS = 600;
 const DEFAULT_STABLE_MS = 3000;
 
+const ORIGIN = Uint8Array.of(1);
 /** How long a change may take, µs. */
 const CHANGE_MICROS = 3_000_000;
 
@@ -95,28 +97,15 @@ export class Runner {
   // ---- setup ------------------------------------------------------------------------------------------------------
 
   private setUp(verb: string, names: readonly string[], words: Words): boolean {
-    const limits: Limits = {
-      window: numberOf(words, "window", DEFAULT_WINDOW),
-      windowBytes: numberOf(words, "window-bytes", DEFAULT_WINDOW_BYTES),
-      keep: numberOf(words, "keep", DEFAULT_KEEP),
-      pingMs: numberOf(words, "ping", DEFAULT_PING_MS),
-      grantMs: numberOf(words, "grant", DEFAULT_GRANT_MS),
-      levelMax: numberOf(words, "max", LEVEL_MAX),
-      quorum: words.named.get("quorum") === "majority" ? "majority" : "shrinking",
-      removeAfterMs: numberOf(words, "remove-after", 0),
-      stableMs: numberOf(words, "stable", DEFAULT_STABLE_MS),
-      minVoters: numberOf(words, "min-voters", 1),
-      join: words.named.get("join")?.split(",") ?? [],
-      electable: words.named.get("electable") !== "no",
-      foundingWaitMs: numberOf(words, "founding-wait", 0),
-    };
+    const limits = limitsOf(words);
     if (verb === "cluster" || verb === "new-servers") {
       this.limits = limits;
+      this.cluster.tickMicros = numberOf(words, "tick", this.cluster.tickMicros / 1000) * 1000;
     }
     switch (verb) {
       case "cluster":
         this.cluster.create(names, limits);
-        this.found(names);
+        this.found(names, words.named.has("level") ? { level: numberOf(words, "level", 0), origin: ORIGIN } : {});
         this.waiting = [...names];
         return true;
       case "new-servers":
@@ -132,7 +121,7 @@ export class Runner {
       case "build":
         return this.configure(names, { build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax } });
       case "origin":
-        return this.configure(names, { origin: Uint8Array.of(1) });
+        return this.configure(names, { origin: ORIGIN });
       case "priority":
         return this.configure(names, { priority: numberOf(words, "is", 0) });
       case "policy":
@@ -188,18 +177,19 @@ export class Runner {
     return true;
   }
 
-  private found(names: readonly string[]): void {
-    const identities = this.identitiesOf(names, 7n);
+  private found(names: readonly string[], more: Partial<Configuration>): void {
+    const identities = this.identitiesOf(names, 7n, more);
     for (const [i, name] of names.entries()) {
       this.write([name], present(identities[i], "each server has an identity"));
     }
   }
 
   /** The record that founding writes on each of these disks. */
-  private identitiesOf(names: readonly string[], cluster: bigint): WalRecord[] {
-    const configuration = genesisConfiguration(
+  private identitiesOf(names: readonly string[], cluster: bigint, more: Partial<Configuration> = {}): WalRecord[] {
+    const first = genesisConfiguration(
       names.map((name) => ({ address: addressOf(name), diskId: this.cluster.server(name).disk.durable.diskId })),
     );
+    const configuration = { ...first, ...more };
     const lineage = { number: 1, random: cluster };
     return names.map((_, i) => ({ kind: "identity", clusterId: clusterId(cluster), lineage, replica: replicaId(i + 1), configuration }));
   }
@@ -449,21 +439,19 @@ export class Runner {
         }
         return true;
       case "deliver":
-        for (const flight of this.takeHeld(filterOf(rest, words.named), numberOf(words, "oldest", Number.POSITIVE_INFINITY))) {
+        for (const flight of this.takeHeld(filterOf(rest, words.named), words)) {
           cluster.release(flight);
         }
         return true;
       case "drop":
-        this.takeHeld(filterOf(rest, words.named));
+        this.takeHeld(filterOf(rest, words.named), words);
         return true;
-      case "replay":
-        cluster.release(
-          present(
-            cluster.arrived.findLast((flight) => matches(filterOf(rest, words.named), flight)),
-            "such a message arrived",
-          ),
-        );
+      case "replay": {
+        const filter = filterOf(rest, words.named);
+        const flight = cluster.arrived.filter((one) => matches(filter, one)).at(-1 - numberOf(words, "skip", 0));
+        cluster.release(present(flight, "such a message arrived"));
         return true;
+      }
       case "fail":
         cluster.failing.set(first, Number(rest[1] ?? 1));
         return true;
@@ -522,11 +510,32 @@ export class Runner {
     }
   }
 
-  private takeHeld(filter: Filter, count?: number): readonly Flight[] {
+  private takeHeld(filter: Filter, words: Words): readonly Flight[] {
     const { held } = this.cluster;
-    const taken = held.filter((flight) => matches(filter, flight)).slice(0, count);
+    const taken = held
+      .filter((flight) => matches(filter, flight))
+      .slice(numberOf(words, "skip", 0))
+      .slice(0, numberOf(words, "oldest", held.length));
     assert(taken.length > 0, "such a message is held");
     held.splice(0, held.length, ...held.filter((flight) => !taken.includes(flight)));
     return taken;
   }
 }
+
+const limitsOf = memoized(
+  (words: Words): Limits => ({
+    window: numberOf(words, "window", DEFAULT_WINDOW),
+    windowBytes: numberOf(words, "window-bytes", DEFAULT_WINDOW_BYTES),
+    keep: numberOf(words, "keep", DEFAULT_KEEP),
+    pingMs: numberOf(words, "ping", DEFAULT_PING_MS),
+    grantMs: numberOf(words, "grant", DEFAULT_GRANT_MS),
+    levelMax: numberOf(words, "max", LEVEL_MAX),
+    quorum: words.named.get("quorum") === "majority" ? "majority" : "shrinking",
+    removeAfterMs: numberOf(words, "remove-after", 0),
+    stableMs: numberOf(words, "stable", DEFAULT_STABLE_MS),
+    minVoters: numberOf(words, "min-voters", 1),
+    join: words.named.get("join")?.split(",") ?? [],
+    electable: words.named.get("electable") !== "no",
+    foundingWaitMs: numberOf(words, "founding-wait", 0),
+  }),
+);
