@@ -22,7 +22,7 @@ const WARNINGS = {
     "The root password of this server's settings has white space at an end, which a login must have too. `synod user passwd root` sets a new one.",
 } as const;
 
-type Host = Pick<Server, "read" | "nowMicros" | "coordinator" | "store" | "life">;
+type Host = Pick<Server, "read" | "nowMicros" | "coordinator" | "store" | "life" | "knowledge">;
 
 export class RootPasswordCheck {
   /** Null if none was given, and once it is checked. */
@@ -47,7 +47,8 @@ export class RootPasswordCheck {
       const isWaiting = (): boolean => server.coordinator === null && server.life.phase === "running";
       setTimeout(() => (isWaiting() ? again() : this.start(server)), AGAIN_MS).unref();
     };
-    server.read({ deadline: server.nowMicros() + READ_MS * MICROS_A_MILLI, answer: () => void this.check(server), fail: again });
+    const answer = (): undefined => void (server.knowledge.has("own-log") ? this.check(server) : again());
+    server.read({ deadline: server.nowMicros() + READ_MS * MICROS_A_MILLI, answer, fail: again });
   }
 
   /** For the status. While users are off, everybody may know that. */

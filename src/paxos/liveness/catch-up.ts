@@ -253,6 +253,9 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
 export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { meta }: SnapshotOffer): void {
   const { catchUp } = state;
   peer.asked = null;
+  if (meta.index <= state.decided && needsSnapshot(state)) {
+    return; // a release up to 0.6.0 takes no newer one for us: the request times out, and the next peer is asked
+  }
   if (catchUp.asked?.peer === peer.address) {
     catchUp.asked = null;
   }

@@ -7,6 +7,7 @@ import { doubledWait, STABLE_MS_MAX } from "../membership/autopilot.js";
 import { isCaughtUp } from "../membership/fitness.js";
 import { isSettled } from "../membership/settling.js";
 import { peersAtLevel } from "../membership/upgrade.js";
+import { hasSkippedSnapshot } from "../safety/log.js";
 import { otherVoters } from "../safety/peers.js";
 import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
 import type { Address } from "../terms/ids.js";
@@ -65,7 +66,7 @@ export function tickPriority(state: ReplicaState, out: Outbox): void {
 }
 
 function claimedPriority(state: ReplicaState): number {
-  return state.now < state.preference.withdrawnUntil ? 0 : ownPriority(state);
+  return state.now < state.preference.withdrawnUntil || hasSkippedSnapshot(state) ? 0 : ownPriority(state);
 }
 
 /** A server with the default priority sends nothing. */
