@@ -170,7 +170,7 @@ function onNack(state: ReplicaState, out: Outbox, peer: Peer, nack: Nack): void 
       onFailing(state, peer, state.candidate === null ? nack.slot : SLOT_ZERO);
       return;
     case "ballot":
-      stepDownIfBelow(state, out, nack.promised, "a voter promised a higher ballot", peer);
+      stepDownIfBelow(state, out, nack.promised, "a member promised a higher ballot");
       return;
     case "behind":
       if (state.coordinator !== null) {

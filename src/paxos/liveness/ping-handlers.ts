@@ -91,5 +91,5 @@ export function onPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong)
   }
   notePromised(state, peer, pong);
   onPreVotePong(state, out, peer, pong);
-  stepDownIfBelow(state, out, pong.promised, "a voter promised a higher ballot", peer);
+  stepDownIfBelow(state, out, pong.promised, "a member promised a higher ballot");
 }

@@ -9,9 +9,9 @@ import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.js";
 import type { Batch } from "../terms/batch.js";
 import { type Slot, slotAfter } from "../terms/ids.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
-import { NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
+import { NOT_DUE, type Proposal, type ReplicaState } from "../terms/state.js";
 import { awaitsSnapshot, currentConfiguration, informPart } from "./log.js";
-import { currentLevel, hasIdentity, isAcceptor, otherAcceptors } from "./peers.js";
+import { currentLevel, otherAcceptors } from "./peers.js";
 import { isDiskFarBehind, isFarBehind, isShortOfRoom } from "./suspicion.js";
 
 /**
@@ -108,14 +108,10 @@ export function stepDown(state: ReplicaState, out: Outbox, reason: string): void
   state.candidate = null;
 }
 
-/**
- * Abandons our ballot, as coordinator or candidate, if `ballot` is higher.
- * If we know of the ballot only from a peer's report, pass that peer as `voter`. It counts only if our ballot asks it (PROTOCOL §1.6).
- */
-export function stepDownIfBelow(state: ReplicaState, out: Outbox, ballot: Ballot, reason: string, voter?: Peer): void {
+/** Abandons our ballot, as coordinator or candidate, if `ballot` is higher. */
+export function stepDownIfBelow(state: ReplicaState, out: Outbox, ballot: Ballot, reason: string): void {
   const own = state.coordinator?.ballot ?? state.candidate?.ballot;
-  const mayDepose = voter === undefined || (hasIdentity(state) && isAcceptor(state, voter.replica));
-  if (mayDepose && own !== undefined && compareBallots(ballot, own) > 0) {
+  if (own !== undefined && compareBallots(ballot, own) > 0) {
     stepDown(state, out, reason);
   }
 }
