@@ -102,7 +102,8 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     return;
   }
   const wentBack = memory !== undefined && hasForgotten(hello.boot, hello.beginning, memory) && !isContinued(peer, hello, memory);
-  if (isSameDisk && !wentBack && hello.boot === before.boot && header.from === UNASSIGNED && peer.replica !== UNASSIGNED) {
+  const hadIdentity = peer.replica !== UNASSIGNED && peer.wentBack === null; // otherwise the id may be that of a former disk
+  if (isSameDisk && !wentBack && hello.boot === before.boot && header.from === UNASSIGNED && hadIdentity) {
     return; // stale Hello, sent before the server had its identity
   }
   const isNews = !isSameDisk || hello.boot !== before.boot || peer.replica !== header.from;
