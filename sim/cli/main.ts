@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { CliError, EXIT, renderError } from "../../src/terminal/errors.js";
 import { runExhaustive } from "./exhaustive.js";
 import { runSim } from "./run.js";
+import { runSearch } from "./search.js";
 import { SIM } from "./simulator.js";
 
 const HELP = `
@@ -23,6 +24,7 @@ Examples:
   ${SIM} --storm --html run.html      one short run as a web page
   ${SIM} --story duel --html duel.html
   ${SIM} --faults network --servers 5
+  ${SIM} --search --minutes 5         five minutes of rare schedules of the agreement
   ${SIM} --demo partition             two halves that accept different writes, and why Synod does not
 `;
 
@@ -49,6 +51,7 @@ const flags = new Command(SIM)
   .option("--demo <name>", "partition or restart: why a majority of the live servers is not a quorum")
   .option("--quorum <rule>", "with --demo: only live (the unsafe rule) or only majority (the real one)")
   .option("--exhaustive [family]", "every schedule of small cases: ballots, tie-break, changes, wipes, crashes, reads (default all)")
+  .option("--search", "search the agreement alone for schedules that do harm; --minutes is then the CPU time for all seeds")
   .option("--mutant <name>", "plant a bug on purpose, to see it caught (sim/mutants/MUTANTS.md)")
   .option("--json", "one line of JSON for each seed, and one for all")
   .addHelpText("after", HELP)
@@ -57,7 +60,8 @@ const flags = new Command(SIM)
   .opts();
 
 process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
-const exitCode = await ("exhaustive" in flags ? runExhaustive(flags) : runSim(flags)).catch((error: unknown) => {
+const run = "search" in flags ? runSearch : "exhaustive" in flags ? runExhaustive : runSim;
+const exitCode = await run(flags).catch((error: unknown) => {
   if (!(error instanceof CliError)) {
     throw error;
   }

@@ -1,0 +1,74 @@
+/** Service after healing. Whether it is due follows from the servers' logs and disks, never from what a server says of its quorum. */
+import type { ReplicaState } from "../../src/paxos/replica.js";
+import type { Configuration } from "../../src/paxos/terms/configuration.js";
+import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
+import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
+import { Violation } from "../observer.js";
+import type { Judge } from "./judge.js";
+
+/** Several times the longest timeout, which is 8 s for a source of entries. */
+const HEALING_MS = 60_000;
+const WAIT_MS = 250;
+
+/** Ends all faults. Each running member must then apply a new write, and answer all its reads. False if they have no quorum. */
+export function demandService(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void): boolean {
+  const running = [...cluster.servers.values()].flatMap(({ state }) => state ?? []);
+  const named = (state: ReplicaState): string => nameOf(state.options.address);
+  run("pass");
+  for (const name of running.map(named)) {
+    run(`free-disk ${name}`);
+    run(`resume ${name}`);
+    run(`space ${name} ok`);
+    run(`read ${name}`);
+  }
+  const before = new Map(running.map(({ durable: { lineage } }) => [lineage.random, judge.logOf(lineage).length]));
+  for (let waited = 0; ; waited += WAIT_MS) {
+    const members = membersWithQuorum(running);
+    const isBehind = ({ decided, durable }: ReplicaState): boolean => decided <= (before.get(durable.lineage.random) ?? 0);
+    const failing = members.filter((state) => isBehind(state) || judge.hasOpenRead(state));
+    if (failing.length === 0) {
+      return members.length > 0;
+    }
+    if (waited >= HEALING_MS) {
+      throw new Violation("no service", `${failing.map(named).join(" and ")} did not serve within ${HEALING_MS / 1000} s of the healing`);
+    }
+    for (const state of members.filter((one) => one.coordinator !== null && isBehind(one))) {
+      run(`propose ${named(state)} "healed"`);
+    }
+    run(`tick ${WAIT_MS}ms`);
+  }
+}
+
+/**
+ * The running servers at the members' addresses, on their own disks or on empty ones. None unless they have a quorum of the newest
+ * configuration in their logs, and of each that they have accepted since.
+ */
+function membersWithQuorum(running: readonly ReplicaState[]): readonly ReplicaState[] {
+  const [ahead] = running
+    .filter(({ durable, decided }) => durable.replica > 0 && (decided > 0 || durable.trimmedConfiguration?.epoch === 1))
+    .sort((a, b) => b.durable.lineage.number - a.durable.lineage.number || b.decided - a.decided);
+  const current = ahead?.configurations.at(-1)?.configuration;
+  // A second store stops while a member of the first one calls it (PROTOCOL §4.8).
+  const clusters = new Set(running.flatMap(({ durable }) => (durable.replica > 0 ? [durable.clusterId] : [])));
+  if (ahead === undefined || current === undefined || clusters.size > 1) {
+    return [];
+  }
+  const kin = running.filter(({ durable }) =>
+    durable.replica > 0 ? durable.lineage.random === ahead.durable.lineage.random : durable.trimmed === 0,
+  );
+  const members = kin.filter(({ durable, options }) =>
+    current.roster.some(({ address, diskId }) => address === options.address && (diskId === durable.diskId || durable.replica === 0)),
+  );
+  const isFounding = kin.every(({ durable }) => durable.promised.round === 0);
+  const breaksTies = !isFounding && kin.every(({ options }) => options.quorum === "shrinking");
+  const hasQuorum = ({ voters, roster, tieBreak }: Configuration): boolean => {
+    const present = roster
+      .filter(({ address, diskId }) => kin.some(({ durable, options }) => durable.diskId === diskId && options.address === address))
+      .flatMap(({ replica }) => (voters.includes(replica) ? [replica] : []));
+    return 2 * present.length + Number(breaksTies && present.includes(tieBreak)) > voters.length;
+  };
+  const open = kin
+    .flatMap(({ durable }) => [...durable.accepted])
+    .flatMap(([slot, { batch }]) => (slot > ahead.decided && batch.kind === "configuration" ? [batch.configuration] : []));
+  return [current, ...open].every(hasQuorum) && (!isFounding || members.length === current.roster.length) ? members : [];
+}

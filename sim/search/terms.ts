@@ -1,0 +1,259 @@
+/**
+ * Draws a schedule in terms of office, since single random events almost never add up to an election. In a term the links change, servers
+ * restart, old messages arrive, and one replica stands. It then writes, reads or changes the voters, and may lose its links or disk midway.
+ */
+import { LEVEL_MAX } from "../../src/base/levels.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import { PROMISE_PART_BYTES } from "../../src/paxos/safety/acceptor.js";
+import { matches } from "../../src/paxos/testing/transcript-cluster.js";
+import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
+import type { PolicyMode } from "../scenario/policies.js";
+import { pick, range, shuffled } from "../scenario/random.js";
+import type { Schedule } from "./schedule.js";
+import { isQuorumAlone } from "./situations.js";
+
+/** Every seed has elections, writes and restarts. It draws a few of these beside them, so that each pair gets a search of its own. */
+export const THEMES = ["changes", "reads", "founding", "joins", "snapshots", "parts", "moves", "recovery"] as const;
+export type Theme = (typeof THEMES)[number];
+export type Setup = { readonly servers: number; readonly policy: PolicyMode; readonly themes: readonly Theme[] };
+
+/** The kinds of message that a link may hold back while it passes the others. */
+const KINDS = ["prepare", "promise", "propose", "propose", "accepted", "inform", "ping", "pong", "catchUpReply"];
+const KINDS_OF: Partial<Record<Theme, readonly string[]>> = {
+  changes: ["settleAck"],
+  reads: ["pong", "supportedRead", "readIndexReply"],
+  founding: ["hello", "genesis", "genesisAck"],
+  joins: ["hello", "join", "joinReply", "catchUp"],
+  snapshots: ["snapshotOffer", "snapshotChunk"],
+  parts: ["promise part=1", "promise part=2"],
+};
+const NAMES = range(6).map((i) => `n${i + 1}`);
+
+export class Terms {
+  private readonly schedule: Schedule;
+  private readonly setup: Setup;
+  private readonly prng: Prng;
+
+  constructor(schedule: Schedule, setup: Setup, prng: Prng) {
+    this.schedule = schedule;
+    this.setup = setup;
+    this.prng = prng;
+  }
+
+  /** Timeouts last two ticks. */
+  begin(): void {
+    const { servers, policy } = this.setup;
+    const names = NAMES.slice(0, servers);
+    const all = names.join(" ");
+    const limits = `window=${this.one([2, 4])} keep=${this.one([0, 0, 2])} remove-after=${this.draws("changes", 0.3) ? 500 : 0} stable=250`;
+    const settings = `quorum=${policy === "majority" ? policy : "shrinking"} ${limits} tick=250 ping=250 grant=500`;
+    const founds = this.draws("founding", 1);
+    this.run(founds ? `new-servers ${all} ${settings}` : `cluster ${all} ${settings} level=${LEVEL_MAX}`);
+    if (policy === "mixed") {
+      this.run(`policy ${this.some(names, 0.5).join(" ")} quorum=majority`);
+    }
+    if (founds) {
+      this.run(...(this.chance(0.8) ? [`origin ${all}`] : names.map((name) => `restored ${name} "${this.chance(0.9) ? "a" : "b"}"`)));
+    }
+  }
+
+  term(): void {
+    const { heldDisks } = this.schedule.cluster;
+    const moved = this.one(this.names());
+    if (this.draws("moves", 0.2) && this.schedule.cluster.server(moved).disk.durable.replica > 0) {
+      this.run(`crash ${moved}`, `relocate ${moved} ${this.freeName()}`);
+    }
+    const alone = this.names().filter((one) => isQuorumAlone(this.schedule.stateOf(one)));
+    const name = this.one(alone.length > 0 && this.chance(0.5) ? alone : this.names());
+    this.run("pass");
+    this.breakLinks(name);
+    const restarts = this.one([0, 0.3, 0.9]);
+    for (const one of this.names()) {
+      if (this.chance(this.schedule.stateOf(one) === null || heldDisks.has(one) ? 0.8 : restarts)) {
+        this.restart(one);
+      }
+    }
+    this.run(...this.some([...heldDisks], 0.7).map((one) => `free-disk ${one}`));
+    this.repeat(3, () => this.deliverOld());
+    this.stand(name);
+    const isInterrupted = this.chance(0.5);
+    if (isInterrupted) {
+      this.repeat(2, () => this.act(name));
+      this.interrupt(name);
+    }
+    this.act(name);
+    this.repeat(isInterrupted ? 4 : 2, () => this.act(name));
+    if (this.chance(0.3)) {
+      this.run("tick 30ms", "tick 30ms"); // who is behind asks for entries at its second tick
+    }
+  }
+
+  /** Most servers that are down come back. */
+  heal(): void {
+    const down = this.names().filter((name) => this.schedule.stateOf(name) === null);
+    this.run("pass", ...this.some(down, 0.8).map((name) => `start ${name}`));
+    this.run(...this.some(this.names(), 0.1).map((name) => `crash ${name}`), "serve");
+  }
+
+  /** Nothing is lost for good: what a link holds back may arrive at any later time, in any life. */
+  private breakLinks(name: string): void {
+    const names = this.names();
+    const kinds = [...KINDS, ...this.setup.themes.flatMap((theme) => KINDS_OF[theme] ?? [])];
+    const side = [name, ...shuffled(this.prng, this.others(name)).slice(0, this.below(names.length - 1))];
+    const others = names.filter((one) => !side.includes(one));
+    const link = (): string => this.one(["", ` from ${this.one(names)}`, ` to ${this.one(names)}`]);
+    switch (this.below(8)) {
+      case 0:
+      case 1:
+        return this.run(...side.flatMap((a) => others.flatMap((b) => [`hold from ${a} to ${b}`, `hold from ${b} to ${a}`])));
+      case 2:
+      case 3:
+        return this.run(...others.flatMap((one) => [`hold prepare to ${one}`, `hold propose to ${one}`]));
+      case 4:
+        return this.run(`hold all${link()}`, ...this.some([`hold ${this.one(kinds)}`], 0.5));
+      default:
+        return this.repeat(4, () => this.run(`hold ${this.one(kinds)}${link()}`));
+    }
+  }
+
+  private interrupt(name: string): void {
+    if (this.chance(0.5)) {
+      this.run(`hold-disk ${this.chance(0.7) ? name : this.one(this.names())}`);
+    }
+    this.chance(0.5) ? this.run(`hold from ${name}`) : this.breakLinks(name);
+  }
+
+  private crash(name: string): void {
+    const { state, disk } = this.schedule.cluster.server(name);
+    if (state !== null) {
+      this.run(disk.queue.length > 0 && this.chance(0.3) ? `crash ${name} keeping ${this.below(disk.queue.length) + 1}` : `crash ${name}`);
+    }
+  }
+
+  private restart(name: string): void {
+    this.crash(name);
+    if (this.draws("joins", 0.2) || this.draws("founding", 0.1)) {
+      this.run(`wipe ${name}`);
+    } else if (this.draws("recovery", 0.15)) {
+      const others = this.some(this.others(name), 0.5);
+      others.forEach(this.crash, this);
+      this.run(`recover ${[name, ...others].join(" ")}`);
+    }
+    this.run(...this.some([`start ${name}`], 0.95));
+  }
+
+  /** Grants end at once if their holder is believed gone. Then no time passes, and a former coordinator stays in office. */
+  private stand(name: string): void {
+    if (this.chance(0.3)) {
+      this.run(`tick ${this.one([30, 250, 750])}ms`, "tick 30ms");
+    }
+    for (const one of this.names()) {
+      const followed = this.schedule.stateOf(one)?.announced.coordinator;
+      if (followed != null && nameOf(followed) !== name && nameOf(followed) !== one) {
+        this.run(`gone ${one} ${nameOf(followed)}`);
+      }
+    }
+    this.run(`elect ${name}`);
+  }
+
+  private act(name: string): void {
+    const anyone = this.one(this.names());
+    const state = this.schedule.stateOf(anyone);
+    if (this.draws("reads", 0.35) && state !== null) {
+      this.run(`read ${anyone}`);
+    } else if (this.draws("snapshots", 0.25) && state !== null && state.decided > (state.durable.snapshot?.index ?? 0)) {
+      this.run(`snapshot ${anyone}`, ...this.some([`slow-load ${this.one(this.names())} 100ms`], 0.3));
+    } else if (this.draws("joins", 0.05) && this.names().length < 5) {
+      const joiner = `n${NAMES.length + this.names().length - 1}`; // a name stands for a disk too
+      this.run(...this.some([`change ${name} reserve ${joiner}`], 0.3), `joiner ${joiner} join=${this.names()}`, `start ${joiner}`);
+    } else if (this.chance(0.15)) {
+      this.deliverOld();
+    } else if (this.chance(0.2)) {
+      this.run(this.one(["tick 30ms", "tick 250ms", `handover ${name} ${anyone}`, `sync ${anyone} 1`]));
+    } else {
+      this.propose(name);
+    }
+  }
+
+  private propose(name: string): void {
+    const state = this.schedule.stateOf(name);
+    if (state?.coordinator == null) {
+      return;
+    }
+    const { roster, voters, tieBreak } = state.coordinator.configuration;
+    const { replica, diskId } = this.one(roster);
+    if (this.draws("moves", 0.25)) {
+      const at = this.names().find((one) => this.schedule.cluster.server(one).disk.durable.diskId === diskId);
+      this.run(`change ${name} move n${replica} ${this.one([at ?? name, this.freeName()])}`);
+    } else if (this.draws("changes", 0.4) || (!voters.includes(replica) && this.chance(0.5))) {
+      const heirs = voters.length % 2 === 0 && this.chance(0.6) ? voters.filter((voter) => voter !== tieBreak) : [];
+      const kind = voters.includes(replica) ? this.one(["suspend", "suspend", "remove"]) : "promote";
+      this.run(heirs.length > 0 ? `change ${name} moveTieBreak n${this.one(heirs)}` : `change ${name} ${kind} n${replica}`);
+    } else {
+      const number = this.schedule.commands.filter((command) => command.startsWith("propose")).length;
+      this.run(`propose ${name} ${this.draws("parts", 0.8) ? `bytes=${PROMISE_PART_BYTES / 2 + 1 + number}` : `"v${number}"`}`);
+    }
+    if (state.coordinator?.proposals.size && this.chance(0.85)) {
+      this.run(`gone ${name} ${this.others(name).join(" ")}`); // the tie-break decides only if the others seem dead
+    }
+  }
+
+  /** Each kind of message has the same chance, however many Pings there are. */
+  private deliverOld(): void {
+    const { held, arrived, servers } = this.schedule.cluster;
+    const isRepeat = this.chance(0.25);
+    const flights = (isRepeat ? arrived.toReversed() : held).filter(({ to }) => servers.get(to)?.state != null);
+    if (flights.length > 0) {
+      const kinds = [...new Set(flights.map(({ message }) => message.kind))];
+      const kind = kinds.includes("propose") && this.chance(0.3) ? "propose" : this.one(kinds);
+      const flight = this.one(flights.filter(({ message }) => message.kind === kind));
+      const { from, to } = flight;
+      const skip = flights.filter((other) => matches({ kind, from, to }, other)).indexOf(flight);
+      const which = `${kind} from ${from} to ${to}${skip > 0 ? ` skip=${skip}` : ""}`;
+      this.run(isRepeat ? `replay ${which}` : this.one([`deliver ${which} oldest=1`, `deliver ${which}`, `deliver from ${from} to ${to}`]));
+    }
+  }
+
+  private names(): readonly string[] {
+    return [...this.schedule.cluster.servers.keys()];
+  }
+
+  private others(name: string): readonly string[] {
+    return this.names().filter((other) => other !== name);
+  }
+
+  private freeName(): string {
+    return NAMES.find((name) => !this.schedule.cluster.servers.has(name)) ?? "";
+  }
+
+  private run(...commands: readonly string[]): void {
+    this.schedule.run(...commands);
+  }
+
+  /** Fewer than `end` times. */
+  private repeat(end: number, move: () => void): void {
+    for (let left = this.below(end); left > 0; left--) {
+      move();
+    }
+  }
+
+  private draws(theme: Theme, chance: number): boolean {
+    return this.setup.themes.includes(theme) && this.chance(chance);
+  }
+
+  private chance(chance: number): boolean {
+    return nextChance(this.prng, chance);
+  }
+
+  private below(end: number): number {
+    return nextInt(this.prng, 0, end);
+  }
+
+  private one<T>(from: readonly T[]): T {
+    return pick(this.prng, from);
+  }
+
+  private some<T>(from: readonly T[], chance: number): readonly T[] {
+    return from.filter(() => this.chance(chance));
+  }
+}
