@@ -56,6 +56,10 @@ export function casesOfStep(state: Readonly<ReplicaState>, event: Event, effects
     if (effect.kind !== "notice" || effect.code !== "autopilot") {
       continue;
     }
+    if (effect.text.includes("a stop would end")) {
+      cases.push("voters changed for a stop");
+      continue;
+    }
     if (!effect.text.includes("lost its vote")) {
       cases.push("vote given back");
       continue;

@@ -31,6 +31,7 @@ const RARE: ReadonlySet<string> = new Set([
   "one by one down to 1",
   "one by one down to 2",
   "one by one: blocked",
+  "voters changed for a stop",
   "recovery interrupted",
   "rival lineage turned away",
   "recovered once more",
@@ -153,6 +154,7 @@ const MEMBERS: readonly string[] = [
   "one by one down to 1",
   "one by one down to 2",
   "one by one: blocked",
+  "voters changed for a stop",
 ];
 
 /** The quorum policies, and lasting slowness. */

@@ -1,6 +1,7 @@
 /**
  * Takes servers away one by one, each as soon as the previous change is settled and a write has succeeded. The cluster must survive this
- * (PROTOCOL §4.5). Under `majority` no change comes, so each is taken once the one before has long been dead.
+ * (PROTOCOL §4.5). Under `majority` no change comes, so each is taken once the one before has long been dead. A clean
+ * stop under `shrinking` waits for no change: the next follows as soon as the server has exited (PROTOCOL §2.5).
  */
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
@@ -77,7 +78,9 @@ export class OneByOne {
       protocol.decided > this.decided &&
       protocol.decided > (status.slot ?? 0) &&
       (this.isShrinking
-        ? configuration.voters.every((voter) => census.holderOf(voter)?.server != null)
+        ? this.fault.how === "stop"
+          ? this.taken.every(({ server }) => server === null)
+          : configuration.voters.every((voter) => census.holderOf(voter)?.server != null)
         : engine.now - this.takenAt >= APART_MS * MICROS_A_MILLI)
     );
   }

@@ -90,6 +90,7 @@ export const LOG_CODES = {
   "state-differs": "A peer's state differs at the same slot. Reset the server in quarantine, and report it.",
   "state-dropped": "Memory does not hold two states, so this server serves nobody while it loads a peer's.",
   "stepped-down": "This server has stopped coordinating.",
+  "stop-ends-quorum": "The voters were not changed in time for this stop. If the others wait, start this server.",
   stopped: "The server has stopped.",
   stopping: "The server was asked to stop.",
   "storage-failure":

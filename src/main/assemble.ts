@@ -119,6 +119,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     memoryLimit: disk.memoryLimit,
     trace: null,
     finishesUpgrade: given.isLocal === true || supervisor != null,
+    isEmbedded: given.isLocal === true,
     rootPasswordHash: userParts.rootPasswordHash,
     onLeaving: () => void ports.client.drain(config.drainMs),
     awaitsCalls: () => ports.client.awaitsCalls,

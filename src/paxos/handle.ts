@@ -83,6 +83,9 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
       return handOverAsAsked(state, out, event.successor);
     case "withdraw":
       return withdraw(state, out, event.forMs);
+    case "stop":
+      state.isStopping = true;
+      return withdraw(state, out);
     case "nominate":
       return onNominate(state, out);
     case "change":

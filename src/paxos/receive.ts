@@ -123,7 +123,7 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
     case "handover":
       return onHandover(state, out, message);
     case "priority":
-      return onPriority(peer, message);
+      return onPriority(state, peer, message);
     case "genesis":
       return onGenesis(state, out, peer, message);
     case "genesisAck":

@@ -18,10 +18,22 @@ export class Hearing {
   private readonly told = new Map<ReplicaId, number>();
   /** The newest Ping that each replica answered. */
   private readonly newest = new Map<ReplicaId, number>();
+  /** Whom each supporter hears by its newest Pong, and when that came. */
+  private readonly latest = new Map<ReplicaId, { readonly at: number; readonly hears: readonly ReplicaId[] }>();
+  /** The replicas that have announced a stop, and the boot in which they did. */
+  private readonly stopping = new Map<ReplicaId, number>();
   private readonly timings: Timings;
 
   constructor(timings: Timings) {
     this.timings = timings;
+  }
+
+  noteStop({ header: { from }, message }: Extract<Event, { kind: "receive" }>): void {
+    if (message.kind === "priority" && message.priority === 0 && message.isPaused) {
+      this.stopping.set(from, message.boot);
+    } else if (message.kind === "hello" && message.boot > (this.stopping.get(from) ?? 0)) {
+      this.stopping.delete(from);
+    }
   }
 
   /** Records a Pong from a server with an intact disk. It counts as support only if it arrives within the length of a grant. */
@@ -33,8 +45,10 @@ export class Hearing {
     }
     const { seq, ballot, okFor, hears } = message;
     this.newest.set(from, seq);
+    this.latest.delete(from);
     const isInTime = (this.timings.ageOfPing(seq) ?? Number.POSITIVE_INFINITY) <= options.grantMs * MICROS_A_MILLI;
     if (okFor && isInTime && equalBallots(ballot, coordinator.ballot) && isVoter(currentConfiguration(state), from)) {
+      this.latest.set(from, { at: this.timings.now, hears });
       for (const replica of hears) {
         this.told.set(replica, this.timings.now);
       }
@@ -52,10 +66,19 @@ export class Hearing {
         throw new Violation("removal", `replica ${voter} is to lose its vote, and the autopilot is to leave ${minVoters}`);
       }
       // One that still answers may lose its vote for accepting nothing. A slow one counts as answering for longer.
-      const isHeard = timings.now - (this.told.get(voter) ?? Number.NEGATIVE_INFINITY) < (removeAfterMs / 2) * MICROS_A_MILLI;
+      const isHeard = before.voters.some((one) => this.stopping.has(one))
+        ? this.goesOn(voter, state)
+        : timings.now - (this.told.get(voter) ?? Number.NEGATIVE_INFINITY) < (removeAfterMs / 2) * MICROS_A_MILLI;
       if (isSuspended && timings.mustSuspect(voter) && isHeard) {
         throw new Violation("removal", `replica ${voter} is to lose its vote, and a voter that supports the coordinator hears it`);
       }
     }
+  }
+
+  /** A stop waives the autopilot's wait (PROTOCOL §2.5). A voter that is not stopping must still keep its vote while a supporter hears it. */
+  private goesOn(voter: ReplicaId, { options }: Readonly<ReplicaState>): boolean {
+    const since = this.timings.now - options.pingMs * MICROS_A_MILLI;
+    const isHeard = [...this.latest].some(([witness, { at, hears }]) => !this.stopping.has(witness) && at > since && hears.includes(voter));
+    return isHeard && !this.stopping.has(voter);
   }
 }

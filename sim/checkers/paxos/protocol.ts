@@ -320,6 +320,9 @@ export class ProtocolChecker implements Observer {
       throw new Violation("21", `replica ${state.durable.replica} has a decided slot on disk before its first snapshot`);
     }
     life.timings.note(event, effects);
+    if (event.kind === "receive") {
+      life.hearing.noteStop(event);
+    }
     if (event.kind === "receive" && event.message.kind === "pong" && this.lives.get(this.addresses.indexOf(event.address))?.isIntact) {
       life.hearing.note(event, state);
     }

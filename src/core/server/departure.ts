@@ -2,7 +2,7 @@
  * Graceful shutdown. A server that is asked to stop hands over and finishes its running requests. A removed server finishes them too, and
  * exits with its own status. Every wait is bounded, so an unresponsive cluster cannot keep the process alive.
  */
-import { nextTieBreak } from "../../paxos/replica.js";
+import { isNeeded, nextTieBreak } from "../../paxos/replica.js";
 import type { Clock } from "../ports/clock.js";
 import { EXIT_STATUS } from "./lifecycle/exit-status.js";
 import type { Lifecycle } from "./lifecycle/lifecycle.js";
@@ -18,9 +18,11 @@ import type { ServerOptions } from "./terms/server-options.js";
 const HANDOVER_MS = 1500;
 /** How long it waits until another server breaks ties. */
 const TIE_BREAK_MS = 1000;
+/** How long it waits until the voters that go on are a quorum without it. */
+const SHRINK_MS = 3000;
 const STOPPING = "This server is stopping.";
 
-export type DepartureOptions = Pick<ServerOptions, "awaitsCalls"> & {
+export type DepartureOptions = Pick<ServerOptions, "awaitsCalls" | "isEmbedded" | "log"> & {
   readonly config: Pick<ServerConfig, "drainMs" | "coordinatorPriority">;
   readonly clock: Clock;
   readonly life: Lifecycle;
@@ -41,7 +43,7 @@ export class Departure {
 
   /** Hands over, lets running requests end, syncs, closes. A second call does nothing. */
   async stop(): Promise<void> {
-    const { config, clock, life, driver, proposals, endWatches } = this.options;
+    const { config, clock, life, driver, proposals, endWatches, isEmbedded } = this.options;
     if (!life.advance("stopping")) {
       return;
     }
@@ -51,7 +53,9 @@ export class Departure {
     if (life.phase === "ended") {
       return;
     }
-    if (config.coordinatorPriority > 0) {
+    if (isEmbedded !== true) {
+      life.guard(() => driver.deliver({ kind: "stop" }));
+    } else if (config.coordinatorPriority > 0) {
       life.guard(() => driver.deliver({ kind: "withdraw" }));
     }
     await this.yieldTieBreak();
@@ -83,9 +87,21 @@ export class Departure {
     }
   }
 
+  /** This comes last, because other servers may have begun to stop during the drain. */
+  private async leaveQuorum(): Promise<void> {
+    const { driver, life, log } = this.options;
+    const mayLeave = (): boolean => !life.serves || !isNeeded(driver.replica);
+    await this.until(mayLeave, SHRINK_MS);
+    if (!mayLeave()) {
+      const text = `The voters were not changed within ${SHRINK_MS / 1000} s, so the others may have no quorum until this server is back.`;
+      log.log("warn", "stop-ends-quorum", text);
+    }
+  }
+
   private async drain(): Promise<void> {
     const { config, proposals, reads, awaitsCalls } = this.options;
     await this.until(() => proposals.writes.waiting === 0 && reads.count === 0 && awaitsCalls?.() !== true, config.drainMs);
+    await this.leaveQuorum();
     this.options.life.guard(() => this.options.driver.deliver({ kind: "keepDecided" }));
     await this.until(() => this.options.driver.synced, config.drainMs);
   }

@@ -90,11 +90,11 @@ export function hasSuccessor(state: ReplicaState): boolean {
   return chooseSuccessor(state, null) !== null;
 }
 
-/** The requested voter if it is fit, otherwise the most advanced voter that is live and has a working disk. */
+/** The requested voter if it is fit, otherwise the most advanced voter that is live, has a working disk and is not stopping. */
 function chooseSuccessor(state: ReplicaState, wanted: Address | null): Peer | null {
   let best: Peer | null = null;
   for (const peer of otherVoters(state)) {
-    if (!isCounted(state, peer) || !isHeard(state, peer) || peer.disk !== "ok") {
+    if (!isCounted(state, peer) || !isHeard(state, peer) || peer.disk !== "ok" || peer.stoppingSince !== null) {
       continue;
     }
     if (peer.address === wanted) {

@@ -22,10 +22,11 @@ import { hasPriorities, ownPriority, priorityOf, priorityWarning } from "./prior
 /** How long an operator's choice of a lower priority stands, ms. */
 const PAUSE_MS = 300_000;
 
-export function onPriority(peer: Peer, claim: Priority): void {
+export function onPriority({ now }: ReplicaState, peer: Peer, claim: Priority): void {
   if (claim.boot === peer.hello?.boot) {
     peer.readySince = claim.boot === peer.claim?.boot ? peer.readySince : null;
     peer.claim = claim;
+    peer.stoppingSince = claim.priority === 0 && claim.isPaused ? (peer.stoppingSince ?? now) : null;
   }
 }
 
@@ -69,16 +70,17 @@ function claimedPriority(state: ReplicaState): number {
   return state.now < state.preference.withdrawnUntil || hasSkippedSnapshot(state) ? 0 : ownPriority(state);
 }
 
-/** A server with the default priority sends nothing. */
+/** A server with the default priority sends nothing until it stops. */
 function announce(state: ReplicaState, out: Outbox): void {
   const { preference, now } = state;
   preference.announceAt = now + micros(state.options.pingMs);
   const warning = priorityWarning(state);
   if (warning !== null) {
     notice(state, out, "warn", "priority", warning);
-  } else if (ownPriority(state) > 0) {
+  } else if (ownPriority(state) > 0 || (state.isStopping && hasPriorities(state))) {
     const [to, priority] = [peersAtLevel(state), claimedPriority(state)];
-    send(state, out, to, { kind: "priority", boot: state.durable.boot, priority, isPaused: now < preference.pausedUntil });
+    const isPaused = priority === 0 ? state.isStopping : now < preference.pausedUntil;
+    send(state, out, to, { kind: "priority", boot: state.durable.boot, priority, isPaused });
   }
 }
 

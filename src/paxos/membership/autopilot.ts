@@ -5,6 +5,7 @@
  * Each change is decided through the log, so a wrong guess costs a needless change, never agreement.
  */
 import { present } from "../../base/assert.js";
+import { beginHandover, hasSuccessor } from "../liveness/handover.js";
 import { currentConfiguration } from "../safety/log.js";
 import { isCounted, otherVoters, peerOf } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
@@ -19,6 +20,7 @@ import { pumpChanges } from "./change-requests.js";
 import { hasLiveQuorum, isCaughtUp, isUnfit, mayChange } from "./fitness.js";
 import { withLabels } from "./labels.js";
 import { concludeSettling, newestEntrySlot } from "./settling.js";
+import { changeForStop, isNeeded } from "./stopping.js";
 
 /** The wait before a vote is given back doubles with each time it was lost, up to this, ms. */
 export const STABLE_MS_MAX = 300_000;
@@ -54,9 +56,26 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
   }
   if (quorum === "majority") {
     readmitOne(state, out);
-  } else if (removeAfterMs > 0 && state.now - state.membership.changedAt >= micros(removeAfterMs / 2) && !suspendOne(state, out)) {
-    readmitOne(state, out);
+  } else if (state.isStopping) {
+    // Each change would give this server the tie-break. So it makes none, also if it was elected after its stop began.
+    if (isNeeded(state) && hasSuccessor(state)) {
+      beginHandover(state, out, { successor: null, asked: false });
+    }
+  } else if (removeAfterMs > 0 && !shrinkForStop(state, out)) {
+    if (state.now - state.membership.changedAt >= micros(removeAfterMs / 2) && !suspendOne(state, out)) {
+      readmitOne(state, out);
+    }
   }
+}
+
+function shrinkForStop(state: ReplicaState, out: Outbox): boolean {
+  const wanted = changeForStop(state);
+  if (wanted === null) {
+    return false;
+  }
+  const address = rosterEntry(currentConfiguration(state), wanted.replica)?.address;
+  const outcome = wanted.kind === "suspend" ? "lost its vote" : "breaks ties";
+  return change(state, out, wanted, `${address} ${outcome}, because a stop would end the quorum`);
 }
 
 /** The other voters that answered this coordinator's ballot lately. */
@@ -102,7 +121,7 @@ function watchObservers(state: ReplicaState): void {
       const watched = watchedOf(state, entry.replica);
       watched.absentSince = null;
       watched.unfitSince = null;
-      watched.fitSince = peer !== undefined && isCaughtUp(state, peer) ? (watched.fitSince ?? state.now) : null;
+      watched.fitSince = peer?.stoppingSince === null && isCaughtUp(state, peer) ? (watched.fitSince ?? state.now) : null;
     }
   }
   for (const replica of state.membership.watched.keys()) {

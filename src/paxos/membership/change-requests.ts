@@ -350,12 +350,12 @@ export function nextTieBreak(state: ReplicaState): ReplicaId | null {
   return tieBreak === state.durable.replica && voters.length % 2 === 0 ? mostAdvancedVoter(state) : null;
 }
 
-/** Of the other voters that respond, the one that has learned the most. */
+/** Of the other voters that respond and are not stopping, the one that has learned the most. */
 function mostAdvancedVoter(state: ReplicaState): ReplicaId | null {
   let best: Peer | null = null;
   for (const voter of currentConfiguration(state).voters) {
     const peer = voter === state.durable.replica || isUnresponsive(state, voter) ? undefined : peerOf(state, voter);
-    if (peer !== undefined && (best === null || peer.decided > best.decided)) {
+    if (peer?.stoppingSince === null && (best === null || peer.decided > best.decided)) {
       best = peer;
     }
   }

@@ -108,6 +108,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   }
   const isNews = !isSameDisk || hello.boot !== before.boot || peer.replica !== header.from;
   peer.heardSince = isNews ? state.now : peer.heardSince;
+  peer.stoppingSince = isNews ? null : peer.stoppingSince;
   if (!wentBack) {
     peer.hello = hello;
     peer.contradicts &&= isSameDisk;

@@ -55,6 +55,8 @@ export type Event =
   | { readonly kind: "handover"; readonly successor: Address | null; readonly now: Micros }
   /** This server's priority does not count for this time. Without a time the server is stopping. */
   | { readonly kind: "withdraw"; readonly forMs?: number; readonly now: Micros }
+  /** The server is stopping, and stays while `isNeeded` holds. It withdraws its priority too. */
+  | { readonly kind: "stop"; readonly now: Micros }
   /** Stand for election at once (at an operator's request), unless a coordinator holds our grant. */
   | { readonly kind: "nominate"; readonly now: Micros }
   /** Change the membership (PROTOCOL §4.7). `changeDone` reports the outcome by `deadline`. Ids are never reused in a life. */

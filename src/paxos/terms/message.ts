@@ -272,6 +272,7 @@ export type Handover = { readonly kind: "handover"; readonly ballot: Ballot };
 /**
  * The sender's `coordinator_priority` in its life `boot`; 0 once it is stopping, and while its links are too slow. Level 11.
  * `isPaused`: an operator lately moved the office from the sender to a lower priority, so no priority counts for now.
+ * With priority 0, where releases up to 0.6.0 ignore that mark, it says that the sender is stopping.
  */
 export type Priority = { readonly kind: "priority"; readonly boot: number; readonly priority: number; readonly isPaused: boolean };
 export const PRIORITY_MAX = 1000;

@@ -168,6 +168,8 @@ export type Peer = {
   lag: number;
   /** Its last announcement of a priority. */
   claim: Priority | null;
+  /** When it announced a clean stop in its present life; null if it has not. */
+  stoppingSince: Micros | null;
   /** Since when it has been able to take over from us; null if it is not, or has no priority. Coordinator only. */
   readySince: Micros | null;
   /** How often in a row it lost the office of coordinator soon after it got it. */
@@ -337,6 +339,8 @@ export type ReplicaState = {
   /** How long a sync takes lately: candidates on slow disks are given time for theirs. */
   syncTime: Micros;
   spaceLow: boolean;
+  /** This server has announced a clean stop (membership/stopping.ts). */
+  isStopping: boolean;
   /** The last refusal of a caller that is not known. */
   refusal: StreamRefusal | null;
   /** This server has watching clients, so it wants to learn of decisions at once. */
@@ -503,6 +507,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     servedSnapshot: null,
     lag: Number.POSITIVE_INFINITY,
     claim: null,
+    stoppingSince: null,
     readySince: null,
     losses: 0,
   };
@@ -535,6 +540,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     unsyncedBytes: 0,
     syncTime: 0,
     spaceLow: false,
+    isStopping: false,
     refusal: null,
     isEager: false,
     decided: SLOT_ZERO,

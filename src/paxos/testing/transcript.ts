@@ -7,7 +7,7 @@ import { assert, present } from "../../base/assert.js";
 import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { checkSynced, createHistory } from "../invariants/cluster.js";
-import { blockedSentence, isActiveCoordinator, type ReplicaOptions, statusOf } from "../replica.js";
+import { blockedSentence, isActiveCoordinator, isNeeded, type ReplicaOptions, statusOf } from "../replica.js";
 import { commandsBatch } from "../terms/batch.js";
 import { type Configuration, genesisConfiguration } from "../terms/configuration.js";
 import { clusterId, diskId, replicaId } from "../terms/ids.js";
@@ -239,7 +239,11 @@ export class Runner {
         cluster.step(name, { kind: "handover", successor: rest[0] === undefined ? null : addressOf(rest[0]), now });
         return true;
       case "withdraw":
-        cluster.step(name, { kind: "withdraw", now });
+      case "stop":
+        cluster.step(name, { kind: verb, now });
+        return true;
+      case "needed":
+        cluster.write(`${name} ${isNeeded(present(cluster.server(name).state, "the server runs")) ? "is needed" : "may exit"}`);
         return true;
       case "change":
         cluster.step(name, { kind: "change", id: ++this.changes, change: changeOf(rest), deadline: now + CHANGE_MICROS, now });

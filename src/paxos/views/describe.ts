@@ -73,6 +73,8 @@ export function describeEvent(event: Event, naming: Naming): string {
       return event.successor === null ? "is asked to hand over" : `is asked to hand over to ${naming.address(event.successor)}`;
     case "withdraw":
       return event.forMs === undefined ? "is stopping" : "withdraws its priority";
+    case "stop":
+      return "announces its stop";
     case "nominate":
       return "is asked to nominate itself";
     case "change":

@@ -1,0 +1,35 @@
+/** A clean stop that would end the quorum, with whole servers in virtual time. testdata/stopping.txt has the autopilot's cases. */
+import { deepEqual, equal } from "node:assert/strict";
+import { test } from "node:test";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
+
+/** Three servers, of which a follower has been dead for a second. */
+async function twoOfThree() {
+  const cluster = await TestCluster.started(3, { quorum: "shrinking", removeAfterMs: 60_000 });
+  const at = cluster.coordinator() ?? 0;
+  const [dead = 0, follower = 0] = [0, 1, 2].filter((i) => i !== at);
+  cluster.kill(dead);
+  await cluster.run(1000);
+  const stop = (i: number): Promise<void> => {
+    cluster.machine(i).stop();
+    return cluster.until(() => cluster.machine(i).server === null, 3500);
+  };
+  const expiries = () => cluster.logged.filter(({ text }) => text.includes("voters were not changed")).map(({ level }) => level);
+  return { cluster, at, follower, stop, expiries };
+}
+
+for (const whom of ["coordinator", "follower"]) {
+  test(`stop: the last server takes a write after the ${whom} has exited`, async () => {
+    const { cluster, at, follower, stop, expiries } = await twoOfThree();
+    await stop(whom === "coordinator" ? at : follower);
+    equal(await cluster.outcomeOf(cluster.put(whom === "coordinator" ? follower : at, "k", "v")), "ok");
+    deepEqual(expiries(), []);
+  });
+}
+
+test("stop: if the voters are not changed, the server logs stop-ends-quorum and exits", async () => {
+  const { cluster, follower, stop, expiries } = await twoOfThree();
+  cluster.lose = (_from, _to, { kind }) => kind === "priority";
+  await stop(follower);
+  deepEqual(expiries(), ["warn"]);
+});

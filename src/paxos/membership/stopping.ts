@@ -1,0 +1,65 @@
+/**
+ * Keeps a quorum through clean stops under `shrinking` (PROTOCOL §2.5). A stopping voter stays while the quorum needs it, and meanwhile the
+ * autopilot changes the voters without its usual wait. Nothing here changes the state.
+ */
+import { hasPriorities } from "../liveness/priority-of.js";
+import { currentConfiguration } from "../safety/log.js";
+import { hasQuorum, otherVoters, peerOf, votes } from "../safety/peers.js";
+import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.js";
+import type { ReplicaId } from "../terms/ids.js";
+import type { MembershipChange } from "../terms/message.js";
+import { micros, NEVER, type ReplicaState } from "../terms/state.js";
+import { newestEntrySlot } from "./settling.js";
+
+/** Stops within this time count as one, so that a cluster that is stopped as a whole keeps its voters. */
+const TOGETHER_MS = 500;
+
+/** The voters: those that go on, those that are stopping and still answer, and those that are down or cannot accept. */
+type Census = Readonly<Record<"staying" | "stopping" | "lost", readonly ReplicaId[]>>;
+
+/** Whether the voters that go on need this stopping one, to become a quorum or to learn that they are one. */
+export function isNeeded(state: ReplicaState): boolean {
+  const staying = state.isStopping ? censusOf(state)?.staying : undefined;
+  const knows = (voter: ReplicaId): boolean => (peerOf(state, voter)?.decided ?? 0) >= newestEntrySlot(state);
+  return staying !== undefined && !(isEnough(state, staying) && staying.some(knows));
+}
+
+/** At a coordinator that goes on: the next change by which the voters that go on become a quorum. Null if none is due. */
+export function changeForStop(state: ReplicaState): Extract<MembershipChange, { kind: "suspend" | "moveTieBreak" }> | null {
+  const newest = Math.max(...otherVoters(state).map(({ stoppingSince }) => stoppingSince ?? NEVER));
+  const census = newest === NEVER || state.now - newest < micros(TOGETHER_MS) ? null : censusOf(state);
+  if (census === null || isEnough(state, census.staying)) {
+    return null;
+  }
+  const [first, ...others] = [...census.lost, ...census.stopping];
+  return first !== undefined && others.length >= census.staying.length
+    ? { kind: "suspend", replica: first }
+    : { kind: "moveTieBreak", replica: state.durable.replica };
+}
+
+/** Null if no change can help: the settings forbid it, too few voters go on, or no quorum is left to decide it. */
+function censusOf(state: ReplicaState): Census | null {
+  const { quorum, removeAfterMs, minVoters } = state.options;
+  if (quorum === "majority" || removeAfterMs === 0 || !votes(state) || !hasPriorities(state)) {
+    return null;
+  }
+  const census: Record<keyof Census, ReplicaId[]> = { staying: [], stopping: [], lost: [] };
+  for (const voter of currentConfiguration(state).voters) {
+    census[standingOf(state, voter)].push(voter);
+  }
+  // With the tie-break, half of the voters are a quorum.
+  return 2 * census.staying.length >= minVoters && isEnough(state, [...census.staying, ...census.stopping]) ? census : null;
+}
+
+function standingOf(state: ReplicaState, voter: ReplicaId): keyof Census {
+  const peer = peerOf(state, voter);
+  const isSilent = peer !== undefined && !isHeard(state, peer);
+  const isStopping = voter === state.durable.replica ? state.isStopping : peer?.stoppingSince != null;
+  // A voter that others hear is only cut off from us (PROTOCOL §4.1).
+  const isCutOff = isSilent && !isStopping && otherVoters(state).some((other) => isLive(state, other) && other.hears.includes(voter));
+  return isUnresponsive(state, voter) && !isCutOff ? "lost" : isStopping ? "stopping" : "staying";
+}
+
+function isEnough(state: ReplicaState, voters: readonly ReplicaId[]): boolean {
+  return hasQuorum(state, (voter) => voters.includes(voter));
+}
