@@ -1,9 +1,10 @@
 /**
  * One schedule: a transcript (src/paxos/testdata/README.md) that runs with the invariants off, and is judged by harm. Only commands change
- * the cluster, so `commands` alone repeats the run. It has three commands of its own:
+ * the cluster, so `commands` alone repeats the run. It has four commands of its own:
  * - `recover n1 n2`: a forced recovery from these disks. The result takes the place of the first.
  * - `relocate n1 n6`: a server takes its disk to another address.
  * - `serve`: all faults end, and the servers that run must serve if they have a quorum.
+ * - `depart n2 n1`: after `serve`, these servers stop cleanly in turn. Under `shrinking` the others must go on, down to one voter.
  */
 import { assert, present } from "../../src/base/assert.js";
 import { mergeSurvivors } from "../../src/core/offline/merge.js";
@@ -17,7 +18,7 @@ import { Runner } from "../../src/paxos/testing/transcript.js";
 import { addressOf } from "../../src/paxos/testing/transcript-servers.js";
 import { parseWords } from "../../src/paxos/testing/transcript-words.js";
 import { Judge } from "./judge.js";
-import { demandService } from "./service.js";
+import { demandService, depart } from "./service.js";
 
 export class Schedule {
   readonly commands: string[] = [];
@@ -56,6 +57,9 @@ export class Schedule {
       case "serve":
         this.hasServed = demandService(this.cluster, this.judge, (one) => this.perform(one));
         return;
+      case "depart":
+        assert(this.hasServed && this.commands.at(-2) === "serve", "servers depart from a cluster that serves");
+        return depart(this.cluster, this.judge, (one) => this.perform(one), plain.slice(1));
       case "wipe":
         return void this.wipe(name);
       case "start":

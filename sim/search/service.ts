@@ -1,5 +1,5 @@
 /** Service after healing. Whether it is due follows from the servers' logs and disks, never from what a server says of its quorum. */
-import type { ReplicaState } from "../../src/paxos/replica.js";
+import { isNeeded, type ReplicaState, votes } from "../../src/paxos/replica.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
 import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
@@ -8,17 +8,17 @@ import type { Judge } from "./judge.js";
 
 /** Several times the longest timeout, which is 8 s for a source of entries. */
 const HEALING_MS = 60_000;
+/** How long a stopping server waits at most, and an operator's request lasts. */
+const STOP_MS = 3000;
 const WAIT_MS = 250;
 
 /** Ends all faults. Each running member must then apply a new write, and answer all its reads. False if they have no quorum. */
 export function demandService(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void): boolean {
-  const running = [...cluster.servers.values()].flatMap(({ state }) => state ?? []);
+  const running = runningIn(cluster);
   const named = (state: ReplicaState): string => nameOf(state.options.address);
   run("pass");
   for (const name of running.map(named)) {
     run(`free-disk ${name}`);
-    run(`resume ${name}`);
-    run(`space ${name} ok`);
     run(`read ${name}`);
   }
   const before = new Map(running.map(({ durable: { lineage } }) => [lineage.random, judge.logOf(lineage).length]));
@@ -37,6 +37,30 @@ export function demandService(cluster: TranscriptCluster, judge: Judge, run: (co
     }
     run(`tick ${WAIT_MS}ms`);
   }
+}
+
+/** Stops these servers in turn, each as soon as it may exit, but not the last voter. The others must serve after each. */
+export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void, names: readonly string[]): void {
+  const shrinks = [...cluster.servers.values()].every(({ options }) => options.quorum === "shrinking" && options.removeAfterMs > 0);
+  run(`tick ${shrinks ? STOP_MS : 0}ms`);
+  for (const name of shrinks && demandService(cluster, judge, run) ? names : []) {
+    const { state } = cluster.server(name);
+    const members = membersWithQuorum(runningIn(cluster));
+    if (state !== null && members.includes(state) && members.some((other) => other !== state && votes(other) && !other.isStopping)) {
+      run(`stop ${name}`);
+      for (let waited = 0; waited < STOP_MS && isNeeded(state); waited += WAIT_MS) {
+        run(`tick ${WAIT_MS}ms`);
+      }
+      run(`crash ${name}`);
+      if (!demandService(cluster, judge, run)) {
+        throw new Violation("no service", `the clean stop of ${name} has ended the quorum`);
+      }
+    }
+  }
+}
+
+function runningIn({ servers }: TranscriptCluster): readonly ReplicaState[] {
+  return [...servers.values()].flatMap(({ state }) => state ?? []);
 }
 
 /**

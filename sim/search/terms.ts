@@ -13,7 +13,7 @@ import type { Schedule } from "./schedule.js";
 import { isQuorumAlone } from "./situations.js";
 
 /** Every seed has elections, writes and restarts. It draws a few of these beside them, so that each pair gets a search of its own. */
-export const THEMES = ["changes", "reads", "founding", "joins", "snapshots", "parts", "moves", "recovery"] as const;
+export const THEMES = ["changes", "reads", "founding", "joins", "snapshots", "parts", "moves", "recovery", "stops"] as const;
 export type Theme = (typeof THEMES)[number];
 export type Setup = { readonly servers: number; readonly policy: PolicyMode; readonly themes: readonly Theme[] };
 
@@ -25,6 +25,7 @@ const KINDS_OF: Partial<Record<Theme, readonly string[]>> = {
   founding: ["hello", "genesis", "genesisAck"],
   joins: ["hello", "join", "joinReply", "catchUp"],
   snapshots: ["snapshotOffer", "snapshotChunk"],
+  stops: ["priority", "handover"],
   parts: ["promise part=1", "promise part=2"],
 };
 const NAMES = range(6).map((i) => `n${i + 1}`);
@@ -45,7 +46,8 @@ export class Terms {
     const { servers, policy } = this.setup;
     const names = NAMES.slice(0, servers);
     const all = names.join(" ");
-    const limits = `window=${this.one([2, 4])} keep=${this.one([0, 0, 2])} remove-after=${this.draws("changes", 0.3) ? 500 : 0} stable=250`;
+    const removeAfterMs = this.draws("changes", 0.3) ? 500 : this.draws("stops", 1) ? 600_000 : 0;
+    const limits = `window=${this.one([2, 4])} keep=${this.one([0, 0, 2])} remove-after=${removeAfterMs} stable=250`;
     const settings = `quorum=${policy === "majority" ? policy : "shrinking"} ${limits} tick=250 ping=250 grant=500`;
     const founds = this.draws("founding", 1);
     this.run(founds ? `new-servers ${all} ${settings}` : `cluster ${all} ${settings} level=${LEVEL_MAX}`);
@@ -90,9 +92,13 @@ export class Terms {
 
   /** Most servers that are down come back. */
   heal(): void {
+    this.run(...this.names().flatMap((name) => (this.schedule.stateOf(name)?.isStopping ? [`crash ${name}`] : [])));
     const down = this.names().filter((name) => this.schedule.stateOf(name) === null);
     this.run("pass", ...this.some(down, 0.8).map((name) => `start ${name}`));
     this.run(...this.some(this.names(), 0.1).map((name) => `crash ${name}`), "serve");
+    if (this.schedule.hasServed && this.draws("stops", 0.5)) {
+      this.run(`depart ${shuffled(this.prng, this.names()).join(" ")}`);
+    }
   }
 
   /** Nothing is lost for good: what a link holds back may arrive at any later time, in any life. */
@@ -166,6 +172,8 @@ export class Terms {
     } else if (this.draws("joins", 0.05) && this.names().length < 5) {
       const joiner = `n${NAMES.length + this.names().length - 1}`; // a name stands for a disk too
       this.run(...this.some([`change ${name} reserve ${joiner}`], 0.3), `joiner ${joiner} join=${this.names()}`, `start ${joiner}`);
+    } else if (this.draws("stops", 0.2) && state?.durable.replica) {
+      this.run(`stop ${anyone}`, ...this.some(["tick 750ms"], 0.7));
     } else if (this.chance(0.15)) {
       this.deliverOld();
     } else if (this.chance(0.2)) {
