@@ -77,6 +77,21 @@ test("a cluster goes on without one server, takes it back, and restarts as a who
   assert.equal(await get(again.servers[2]), "missed");
 });
 
+test("stop() takes no vote away, so two stops of three end the quorum", async () => {
+  await using cluster = await startCluster(3, { ...MEMORY, quorum: "shrinking", removeAfterMs: 10 * PATIENCE_MS });
+  const [first, second, last] = cluster.servers;
+  await first?.stop();
+  await put(second, "two of three");
+  await second?.stop();
+  await using client = connect(last?.endpoint ?? [], { discover: false, timeoutMs: 500 });
+  await until("an error that counts three voters", () =>
+    client.put("key", "alone").then(
+      () => assert.fail("the put succeeds"),
+      (error: Error) => error.message.includes("1 of 3 voters") || null,
+    ),
+  );
+});
+
 test("a server joins by a snapshot in memory, and learns of its removal", async () => {
   const secretFile = join(folder, "secret");
   const log: LogEntry[] = [];
