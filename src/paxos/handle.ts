@@ -8,7 +8,7 @@ import { onNominate, scheduleFirstNomination, tickElection } from "./liveness/el
 import { voidGrantOfGone } from "./liveness/grant.js";
 import { informEager, tickCoordinator } from "./liveness/office.js";
 import { informOne, sendPing } from "./liveness/ping.js";
-import { handOverAsAsked, tickPriority, withdraw } from "./liveness/priority.js";
+import { announceStop, handOverAsAsked, tickPriority, withdraw } from "./liveness/priority.js";
 import { onRead, onReadCancel, tickReads, voidRounds } from "./liveness/read-index.js";
 import { hastenResend, tickResend } from "./liveness/resend.js";
 import { tickAutopilot } from "./membership/autopilot.js";
@@ -84,8 +84,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "withdraw":
       return withdraw(state, out, event.forMs);
     case "stop":
-      state.isStopping = true;
-      return withdraw(state, out);
+      return announceStop(state, out);
     case "nominate":
       return onNominate(state, out);
     case "change":

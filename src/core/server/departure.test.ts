@@ -33,3 +33,26 @@ test("stop: if the voters are not changed, the server logs stop-ends-quorum and 
   await stop(follower);
   deepEqual(expiries(), ["warn"]);
 });
+
+for (const end of ["stop", "kill"] as const) {
+  test(`stop: the last server takes a write after a ${end} and a stop in the same instant`, async () => {
+    const cluster = await TestCluster.started(3, { quorum: "shrinking", removeAfterMs: 60_000 });
+    await cluster.run(600);
+    cluster.machine(0)[end]();
+    cluster.machine(1).stop();
+    await cluster.until(() => [0, 1].every((i) => cluster.machine(i).server === null), 3500);
+    equal(await cluster.outcomeOf(cluster.put(2, "k", "v")), "ok");
+  });
+}
+
+test("stop: the coordinator goes on if only the stopping server hears the third", async () => {
+  const cluster = await TestCluster.started(3, { quorum: "shrinking", removeAfterMs: 60_000 });
+  const at = cluster.coordinator() ?? 0;
+  const between = (at + 1) % 3;
+  await cluster.run(600);
+  cluster.lose = (from, to) => from !== cluster.addresses[between] && to !== cluster.addresses[between];
+  await cluster.run(1000);
+  cluster.machine(between).stop();
+  await cluster.until(() => cluster.machine(between).server === null, 3500);
+  equal(await cluster.outcomeOf(cluster.put(at, "k", "v")), "ok");
+});

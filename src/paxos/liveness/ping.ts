@@ -36,7 +36,7 @@ export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): nu
   return ping(state, out, [...state.peers.values()], { preVote, compare: askForChains(state, preVote) });
 }
 
-/** Sends a Ping for a read to some peers. It does not take the place of the next one to everybody. */
+/** Sends a Ping for a read or a stop to some peers. It does not take the place of the next one to everybody. */
 export function pingSome(state: ReplicaState, out: Outbox, peers: readonly Peer[]): number {
   return ping(state, out, peers, { preVote: false, compare: SLOT_ZERO });
 }

@@ -8,7 +8,7 @@ import { isCaughtUp } from "../membership/fitness.js";
 import { isSettled } from "../membership/settling.js";
 import { peersAtLevel } from "../membership/upgrade.js";
 import { hasSkippedSnapshot } from "../safety/log.js";
-import { otherVoters } from "../safety/peers.js";
+import { otherVoters, votes } from "../safety/peers.js";
 import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
 import type { Address } from "../terms/ids.js";
 import type { Priority } from "../terms/message.js";
@@ -17,6 +17,7 @@ import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { followedCoordinator } from "./grant.js";
 import { beginHandover } from "./handover.js";
 import { hasStalledLately, isAbler } from "./office.js";
+import { pingSome } from "./ping.js";
 import { hasPriorities, ownPriority, priorityOf, priorityWarning } from "./priority-of.js";
 
 /** How long an operator's choice of a lower priority stands, ms. */
@@ -34,6 +35,15 @@ export function onPriority({ now }: ReplicaState, peer: Peer, claim: Priority): 
 export function withdraw(state: ReplicaState, out: Outbox, forMs = Number.POSITIVE_INFINITY): void {
   state.preference.withdrawnUntil = Math.max(state.preference.withdrawnUntil, state.now + micros(forMs));
   announce(state, out);
+}
+
+/** A Ping follows the announcement, to learn which voters go on (membership/stopping.ts). */
+export function announceStop(state: ReplicaState, out: Outbox): void {
+  state.isStopping = true;
+  withdraw(state, out);
+  if (votes(state) && state.options.quorum !== "majority") {
+    state.stopPingSeq = pingSome(state, out, otherVoters(state));
+  }
 }
 
 /** Hands over on request: to `named`, or else to the voter that priorities would choose next. */

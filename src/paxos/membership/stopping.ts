@@ -8,7 +8,7 @@ import { hasQuorum, otherVoters, peerOf, votes } from "../safety/peers.js";
 import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.js";
 import type { ReplicaId } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
-import { micros, NEVER, type ReplicaState } from "../terms/state.js";
+import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
 import { newestEntrySlot } from "./settling.js";
 
 /** Stops within this time count as one, so that a cluster that is stopped as a whole keeps its voters. */
@@ -19,9 +19,24 @@ type Census = Readonly<Record<"staying" | "stopping" | "lost", readonly ReplicaI
 
 /** Whether the voters that go on need this stopping one, to become a quorum or to learn that they are one. */
 export function isNeeded(state: ReplicaState): boolean {
-  const staying = state.isStopping ? censusOf(state)?.staying : undefined;
-  const knows = (voter: ReplicaId): boolean => (peerOf(state, voter)?.decided ?? 0) >= newestEntrySlot(state);
-  return staying !== undefined && !(isEnough(state, staying) && staying.some(knows));
+  const staying = state.isStopping ? censusOf(state)?.staying.filter((voter) => isConfirmed(state, voter)) : undefined;
+  return staying !== undefined && !staying.some((voter) => canGoOn(state, voter, staying));
+}
+
+/** Whether this voter knows the newest configuration, and hears a quorum among `staying`. */
+function canGoOn(state: ReplicaState, voter: ReplicaId, staying: readonly ReplicaId[]): boolean {
+  const peer = peerOf(state, voter);
+  const heard = staying.filter((other) => other === voter || peer?.hears.includes(other));
+  return (peer?.decided ?? 0) >= newestEntrySlot(state) && isEnough(state, heard);
+}
+
+/**
+ * A voter may have stopped or failed just as we stopped, so it counts once it has answered since. One that is cut off from us cannot
+ * answer. It counts once the others have had the time to miss it too.
+ */
+function isConfirmed(state: ReplicaState, voter: ReplicaId): boolean {
+  const peer = peerOf(state, voter);
+  return peer !== undefined && (peer.pongSeq >= state.stopPingSeq || state.now - peer.lastHeard > 2 * micros(state.options.suspectMs));
 }
 
 /** At a coordinator that goes on: the next change by which the voters that go on become a quorum. Null if none is due. */
@@ -55,8 +70,9 @@ function standingOf(state: ReplicaState, voter: ReplicaId): keyof Census {
   const peer = peerOf(state, voter);
   const isSilent = peer !== undefined && !isHeard(state, peer);
   const isStopping = voter === state.durable.replica ? state.isStopping : peer?.stoppingSince != null;
-  // A voter that others hear is only cut off from us (PROTOCOL §4.1).
-  const isCutOff = isSilent && !isStopping && otherVoters(state).some((other) => isLive(state, other) && other.hears.includes(voter));
+  // A voter is only cut off from us if another that goes on hears it (PROTOCOL §4.1).
+  const isWitness = (other: Peer): boolean => other.stoppingSince === null && isLive(state, other) && other.hears.includes(voter);
+  const isCutOff = isSilent && !isStopping && otherVoters(state).some(isWitness);
   return isUnresponsive(state, voter) && !isCutOff ? "lost" : isStopping ? "stopping" : "staying";
 }
 

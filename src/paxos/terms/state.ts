@@ -341,6 +341,8 @@ export type ReplicaState = {
   spaceLow: boolean;
   /** This server has announced a clean stop (membership/stopping.ts). */
   isStopping: boolean;
+  /** The Ping that followed that announcement. */
+  stopPingSeq: number;
   /** The last refusal of a caller that is not known. */
   refusal: StreamRefusal | null;
   /** This server has watching clients, so it wants to learn of decisions at once. */
@@ -541,6 +543,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     syncTime: 0,
     spaceLow: false,
     isStopping: false,
+    stopPingSeq: 0,
     refusal: null,
     isEager: false,
     decided: SLOT_ZERO,
