@@ -111,3 +111,18 @@ test("a demonstration prints what is recorded", async () => {
   const recorded = (rule: string): string => readFileSync(join(ROOT, `sim/demos/testdata/restart-${rule}.txt`), "utf8");
   assert.equal(stdout, `${recorded("live")}\n\n${recorded("majority")}`);
 });
+
+test("--search: a planted bug is printed as a transcript, with the command that repeats it", async () => {
+  const { code, stdout } = await sim(["--search", "--servers", "2", "--mutant", "reported-value-ignored"]);
+  assert.equal(code, 1);
+  assert.match(stdout, /\n# two values: .*\n(.+\n){3,30}----\n/);
+  assert.match(stdout, /--search --seed \d+ --servers 2 --mutant reported-value-ignored\n$/);
+});
+
+test("--search: --minutes ends it with status 0, and flags that it cannot obey are refused", async () => {
+  const { code, stdout } = await sim(["--search", "--seed", "3", "--minutes", "0.001"]);
+  assert.equal(code, 0);
+  assert.match(stdout, /Seeds 3 to 3: \d+ schedules .* no harm/);
+  assert.match((await sim(["--search", "--storm"])).stderr, /--storm does not go with --search/);
+  assert.match((await sim(["--search", "--servers", "7"])).stderr, /from 2 to 5/);
+});

@@ -65,7 +65,7 @@ export function play(commands: readonly string[]): Played {
 /** Every third seed changes the voters among two under `shrinking`, where successive quorums overlap the least. */
 function drawSetup(prng: Prng, options: SearchOptions): Setup {
   const isSmallest = options.seed % 3 === 0;
-  const servers = isSmallest ? 2 : pick(prng, [2, 2, 3, 3, 3, 3, 4, 5]);
+  const servers = isSmallest ? 2 : pick(prng, [2, 3, 3, 3, 3, 4, 5]);
   const policy = isSmallest ? "shrinking" : pick<PolicyMode>(prng, ["shrinking", "shrinking", "majority", "mixed"]);
   const themes = THEMES.filter((theme) => nextChance(prng, isSmallest ? (theme === "changes" ? 1 : 0.15) : 0.4));
   return { servers: options.servers ?? servers, policy: options.policy ?? policy, themes };

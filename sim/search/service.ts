@@ -1,6 +1,6 @@
 /** Service after healing. Whether it is due follows from the servers' logs and disks, never from what a server says of its quorum. */
 import { isNeeded, type ReplicaState, votes } from "../../src/paxos/replica.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
+import type { Configuration, RosterEntry } from "../../src/paxos/terms/configuration.js";
 import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
 import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
 import { Violation } from "../observer.js";
@@ -16,6 +16,9 @@ const WAIT_MS = 250;
 export function demandService(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void): boolean {
   const running = runningIn(cluster);
   const named = (state: ReplicaState): string => nameOf(state.options.address);
+  if (judge.mayFoundAgain && running.every(({ durable }) => durable.lineage.number < 2)) {
+    return false; // a second store waits once a member of the first has called it (PROTOCOL §4.8)
+  }
   run("pass");
   for (const name of running.map(named)) {
     run(`free-disk ${name}`);
@@ -72,27 +75,29 @@ function membersWithQuorum(running: readonly ReplicaState[]): readonly ReplicaSt
     .filter(({ durable, decided }) => durable.replica > 0 && (decided > 0 || durable.trimmedConfiguration?.epoch === 1))
     .sort((a, b) => b.durable.lineage.number - a.durable.lineage.number || b.decided - a.decided);
   const current = ahead?.configurations.at(-1)?.configuration;
-  // A second store stops while a member of the first one calls it (PROTOCOL §4.8).
-  const clusters = new Set(running.flatMap(({ durable }) => (durable.replica > 0 ? [durable.clusterId] : [])));
-  if (ahead === undefined || current === undefined || clusters.size > 1) {
+  if (ahead === undefined || current === undefined) {
     return [];
   }
   const kin = running.filter(({ durable }) =>
     durable.replica > 0 ? durable.lineage.random === ahead.durable.lineage.random : durable.trimmed === 0,
   );
-  const members = kin.filter(({ durable, options }) =>
-    current.roster.some(({ address, diskId }) => address === options.address && (diskId === durable.diskId || durable.replica === 0)),
-  );
+  const intact = ({ roster }: Configuration): readonly RosterEntry[] =>
+    roster.filter(({ address, diskId }) => kin.some(({ durable, options }) => durable.diskId === diskId && options.address === address));
+  const named = kin.filter(({ durable }) => durable.replica > 0 && intact(current).some(({ diskId }) => diskId === durable.diskId));
+  // An empty disk hears only the servers that its settings name.
+  const joining = kin
+    .filter(({ durable, options }) => durable.replica === 0 && current.roster.some(({ address }) => address === options.address))
+    .filter(({ options: { list, join } }) => named.some(({ options }) => [...list, ...join].includes(options.address)));
+  const isComplete = current.roster.every(({ address }) => kin.some(({ options }) => options.address === address));
   const isFounding = kin.every(({ durable }) => durable.promised.round === 0);
   const breaksTies = !isFounding && kin.every(({ options }) => options.quorum === "shrinking");
-  const hasQuorum = ({ voters, roster, tieBreak }: Configuration): boolean => {
-    const present = roster
-      .filter(({ address, diskId }) => kin.some(({ durable, options }) => durable.diskId === diskId && options.address === address))
-      .flatMap(({ replica }) => (voters.includes(replica) ? [replica] : []));
+  const hasQuorum = (configuration: Configuration): boolean => {
+    const { voters, tieBreak } = configuration;
+    const present = voters.filter((voter) => intact(configuration).some(({ replica }) => replica === voter));
     return 2 * present.length + Number(breaksTies && present.includes(tieBreak)) > voters.length;
   };
   const open = kin
     .flatMap(({ durable }) => [...durable.accepted])
     .flatMap(([slot, { batch }]) => (slot > ahead.decided && batch.kind === "configuration" ? [batch.configuration] : []));
-  return [current, ...open].every(hasQuorum) && (!isFounding || members.length === current.roster.length) ? members : [];
+  return [current, ...open].every(hasQuorum) && (!isFounding || isComplete) ? [...named, ...joining] : [];
 }

@@ -5,7 +5,7 @@
 import { LEVEL_MAX } from "../../src/base/levels.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { PROMISE_PART_BYTES } from "../../src/paxos/safety/acceptor.js";
-import { matches } from "../../src/paxos/testing/transcript-cluster.js";
+import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.js";
 import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
 import type { PolicyMode } from "../scenario/policies.js";
 import { pick, range, shuffled } from "../scenario/random.js";
@@ -26,7 +26,6 @@ const KINDS_OF: Partial<Record<Theme, readonly string[]>> = {
   joins: ["hello", "join", "joinReply", "catchUp"],
   snapshots: ["snapshotOffer", "snapshotChunk"],
   stops: ["priority", "handover"],
-  parts: ["promise part=1", "promise part=2"],
 };
 const NAMES = range(6).map((i) => `n${i + 1}`);
 
@@ -85,6 +84,9 @@ export class Terms {
     }
     this.act(name);
     this.repeat(isInterrupted ? 4 : 2, () => this.act(name));
+    if (this.draws("reads", 0.7)) {
+      this.readAround();
+    }
     if (this.chance(0.3)) {
       this.run("tick 30ms", "tick 30ms"); // who is behind asks for entries at its second tick
     }
@@ -153,19 +155,39 @@ export class Terms {
     if (this.chance(0.3)) {
       this.run(`tick ${this.one([30, 250, 750])}ms`, "tick 30ms");
     }
-    for (const one of this.names()) {
+    const { holds, arrived } = this.schedule.cluster;
+    for (const one of this.names().filter((other) => !holds.some(({ from, to }) => from === name && to === other))) {
       const followed = this.schedule.stateOf(one)?.announced.coordinator;
       if (followed != null && nameOf(followed) !== name && nameOf(followed) !== one) {
         this.run(`gone ${one} ${nameOf(followed)}`);
       }
     }
-    this.run(`elect ${name}`);
+    const rival = this.one(this.others(name));
+    const isDuel = this.names().length > 2 && this.chance(0.15);
+    const isInParts = this.draws("parts", 0.3);
+    this.run(
+      ...(isDuel ? [`hold prepare from ${rival}`, `elect ${rival}`, `hold from ${name} to ${rival}`, `hold from ${rival} to ${name}`] : []),
+    );
+    this.run(...(isInParts ? [`hold promise part=${this.one([1, 2, 2])}`] : []), `elect ${name}`);
+    if (isInParts && arrived.some((flight) => matches({ kind: "promise", to: name }, flight)) && this.chance(0.5)) {
+      this.run(`replay promise to ${name}`);
+    }
+    if (this.schedule.stateOf(name)?.candidate != null) {
+      this.repeat(3, () =>
+        this.deliverOld(
+          this.one([
+            { kind: "promise", to: name },
+            { kind: "prepare", from: name },
+          ]),
+        ),
+      );
+    }
   }
 
   private act(name: string): void {
     const anyone = this.one(this.names());
     const state = this.schedule.stateOf(anyone);
-    if (this.draws("reads", 0.35) && state !== null) {
+    if (this.draws("reads", 0.15) && state !== null) {
       this.run(`read ${anyone}`);
     } else if (this.draws("snapshots", 0.25) && state !== null && state.decided > (state.durable.snapshot?.index ?? 0)) {
       this.run(`snapshot ${anyone}`, ...this.some([`slow-load ${this.one(this.names())} 100ms`], 0.3));
@@ -180,6 +202,15 @@ export class Terms {
       this.run(this.one(["tick 30ms", "tick 250ms", `handover ${name} ${anyone}`, `sync ${anyone} 1`]));
     } else {
       this.propose(name);
+    }
+  }
+
+  /** Most servers read, and old answers reach them. */
+  private readAround(): void {
+    this.run(...this.some(["pass", "hold pong"], 0.2));
+    for (const name of this.some(this.names(), 0.7).filter((one) => this.schedule.stateOf(one) !== null)) {
+      this.run(`read ${name}`);
+      this.repeat(2, () => this.deliverOld({ kind: this.schedule.stateOf(name)?.coordinator ? "pong" : "readIndexReply", to: name }));
     }
   }
 
@@ -207,10 +238,10 @@ export class Terms {
   }
 
   /** Each kind of message has the same chance, however many Pings there are. */
-  private deliverOld(): void {
+  private deliverOld(wanted: Filter = {}): void {
     const { held, arrived, servers } = this.schedule.cluster;
-    const isRepeat = this.chance(0.25);
-    const flights = (isRepeat ? arrived.toReversed() : held).filter(({ to }) => servers.get(to)?.state != null);
+    const isRepeat = this.chance(0.3);
+    const flights = (isRepeat ? arrived.toReversed() : held).filter((one) => matches(wanted, one) && servers.get(one.to)?.state != null);
     if (flights.length > 0) {
       const kinds = [...new Set(flights.map(({ message }) => message.kind))];
       const kind = kinds.includes("propose") && this.chance(0.3) ? "propose" : this.one(kinds);
