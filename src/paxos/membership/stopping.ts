@@ -6,6 +6,7 @@ import { hasPriorities } from "../liveness/priority-of.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasQuorum, otherVoters, peerOf, votes } from "../safety/peers.js";
 import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.js";
+import { equalBallots } from "../terms/ballot.js";
 import type { ReplicaId } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
 import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
@@ -20,7 +21,14 @@ type Census = Readonly<Record<"staying" | "stopping" | "lost", readonly ReplicaI
 /** Whether the voters that go on need this stopping one, to become a quorum or to learn that they are one. */
 export function isNeeded(state: ReplicaState): boolean {
   const staying = state.isStopping ? censusOf(state)?.staying.filter((voter) => isConfirmed(state, voter)) : undefined;
-  return staying !== undefined && !staying.some((voter) => canGoOn(state, voter, staying));
+  return staying !== undefined && (hasOpenChange(state) || !staying.some((voter) => canGoOn(state, voter, staying)));
+}
+
+/** The voters of a change that is under way may need us, even if the present ones do not. */
+function hasOpenChange({ durable: { accepted, promised }, decided }: ReplicaState): boolean {
+  return [...accepted].some(
+    ([slot, { ballot, batch }]) => slot > decided && batch.kind === "configuration" && equalBallots(ballot, promised),
+  );
 }
 
 /** Whether this voter knows the newest configuration, and hears a quorum among `staying`. */
@@ -36,7 +44,14 @@ function canGoOn(state: ReplicaState, voter: ReplicaId, staying: readonly Replic
  */
 function isConfirmed(state: ReplicaState, voter: ReplicaId): boolean {
   const peer = peerOf(state, voter);
-  return peer !== undefined && (peer.pongSeq >= state.stopPingSeq || state.now - peer.lastHeard > 2 * micros(state.options.suspectMs));
+  return (
+    peer !== undefined &&
+    (hasAnsweredStop(state, peer) ? isHeard(state, peer) : state.now - peer.lastHeard > 2 * micros(state.options.suspectMs))
+  );
+}
+
+function hasAnsweredStop({ isStopping, stopPingSeq }: ReplicaState, peer: Peer): boolean {
+  return isStopping && peer.pongSeq >= stopPingSeq;
 }
 
 /** At a coordinator that goes on: the next change by which the voters that go on become a quorum. Null if none is due. */
@@ -46,7 +61,9 @@ export function changeForStop(state: ReplicaState): Extract<MembershipChange, { 
   if (census === null || isEnough(state, census.staying)) {
     return null;
   }
-  const [first, ...others] = [...census.lost, ...census.stopping];
+  // A stopping voter may have exited unnoticed, so the one that was heard last keeps its vote the longest.
+  const heardAt = (voter: ReplicaId): number => peerOf(state, voter)?.lastHeard ?? 0;
+  const [first, ...others] = [...census.lost, ...census.stopping.toSorted((a, b) => heardAt(a) - heardAt(b))];
   return first !== undefined && others.length >= census.staying.length
     ? { kind: "suspend", replica: first }
     : { kind: "moveTieBreak", replica: state.durable.replica };
@@ -72,8 +89,9 @@ function standingOf(state: ReplicaState, voter: ReplicaId): keyof Census {
   const isStopping = voter === state.durable.replica ? state.isStopping : peer?.stoppingSince != null;
   // A voter is only cut off from us if another that goes on hears it (PROTOCOL §4.1).
   const isWitness = (other: Peer): boolean => other.stoppingSince === null && isLive(state, other) && other.hears.includes(voter);
-  const isCutOff = isSilent && !isStopping && otherVoters(state).some(isWitness);
-  return isUnresponsive(state, voter) && !isCutOff ? "lost" : isStopping ? "stopping" : "staying";
+  // One that falls silent during our stop may only pause, and is worth the rest of the wait.
+  const mayRun = isSilent && !isStopping && (otherVoters(state).some(isWitness) || (hasAnsweredStop(state, peer) && !peer.gone));
+  return isUnresponsive(state, voter) && !mayRun ? "lost" : isStopping ? "stopping" : "staying";
 }
 
 function isEnough(state: ReplicaState, voters: readonly ReplicaId[]): boolean {
