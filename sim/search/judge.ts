@@ -14,16 +14,22 @@ import { Violation } from "../observer.js";
 export type Applied = { readonly digest: Hash64; readonly state: Hash64; readonly configuration: Configuration | undefined };
 
 export class Judge {
+  /** Whether every disk is still where it began. */
+  hasAllDisks = true;
   /** Set once most founders have lost a disk. They may then found a second cluster (PROTOCOL §4.8). */
   mayFoundAgain = false;
   /** For each lineage, by its random bits: slot 1 is at index 0. */
   private readonly logs = new Map<bigint, Applied[]>();
   private readonly firstLog: Applied[] = [];
-  /** For each life and its read ids from 1 on: the slots that were applied anywhere when the read began; null once it is answered. */
-  private readonly reads = new Map<ReplicaState, Array<number | null>>();
+  /** For each life and its read ids from 1 on: the length of each log when the read began; null once it is answered. */
+  private readonly reads = new Map<ReplicaState, Array<ReadonlyMap<bigint, number> | null>>();
 
   logOf({ random }: Lineage): readonly Applied[] {
     return this.logs.get(random) ?? [];
+  }
+
+  isSecondStore({ durable: { lineage } }: ReplicaState): boolean {
+    return this.mayFoundAgain && lineage.number === 1 && this.logOf(lineage) !== this.firstLog;
   }
 
   /** A forced recovery begins `lineage`, and claims to have kept these slots. */
@@ -32,7 +38,7 @@ export class Judge {
   }
 
   onRead(state: ReplicaState): void {
-    this.reads.set(state, [...(this.reads.get(state) ?? []), this.logOf(state.durable.lineage).length]);
+    this.reads.set(state, [...(this.reads.get(state) ?? []), new Map([...this.logs].map(([random, log]) => [random, log.length]))]);
   }
 
   hasOpenRead(state: ReplicaState): boolean {
@@ -58,8 +64,9 @@ export class Judge {
     } else if (state !== null && effect.kind === "readReady") {
       const floors = this.reads.get(state) ?? [];
       for (const id of effect.ids) {
-        if (effect.index < (floors[id - 1] ?? 0)) {
-          throw new Violation("stale read", `${name} reads at slot ${effect.index}, and slot ${floors[id - 1]} was applied before`);
+        const floor = floors[id - 1]?.get(state.durable.lineage.random) ?? 0;
+        if (effect.index < floor) {
+          throw new Violation("stale read", `${name} reads at slot ${effect.index}, and slot ${floor} was applied before`);
         }
         floors[id - 1] = null;
       }

@@ -75,6 +75,7 @@ export class Schedule {
   private wipe(name: string): ScriptedServer {
     const { options } = this.cluster.server(name);
     this.runner.run(`wipe ${name}`);
+    this.judge.hasAllDisks = false;
     this.wiped.push(options.address);
     this.judge.mayFoundAgain ||=
       options.join.length === 0 && 2 * options.list.filter((one) => this.wiped.includes(one)).length > options.list.length;
@@ -97,6 +98,7 @@ export class Schedule {
       listed === server.address ? addressOf(to) : listed === addressOf(to) ? server.address : listed,
     );
     server.options = { ...server.options, address: addressOf(to), list };
+    this.judge.hasAllDisks = false;
     this.cluster.rename(from, to);
   }
 

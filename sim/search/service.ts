@@ -1,5 +1,8 @@
 /** Service after healing. Whether it is due follows from the servers' logs and disks, never from what a server says of its quorum. */
+
+import { utf8Encode } from "../../src/base/utf8.js";
 import { isNeeded, type ReplicaState, votes } from "../../src/paxos/replica.js";
+import { commandsBatch } from "../../src/paxos/terms/batch.js";
 import type { Configuration, RosterEntry } from "../../src/paxos/terms/configuration.js";
 import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
 import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
@@ -11,14 +14,12 @@ const HEALING_MS = 60_000;
 /** How long a stopping server waits at most, and an operator's request lasts. */
 const STOP_MS = 3000;
 const WAIT_MS = 250;
+const HEALED = commandsBatch(utf8Encode("healed"));
 
 /** Ends all faults. Each running member must then apply a new write, and answer all its reads. False if they have no quorum. */
 export function demandService(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void): boolean {
   const running = runningIn(cluster);
   const named = (state: ReplicaState): string => nameOf(state.options.address);
-  if (judge.mayFoundAgain && running.every(({ durable }) => durable.lineage.number < 2)) {
-    return false; // a second store waits once a member of the first has called it (PROTOCOL §4.8)
-  }
   run("pass");
   for (const name of running.map(named)) {
     run(`free-disk ${name}`);
@@ -26,8 +27,15 @@ export function demandService(cluster: TranscriptCluster, judge: Judge, run: (co
   }
   const before = new Map(running.map(({ durable: { lineage } }) => [lineage.random, judge.logOf(lineage).length]));
   for (let waited = 0; ; waited += WAIT_MS) {
-    const members = membersWithQuorum(running);
-    const isBehind = ({ decided, durable }: ReplicaState): boolean => decided <= (before.get(durable.lineage.random) ?? 0);
+    if (running.some((state) => judge.isSecondStore(state))) {
+      return false; // it waits once a member of the first has called it (PROTOCOL §4.8)
+    }
+    const members = (judge.hasAllDisks ? waitingFounders(running) : null) ?? membersWithQuorum(running);
+    const isBehind = ({ decided, durable }: ReplicaState): boolean =>
+      !judge
+        .logOf(durable.lineage)
+        .slice(before.get(durable.lineage.random), decided)
+        .some(({ digest }) => digest === HEALED.digest);
     const failing = members.filter((state) => isBehind(state) || judge.hasOpenRead(state));
     if (failing.length === 0) {
       return members.length > 0;
@@ -44,9 +52,14 @@ export function demandService(cluster: TranscriptCluster, judge: Judge, run: (co
 
 /** Stops these servers in turn, each as soon as it may exit, but not the last voter. The others must serve after each. */
 export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void, names: readonly string[]): void {
-  const shrinks = [...cluster.servers.values()].every(({ options }) => options.quorum === "shrinking" && options.removeAfterMs > 0);
-  run(`tick ${shrinks ? STOP_MS : 0}ms`);
-  for (const name of shrinks && demandService(cluster, judge, run) ? names : []) {
+  if ([...cluster.servers.values()].some(({ options }) => options.quorum === "majority" || options.removeAfterMs === 0)) {
+    return;
+  }
+  run(`tick ${STOP_MS}ms`);
+  if (!demandService(cluster, judge, run)) {
+    return; // a request that was still open has ended the quorum
+  }
+  for (const name of names) {
     const { state } = cluster.server(name);
     const members = membersWithQuorum(runningIn(cluster));
     if (state !== null && members.includes(state) && members.some((other) => other !== state && votes(other) && !other.isStopping)) {
@@ -55,11 +68,19 @@ export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: 
         run(`tick ${WAIT_MS}ms`);
       }
       run(`crash ${name}`);
-      if (!demandService(cluster, judge, run)) {
-        throw new Violation("no service", `the clean stop of ${name} has ended the quorum`);
+      if (isNeeded(state) || !demandService(cluster, judge, run)) {
+        throw new Violation("no service", `the clean stop of ${name} has timed out, or ended the quorum`);
       }
     }
   }
+}
+
+/** The founders, if all run on disks with the same data, and none has seen a ballot yet. */
+function waitingFounders(running: readonly ReplicaState[]): readonly ReplicaState[] | null {
+  const founders = running.filter(({ options }) => options.join.length === 0);
+  const waits = ({ options, durable }: ReplicaState): boolean =>
+    options.list.length === founders.length && durable.promised.round === 0 && durable.trimmedChain === founders[0]?.durable.trimmedChain;
+  return founders.length > 0 && founders.every(waits) ? founders : null;
 }
 
 function runningIn({ servers }: TranscriptCluster): readonly ReplicaState[] {
@@ -78,6 +99,7 @@ function membersWithQuorum(running: readonly ReplicaState[]): readonly ReplicaSt
   if (ahead === undefined || current === undefined) {
     return [];
   }
+  // A restored disk without an identity joins no cluster.
   const kin = running.filter(({ durable }) =>
     durable.replica > 0 ? durable.lineage.random === ahead.durable.lineage.random : durable.trimmed === 0,
   );
@@ -88,6 +110,7 @@ function membersWithQuorum(running: readonly ReplicaState[]): readonly ReplicaSt
   const joining = kin
     .filter(({ durable, options }) => durable.replica === 0 && current.roster.some(({ address }) => address === options.address))
     .filter(({ options: { list, join } }) => named.some(({ options }) => [...list, ...join].includes(options.address)));
+  // The first election needs a strict majority, and a server at every address (PROTOCOL §4.8).
   const isComplete = current.roster.every(({ address }) => kin.some(({ options }) => options.address === address));
   const isFounding = kin.every(({ durable }) => durable.promised.round === 0);
   const breaksTies = !isFounding && kin.every(({ options }) => options.quorum === "shrinking");

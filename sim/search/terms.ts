@@ -145,7 +145,7 @@ export class Terms {
     } else if (this.draws("recovery", 0.15)) {
       const others = this.some(this.others(name), 0.5);
       others.forEach(this.crash, this);
-      this.run(`recover ${[name, ...others].join(" ")}`);
+      this.run(`recover ${[name, ...others].join(" ")}`, ...this.some(others, 0.5).map((other) => `wipe ${other}`));
     }
     this.run(...this.some([`start ${name}`], 0.95));
   }
