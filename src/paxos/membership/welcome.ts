@@ -30,7 +30,10 @@ export function sendGenesis(state: ReplicaState, out: Outbox, peer: Peer): boole
 
 /** All founders hold Genesis before the first ballot. A restored disk that asks for it later is a copy from before the founding. */
 function genesisFor(state: ReplicaState, { hello }: Peer): Configuration | null {
-  const { trimmed, trimmedConfiguration } = state.durable;
+  const { trimmed, trimmedConfiguration, lineage } = state.durable;
+  if (lineage.number > 1) {
+    return null; // a forced recovery has decided slots without the first voters, who must not decide them again
+  }
   if (hello?.restored === undefined) {
     return trimmed === SLOT_ZERO && trimmedConfiguration?.epoch === FOUNDING_EPOCH ? trimmedConfiguration : null;
   }
