@@ -45,7 +45,7 @@ These bugs test the tests. Each is [planted](README.md) in a copy of the program
 must catch it. Every implemented invariant of [PROTOCOL §7.1](../../docs/internals/protocol.md) has at least one.
 The files in \`sim/mutants\` say in a sentence what each does wrong.
 
-\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\` if the seed is a storm.
+\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\` or \`--search\` if the seed says so.
 \`npm run mutants\` tries them all and writes this page. The column "caught by" names the first check that fails, which
 may belong to another invariant.
 
@@ -98,7 +98,21 @@ async function runSeeds(path, before) {
   process.disconnect();
 }
 
-function huntBySeeds(path, before) {
+/** The same for a bug that the search has caught before. */
+async function runSearch(path, before) {
+  const { search } = await import(pathToFileURL(path).href);
+  for (let seed = before.seed; seed < before.seed + (before.isOnly ? 1 : SEEDS_MAX); seed++) {
+    const harm = search({ seed }).failure?.harm;
+    if (harm) {
+      process.send({ by: harm.kind.includes(":") ? "an assertion" : harm.kind, seed, schedule: "search" });
+      break;
+    }
+  }
+  process.disconnect();
+}
+
+async function huntBySeeds(bug, before) {
+  const path = await bundle(bug, before.schedule === "search" ? "sim/search/search.ts" : undefined);
   return new Promise((resolve) => {
     const child = fork(script, ["--seeds", path, JSON.stringify(before)], { timeout: HUNT_MS_MAX, killSignal: "SIGKILL" });
     child.once("message", resolve).once("exit", () => resolve(null));
@@ -127,14 +141,14 @@ const controls = new Map();
 async function control(test, caught) {
   const key = test ?? `${caught.schedule} ${caught.seed}`;
   if (!controls.has(key)) {
-    controls.set(key, test === null ? huntBySeeds(await bundle(null), { ...caught, isOnly: true }) : huntByTest(null, test));
+    controls.set(key, test === null ? huntBySeeds(null, { ...caught, isOnly: true }) : huntByTest(null, test));
   }
   return controls.get(key);
 }
 
 /** Finds a check that fails with the bug and passes without it; null if there is none. */
 export async function hunt(bug, before = { seed: 0, schedule: "swarm" }) {
-  const caught = await (bug.test === null ? huntBySeeds(await bundle(bug), before) : huntByTest(bug, bug.test));
+  const caught = await (bug.test === null ? huntBySeeds(bug, before) : huntByTest(bug, bug.test));
   const plain = caught && (await control(bug.test, caught));
   if (plain !== null) {
     throw new Error(`without any planted bug there is a failure: ${plain.by}, seed ${plain.seed}`);
@@ -169,5 +183,6 @@ async function main(names) {
 }
 
 if (argv[1] === script) {
-  await (argv[2] === "--seeds" ? runSeeds(argv[3], JSON.parse(argv[4])) : main(argv.slice(2)));
+  const before = argv[2] === "--seeds" ? JSON.parse(argv[4]) : null;
+  await (before === null ? main(argv.slice(2)) : (before.schedule === "search" ? runSearch : runSeeds)(argv[3], before));
 }
