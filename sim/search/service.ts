@@ -14,6 +14,8 @@ const HEALING_MS = 60_000;
 /** How long a stopping server waits at most, and an operator's request lasts. */
 const STOP_MS = 3000;
 const WAIT_MS = 250;
+/** An acceptor takes slots up to two windows ahead. */
+const LEFTOVER_SLOTS_MAX = 8;
 const HEALED = commandsBatch(utf8Encode("healed"));
 
 /** Ends all faults. Each running member must then apply a new write, and answer all its reads. False if they have no quorum. */
@@ -56,6 +58,11 @@ export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: 
     return;
   }
   run(`tick ${STOP_MS}ms`);
+  // Any election may still adopt a change that a dead ballot has left, until a write takes its slot.
+  const hasLeftover = (state: ReplicaState): boolean => changesAbove(state, state.decided).length > 0;
+  for (let writes = 0; writes < LEFTOVER_SLOTS_MAX && runningIn(cluster).some(hasLeftover); writes++) {
+    demandService(cluster, judge, run);
+  }
   if (!demandService(cluster, judge, run)) {
     return; // a request that was still open has ended the quorum
   }
@@ -119,8 +126,12 @@ function membersWithQuorum(running: readonly ReplicaState[]): readonly ReplicaSt
     const present = voters.filter((voter) => intact(configuration).some(({ replica }) => replica === voter));
     return 2 * present.length + Number(breaksTies && present.includes(tieBreak)) > voters.length;
   };
-  const open = kin
-    .flatMap(({ durable }) => [...durable.accepted])
-    .flatMap(([slot, { batch }]) => (slot > ahead.decided && batch.kind === "configuration" ? [batch.configuration] : []));
+  const open = kin.flatMap((state) => changesAbove(state, ahead.decided));
   return [current, ...open].every(hasQuorum) && (!isFounding || isComplete) ? [...named, ...joining] : [];
+}
+
+function changesAbove({ durable }: ReplicaState, decided: number): readonly Configuration[] {
+  return [...durable.accepted].flatMap(([slot, { batch }]) =>
+    slot > decided && batch.kind === "configuration" ? [batch.configuration] : [],
+  );
 }
