@@ -77,8 +77,10 @@ export class Schedule {
     this.runner.run(`wipe ${name}`);
     this.judge.hasAllDisks = false;
     this.wiped.push(options.address);
-    this.judge.mayFoundAgain ||=
-      options.join.length === 0 && 2 * options.list.filter((one) => this.wiped.includes(one)).length > options.list.length;
+    // The wiped server may be a joiner that has moved to a founder's address.
+    this.judge.mayFoundAgain ||= [...this.cluster.servers.values()].some(
+      ({ options: { join, list } }) => join.length === 0 && 2 * list.filter((one) => this.wiped.includes(one)).length > list.length,
+    );
     return Object.assign(this.cluster.server(name), { options: { ...options, seed: options.seed + 1000 } });
   }
 
@@ -94,6 +96,7 @@ export class Schedule {
   private relocate(from: string, to: string): void {
     const server = this.stopped(from);
     assert(!this.cluster.servers.has(to), "a server moves to a free address");
+    assert(server.disk.durable.replica !== UNASSIGNED, "only a member moves");
     const list = server.options.list.map((listed) =>
       listed === server.address ? addressOf(to) : listed === addressOf(to) ? server.address : listed,
     );
