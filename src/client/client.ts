@@ -6,6 +6,7 @@ import { text } from "./codecs.js";
 import { Core } from "./core.js";
 import { StoreError } from "./error.js";
 import { checked, REQUEST } from "./fields.js";
+import { runtime } from "./runtime.js";
 import { Scope } from "./scope.js";
 import { View } from "./store/view.js";
 import type { Bounds } from "./waiting.js";
@@ -52,7 +53,7 @@ export class StoreClient extends View<string> implements Client {
 }
 
 async function statusOf(caller: Caller, endpoint: string, bounds: Bounds): Promise<ServerStatus> {
-  const askedAt = performance.now();
+  const askedAt = runtime.steadyMs();
   try {
     const { header, version, leader, dbSize } = await caller.at(endpoint, Maintenance.status, {}, bounds);
     const isLeader = leader !== 0n && leader === header.memberId;
@@ -63,7 +64,7 @@ async function statusOf(caller: Caller, endpoint: string, bounds: Bounds): Promi
       isLeader,
       revision: header.revision,
       sizeBytes: dbSize,
-      answeredInMs: performance.now() - askedAt,
+      answeredInMs: runtime.steadyMs() - askedAt,
     };
   } catch (error) {
     if (bounds.signal?.aborted === true || !(error instanceof StoreError)) {

@@ -4,6 +4,7 @@ import type { Turnstile } from "./calls/turnstile.js";
 import { messageOf } from "./checks.js";
 import { StoreError } from "./error.js";
 import { TtlLeases } from "./hold/ttl-leases.js";
+import { runtime } from "./runtime.js";
 import { keepAlive, waitFor } from "./waiting.js";
 import { Watches } from "./watch/watches.js";
 
@@ -43,7 +44,7 @@ export class Core {
   }
 
   private async shutDown(): Promise<void> {
-    const endsAt = performance.now() + CLOSE_MS;
+    const endsAt = runtime.steadyMs() + CLOSE_MS;
     // The signals of locks pass this reason on to writes that are under way.
     this.controller.abort(new StoreError("the client is closed", { code: "cancelled", outcome: "unknown" }));
     await waitFor({ endsAt }, (wake) => void Promise.all([...this.leases].map((lease) => lease.release())).then(wake));

@@ -3,47 +3,28 @@
  * work in the background cannot stop a program from ending.
  */
 import { onAbort } from "../grpc/abort.js";
-import { TIMEOUT_MS_MAX } from "../grpc/deadlines.js";
 import { isPassing } from "./checks.js";
 import { StoreError } from "./error.js";
+import { type Clock, runtime } from "./runtime.js";
 
-/** The time by which a wait goes. A simulation brings its own. */
-export type Clock = {
-  steadyMs(): number;
-  /** Calls `action` when `steadyMs` reaches `at`, which may be past, or `NEVER`. */
-  timerAt(at: number, action: () => void): { cancel(): void };
-};
-
-/** A deadline on `clock`, which is `performance.now` by default, and a signal that ends the wait earlier. */
+/** A deadline on `clock`, which is that of the runtime by default, and a signal that ends the wait earlier. */
 export type Bounds = { readonly endsAt: number; readonly signal?: AbortSignal | undefined; readonly clock?: Clock };
-
-export const SYSTEM_CLOCK: Clock = {
-  steadyMs: () => performance.now(),
-  timerAt(at, action) {
-    const timer = timerAt(at, action);
-    return { cancel: () => clearTimeout(timer) };
-  },
-};
 
 /** A deadline that does not come. */
 export const NEVER = Number.POSITIVE_INFINITY;
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 500;
 
-const redials = new Set<Promise<void>>();
-let holders = 0;
-let anchor: NodeJS.Timeout | undefined;
-
 /** Keeps the process alive until `work` is over. */
 export async function keepAlive<T>(work: Promise<T>): Promise<T> {
-  if (holders++ === 0) {
-    anchor = anchor?.ref() ?? setInterval(() => {}, TIMEOUT_MS_MAX);
+  if (runtime.holders++ === 0) {
+    runtime.hold(true);
   }
   try {
     return await work;
   } finally {
-    if (--holders === 0) {
-      anchor?.unref();
+    if (--runtime.holders === 0) {
+      runtime.hold(false);
     }
   }
 }
@@ -53,6 +34,7 @@ export async function keepAlive<T>(work: Promise<T>): Promise<T> {
  * in rounds with a gap between them. If they overlapped, servers that drop all packets would keep the process alive for ever.
  */
 export async function redial(dial: () => Promise<void>, bounds: Bounds): Promise<void> {
+  const { holders, redials } = runtime;
   if (holders === 0) {
     await waitFor(bounds, (wake) => void Promise.allSettled(redials).then(wake));
     await backOff(0, bounds);
@@ -62,13 +44,8 @@ export async function redial(dial: () => Promise<void>, bounds: Bounds): Promise
   await dialled.finally(() => redials.delete(dialled));
 }
 
-/** Calls `action` at the time `at`, or after 24 days if that is earlier. */
-export function timerAt(at: number, action: () => void): NodeJS.Timeout | undefined {
-  return at === NEVER ? undefined : setTimeout(action, Math.min(TIMEOUT_MS_MAX, Math.max(1, Math.ceil(at - performance.now())))).unref();
-}
-
 /** Resolves at the deadline, at an abort, or when `subscribe` calls back, whichever is first. */
-export async function waitFor({ endsAt, signal, clock = SYSTEM_CLOCK }: Bounds, subscribe?: (wake: () => void) => void): Promise<void> {
+export async function waitFor({ endsAt, signal, clock = runtime }: Bounds, subscribe?: (wake: () => void) => void): Promise<void> {
   let cleanUp = (): void => {};
   await new Promise<void>((wake) => {
     const timer = clock.timerAt(endsAt, wake);
@@ -105,15 +82,15 @@ export function timedOut(what: string): StoreError {
 }
 
 /** Pauses after the failure number `round`, from 0: longer each time, and a little at random so that clients do not come back together. */
-export function backOff(round: number, { endsAt, signal, clock = SYSTEM_CLOCK }: Bounds): Promise<void> {
-  const chance = clock === SYSTEM_CLOCK ? Math.random() : 0; // a simulation must repeat
+export function backOff(round: number, { endsAt, signal, clock = runtime }: Bounds): Promise<void> {
+  const chance = clock === runtime ? runtime.random() : 0; // a simulation must repeat
   const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** round) * (1 - chance / 2);
   return waitFor({ endsAt: Math.min(endsAt, clock.steadyMs() + pauseMs), signal, clock });
 }
 
 /** Repeats `ask` while its failure `mayPass`. Rejects with the signal's reason, with any other failure, or with the last one at the deadline. */
 export async function insist<T>(ask: () => Promise<T>, bounds: Bounds, mayPass: (error: unknown) => boolean = isPassing): Promise<T> {
-  const { endsAt, signal, clock = SYSTEM_CLOCK } = bounds;
+  const { endsAt, signal, clock = runtime } = bounds;
   for (let round = 0; ; round++) {
     signal?.throwIfAborted();
     try {

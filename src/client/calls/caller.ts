@@ -7,6 +7,7 @@ import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import type { RequestOptions } from "../api.js";
 import { invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { type Bounds, keepAlive, NEVER, within } from "../waiting.js";
 import { Cluster } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
@@ -47,7 +48,7 @@ export function boundsOf(options: CallOptions): Bounds {
   if (signal !== undefined && typeof signal?.throwIfAborted !== "function") {
     throw invalid("signal", signal, "an AbortSignal");
   }
-  return { endsAt: endsAt ?? (timeoutMs === undefined ? NEVER : performance.now() + checkMs("timeoutMs", timeoutMs)), signal };
+  return { endsAt: endsAt ?? (timeoutMs === undefined ? NEVER : runtime.steadyMs() + checkMs("timeoutMs", timeoutMs)), signal };
 }
 
 /** Calls reject with a `StoreError`, or with the reason of their signal. */
@@ -118,7 +119,7 @@ export class Caller {
 
   /** Gives the client's timeout to bounds that have no deadline. */
   withDeadline(bounds: Bounds): Bounds {
-    return bounds.endsAt === NEVER ? { ...bounds, endsAt: performance.now() + this.settings.timeoutMs } : bounds;
+    return bounds.endsAt === NEVER ? { ...bounds, endsAt: runtime.steadyMs() + this.settings.timeoutMs } : bounds;
   }
 
   /** Makes later writes wait until `read` is over. A new watch finds its starting revision this way before the next write can pass it. */
@@ -131,18 +132,18 @@ export class Caller {
 
   /** Asks for the members in the background, if that is due. A client that discovers servers does so by itself after its calls. */
   learnMembers(): void {
-    if (performance.now() >= this.discoverAt) {
+    if (runtime.steadyMs() >= this.discoverAt) {
       this.discoverAt = NEVER;
       void this.discover()
         .catch((error: unknown) => !isPassing(error)) // `observe` has heard of it, and the known servers stay
         .then((isSettled) => {
-          this.discoverAt = performance.now() + (isSettled ? DISCOVER_EVERY_MS : DISCOVER_SOON_MS);
+          this.discoverAt = runtime.steadyMs() + (isSettled ? DISCOVER_EVERY_MS : DISCOVER_SOON_MS);
         });
     }
   }
 
   /** Ends the session and disconnects for good. Never rejects: a store that does not answer forgets the session by itself. */
-  async close(endsAt: number = performance.now() + CLOSE_MS): Promise<void> {
+  async close(endsAt: number = runtime.steadyMs() + CLOSE_MS): Promise<void> {
     await keepAlive(this.sessions.end({ endsAt })).catch(() => undefined);
     this.servers.close();
   }
@@ -156,7 +157,7 @@ export class Caller {
     given.signal?.throwIfAborted();
     const message = method.encode(request);
     const held = route === "read" || typeof route === "object" ? undefined : this.beforeWrites;
-    const trail = { calledAt: performance.now(), endpoint: this.endpoint, attempts: 0 };
+    const trail = { calledAt: runtime.steadyMs(), endpoint: this.endpoint, attempts: 0 };
     const attempt: WriteAttempt<O> = (connection, share, metadata) => {
       trail.endpoint = connection.endpoint;
       trail.attempts++;
@@ -211,7 +212,7 @@ export class Caller {
       kind: "request",
       method: path.slice(path.lastIndexOf("/") + 1),
       endpoint,
-      durationMs: performance.now() - calledAt,
+      durationMs: runtime.steadyMs() - calledAt,
       attempts,
       ...(error === undefined ? {} : { error }),
     });

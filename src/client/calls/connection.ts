@@ -3,6 +3,7 @@ import type { CallOptions, CallStatus, Channel, ClientStream, ClientStreamEvents
 import { EMPTY_METADATA, HAS_OTHER_SERVERS, type Metadata } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import type { Method } from "../wire/protobuf.js";
 import { fromCallStatus } from "./call-error.js";
 import { type DialBounds, Line, type LineSettings } from "./line.js";
@@ -19,7 +20,7 @@ function withOthers(metadata: Metadata, { hasOthers }: AttemptBounds): Metadata 
 }
 
 function optionsOf(bounds: AttemptBounds, metadata: Metadata): CallOptions {
-  const timeoutMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
+  const timeoutMs = Math.max(1, Math.round(bounds.endsAt - runtime.steadyMs()));
   return { timeoutMs, signal: bounds.signal, metadata: withOthers(metadata, bounds) };
 }
 

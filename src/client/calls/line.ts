@@ -4,10 +4,10 @@
  */
 import { splitAddress } from "../../base/address.js";
 import type { Channel } from "../../grpc/channel.js";
-import { connect } from "../../grpc/client.js";
 import { DIAL_AGAIN, type Security } from "../../grpc/tls/client.js";
 import { StoreError, type StoreErrorCode } from "../error.js";
-import { type Bounds, redial, timerAt, waitFor, within } from "../waiting.js";
+import { runtime } from "../runtime.js";
+import { type Bounds, redial, waitFor, within } from "../waiting.js";
 import { MESSAGE_BYTES_MAX, type Settings } from "./settings.js";
 
 /** The settings that concern one connection. */
@@ -95,12 +95,12 @@ export class Line {
       const { security } = this.settings;
       this.dial(typeof security === "function" ? await this.load(security, bounds) : security);
     }
-    const waitMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
+    const waitMs = Math.max(1, Math.round(bounds.endsAt - runtime.steadyMs()));
     let result: StoreError | "woken" | undefined;
     let waiter: (failure?: StoreError) => void = () => {};
     const lookupTimer =
       this.isLookingUp && bounds.waitsForLookup !== true
-        ? timerAt(performance.now() + this.settings.dialTimeoutMs, () => this.isLookingUp && waiter(this.tooLate(waitMs)))
+        ? runtime.timerAt(runtime.steadyMs() + this.settings.dialTimeoutMs, () => this.isLookingUp && waiter(this.tooLate(waitMs)))
         : undefined;
     await waitFor(bounds, (wake) => {
       waiter = (failure) => {
@@ -110,7 +110,7 @@ export class Line {
       };
       this.waiting.add(waiter);
     });
-    clearTimeout(lookupTimer);
+    lookupTimer?.cancel();
     if (result !== "woken") {
       this.waiting.delete(waiter);
       this.isUnreachable = !this.isConnected;
@@ -138,7 +138,7 @@ export class Line {
       return; // another call dialled while this one waited for certificates
     }
     const limits = { messageBytesMax: this.settings.responseBytesMax, streamQueueBytesMax: MESSAGE_BYTES_MAX };
-    const channel = connect(
+    const channel = runtime.dial(
       { ...splitAddress(this.endpoint), ...limits, security, connectTimeoutMs: this.settings.dialTimeoutMs, keepsProcessAlive: false },
       {
         // Deferred until the whole chunk is read: a GOAWAY may follow the server's first frame.

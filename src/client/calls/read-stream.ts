@@ -3,6 +3,7 @@ import type { CallStatus } from "../../grpc/channel.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { type Bounds, keepAlive, waitFor } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";
 import { fromCallStatus } from "./call-error.js";
@@ -50,7 +51,7 @@ export async function* readStream<I, O>(
   const { endpoint } = connection;
   const message = method.encode(request);
   connection.checkSize(message);
-  const bounds = (): Bounds => ({ endsAt: performance.now() + silenceMs, signal });
+  const bounds = (): Bounds => ({ endsAt: runtime.steadyMs() + silenceMs, signal });
   const arrived: Array<Uint8Array | CallStatus> = [];
   let wake = (): void => {};
   const arrive = (item: Uint8Array | CallStatus): void => {

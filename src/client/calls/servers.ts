@@ -4,6 +4,7 @@
  */
 import { isPassing } from "../checks.js";
 import { type Outcome, StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { type Bounds, backOff } from "../waiting.js";
 import { combine, failedBy, isSilent } from "./call-error.js";
 import { type AttemptBounds, Connection } from "./connection.js";
@@ -77,12 +78,12 @@ export class Servers {
   async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds, beforeRepeat?: Attempt<void>): Promise<T> {
     let failures: readonly StoreError[] = [];
     let outcome: Outcome = "not-applied";
-    const spareMs = Math.min(ATTEMPT_MS_MIN, (bounds.endsAt - performance.now()) / 4);
+    const spareMs = Math.min(ATTEMPT_MS_MIN, (bounds.endsAt - runtime.steadyMs()) / 4);
     for (let round = 0; ; round++) {
       // A server answers just ahead of the deadline. In the time that is left then, a second refusal might not get back.
       const lastMs = kind === "once" && round > 0 ? Math.max(LAST_MS, spareMs) : LAST_MS;
       for (const endpoint of this.order) {
-        if (failures.length > 0 && (performance.now() + lastMs >= bounds.endsAt || bounds.signal?.aborted === true)) {
+        if (failures.length > 0 && (runtime.steadyMs() + lastMs >= bounds.endsAt || bounds.signal?.aborted === true)) {
           throw combine(failures, outcome);
         }
         try {
@@ -135,7 +136,7 @@ export class Servers {
 
   /** A server may be frozen, so it gets half of the time left and the next one still has some. */
   private shareOf(bounds: Bounds): Bounds {
-    const now = performance.now();
+    const now = runtime.steadyMs();
     const halfMs = (bounds.endsAt - now) / 2;
     return this.order.length === 1 || halfMs < ATTEMPT_MS_MIN ? bounds : { endsAt: now + halfMs, signal: bounds.signal };
   }

@@ -5,6 +5,7 @@
 import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { type Bounds, backOff } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
 import type { AttemptBounds, Connection } from "./connection.js";
@@ -93,7 +94,7 @@ export class SessionWriter {
           throw error;
         }
         this.session.forget(session);
-        if (error.outcome === "unknown" || renewals === RENEWALS_MAX || performance.now() >= bounds.endsAt) {
+        if (error.outcome === "unknown" || renewals === RENEWALS_MAX || runtime.steadyMs() >= bounds.endsAt) {
           throw error;
         }
       } finally {
@@ -147,7 +148,7 @@ export class SessionWriter {
 
 /** Polls, because this is rare: one write must hang while thousands of later ones are answered. */
 async function waitForNumber(session: Session, bounds: Bounds): Promise<number> {
-  while (performance.now() < bounds.endsAt) {
+  while (runtime.steadyMs() < bounds.endsAt) {
     await backOff(0, bounds);
     bounds.signal?.throwIfAborted();
     const seq = session.take();

@@ -1,4 +1,6 @@
 /** A value that one request fetches for all that need it, such as a session or a token. One caller's abort must never fail the others. */
+
+import { runtime } from "../runtime.js";
 import { type Bounds, NEVER, within } from "../waiting.js";
 import { ATTEMPT_MS_MIN } from "./servers.js";
 
@@ -24,7 +26,7 @@ export class Shared<T extends NonNullable<unknown>> {
         return await within(pending.result, { endsAt: endsAt < pending.endsAt ? endsAt : NEVER, signal }, this.name);
       } catch (error) {
         // The fetch had the deadline of the caller that began it. A caller with more time begins another.
-        const soon = performance.now() + ATTEMPT_MS_MIN;
+        const soon = runtime.steadyMs() + ATTEMPT_MS_MIN;
         if (signal?.aborted === true || pending.endsAt > soon || endsAt <= soon) {
           throw error;
         }

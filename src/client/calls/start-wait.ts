@@ -2,6 +2,7 @@
 import { NOT_PROVED } from "../../grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { type Bounds, backOff, keepAlive, NEVER } from "../waiting.js";
 import { failedBy, hasServerCode } from "./call-error.js";
 import type { CallerOptions } from "./settings.js";
@@ -28,7 +29,7 @@ export class StartWait {
   }
 
   private async repeat<T>(ask: () => Promise<T>, { endsAt, signal }: Bounds): Promise<T> {
-    this.endsAt ??= performance.now() + (this.options.waitForStartMs ?? 0);
+    this.endsAt ??= runtime.steadyMs() + (this.options.waitForStartMs ?? 0);
     const lastTryAt = Math.min(endsAt, this.endsAt) - LAST_TRY_MS;
     for (let round = 0; !this.isOver; round++) {
       try {
@@ -36,7 +37,7 @@ export class StartWait {
         this.isOver = true;
         return result;
       } catch (error) {
-        if (!(error instanceof StoreError && this.mayBeStarting(error)) || performance.now() >= lastTryAt) {
+        if (!(error instanceof StoreError && this.mayBeStarting(error)) || runtime.steadyMs() >= lastTryAt) {
           throw error;
         }
         this.options.onWait?.(error);

@@ -2,6 +2,8 @@
  * Lets a limited number of requests run at once, first come first served. A burst of any size then neither floods the server nor times out
  * in the queue: the timeout counts from the last success, as long as the queue moves.
  */
+
+import { runtime } from "../runtime.js";
 import { type Bounds, NEVER, timedOut, waitFor } from "../waiting.js";
 
 type Waiter = { wake: (() => void) | undefined; next: Waiter | undefined };
@@ -24,7 +26,7 @@ export class Turnstile {
 
   /** Runs `work` in its turn and gives it its deadline: that of `bounds` if there is one, else one by `timeoutMs`. */
   async run<T>(work: (bounds: Bounds) => Promise<T>, bounds: Bounds, timeoutMs: number): Promise<T> {
-    const calledAt = performance.now();
+    const calledAt = runtime.steadyMs();
     const isQueued = this.taken === this.places;
     if (isQueued) {
       await this.queueUp(bounds);
@@ -33,11 +35,11 @@ export class Turnstile {
     }
     try {
       const endsAt = bounds.endsAt === NEVER ? Math.max(calledAt, this.succeededAt) + timeoutMs : bounds.endsAt;
-      if (isQueued && performance.now() >= endsAt) {
+      if (isQueued && runtime.steadyMs() >= endsAt) {
         throw timedOut(EARLIER);
       }
       const result = await work({ endsAt, signal: bounds.signal });
-      this.succeededAt = performance.now();
+      this.succeededAt = runtime.steadyMs();
       return result;
     } finally {
       this.passOn();

@@ -7,8 +7,9 @@ import { boundsOf, type CallOptions } from "../calls/caller.js";
 import { checkWhole, hasCode } from "../checks.js";
 import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
+import { runtime, type Timer } from "../runtime.js";
 import { leaseText } from "../scope.js";
-import { backOff, linkedTo, NEVER, timerAt, waitFor } from "../waiting.js";
+import { backOff, linkedTo, NEVER, waitFor } from "../waiting.js";
 import { KV, Lease } from "../wire/etcd.js";
 
 const DEFAULT_TTL_SECONDS = 15;
@@ -19,10 +20,10 @@ const RENEW_AFTER_SHARE = 1 / 3;
 /** A grant or renewal that was answered. */
 type Renewal = Moment & { readonly ttlMs: number };
 
-/** A time of sending by both clocks. That of `performance.now` stands still while the machine is suspended. */
+/** A time of sending by both clocks. That of `steadyMs` stands still while the machine is suspended. */
 type Moment = { readonly sentAt: number; readonly sentAtWall: number };
 
-const now = (): Moment => ({ sentAt: performance.now(), sentAtWall: Date.now() });
+const now = (): Moment => ({ sentAt: runtime.steadyMs(), sentAtWall: runtime.wallMs() });
 
 /** Grants a lease and keeps it alive. `readableKey` is a key that the user may read, if the store has users. */
 export async function grantLease(core: Core, readableKey: Uint8Array, options: HoldOptions & CallOptions): Promise<HeldLease> {
@@ -34,7 +35,7 @@ export async function grantLease(core: Core, readableKey: Uint8Array, options: H
     const granted = await core.caller.read(Lease.grant, { ttl }, bounded);
     const ttlMs = granted.ttl * 1000;
     // After a slow failover too little is left of the first lease.
-    if (!isFirst || performance.now() - sent.sentAt < ttlMs / 2) {
+    if (!isFirst || runtime.steadyMs() - sent.sentAt < ttlMs / 2) {
       return new HeldLease(core, { id: granted.id, readableKey }, { ...sent, ttlMs });
     }
   }
@@ -47,11 +48,11 @@ export class HeldLease {
   private readonly core: Core;
   private readonly readableKey: Uint8Array;
   private readonly controller: AbortController;
-  /** On the clock of `performance.now`. */
+  /** On the clock of `steadyMs`. */
   private trustedUntil = 0;
   /** The same on the wall clock. If that is set ahead, the lease is lost early, which is safe. */
   private trustedUntilWall = 0;
-  private expiry: NodeJS.Timeout | undefined;
+  private expiry: Timer | undefined;
   private revoked: Promise<void> | undefined;
 
   constructor(core: Core, { id, readableKey }: { readonly id: bigint; readonly readableKey: Uint8Array }, grant: Renewal) {
@@ -66,7 +67,7 @@ export class HeldLease {
 
   /** See `Held.signal`. Reading it looks at the clock, because no timer fires while the event loop is blocked. */
   get signal(): AbortSignal {
-    if (performance.now() >= this.trustedUntil || Date.now() >= this.trustedUntilWall) {
+    if (runtime.steadyMs() >= this.trustedUntil || runtime.wallMs() >= this.trustedUntilWall) {
       this.lose("it could not be renewed in time");
     }
     return this.controller.signal;
@@ -124,9 +125,9 @@ export class HeldLease {
   }
 
   private watchClock(): void {
-    clearTimeout(this.expiry);
+    this.expiry?.cancel();
     if (!this.signal.aborted) {
-      this.expiry = timerAt(this.trustedUntil, () => this.watchClock());
+      this.expiry = runtime.timerAt(this.trustedUntil, () => this.watchClock());
     }
   }
 
@@ -147,7 +148,7 @@ export class HeldLease {
         await backOff(failures++, { endsAt: NEVER, signal });
       }
     }
-    clearTimeout(this.expiry);
+    this.expiry?.cancel();
   }
 
   /**
@@ -170,7 +171,7 @@ export class HeldLease {
 
   private report(kind: "lease-renewed" | "lease-late" | "lease-lost"): void {
     if (!this.controller.signal.aborted) {
-      const remainingMs = kind === "lease-lost" ? 0 : Math.max(0, this.trustedUntil - performance.now());
+      const remainingMs = kind === "lease-lost" ? 0 : Math.max(0, this.trustedUntil - runtime.steadyMs());
       this.core.caller.settings.observe?.({ kind, lease: leaseText(this.id), remainingMs });
     }
   }

@@ -7,8 +7,9 @@ import { boundsOf, type CallOptions } from "../calls/caller.js";
 import { hasCode, invalid, isPassing } from "../checks.js";
 import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import type { Scope } from "../scope.js";
-import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut, timerAt } from "../waiting.js";
+import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut } from "../waiting.js";
 import { createdAt } from "../wire/compares.js";
 import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
 import { asBuffer, prefixSpan, type Span } from "../wire/keys.js";
@@ -67,7 +68,7 @@ export async function join({ core, queue, value }: Claim, options: HoldOptions &
 export async function acquire(claim: Claim, options: HoldOptions, hasReachedStore = false): Promise<Ticket> {
   const bounds = boundsOf(options);
   const stop = linkedTo(bounds.signal, claim.core.closing);
-  const timer = timerAt(bounds.endsAt, () => stop.abort(timedOut(`the holder of '${asBuffer(claim.queue.key).subarray(0, -1)}'`)));
+  const timer = runtime.timerAt(bounds.endsAt, () => stop.abort(timedOut(`the holder of '${asBuffer(claim.queue.key).subarray(0, -1)}'`)));
   const { signal } = stop;
   try {
     for (let round = 0; ; round++) {
@@ -84,7 +85,7 @@ export async function acquire(claim: Claim, options: HoldOptions, hasReachedStor
       }
     }
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
     stop.abort(null);
   }
 }

@@ -2,6 +2,7 @@
 import type { Caller } from "../calls/caller.js";
 import { Shared } from "../calls/shared.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { type Bounds, keepAlive } from "../waiting.js";
 import { Lease } from "../wire/etcd.js";
 
@@ -37,14 +38,14 @@ export class TtlLeases {
 
   private batchOf(ttlSeconds: number): Batch {
     const open = this.batches.get(ttlSeconds);
-    if (open !== undefined && performance.now() < open.openUntil) {
+    if (open !== undefined && runtime.steadyMs() < open.openUntil) {
       return open;
     }
     const marginSeconds = Math.ceil(ttlSeconds / 10);
     // A grant that arrives twice only leaves an empty lease, which ends by itself.
     const grant = async (bounds: Bounds): Promise<bigint> =>
       (await this.caller.read(Lease.grant, { ttl: ttlSeconds + marginSeconds }, { ...bounds, isBackground: true })).id;
-    const batch = { lease: new Shared("a lease", grant), openUntil: performance.now() + marginSeconds * 1000 };
+    const batch = { lease: new Shared("a lease", grant), openUntil: runtime.steadyMs() + marginSeconds * 1000 };
     this.batches.delete(ttlSeconds);
     this.batches.set(ttlSeconds, batch);
     if (this.batches.size > BATCHES_MAX) {

@@ -7,6 +7,7 @@ import { checkWhole, invalid, isPromise } from "../checks.js";
 import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
 import { warnOnce } from "../fields.js";
+import { runtime } from "../runtime.js";
 import { leaseIdOf, type Scope } from "../scope.js";
 import { type Bounds, backOff, keepAlive } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
@@ -94,7 +95,7 @@ export async function afterConflict(conflicts: number, bounds: Bounds, patientUn
     await keepAlive(backOff(0, bounds));
   }
   bounds.signal?.throwIfAborted();
-  if (performance.now() >= (conflicts < CONFLICTS_MAX ? bounds.endsAt : patientUntil)) {
+  if (runtime.steadyMs() >= (conflicts < CONFLICTS_MAX ? bounds.endsAt : patientUntil)) {
     const message = `other clients changed the same keys ${conflicts} times in a row; raise timeoutMs or take a lock`;
     throw new StoreError(message, { code: "busy" });
   }

@@ -6,6 +6,7 @@ import type { Change, Entry, RequestOptions } from "../api.js";
 import { boundsOf, type CallOptions } from "../calls/caller.js";
 import { checkWhole, hasCode, invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { changeTo, type Scope } from "../scope.js";
 import { readPages } from "../store/reads.js";
 import { type Bounds, backOff, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
@@ -81,7 +82,7 @@ export class Mirror<V> {
     try {
       while (!holds()) {
         stop.signal.throwIfAborted();
-        if (performance.now() >= endsAt) {
+        if (runtime.steadyMs() >= endsAt) {
           throw timedOut("the map to catch up");
         }
         await keepAlive(

@@ -5,6 +5,7 @@ import type { Connection, OpenStream } from "../calls/connection.js";
 import { NEEDS_LEADER } from "../calls/session.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import type { Bounds } from "../waiting.js";
 import { Maintenance, Watch, type WatchRequest, type WatchResponse } from "../wire/etcd.js";
 import type { Watcher } from "./watcher.js";
@@ -33,8 +34,8 @@ export function hasSoundWatches(version: string): boolean {
 
 export class WatchStream {
   readonly endpoint: string;
-  /** The `performance.now` of the last event or progress. Creations do not count: a server that applies nothing still answers them. */
-  heardAt = performance.now();
+  /** The `steadyMs` of the last event or progress. Creations do not count: a server that applies nothing still answers them. */
+  heardAt = runtime.steadyMs();
   private readonly connection: Connection;
   private readonly events: StreamEvents;
   private readonly controller = new AbortController();
@@ -133,7 +134,7 @@ export class WatchStream {
     if (response.created) {
       return this.onCreated(response);
     }
-    this.heardAt = response.canceled ? this.heardAt : performance.now();
+    this.heardAt = response.canceled ? this.heardAt : runtime.steadyMs();
     if (response.watchId === ALL_WATCHERS && !response.canceled) {
       return this.onProgress(response);
     }

@@ -8,6 +8,7 @@ import type { Caller } from "../calls/caller.js";
 import { withDenial } from "../calls/denial.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import { backOff, insist, keepAlive, linkedTo, NEVER, waitFor, within } from "../waiting.js";
 import { EVENT_TYPE, KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
 import { FIRST_KEY } from "../wire/keys.js";
@@ -166,7 +167,7 @@ export class Watches {
 
   private async open(): Promise<WatchStream> {
     const { login, servers, settings } = this.caller;
-    const bounds = { endsAt: performance.now() + Math.min(settings.timeoutMs, settings.silenceMs), signal: this.closing };
+    const bounds = { endsAt: runtime.steadyMs() + Math.min(settings.timeoutMs, settings.silenceMs), signal: this.closing };
     const token = (await login?.token.get(bounds)) ?? EMPTY_METADATA;
     this.token = token;
     const events = {
@@ -184,7 +185,7 @@ export class Watches {
         stream.add(watcher);
       }
       for (;;) {
-        await waitFor({ endsAt: performance.now() + this.caller.settings.silenceMs / 2, signal: stream.ended });
+        await waitFor({ endsAt: runtime.steadyMs() + this.caller.settings.silenceMs / 2, signal: stream.ended });
         stream.ended.throwIfAborted();
         this.failures = 0;
         if (this.watchers.size === 0 || !stream.isUsable) {
@@ -206,7 +207,7 @@ export class Watches {
 
   /** A linearizable read shows more than a PING: that the server has a quorum, and applies what is decided. */
   private async check(stream: WatchStream): Promise<void> {
-    const askedAt = performance.now();
+    const askedAt = runtime.steadyMs();
     const options = { timeoutMs: this.caller.settings.silenceMs / 2, signal: stream.ended, isBackground: true };
     const before = Array.from(this.watchers, (watcher) => ({ watcher, heardOf: watcher.heardOf }));
     const watched = before[0]?.watcher.request.key; // a key that this user may read
@@ -231,7 +232,7 @@ export class Watches {
     const since = this.silentSince.get(watcher);
     if (since !== undefined && this.stream !== undefined) {
       const { endpoint } = this.stream;
-      this.caller.settings.observe?.({ kind: "watch-resumed", endpoint, after: watcher.next - 1, silentForMs: performance.now() - since });
+      this.caller.settings.observe?.({ kind: "watch-resumed", endpoint, after: watcher.next - 1, silentForMs: runtime.steadyMs() - since });
     }
     if (this.hasToldOutage) {
       this.hasToldOutage = false;

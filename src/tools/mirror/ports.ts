@@ -2,7 +2,7 @@
 import { connect } from "node:net";
 import { socketPathOf, splitAddress } from "../../base/address.js";
 import type { Caller } from "../../client/calls/caller.js";
-import { type Clock, SYSTEM_CLOCK } from "../../client/waiting.js";
+import { type Clock, runtime } from "../../client/runtime.js";
 import type { SourceCluster } from "../common/follow/cluster.js";
 import { etcdCluster } from "../common/follow/etcd-cluster.js";
 
@@ -31,7 +31,7 @@ export function realPorts(source: Caller, target: Caller, successor: Caller = so
     target: portOf(target),
     successor: portOf(successor),
     knock,
-    clock: { ...SYSTEM_CLOCK, wallMs: Date.now },
+    clock: runtime,
   };
 }
 

@@ -1,6 +1,6 @@
 /** A watch of all keys at one server. It fails rather than skip a revision, and tells when it hangs. */
 import { StoreError } from "../../../client/error.js";
-import type { Clock } from "../../../client/waiting.js";
+import type { Clock } from "../../../client/runtime.js";
 import { Compacted, type RevisionEvents, type Source } from "./cluster.js";
 
 /** A watch that is behind and does not move for this long is given up. */
