@@ -4,6 +4,7 @@
  */
 import { Command } from "commander";
 import { CliError, EXIT, renderError } from "../../src/terminal/errors.js";
+import { runClient } from "./client.js";
 import { runExhaustive } from "./exhaustive.js";
 import { runSim } from "./run.js";
 import { runSearch } from "./search.js";
@@ -25,6 +26,7 @@ Examples:
   ${SIM} --story duel --html duel.html
   ${SIM} --faults network --servers 5
   ${SIM} --search --minutes 5         five minutes of rare schedules of the agreement
+  ${SIM} --client --seeds 100         the npm client amid troubles
   ${SIM} --demo partition             two halves that accept different writes, and why Synod does not
 `;
 
@@ -52,6 +54,7 @@ const flags = new Command(SIM)
   .option("--quorum <rule>", "with --demo: only live (the unsafe rule) or only majority (the real one)")
   .option("--exhaustive [family]", "every schedule of small cases: ballots, tie-break, changes, wipes, crashes, reads (default all)")
   .option("--search", "search the agreement alone for schedules that do harm; --minutes is then the CPU time for all seeds")
+  .option("--client", "seeds in which the npm client runs programs, checked against the promises of its manual")
   .option("--mutant <name>", "plant a bug on purpose, to see it caught (sim/mutants/MUTANTS.md)")
   .option("--json", "one line of JSON for each seed, and one for all")
   .addHelpText("after", HELP)
@@ -60,7 +63,7 @@ const flags = new Command(SIM)
   .opts();
 
 process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
-const run = "search" in flags ? runSearch : "exhaustive" in flags ? runExhaustive : runSim;
+const run = "client" in flags ? runClient : "search" in flags ? runSearch : "exhaustive" in flags ? runExhaustive : runSim;
 const exitCode = await run(flags).catch((error: unknown) => {
   if (!(error instanceof CliError)) {
     throw error;

@@ -25,6 +25,8 @@ export class Engine {
   private stirred = false;
   /** Events that were run. */
   events = 0;
+  /** Called while the time is still that of the last event. It must schedule nothing. */
+  beforeEvent: (() => void) | undefined;
 
   /** `drain` resolves when every promise that could settle has settled, and what waited for it has run. */
   constructor(drain: () => Promise<void>) {
@@ -83,6 +85,7 @@ export class Engine {
     if (next === undefined || next.at > end) {
       return false;
     }
+    this.beforeEvent?.();
     this.heap.pop();
     assert(next.at >= this.micros, "time does not go back");
     this.micros = next.at;

@@ -25,7 +25,9 @@ const CORRECTION_MS = 15_000;
 const ON_DISK_MS = 2000;
 const UNPLUGGED_MS = 4000;
 const SNAPSHOT_MS = 10_000;
-const BUMP = 1_000_000_000;
+export const BUMP = 1_000_000_000;
+
+type Snapshot = { readonly file: Uint8Array; readonly revision: number };
 
 export const RUNBOOK: Readonly<Record<Runbook, (site: Site) => Promise<void>>> = { wipe, replace, move, restore, force, alarm, fence };
 
@@ -123,10 +125,19 @@ async function move(site: Site): Promise<void> {
 /** `snapshot save`, and later `snapshot restore` on every member. Sometimes one gets another bump at first, and two are restored again. */
 async function restore(site: Site): Promise<void> {
   const { prng, members } = site;
-  const { file, revision } = await saveSnapshot(site);
+  const snapshot = await saveSnapshot(site);
   await site.sleep(nextInt(prng, 0, TYPING_MS));
-  const [wrong, again] = nextChance(prng, 0.5) ? shuffled(prng, members) : [];
-  const bump = pick(prng, [0, BUMP]);
+  const corrected = nextChance(prng, 0.5) ? shuffled(prng, members) : [];
+  await restoreAll(site, snapshot, pick(prng, [0, BUMP]), corrected);
+}
+
+export async function restoreAll(
+  site: Site,
+  { file, revision }: Snapshot,
+  bump: number,
+  [wrong, again]: readonly number[] = [],
+): Promise<void> {
+  const { members } = site;
   const restoreOn = async (index: number, by: number): Promise<void> => {
     const founders = members.map((one) => site.addressOf(one));
     const task = { file, founders, bump: by, address: site.addressOf(index), segmentBytes: site.scenario.settings.segmentBytes };
@@ -253,7 +264,7 @@ function untilListed(
   });
 }
 
-async function saveSnapshot(site: Site): Promise<{ readonly file: Uint8Array; readonly revision: number }> {
+export async function saveSnapshot(site: Site): Promise<Snapshot> {
   let blobs: Uint8Array[] = [];
   let revision = 0;
   const save = (resolve: (obstacle: string | null) => void): void => {

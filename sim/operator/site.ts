@@ -23,6 +23,8 @@ import { Visitors } from "./visitors.js";
 /** `--initial-cluster` of a new cluster, or `join`. */
 export type Flags = { readonly replicas: readonly Address[]; readonly join: readonly Address[] };
 
+type Setup = Pick<Scenario, "servers" | "settings" | "faults" | "users">;
+
 /** Marks a machine that the operator has stopped, so that the end of a fault does not start it. */
 const SWITCHED_OFF = "switched off";
 const POLL_MS = 100;
@@ -33,7 +35,7 @@ const STEP_MS = { majority: 60_000, shrinking: 360_000 } as const;
 
 export class Site {
   readonly cluster: Cluster;
-  readonly scenario: Scenario;
+  readonly scenario: Setup;
   readonly plan: OperatorPlan;
   readonly prng: Prng;
   readonly api: ApiClient;
@@ -46,7 +48,7 @@ export class Site {
   /** The alarms that `/health` is told to ignore. */
   excluded: readonly string[] = [];
 
-  constructor(cluster: Cluster, scenario: Scenario, plan: OperatorPlan, prng: Prng) {
+  constructor(cluster: Cluster, scenario: Setup, plan: OperatorPlan, prng: Prng) {
     this.cluster = cluster;
     this.scenario = scenario;
     this.plan = plan;

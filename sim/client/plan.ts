@@ -1,0 +1,128 @@
+/** What a seed of the client draws before it runs: the servers, the clients and the troubles. Times are milliseconds of true time. */
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import type { ConnectOptions } from "../../src/client/index.js";
+import { pick, range, shuffled } from "../scenario/random.js";
+
+export const SERVERS = 3;
+/** Programs begin no new work after this time. */
+export const WORK_END_MS = 30_000;
+/** The cluster is founded and filled by then. */
+const TROUBLES_FROM_MS = 5000;
+
+/** `cut` parts a server from its peers, `lag` delays what they send to it, and `outage` cuts the power of all. */
+const OF_SERVERS = ["freeze", "kill", "stop", "cut", "lag", "stall", "outage"] as const;
+/** `silent` holds bytes back until its end, and `offline` does so for all servers. `forgotten` loses those of open connections for good. */
+const OF_CONNECTIONS = ["slow", "silent", "offline", "forgotten", "reset", "goaway"] as const;
+const OF_PROCESSES = ["pause", "suspend"] as const;
+/** `revoke` ends leases or deletes their keys, `evict` ends sessions, and `logout` tokens. */
+const OF_THE_STORE = ["compact", "revoke", "evict", "logout"] as const;
+export const RUNBOOKS = ["restore", "force", "replace"] as const;
+export const TROUBLES = [...OF_SERVERS, ...OF_CONNECTIONS, ...OF_PROCESSES, ...OF_THE_STORE, ...RUNBOOKS] as const;
+/** These leave calls in doubt, so they are drawn more often. */
+const FAVOURITES = ["freeze", "freeze", "slow", "slow", "silent", "cut", "revoke", "compact"] as const;
+
+export type Trouble = {
+  readonly kind: (typeof TROUBLES)[number] | "founding";
+  readonly at: number;
+  readonly forMs: number;
+  /** Each is absent if the trouble hits all. */
+  readonly server?: number;
+  readonly client?: number;
+  readonly direction?: "up" | "down";
+  readonly byMs?: number;
+};
+
+export type ClientPlan = {
+  readonly id: number;
+  /** Servers in the order in which it names them. */
+  readonly endpoints: readonly number[] | "proxy";
+  readonly options: Pick<ConnectOptions, "timeoutMs" | "dialTimeoutMs" | "waitForStartMs" | "silenceMs" | "discover">;
+  readonly clockPpm: number;
+  /** Undefined: once the store is ready. */
+  readonly startsAt: number | undefined;
+  /** It is closed amid its work. */
+  readonly closesAt: number | undefined;
+};
+
+export type Plan = {
+  /** The servers have no sessions, and report this version. */
+  readonly etcdVersion: string | undefined;
+  readonly tokens: { readonly isSigned: boolean; readonly tokenTtlMs: number } | undefined;
+  readonly proxyChecksHealth: boolean;
+  /** At the end, the store is restored to a lower revision. */
+  readonly rewinds: boolean;
+  readonly clients: readonly ClientPlan[];
+  readonly troubles: readonly Trouble[];
+};
+
+export function drawPlan(prng: Prng): Plan {
+  const order = shuffled(prng, range(SERVERS));
+  const troubles = drawTroubles(prng, order);
+  return {
+    etcdVersion: nextChance(prng, 0.2) ? pick(prng, ["3.4.23", "3.7.0"]) : undefined,
+    tokens: nextChance(prng, 0.35) ? { isSigned: nextChance(prng, 0.6), tokenTtlMs: pick(prng, [3000, 8000]) } : undefined,
+    proxyChecksHealth: nextChance(prng, 0.75),
+    rewinds: nextChance(prng, 0.1),
+    clients: range(pick(prng, [2, 3])).map((id) => drawClient(prng, id, order, troubles)),
+    troubles,
+  };
+}
+
+function drawClient(prng: Prng, id: number, order: readonly number[], troubles: readonly Trouble[]): ClientPlan {
+  const way = pick(prng, ["all", "all", "all", "shuffled", "proxy", "proxy", "discover", "one"] as const);
+  const isEarly = nextChance(prng, 0.25);
+  const amidTrouble = (): number => (troubles.length === 0 ? WORK_END_MS / 2 : pick(prng, troubles).at) + nextInt(prng, 0, 1500);
+  const [first, second] = [amidTrouble(), amidTrouble()];
+  const isLate = id === 2 && nextChance(prng, 0.4);
+  const one = order.slice(0, 1);
+  return {
+    id,
+    endpoints: way === "proxy" ? way : { all: order, shuffled: shuffled(prng, order), discover: one, one }[way],
+    options: {
+      timeoutMs: pick(prng, [undefined, undefined, undefined, 1000, 12_000]),
+      dialTimeoutMs: pick(prng, [undefined, 500]),
+      waitForStartMs: isEarly ? pick(prng, [undefined, 20_000, Number.POSITIVE_INFINITY]) : undefined,
+      silenceMs: pick(prng, [undefined, 500, 1000, 2000, 3000]),
+      discover: way === "discover" || undefined,
+    },
+    clockPpm: pick(prng, [0, -10_000, 10_000]),
+    startsAt: isLate ? Math.min(first, second) : isEarly ? 0 : undefined,
+    closesAt: id === 2 ? Math.max(first, second) : undefined,
+  };
+}
+
+/** A seed has one pair of kinds, seldom more or fewer: a third trouble often hides what two would show. The kinds come together. */
+function drawTroubles(prng: Prng, order: readonly number[]): readonly Trouble[] {
+  const kinds = range(pick(prng, [0, 1, 1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 5])).map(() => pick(prng, [...TROUBLES, ...FAVOURITES]));
+  const rounds = nextInt(prng, 1, 5);
+  const roundMs = Math.floor((WORK_END_MS - TROUBLES_FROM_MS) / rounds);
+  return range(rounds).flatMap((round) => {
+    const from = TROUBLES_FROM_MS + round * roundMs + nextInt(prng, 0, 2000);
+    return kinds
+      .filter((kind) => round === rounds - 1 || !isAmong(RUNBOOKS, kind))
+      .map((kind) => {
+        const when = { at: from + nextInt(prng, 0, pick(prng, [50, 3000])), forMs: Math.ceil(roundMs * pick(prng, [0.05, 0.3, 0.5, 0.8])) };
+        // Clients leave a troubled server for the next in their order, and the troubles follow them.
+        const server = nextChance(prng, 0.7) ? (order[round % SERVERS] ?? 0) : pick(prng, order);
+        return aimed(prng, { kind, ...when }, server);
+      });
+  });
+}
+
+/** The second client has no troubles of its own. */
+function aimed(prng: Prng, trouble: Trouble, server: number): Trouble {
+  const { kind } = trouble;
+  const isOfClient = isAmong([...OF_CONNECTIONS, ...OF_PROCESSES], kind);
+  const hitsAll = kind === "outage" || kind === "offline" || (kind === "slow" && nextChance(prng, 0.25));
+  return {
+    ...trouble,
+    ...(isOfClient && { client: pick(prng, [0, 0, 0, 2]) }),
+    ...(isAmong([...OF_SERVERS, ...OF_CONNECTIONS], kind) && !hitsAll && { server }),
+    ...(isAmong(["slow", "silent"], kind) && nextChance(prng, 0.8) && { direction: pick(prng, ["up", "up", "down"] as const) }),
+    ...(isAmong(["slow", "lag"], kind) && { byMs: pick(prng, [200, 800, 1500, 3000]) }),
+  };
+}
+
+export function isAmong(kinds: ReadonlyArray<Trouble["kind"]>, kind: Trouble["kind"]): boolean {
+  return kinds.includes(kind);
+}

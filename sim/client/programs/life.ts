@@ -1,0 +1,73 @@
+/** The life of one client: which programs it runs side by side, and its end. */
+import type { Actor } from "../actor.js";
+import { PROMPT_MS } from "../weather.js";
+import { announce, lease, putWithTtl } from "./leases.js";
+import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.js";
+import { live } from "./maps.js";
+import { earlier, get, list, status } from "./readers.js";
+import { judgeResumption, watch } from "./watchers.js";
+import { put, putBadValue, putIf, remove, transact, update } from "./writers.js";
+
+/** A program draws each of its rounds from one list. */
+const PROGRAMS: ReadonlyArray<ReadonlyArray<(actor: Actor) => Promise<void>>> = [
+  [put],
+  [put, putIf, putIf, remove, putBadValue],
+  [update, transact],
+  [get, get, get, status],
+  [list, earlier],
+  [watch],
+  [watch, live],
+  [live],
+  [lock, lockAndWork],
+  [lockAndWork, elect],
+  [elect, leaders],
+  [putWithTtl],
+  [lease, announce],
+];
+const CLOSE_MS = 1020;
+/** The longest that a program sleeps, and a little more. */
+const WIND_UP_MS = 3000;
+
+/** A client with few programs matters too: in a busy one, some other call has often found the way to a healthy server. */
+export function begin(actor: Actor): void {
+  const { startsAt = 0, closesAt, id } = actor.plan;
+  const share = actor.pick([0.15, 0.3, 0.5]);
+  actor.listeners.add((event) => judgeResumption(actor, event)).add((event) => judgeRenewal(actor, event));
+  for (const rounds of PROGRAMS.filter((_, at) => actor.chance(share) || (at === 0 && id === 1))) {
+    const restMs = actor.pick([400, 1500]);
+    actor.spawn(async () => {
+      for (; actor.isWorking; await actor.sleep(actor.upTo(restMs))) {
+        await actor.pick(rounds)(actor);
+      }
+    }, startsAt - actor.now);
+  }
+  if (closesAt !== undefined) {
+    actor.spawn(close, closesAt - actor.now);
+  }
+}
+
+/** Leaves things open that work in the background. */
+export async function idle(actor: Actor): Promise<void> {
+  const { store, weather, now } = actor;
+  await Promise.allSettled([store.live({ prefix: "data/" }), store.lease({ ttlSeconds: 2 }), store.announce("idle", "")]);
+  await actor.sleep(PROMPT_MS);
+  if (weather.isCalm(now - weather.timeoutMs)) {
+    actor.demand("an idle client does not keep the process alive", !actor.process.isHeld, "it is held");
+  }
+}
+
+export async function close(actor: Actor): Promise<void> {
+  const { weather, now: from } = actor;
+  actor.say("closes");
+  actor.isClosed = true;
+  await actor.db.close();
+  actor.demand("close takes a second at most", actor.now - from <= CLOSE_MS || !weather.hasRun(from), `it takes ${actor.now - from} ms`);
+  await actor.sleep(actor.running > 1 ? WIND_UP_MS : PROMPT_MS);
+  const open = actor.stage.network.wires.filter(({ client, near }) => client === actor.plan.id && !near.isClosed).length;
+  const isOver = actor.running === 1 && open === 0 && !actor.process.isHeld;
+  actor.demand(
+    "close ends all work",
+    isOver || !weather.hasRun(from),
+    `${actor.running - 1} programs run, and ${open} connections are open`,
+  );
+}
