@@ -6,11 +6,12 @@ import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import { type Bounds, backOff } from "../waiting.js";
+import type { Bounds } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
 import type { AttemptBounds, Connection } from "./connection.js";
 import type { Attempt, Servers } from "./servers.js";
 import { Shared } from "./shared.js";
+import { type OpenWrite, WriteNumbers } from "./write-numbers.js";
 
 /** One attempt of a write, with the metadata that it has to carry. */
 export type WriteAttempt<T> = (connection: Connection, bounds: AttemptBounds, metadata: Metadata) => Promise<T>;
@@ -20,53 +21,12 @@ export const RENEWALS_MAX = 3;
 /** A server without a leader refuses such a call at once, so the call can safely go to the next server. */
 export const NEEDS_LEADER: Metadata = [["hasleader", "true"]];
 
-/** One session, and the numbers that are in use. */
-class Session {
-  /** In base64. */
-  readonly token: string;
-  private readonly outstandingMax: number;
-  /** Numbers that may still be repeated. */
-  private readonly open = new Set<number>();
-  private next = 1;
-  private firstUnacked = 1;
-
-  constructor(token: Uint8Array, outstandingMax: number) {
-    this.token = Buffer.from(token).toString("base64");
-    this.outstandingMax = outstandingMax;
-  }
-
-  /** A new number; undefined while the oldest unanswered one is too far behind. */
-  take(): number | undefined {
-    if (this.next - this.firstUnacked >= this.outstandingMax) {
-      return undefined;
-    }
-    this.open.add(this.next);
-    return this.next++;
-  }
-
-  /** The write was answered or given up. */
-  drop(seq: number): void {
-    this.open.delete(seq);
-    while (this.firstUnacked < this.next && !this.open.has(this.firstUnacked)) {
-      this.firstUnacked++;
-    }
-  }
-
-  metadataOf(seq: number): Metadata {
-    return [
-      ["synod-session", this.token],
-      ["synod-seq", String(seq)],
-      ["synod-first-unacked", String(this.firstUnacked)],
-    ];
-  }
-}
-
 /** Sends the writes of one client so that none is applied twice. */
 export class SessionWriter {
   private readonly servers: Servers;
   private readonly token: () => Metadata;
   /** "none": the servers have no sessions. This is how the client tells etcd from Synod. */
-  private readonly session = new Shared<Session | "none">("a session", (bounds) => this.register(bounds));
+  private readonly session = new Shared<WriteNumbers | "none">("a session", (bounds) => this.register(bounds));
 
   /** `token`: that of the current login. A session belongs to the user who registered it. */
   constructor(servers: Servers, token = (): Metadata => EMPTY_METADATA) {
@@ -75,7 +35,7 @@ export class SessionWriter {
   }
 
   get isOpen(): boolean {
-    return this.session.value instanceof Session;
+    return this.session.value instanceof WriteNumbers;
   }
 
   /** The first write registers the session. */
@@ -85,11 +45,14 @@ export class SessionWriter {
       if (session === "none") {
         return await this.servers.ask("once", (connection, share) => attempt(connection, share, NEEDS_LEADER), bounds);
       }
-      const seq = session.take() ?? (await waitForNumber(session, bounds));
-      const send: Attempt<T> = (connection, share) => attempt(connection, share, session.metadataOf(seq));
+      const write = session.take() ?? (await session.takeLater(bounds));
+      const send: Attempt<T> = (connection, share) =>
+        hurriable(write, attempt(connection, share, session.metadataOf(write.seq)), connection.endpoint);
+      let isInDoubt = false;
       try {
         return await this.servers.ask("repeatable", send, bounds, this.requireSessions);
       } catch (error) {
+        isInDoubt = !(error instanceof StoreError) || error.outcome === "unknown" || error === bounds.signal?.reason;
         if (!(error instanceof StoreError && error.code === "session-expired")) {
           throw error;
         }
@@ -98,7 +61,7 @@ export class SessionWriter {
           throw error;
         }
       } finally {
-        session.drop(seq);
+        session.drop(write.seq, isInDoubt);
       }
     }
   }
@@ -106,7 +69,7 @@ export class SessionWriter {
   /** Tells the store that it may forget the session. Writes under way fail. */
   async end(bounds: Bounds): Promise<void> {
     const session = this.session.value;
-    if (session instanceof Session) {
+    if (session instanceof WriteNumbers) {
       this.session.forget(session);
       const request = Sessions.close.encode({ session: Buffer.from(session.token, "base64") });
       await this.servers.ask("read", (connection, share) => connection.unary(Sessions.close, request, share, this.token()), bounds);
@@ -128,7 +91,7 @@ export class SessionWriter {
     }
   };
 
-  private async register(bounds: Bounds): Promise<Session | "none"> {
+  private async register(bounds: Bounds): Promise<WriteNumbers | "none"> {
     const request = Sessions.register.encode({});
     try {
       const answer = await this.servers.ask(
@@ -136,7 +99,7 @@ export class SessionWriter {
         (connection, share) => connection.unary(Sessions.register, request, share, this.token()),
         bounds,
       );
-      return new Session(answer.session, answer.outstandingMax);
+      return new WriteNumbers(answer.session, answer.outstandingMax);
     } catch (error) {
       if (hasCode(error, "unsupported")) {
         return "none";
@@ -146,15 +109,13 @@ export class SessionWriter {
   }
 }
 
-/** Polls, because this is rare: one write must hang while thousands of later ones are answered. */
-async function waitForNumber(session: Session, bounds: Bounds): Promise<number> {
-  while (runtime.steadyMs() < bounds.endsAt) {
-    await backOff(0, bounds);
-    bounds.signal?.throwIfAborted();
-    const seq = session.take();
-    if (seq !== undefined) {
-      return seq;
-    }
-  }
-  throw new StoreError("too many writes of this client wait for their answers", { code: "busy" });
+/** The attempt goes on after a hurry, which does no harm under its number. Later attempts get their full time. */
+function hurriable<T>(write: OpenWrite, attempt: Promise<T>, endpoint: string): Promise<T> {
+  return new Promise((resolve, reject) => {
+    attempt.then(resolve, reject);
+    write.hurry ??= () => {
+      write.hurry = () => {};
+      reject(new StoreError(`${endpoint} did not answer in time`, { code: "timeout", outcome: "unknown", endpoint }));
+    };
+  });
 }
