@@ -1,5 +1,5 @@
 /** The state that all views of one client share. */
-import { type Caller, CLOSE_MS } from "./calls/caller.js";
+import { type Caller, type CallOptions, CLOSE_MS } from "./calls/caller.js";
 import type { Turnstile } from "./calls/turnstile.js";
 import { messageOf } from "./checks.js";
 import { StoreError } from "./error.js";
@@ -15,7 +15,7 @@ export class Core {
   /** The queues of `update`, by key, while they are in use. */
   readonly updates = new Map<string, Turnstile>();
   /** The leases that `close` has to give back. */
-  readonly leases = new Set<{ release(): Promise<void> }>();
+  readonly leases = new Set<{ release(options: CallOptions): Promise<void> }>();
   private readonly controller = new AbortController();
   private closed: Promise<void> | undefined;
 
@@ -47,7 +47,7 @@ export class Core {
     const endsAt = runtime.steadyMs() + CLOSE_MS;
     // The signals of locks pass this reason on to writes that are under way.
     this.controller.abort(new StoreError("the client is closed", { code: "cancelled", outcome: "unknown" }));
-    await waitFor({ endsAt }, (wake) => void Promise.all([...this.leases].map((lease) => lease.release())).then(wake));
+    await waitFor({ endsAt }, (wake) => void Promise.all([...this.leases].map((lease) => lease.release({ endsAt }))).then(wake));
     await this.caller.close(endsAt);
   }
 }

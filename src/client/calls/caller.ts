@@ -58,10 +58,10 @@ export class Caller {
   readonly login: Login | undefined;
   readonly proofs: Proofs;
   readonly startWait: StartWait;
+  readonly sessions: SessionWriter;
   /** The client addresses of the members, as `learnMembers` last heard them. */
   members: readonly string[] = [];
   private readonly discovers: boolean;
-  private readonly sessions: SessionWriter;
   private readonly turnstile = new Turnstile(IN_FLIGHT_MAX);
   private beforeWrites: Promise<unknown> | undefined;
   private discoverAt = 0;

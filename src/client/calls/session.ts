@@ -7,6 +7,7 @@ import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import type { Bounds } from "../waiting.js";
+import { timedOut } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
 import type { AttemptBounds, Connection } from "./connection.js";
 import type { Attempt, Servers } from "./servers.js";
@@ -66,13 +67,29 @@ export class SessionWriter {
     }
   }
 
+  /** Resolves once no write that was sent so far can be applied any more. If one is in doubt, that takes a further `write`. */
+  async shutOut(write: () => Promise<unknown>, bounds: Bounds): Promise<void> {
+    const session = this.session.value;
+    if (session instanceof WriteNumbers) {
+      if (!(await session.pass(session.last, bounds))) {
+        throw timedOut("earlier writes of this client");
+      }
+      const { doubtful } = session;
+      if (doubtful > session.shutOut) {
+        await write();
+        session.shutOut = doubtful;
+      }
+    }
+  }
+
   /** Tells the store that it may forget the session. Writes under way fail. */
   async end(bounds: Bounds): Promise<void> {
     const session = this.session.value;
     if (session instanceof WriteNumbers) {
-      this.session.forget(session);
       const request = Sessions.close.encode({ session: Buffer.from(session.token, "base64") });
-      await this.servers.ask("read", (connection, share) => connection.unary(Sessions.close, request, share, this.token()), bounds);
+      await this.servers
+        .ask("read", (connection, share) => connection.unary(Sessions.close, request, share, this.token()), bounds)
+        .finally(() => this.session.forget(session));
     }
   }
 

@@ -9,7 +9,7 @@ import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
 import { runtime, type Timer } from "../runtime.js";
 import { leaseText } from "../scope.js";
-import { backOff, linkedTo, NEVER, waitFor } from "../waiting.js";
+import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.js";
 import { KV, Lease } from "../wire/etcd.js";
 
 const DEFAULT_TTL_SECONDS = 15;
@@ -45,6 +45,8 @@ export class HeldLease {
   readonly id: bigint;
   /** The holder gave it back before it was lost. */
   isReleased = false;
+  /** The key of the lock or term that was held by it. */
+  lockKey: Uint8Array | undefined;
   private readonly core: Core;
   private readonly readableKey: Uint8Array;
   private readonly controller: AbortController;
@@ -104,7 +106,9 @@ export class HeldLease {
       this.isReleased = true;
       this.abort("was released");
     }
-    this.revoked ??= this.revoke(options);
+    this.revoked ??= this.revoke(options)
+      .catch(() => undefined) // the lease ends by itself then
+      .finally(() => this.core.leases.delete(this));
     return this.revoked;
   }
 
@@ -113,9 +117,15 @@ export class HeldLease {
     this.controller.abort(new StoreError(`the lease ${leaseText(this.id)} ${what}`, { code: "lost", outcome: "unknown" }));
   }
 
+  /** A revoke has no number, so the holder's writes could follow it, and overwrite those of the next holder. */
   private async revoke(options: CallOptions): Promise<void> {
-    await this.core.caller.writeIdempotent(Lease.revoke, { id: this.id }, options).catch(() => undefined); // it ends by itself then
-    this.core.leases.delete(this);
+    const [{ caller }, key] = [this.core, this.lockKey];
+    if (key !== undefined) {
+      await keepAlive(
+        caller.sessions.shutOut(() => caller.write(KV.deleteRange, { key }, options), caller.withDeadline(boundsOf(options))),
+      );
+    }
+    await caller.writeIdempotent(Lease.revoke, { id: this.id }, options);
   }
 
   private extend({ sentAt, sentAtWall, ttlMs }: Renewal): void {

@@ -33,6 +33,7 @@ export function queueOf<V>(scope: Scope<V>, name: string): Required<Span> {
 
 /** The user's side of a ticket that holds. Its signal also aborts with `signal`, while the lease is kept until the release. */
 export function lockOf({ lease, key, fence }: Ticket, signal?: AbortSignal): Lock {
+  lease.lockKey = key;
   return lease.handle({ fence, keyBytes: new Uint8Array(key) }, linkedTo(lease.signal, signal).signal);
 }
 
