@@ -54,6 +54,8 @@ export interface ClientStream {
   readonly closed: boolean;
   /** Bytes taken by `send` that the connection has not been given yet. */
   readonly queuedBytes: number;
+  /** Bytes that have arrived of a message that is not complete yet. */
+  readonly partialBytes: number;
   /**
    * Queues one message. False: NOT taken, because the queue is above its bound or the call has ended; `onDrain` tells when to try again.
    * Keeps `message` without a copy: the caller must never change it afterwards. `rest`: the message goes on with these bytes, kept as well.

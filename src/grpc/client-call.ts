@@ -85,6 +85,10 @@ export class ClientCall implements ClientStream {
     return this.over;
   }
 
+  get partialBytes(): number {
+    return this.reader.arrived;
+  }
+
   get queuedBytes(): number {
     return this.queue.bytes;
   }

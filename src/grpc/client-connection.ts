@@ -299,6 +299,7 @@ export class ClientConnection implements SessionRole, ClientCallHost {
 const CLOSED_STREAM: ClientStream = {
   closed: true,
   queuedBytes: 0,
+  partialBytes: 0,
   send: () => false,
   halfClose: () => {},
   cancel: () => {},

@@ -38,6 +38,11 @@ export class MessageReader {
     return this.partial.capacity;
   }
 
+  /** The bytes of a message under way that have arrived. */
+  get arrived(): number {
+    return this.partial.length;
+  }
+
   /** Whether a message has begun and not ended. */
   get midway(): boolean {
     return this.partial.length > 0;

@@ -39,7 +39,7 @@ export class Side {
         action();
       }
     };
-    let timer = Number.isFinite(at) ? arm() : undefined;
+    let timer = at === Number.POSITIVE_INFINITY ? undefined : arm();
     return {
       cancel() {
         isCancelled = true; // a paused host may hold the event already

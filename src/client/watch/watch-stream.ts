@@ -34,17 +34,18 @@ export function hasSoundWatches(version: string): boolean {
 
 export class WatchStream {
   readonly endpoint: string;
-  /** The `steadyMs` of the last event or progress. Creations do not count: a server that applies nothing still answers them. */
+  /** The `steadyMs` of the last response. */
   heardAt = runtime.steadyMs();
   private readonly connection: Connection;
   private readonly events: StreamEvents;
   private readonly controller = new AbortController();
   private call: OpenStream | undefined;
   private isSound = false;
+  private eventBytes = 0;
   private readonly registrations = new Map<Watcher, Registration>();
   private readonly byId = new Map<number, Registration>();
   /** The server answers creations in this order. */
-  private readonly unanswered: Registration[] = [];
+  private readonly unanswered: Array<(response: WatchResponse) => void> = [];
 
   constructor(connection: Connection, events: StreamEvents) {
     this.endpoint = connection.endpoint;
@@ -57,7 +58,12 @@ export class WatchStream {
     return this.controller.signal;
   }
 
-  /** False after the server's GOAWAY. Other calls then use another connection, and prove nothing about this one. */
+  /** Changes while events arrive, also within one long message. */
+  get inflow(): number {
+    return this.eventBytes + (this.call?.stream.partialBytes ?? 0);
+  }
+
+  /** False after the server's GOAWAY. */
   get isUsable(): boolean {
     return this.call?.channel.usable === true;
   }
@@ -90,7 +96,7 @@ export class WatchStream {
     }
     const registration = { watcher };
     this.registrations.set(watcher, registration);
-    this.unanswered.push(registration);
+    this.unanswered.push((response) => this.onCreated(registration, response));
     // One revision earlier, an old etcd reports a compaction at `next` instead of skipping its deletions.
     const startRevision = watcher.isResumed && !this.isSound ? Math.max(1, watcher.next - 1) : watcher.next;
     this.send({ createRequest: { ...watcher.request, startRevision, progressNotify: true } });
@@ -103,6 +109,20 @@ export class WatchStream {
       this.byId.delete(id);
       this.send({ cancelRequest: { watchId: id } });
     }
+  }
+
+  /**
+   * The revision of the server behind this stream; it stays pending if that is silent. It creates a watcher of `key` and drops it, because
+   * every server answers that. One may leave `askProgress` unanswered, as it does while a watcher waits for a future revision.
+   */
+  probe(key: Uint8Array): Promise<number> {
+    return new Promise((resolve) => {
+      this.unanswered.push((response) => {
+        this.onCreated(undefined, response);
+        resolve(response.header.revision);
+      });
+      this.send({ createRequest: { key } });
+    });
   }
 
   /** Asks how far the server has come, if its answer can be trusted. */
@@ -131,10 +151,11 @@ export class WatchStream {
   }
 
   private onResponse(response: WatchResponse, bytes: number): void {
+    this.heardAt = runtime.steadyMs();
+    this.eventBytes += response.events.length > 0 ? bytes : 0;
     if (response.created) {
-      return this.onCreated(response);
+      return this.unanswered.shift()?.(response);
     }
-    this.heardAt = response.canceled ? this.heardAt : runtime.steadyMs();
     if (response.watchId === ALL_WATCHERS && !response.canceled) {
       return this.onProgress(response);
     }
@@ -155,8 +176,7 @@ export class WatchStream {
     }
   }
 
-  private onCreated(response: WatchResponse): void {
-    const registration = this.unanswered.shift();
+  private onCreated(registration: Registration | undefined, response: WatchResponse): void {
     const { watchId, canceled, header } = response;
     if (registration === undefined || this.registrations.get(registration.watcher) !== registration) {
       if (!canceled) {

@@ -9,7 +9,7 @@ import { withDenial } from "../calls/denial.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import { backOff, insist, keepAlive, linkedTo, NEVER, waitFor, within } from "../waiting.js";
+import { type Bounds, backOff, insist, keepAlive, linkedTo, NEVER, timedOut, waitFor, within } from "../waiting.js";
 import { EVENT_TYPE, KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
 import { FIRST_KEY } from "../wire/keys.js";
 import { WatchStream } from "./watch-stream.js";
@@ -30,8 +30,6 @@ export type FollowOptions = {
 type Responses = AsyncGenerator<WatchResponse, never>;
 
 export class Watches {
-  /** True from the loss of a stream until a server has taken the watches again. */
-  isInterrupted = false;
   /** Told once when no server takes the watches, and without an error when one has taken them again. */
   onOutage: ((error?: StoreError) => void) | undefined;
   private hasToldOutage = false;
@@ -42,7 +40,9 @@ export class Watches {
   private readonly silentSince = new WeakMap<Watcher, number>();
   private stream: WatchStream | undefined;
   private isRunning = false;
-  /** Streams in a row that failed before their first check. */
+  /** The server of the stream is known to have all that the store had at this time. */
+  private provenAt = NEVER;
+  /** Streams in a row that failed before their second check. */
   private failures = 0;
   /** That of the newest stream. */
   private token: Metadata = EMPTY_METADATA;
@@ -50,6 +50,11 @@ export class Watches {
   constructor(caller: Caller, closing: AbortSignal) {
     this.caller = caller;
     this.closing = closing;
+  }
+
+  /** True from the loss of a stream, or after `silenceMs` without a check that passed, until one passes. */
+  get isInterrupted(): boolean {
+    return runtime.steadyMs() > this.provenAt + this.caller.settings.silenceMs;
   }
 
   /** Watches from `startRevision`, or from now if that is 0. Throws if no server answers at the start, and waits for them later on. */
@@ -138,11 +143,12 @@ export class Watches {
   /** Keeps a stream open for as long as there are watchers. Never rejects. */
   private async run(): Promise<void> {
     this.isRunning = true;
+    this.provenAt = runtime.steadyMs();
     while (this.watchers.size > 0) {
       try {
         await this.serve(await this.open().catch((error: unknown) => this.onNoServer(error)));
       } catch (error) {
-        this.isInterrupted = true;
+        this.provenAt = Number.NEGATIVE_INFINITY;
         for (const watcher of this.watchers) {
           watcher.isResumed = true;
           if (!isPassing(error) && !hasCode(error, "internal")) {
@@ -153,7 +159,7 @@ export class Watches {
       }
     }
     this.isRunning = false;
-    this.isInterrupted = false;
+    this.provenAt = NEVER;
     this.hasToldOutage = false;
   }
 
@@ -184,14 +190,15 @@ export class Watches {
       for (const watcher of this.watchers) {
         stream.add(watcher);
       }
-      for (;;) {
-        await waitFor({ endsAt: runtime.steadyMs() + this.caller.settings.silenceMs / 2, signal: stream.ended });
+      for (let askedAt = this.provenAt, isFirst = true; ; isFirst = false) {
+        await waitFor({ endsAt: askedAt + this.caller.settings.silenceMs / 2, signal: stream.ended });
         stream.ended.throwIfAborted();
-        this.failures = 0;
+        this.failures = isFirst ? this.failures : 0;
         if (this.watchers.size === 0 || !stream.isUsable) {
           return;
         }
-        await this.check(stream);
+        askedAt = runtime.steadyMs();
+        await this.check(stream, askedAt);
       }
     } catch (error) {
       this.caller.servers.avoid(stream.endpoint);
@@ -205,27 +212,50 @@ export class Watches {
     }
   }
 
-  /** A linearizable read shows more than a PING: that the server has a quorum, and applies what is decided. */
-  private async check(stream: WatchStream): Promise<void> {
-    const askedAt = runtime.steadyMs();
-    const options = { timeoutMs: this.caller.settings.silenceMs / 2, signal: stream.ended, isBackground: true };
-    const before = Array.from(this.watchers, (watcher) => ({ watcher, heardOf: watcher.heardOf }));
-    const watched = before[0]?.watcher.request.key; // a key that this user may read
+  /**
+   * The stream must show the revision of a linearizable read. The read alone proves nothing, because a proxy may give it to another server.
+   * A stream that is still busy with earlier events is kept.
+   */
+  private async check(stream: WatchStream, askedAt: number): Promise<void> {
+    const bounds = { endsAt: askedAt + this.caller.settings.silenceMs / 2, signal: stream.ended };
+    const { inflow } = stream;
+    const [watcher] = this.watchers;
+    const key = watcher?.request.key?.length ? watcher.request.key : FIRST_KEY; // one that this user may read
     try {
-      const { revision } = (
-        await this.caller.at(stream.endpoint, KV.range, { key: watched?.length ? watched : FIRST_KEY, countOnly: true }, options)
-      ).header;
-      // The server would take these for watches of the future, and send them nothing.
-      for (const { watcher, heardOf } of before.filter(({ heardOf }) => heardOf > revision)) {
-        const message = `the store went back from revision ${heardOf} to ${revision}: it was wiped or restored from a backup`;
-        this.fail(watcher, new StoreError(message, { code: "compacted", endpoint: stream.endpoint }));
+      let shown = stream.probe(key);
+      const revision = await this.readRevision(stream.endpoint, key, bounds);
+      for (let round = 0; (await within(shown, bounds, "the watch stream")) < revision; round++) {
+        await backOff(round, bounds);
+        if (runtime.steadyMs() >= bounds.endsAt) {
+          throw timedOut("the watch stream");
+        }
+        shown = stream.probe(key);
       }
+      this.provenAt = askedAt;
     } catch (error) {
-      if (isPassing(error) && stream.heardAt < askedAt) {
+      if (stream.inflow === inflow) {
         throw error;
       }
     }
     stream.askProgress();
+  }
+
+  /** 0 if the store does not tell it. Fails the watchers that have seen a higher one, since the server would send them nothing. */
+  private async readRevision(endpoint: string, key: Uint8Array, bounds: Bounds): Promise<number> {
+    const before = Array.from(this.watchers, (watcher) => ({ watcher, heardOf: watcher.heardOf }));
+    try {
+      const { revision } = (await this.caller.at(endpoint, KV.range, { key, countOnly: true }, { ...bounds, isBackground: true })).header;
+      for (const { watcher, heardOf } of before.filter(({ heardOf }) => heardOf > revision)) {
+        const message = `the store went back from revision ${heardOf} to ${revision}: it was wiped or restored from a backup`;
+        this.fail(watcher, new StoreError(message, { code: "compacted", endpoint }));
+      }
+      return revision;
+    } catch (error) {
+      if (isPassing(error)) {
+        throw error;
+      }
+      return 0;
+    }
   }
 
   private onCreated(watcher: Watcher): void {
@@ -239,7 +269,6 @@ export class Watches {
       this.onOutage?.();
     }
     this.silentSince.delete(watcher);
-    this.isInterrupted = false;
     watcher.isResumed = true;
     watcher.wasRefused = false;
   }
