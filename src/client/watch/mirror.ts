@@ -3,6 +3,7 @@
  * the difference. It must never show half of a revision, nor go back to an earlier one unless the store did.
  */
 import type { Change, Entry, RequestOptions } from "../api.js";
+import { hasServerCode } from "../calls/call-error.js";
 import { boundsOf, type CallOptions } from "../calls/caller.js";
 import { checkWhole, hasCode, invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
@@ -10,7 +11,7 @@ import { runtime } from "../runtime.js";
 import { changeTo, type Scope } from "../scope.js";
 import { readPages } from "../store/reads.js";
 import { type Bounds, backOff, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
-import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
+import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.js";
 import { idOf, type Span } from "../wire/keys.js";
 
 /** Called after each step of the mirror. A step that only met refused values has no changes. */
@@ -25,6 +26,10 @@ export class Mirror<V> {
   private readonly scope: Scope<V>;
   private readonly span: Required<Span>;
   private readonly stop: AbortController;
+  /** The `stampOf` each key. After a restore, a revision alone does not tell whether a pair has changed. */
+  private readonly stamps = new Map<string, string>();
+  /** Ends the present watch. */
+  private watching: AbortController | undefined;
   private needsReload = false;
 
   private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision }: Snapshot) {
@@ -59,8 +64,8 @@ export class Mirror<V> {
     if ((checkWhole("revision", revision, 0) ?? NEVER) <= this.revision) {
       return;
     }
-    const newestFirst = { sortTarget: SORT_TARGET.mod, sortOrder: SORT_ORDER.descend, minModRevision: this.revision + 1 };
-    const { kvs, count, header } = await caller.read(KV.range, { ...this.span, ...newestFirst, limit: 1, keysOnly: true }, bounds);
+    const { responses, header } = await this.readNewest(bounds);
+    const { kvs = [], count = 0 } = responses[0]?.responseRange ?? {};
     if (revision !== undefined && revision > header.revision) {
       throw invalid("revision", revision, `at most ${header.revision}, the store's newest`);
     }
@@ -101,6 +106,27 @@ export class Mirror<V> {
     this.stop.abort(new StoreError("the map is closed", { code: "cancelled" }));
   }
 
+  /** The answer counts only if the store still has the mirror's revision. If not, it may have been restored, so the mirror reads again. */
+  private async readNewest(bounds: Bounds): Promise<TxnResponse> {
+    for (;;) {
+      const { revision, span } = this;
+      const newest = { ...span, sortTarget: SORT_TARGET.mod, sortOrder: SORT_ORDER.descend, minModRevision: revision + 1, limit: 1 };
+      const success = [{ requestRange: { ...newest, keysOnly: true } }, { requestRange: { key: span.key, revision, countOnly: true } }];
+      try {
+        return await this.scope.core.caller.read(KV.txn, { success }, bounds);
+      } catch (error) {
+        if (!hasServerCode(error, "compacted", "future-revision")) {
+          throw error;
+        }
+      }
+      if (revision === this.revision) {
+        this.needsReload = true;
+        this.watching?.abort(null);
+        await this.until(() => !this.needsReload, bounds);
+      }
+    }
+  }
+
   /** Never rejects. A lasting failure, such as a lost permission, is reported once and tried again. */
   private async follow(): Promise<void> {
     const { core } = this.scope;
@@ -108,16 +134,22 @@ export class Mirror<V> {
     let hasWarned = false;
     for (let failures = 0; !options.signal.aborted; failures++) {
       try {
-        if (this.needsReload) {
+        while (this.needsReload) {
           await this.reload(options);
         }
-        for await (const { events } of core.watches.from({ ...this.span, startRevision: this.revision + 1 }, options)) {
+        this.watching = linkedTo(options.signal);
+        const request = { ...this.span, startRevision: this.revision + 1 };
+        for await (const { events } of core.watches.from(request, { ...options, signal: this.watching.signal })) {
           this.apply(events);
           failures = 0;
           hasWarned = false;
         }
       } catch (error) {
         this.needsReload = true;
+        this.watching?.abort(null);
+        if (error === null) {
+          continue; // `catchUp` has asked for the reload
+        }
         if (!hasWarned && !options.signal.aborted && !isPassing(error) && !hasCode(error, "compacted")) {
           hasWarned = true;
           core.warn(error);
@@ -136,13 +168,14 @@ export class Mirror<V> {
   private async reload(options: CallOptions): Promise<void> {
     const before = this.revision;
     const { pairs, revision } = await readSnapshot(this.scope, this.span, options);
-    const shown = revision < before ? 0 : this.revision; // in a store that went back, any key may differ
     this.needsReload = false;
-    if (revision > shown) {
-      const written = [...pairs.values()].filter(({ modRevision }) => modRevision > shown).sort((a, b) => a.modRevision - b.modRevision);
-      const gone = [...this.entries.keys()].filter((id) => !pairs.has(id));
-      this.advance(revision, [...written.flatMap((pair) => this.put(pair)), ...gone.flatMap((id) => this.delete(id, revision))]);
+    if (before <= revision && revision < this.revision) {
+      return this.advance(this.revision, []); // `catchUp` has gone ahead
     }
+    const written = [...pairs].flatMap(([id, pair]) => (this.stamps.get(id) === stampOf(pair) ? [] : pair));
+    const gone = [...this.entries.keys()].filter((id) => !pairs.has(id));
+    const puts = written.sort((a, b) => a.modRevision - b.modRevision).flatMap((pair) => this.put(pair));
+    this.advance(revision, [...puts, ...gone.flatMap((id) => this.delete(id, revision))]);
   }
 
   private put(pair: KeyValue): Array<Change<V>> {
@@ -156,19 +189,23 @@ export class Mirror<V> {
       if (this.scope.isValue(pair)) {
         this.scope.core.warn(error);
       }
-      if (this.entries.get(id)?.createRevision === pair.createRevision) {
+      const good = this.entries.get(id);
+      if (good?.createRevision === pair.createRevision && good.revision < pair.modRevision) {
         return [];
       }
-      // If there is an entry, a reload has found that its key was deleted and created again.
+      // If there is an entry, a reload has found that its key was deleted and created again, or restored.
       const changes = this.delete(id, pair.modRevision);
       this.entries.set(id, undefined);
       return changes;
+    } finally {
+      this.stamps.set(id, stampOf(pair));
     }
   }
 
   private delete(id: string, revision: number): Array<Change<V>> {
     const previous = this.entries.get(id);
     this.entries.delete(id);
+    this.stamps.delete(id);
     return previous === undefined ? [] : [changeTo({ key: previous.key, revision }, previous)];
   }
 
@@ -178,6 +215,10 @@ export class Mirror<V> {
       listener(changes);
     }
   }
+}
+
+function stampOf({ modRevision, value }: KeyValue): string {
+  return `${modRevision} ${process.getBuiltinModule("node:zlib").crc32(value)}`;
 }
 
 async function readSnapshot<V>({ core }: Scope<V>, span: Required<Span>, options: CallOptions): Promise<Snapshot> {
