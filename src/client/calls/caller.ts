@@ -8,7 +8,7 @@ import type { RequestOptions } from "../api.js";
 import { invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import { type Bounds, keepAlive, NEVER, within } from "../waiting.js";
+import { type Bounds, keepAlive, NEVER } from "../waiting.js";
 import { Cluster } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
 import { type Proofs, withDenial } from "./denial.js";
@@ -19,6 +19,7 @@ import { SessionWriter, type WriteAttempt } from "./session.js";
 import { type CallerOptions, checkMs, dialled, type Settings, settingsOf } from "./settings.js";
 import { StartWait } from "./start-wait.js";
 import { Turnstile } from "./turnstile.js";
+import { WatchStarts } from "./watch-starts.js";
 
 /** The public options of a request, and two more for requests that the client makes by itself. */
 export type CallOptions = RequestOptions & {
@@ -59,11 +60,11 @@ export class Caller {
   readonly proofs: Proofs;
   readonly startWait: StartWait;
   readonly sessions: SessionWriter;
+  readonly watchStarts = new WatchStarts();
   /** The client addresses of the members, as `learnMembers` last heard them. */
   members: readonly string[] = [];
   private readonly discovers: boolean;
   private readonly turnstile = new Turnstile(IN_FLIGHT_MAX);
-  private beforeWrites: Promise<unknown> | undefined;
   private discoverAt = 0;
 
   /** Throws a `StoreError` if an endpoint or option is wrong. Connects with the first call. */
@@ -122,14 +123,6 @@ export class Caller {
     return bounds.endsAt === NEVER ? { ...bounds, endsAt: runtime.steadyMs() + this.settings.timeoutMs } : bounds;
   }
 
-  /** Makes later writes wait until `read` is over. A new watch finds its starting revision this way before the next write can pass it. */
-  holdWritesFor(read: Promise<unknown>): void {
-    const over: Promise<void> = Promise.allSettled([this.beforeWrites, read]).then(() => {
-      this.beforeWrites = this.beforeWrites === over ? undefined : this.beforeWrites;
-    });
-    this.beforeWrites = over;
-  }
-
   /** Asks for the members in the background, if that is due. A client that discovers servers does so by itself after its calls. */
   learnMembers(): void {
     if (runtime.steadyMs() >= this.discoverAt) {
@@ -156,17 +149,16 @@ export class Caller {
     const given = boundsOf(options);
     given.signal?.throwIfAborted();
     const message = method.encode(request);
-    const held = route === "read" || typeof route === "object" ? undefined : this.beforeWrites;
     const trail = { calledAt: runtime.steadyMs(), endpoint: this.endpoint, attempts: 0 };
     const attempt: WriteAttempt<O> = (connection, share, metadata) => {
       trail.endpoint = connection.endpoint;
       trail.attempts++;
       return connection.unary(method, message, share, metadata);
     };
-    const send = (bounds: Bounds): Promise<O> =>
-      held === undefined
-        ? this.sendLoggedIn(route, attempt, bounds)
-        : within(held, bounds, "the start of a watch").then(() => this.sendLoggedIn(route, attempt, bounds));
+    let send = (bounds: Bounds): Promise<O> => this.sendLoggedIn(route, attempt, bounds);
+    if (typeof route === "string") {
+      send = route === "read" ? this.watchStarts.beforeRead(send, method.path, request) : this.watchStarts.beforeWrite(send);
+    }
     const isBackground = options.isBackground === true;
     try {
       const response = await (isBackground || typeof route === "object"

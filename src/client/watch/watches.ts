@@ -65,15 +65,12 @@ export class Watches {
   /** As `follow` in two steps: "now" is the time of this call, and the server gets its watcher when the result is iterated. */
   prepare(request: WatchCreateRequest, { signal }: FollowOptions): (options: FollowOptions) => Responses {
     // A linearizable read, because the server of the stream may lag behind.
-    const now = this.caller.read(KV.range, { key: request.key?.length ? request.key : FIRST_KEY, countOnly: true }, { signal });
-    this.caller.holdWritesFor(now);
+    const read = this.caller.read(KV.range, { key: request.key?.length ? request.key : FIRST_KEY, countOnly: true }, { signal });
+    const now = this.caller.watchStarts.find(read);
     const from = this.from.bind(this);
     return async function* (options) {
-      const { header } = await within(now, { endsAt: NEVER, signal: options.signal }, "the start of a watch");
-      return yield* from(
-        { ...request, startRevision: request.startRevision || header.revision + 1 },
-        { ...options, heardOf: header.revision },
-      );
+      const revision = await within(now, { endsAt: NEVER, signal: options.signal }, "the start of a watch");
+      return yield* from({ ...request, startRevision: request.startRevision || revision + 1 }, { ...options, heardOf: revision });
     };
   }
 
