@@ -1,10 +1,11 @@
 /** The three ways to take a lock. It must never give a lock back while the user's work may still run. */
 import type { HoldOptions, Lock } from "../api.js";
-import { boundsOf } from "../calls/caller.js";
+import { boundsOf, type Caller } from "../calls/caller.js";
 import { messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
-import { keepAlive } from "../waiting.js";
+import { insist, keepAlive, NEVER } from "../waiting.js";
+import { KV } from "../wire/etcd.js";
 import { acquire, join, lockOf, queueOf } from "./queue.js";
 
 /** See `Store.lock`. */
@@ -26,7 +27,12 @@ export async function tryLock<V>(scope: Scope<V>, name: string, options: HoldOpt
 export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock: Lock) => Promise<T>, options: HoldOptions): Promise<T> {
   const ticket = await acquire({ core: scope.core, queue: queueOf(scope, name) }, options);
   const { lease } = ticket;
-  const run = async (): Promise<T> => await work(lockOf(ticket, options.signal));
+  const held = lockOf(ticket, options.signal);
+  const run = async (): Promise<T> => {
+    const value = await work(held);
+    await confirm(scope.core.caller, held).catch((error: unknown) => held.signal.aborted || lease.lose(messageOf(error)));
+    return value;
+  };
   const [result] = await keepAlive(Promise.allSettled([run()]));
   const wasAborted = options.signal?.aborted === true;
   await lease.release();
@@ -41,4 +47,12 @@ export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock:
     throw result.reason;
   }
   return result.value;
+}
+
+/** Rejects unless the store still has the holder's key. The news of a revoke may be on its way, or stuck at a silent server. */
+export async function confirm(caller: Caller, { keyBytes: key, fence, signal }: Lock): Promise<void> {
+  const { kvs } = await keepAlive(insist(() => caller.read(KV.range, { key, keysOnly: true }, { signal }), { endsAt: NEVER, signal }));
+  if (kvs[0]?.createRevision !== fence) {
+    throw new StoreError("its key was deleted", { code: "lost" });
+  }
 }
