@@ -14,7 +14,7 @@ import type { Method } from "../wire/protobuf.js";
 import { type Proofs, withDenial } from "./denial.js";
 import { Login } from "./login.js";
 import { OwnCluster } from "./own-cluster.js";
-import { type RequestKind, Servers } from "./servers.js";
+import { type RequestKind, Servers, type Steps } from "./servers.js";
 import { SessionWriter, type WriteAttempt } from "./session.js";
 import { type CallerOptions, checkMs, dialled, type Settings, settingsOf } from "./settings.js";
 import { StartWait } from "./start-wait.js";
@@ -28,6 +28,9 @@ export type CallOptions = RequestOptions & {
   /** The call does not keep the process alive, and does not queue behind the user's requests. */
   readonly isBackground?: boolean;
 };
+
+/** `amend` gives the request anew before each attempt, for one that gets old while it waits or fails over. */
+type WriteOptions<I> = CallOptions & { readonly amend?: (bounds: Bounds) => Promise<I> };
 
 /** How a call finds its server: by failover, in a session, or at one address. */
 type Route = RequestKind | "session" | { readonly endpoint: string };
@@ -99,7 +102,7 @@ export class Caller {
   }
 
   /** A write that Synod applies once however often it is sent. etcd has no sessions, so there it is `writeOnce`. */
-  write<I, O>(method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
+  write<I, O>(method: Method<I, O>, request: I, options: WriteOptions<I> = {}): Promise<O> {
     return this.call("session", method, request, options);
   }
 
@@ -145,17 +148,23 @@ export class Caller {
     return this.close();
   }
 
-  private async call<I, O>(route: Route, method: Method<I, O>, request: I, options: CallOptions): Promise<O> {
+  private async call<I, O>(route: Route, method: Method<I, O>, request: I, options: WriteOptions<I>): Promise<O> {
     const given = boundsOf(options);
     given.signal?.throwIfAborted();
-    const message = method.encode(request);
+    let message = method.encode(request);
+    const { amend } = options;
+    const prepare: Steps["prepare"] =
+      amend &&
+      (async (bounds) => {
+        message = method.encode(await amend(bounds));
+      });
     const trail = { calledAt: runtime.steadyMs(), endpoint: this.endpoint, attempts: 0 };
     const attempt: WriteAttempt<O> = (connection, share, metadata) => {
       trail.endpoint = connection.endpoint;
       trail.attempts++;
       return connection.unary(method, message, share, metadata);
     };
-    let send = (bounds: Bounds): Promise<O> => this.sendLoggedIn(route, attempt, bounds);
+    let send = (bounds: Bounds): Promise<O> => this.sendLoggedIn(route, attempt, bounds, prepare);
     if (typeof route === "string") {
       send = route === "read" ? this.watchStarts.beforeRead(send, method.path, request) : this.watchStarts.beforeWrite(send);
     }
@@ -180,18 +189,18 @@ export class Caller {
     return isBackground ? send(this.withDeadline(given)) : keepAlive(this.turnstile.run(send, given, this.settings.timeoutMs));
   }
 
-  private sendLoggedIn<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds): Promise<O> {
+  private sendLoggedIn<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds, prepare: Steps["prepare"]): Promise<O> {
     if (this.login === undefined) {
-      return this.send(route, attempt, bounds);
+      return this.send(route, attempt, bounds, prepare);
     }
     const sendWith = (token: Metadata): Promise<O> =>
-      this.send(route, (connection, share, metadata) => attempt(connection, share, [...token, ...metadata]), bounds);
+      this.send(route, (connection, share, metadata) => attempt(connection, share, [...token, ...metadata]), bounds, prepare);
     return this.login.run(sendWith, bounds);
   }
 
-  private send<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds): Promise<O> {
+  private send<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds, prepare: Steps["prepare"]): Promise<O> {
     if (route === "session") {
-      return this.sessions.write(attempt, bounds);
+      return this.sessions.write(attempt, bounds, prepare);
     }
     if (typeof route === "object") {
       return attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, EMPTY_METADATA);

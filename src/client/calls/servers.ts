@@ -17,6 +17,14 @@ export type Attempt<T> = (connection: Connection, bounds: AttemptBounds) => Prom
 /** `read` has no effect. `repeatable` is a write that may arrive twice, such as one with a number in a session. `once` is any other write. */
 export type RequestKind = "read" | "repeatable" | "once";
 
+/** What has to succeed before an attempt. */
+export type Steps = {
+  /** Before each. It has the time of the whole request. */
+  readonly prepare?: ((bounds: Bounds) => Promise<void>) | undefined;
+  /** At a server that is about to get a write which may have been applied. */
+  readonly beforeRepeat?: Attempt<void>;
+};
+
 /** The time left is not split further below this: a shorter attempt would fail at a healthy server too. Milliseconds. */
 export const ATTEMPT_MS_MIN = 250;
 
@@ -71,11 +79,11 @@ export class Servers {
     this.order = this.order.toSorted((a, b) => Number(a === endpoint) - Number(b === endpoint));
   }
 
-  /**
-   * Asks one server after another, and all again after a pause, until one answers or it is of no use to go on.
-   * `beforeRepeat` must succeed at a server before it gets a write that may have been applied.
-   */
-  async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds, beforeRepeat?: Attempt<void>): Promise<T> {
+  /** Asks one server after another, and all again after a pause, until one answers or it is of no use to go on. */
+  async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds, { prepare, beforeRepeat }: Steps = {}): Promise<T> {
+    if (prepare !== undefined) {
+      await prepare(bounds); // before the order is read, which its own failover may change
+    }
     let failures: readonly StoreError[] = [];
     let outcome: Outcome = "not-applied";
     const spareMs = Math.min(ATTEMPT_MS_MIN, (bounds.endsAt - runtime.steadyMs()) / 4);
@@ -87,6 +95,9 @@ export class Servers {
           throw combine(failures, outcome);
         }
         try {
+          if (prepare !== undefined && failures.length > 0) {
+            await prepare(bounds);
+          }
           const { endsAt, signal } = kind === "once" ? bounds : this.shareOf(bounds);
           const hasOthers = failures.length + 1 < this.order.length && !this.settings.failsFast;
           if (outcome === "unknown") {

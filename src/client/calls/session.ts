@@ -10,7 +10,7 @@ import type { Bounds } from "../waiting.js";
 import { timedOut } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
 import type { AttemptBounds, Connection } from "./connection.js";
-import type { Attempt, Servers } from "./servers.js";
+import type { Attempt, Servers, Steps } from "./servers.js";
 import { Shared } from "./shared.js";
 import { type OpenWrite, WriteNumbers } from "./write-numbers.js";
 
@@ -40,18 +40,18 @@ export class SessionWriter {
   }
 
   /** The first write registers the session. */
-  async write<T>(attempt: WriteAttempt<T>, bounds: Bounds): Promise<T> {
+  async write<T>(attempt: WriteAttempt<T>, bounds: Bounds, prepare?: Steps["prepare"]): Promise<T> {
     for (let renewals = 0; ; renewals++) {
       const session = this.session.value ?? (await this.session.get(bounds));
       if (session === "none") {
-        return await this.servers.ask("once", (connection, share) => attempt(connection, share, NEEDS_LEADER), bounds);
+        return await this.servers.ask("once", (connection, share) => attempt(connection, share, NEEDS_LEADER), bounds, { prepare });
       }
       const write = session.take() ?? (await session.takeLater(bounds));
       const send: Attempt<T> = (connection, share) =>
         hurriable(write, attempt(connection, share, session.metadataOf(write.seq)), connection.endpoint);
       let isInDoubt = false;
       try {
-        return await this.servers.ask("repeatable", send, bounds, this.requireSessions);
+        return await this.servers.ask("repeatable", send, bounds, { prepare, beforeRepeat: this.requireSessions });
       } catch (error) {
         isInDoubt = !(error instanceof StoreError) || error.outcome === "unknown" || error === bounds.signal?.reason;
         if (!(error instanceof StoreError && error.code === "session-expired")) {

@@ -3,11 +3,12 @@ import type { Caller } from "../calls/caller.js";
 import { Shared } from "../calls/shared.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import { type Bounds, keepAlive } from "../waiting.js";
+import type { Bounds } from "../waiting.js";
 import { Lease } from "../wire/etcd.js";
+import type { Method } from "../wire/protobuf.js";
 
-/** A lease that outlives its keys' time by a margin, and takes new keys during that margin. */
-type Batch = { readonly lease: Shared<bigint>; readonly openUntil: number };
+/** A lease that outlives its keys' time by a margin, and takes new keys during that margin. Only the wall clock sees a suspend. */
+type Batch = { readonly lease: Shared<bigint>; readonly openUntil: number; readonly openUntilWall: number };
 
 /** A program with more different times than this shares leases only for the latest ones. */
 const BATCHES_MAX = 256;
@@ -20,32 +21,41 @@ export class TtlLeases {
     this.caller = caller;
   }
 
-  /** Runs `write` with a lease that lasts at least `ttlSeconds` from now, and once more if that lease turns out to be gone. */
-  async use<T>(ttlSeconds: number, bounds: Bounds, write: (lease: bigint) => Promise<T>): Promise<T> {
-    for (let isFirst = true; ; isFirst = false) {
+  /** Each attempt of the write gets a lease that lasts at least `ttlSeconds` from then. If that is gone, it is written once more. */
+  async write<I, O>(method: Method<I, O>, requestWith: (lease: bigint) => I, ttlSeconds: number, bounds: Bounds): Promise<O> {
+    let forget = (): void => {};
+    const amend = async (within: Bounds): Promise<I> => {
       const { lease } = this.batchOf(ttlSeconds);
-      const id = await keepAlive(this.caller.startWait.run(() => lease.get(this.caller.withDeadline(bounds)), bounds));
-      try {
-        return await write(id);
-      } catch (error) {
-        if (!(isFirst && error instanceof StoreError && error.code === "lost" && error.outcome === "not-applied")) {
-          throw error;
-        }
-        lease.forget(id);
+      const id = await lease.get(within);
+      forget = () => lease.forget(id);
+      return requestWith(id);
+    };
+    const write = (): Promise<O> => this.caller.write(method, requestWith(0n), { ...bounds, amend });
+    try {
+      return await write();
+    } catch (error) {
+      if (!(error instanceof StoreError && error.code === "lost" && error.outcome === "not-applied")) {
+        throw error;
       }
+      forget();
+      return await write();
     }
   }
 
   private batchOf(ttlSeconds: number): Batch {
     const open = this.batches.get(ttlSeconds);
-    if (open !== undefined && runtime.steadyMs() < open.openUntil) {
+    if (open !== undefined && runtime.steadyMs() < open.openUntil && runtime.wallMs() < open.openUntilWall) {
       return open;
     }
     const marginSeconds = Math.ceil(ttlSeconds / 10);
     // A grant that arrives twice only leaves an empty lease, which ends by itself.
     const grant = async (bounds: Bounds): Promise<bigint> =>
       (await this.caller.read(Lease.grant, { ttl: ttlSeconds + marginSeconds }, { ...bounds, isBackground: true })).id;
-    const batch = { lease: new Shared("a lease", grant), openUntil: runtime.steadyMs() + marginSeconds * 1000 };
+    const batch = {
+      lease: new Shared("a lease", grant),
+      openUntil: runtime.steadyMs() + marginSeconds * 1000,
+      openUntilWall: runtime.wallMs() + marginSeconds * 1000,
+    };
     this.batches.delete(ttlSeconds);
     this.batches.set(ttlSeconds, batch);
     if (this.batches.size > BATCHES_MAX) {

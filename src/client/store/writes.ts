@@ -11,8 +11,9 @@ import { runtime } from "../runtime.js";
 import { leaseIdOf, type Scope } from "../scope.js";
 import { type Bounds, backOff, keepAlive } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
-import { type Compare, type KeyValue, KV, type RequestOp, type TxnResponse } from "../wire/etcd.js";
+import { type Compare, type KeyValue, KV, type RequestOp, type TxnRequest, type TxnResponse } from "../wire/etcd.js";
 import { idOf } from "../wire/keys.js";
+import type { Method } from "../wire/protobuf.js";
 
 /** A key with its value, as stored. */
 type Pair = { readonly key: Uint8Array; readonly value: Uint8Array };
@@ -25,16 +26,13 @@ const CONFLICTS_MAX = 1000;
 
 /** See `Store.put`. */
 export async function put(core: Core, { key, value }: Pair, options: PutOptions): Promise<Revision> {
-  const bounds = boundsOf(options);
-  return (await withLease(core, options, bounds, (lease) => core.caller.write(KV.put, { key, value, lease }, bounds))).header.revision;
+  return (await writeWithLease(core, KV.put, (lease) => ({ key, value, lease }), options)).header.revision;
 }
 
 /** Puts if `condition` holds; undefined if it does not. */
 export async function putIf(core: Core, condition: Compare, pair: Pair, options: PutOptions): Promise<Revision | undefined> {
-  const bounds = boundsOf(options);
-  const { succeeded, header } = await withLease(core, options, bounds, (lease) =>
-    core.caller.write(KV.txn, { compare: [condition], success: [{ requestPut: { ...pair, lease } }] }, bounds),
-  );
+  const requestWith = (lease: bigint): TxnRequest => ({ compare: [condition], success: [{ requestPut: { ...pair, lease } }] });
+  const { succeeded, header } = await writeWithLease(core, KV.txn, requestWith, options);
   return succeeded ? header.revision : undefined;
 }
 
@@ -107,24 +105,25 @@ type Swap = { readonly key: Uint8Array; readonly current: KeyValue | undefined; 
 /** Writes or deletes the key if it is still `current`, and reads it if not. */
 function swap(core: Core, { key, current, value }: Swap, options: PutOptions, bounds: Bounds): Promise<TxnResponse> {
   const compare = [writtenAt(key, current?.modRevision ?? 0)];
-  const write = (step: RequestOp): Promise<TxnResponse> =>
-    core.caller.write(KV.txn, { compare, success: [step], failure: [{ requestRange: { key } }] }, bounds);
+  const requestOf = (step: RequestOp): TxnRequest => ({ compare, success: [step], failure: [{ requestRange: { key } }] });
   if (value === undefined) {
-    return write({ requestDeleteRange: { key } });
+    return core.caller.write(KV.txn, requestOf({ requestDeleteRange: { key } }), bounds);
   }
   if (current !== undefined && options.lease === undefined) {
-    return write({ requestPut: { key, value, ignoreLease: true } });
+    return core.caller.write(KV.txn, requestOf({ requestPut: { key, value, ignoreLease: true } }), bounds);
   }
-  return withLease(core, options, bounds, (lease) => write({ requestPut: { key, value, lease } }));
+  return writeWithLease(core, KV.txn, (lease) => requestOf({ requestPut: { key, value, lease } }), { ...options, ...bounds });
 }
 
-/** Runs `write` with the lease that the options ask for. */
-function withLease<T>(core: Core, { lease, ttlSeconds }: PutOptions, bounds: Bounds, write: (lease: bigint) => Promise<T>): Promise<T> {
+/** Writes with the lease that the options ask for. */
+function writeWithLease<I, O>(core: Core, method: Method<I, O>, requestWith: (lease: bigint) => I, options: PutOptions): Promise<O> {
+  const { lease, ttlSeconds } = options;
+  const bounds = boundsOf(options);
   if (ttlSeconds === undefined) {
-    return write(leaseIdOf(lease));
+    return core.caller.write(method, requestWith(leaseIdOf(lease)), bounds);
   }
   if (lease !== undefined) {
     throw invalid("ttlSeconds", ttlSeconds, "either lease or ttlSeconds, not both");
   }
-  return core.ttlLeases.use(checkWhole("ttlSeconds", ttlSeconds, 1), bounds, write);
+  return core.ttlLeases.write(method, requestWith, checkWhole("ttlSeconds", ttlSeconds, 1), bounds);
 }
