@@ -1,7 +1,9 @@
 /** Reads of keys, ranges and histories. All pages of one read must show the same revision. */
 import type { ListOptions, Pages, ReadOptions } from "../api.js";
-import type { Caller, CallOptions } from "../calls/caller.js";
+import { hasServerCode } from "../calls/call-error.js";
+import { boundsOf, type Caller, type CallOptions } from "../calls/caller.js";
 import { checkWhole, hasCode } from "../checks.js";
+import { type Bounds, linkedTo } from "../waiting.js";
 import { type KeyValue, KV, type RangeRequest, type RangeResponse, SORT_ORDER } from "../wire/etcd.js";
 import { FIRST_KEY, type Span } from "../wire/keys.js";
 
@@ -11,14 +13,36 @@ const FIRST_PAGE_KEYS = 128;
 /** About the size of a pair without its key and value. */
 const PAIR_BYTES = 32;
 
-type Reader = Pick<Caller, "read">;
+/** Only stale reads need more than `read`. */
+type Reader = Pick<Caller, "read"> & Partial<Pick<Caller, "at" | "endpoints">>;
 
 /** Some pairs of a range, and the revision at which they were read. */
 export type Page = { readonly pairs: readonly KeyValue[]; readonly revision: number };
 
 /** One Range call with the user's options. */
 export function readRange(caller: Reader, request: RangeRequest, options: ReadOptions & CallOptions): Promise<RangeResponse> {
-  return caller.read(KV.range, { revision: checkWhole("at", options.at, 1), serializable: options.stale === true, ...request }, options);
+  const whole = { revision: checkWhole("at", options.at, 1), serializable: options.stale === true, ...request };
+  return whole.serializable && whole.revision ? readStaleAt(caller, whole, boundsOf(options)) : caller.read(KV.range, whole, options);
+}
+
+/** A server that lags takes the revision for one of the future. Another may have it, and only a quorum can say that none has. */
+async function readStaleAt(caller: Reader, request: RangeRequest, { endsAt, signal }: Bounds): Promise<RangeResponse> {
+  try {
+    return await caller.read(KV.range, request, { endsAt, signal });
+  } catch (error) {
+    if (!hasServerCode(error, "future-revision")) {
+      throw error;
+    }
+  }
+  const stop = linkedTo(signal);
+  const bounds = { endsAt, signal: stop.signal };
+  const ofQuorum = caller.read(KV.range, { ...request, serializable: false }, bounds);
+  const ofEach = (caller.endpoints ?? []).flatMap((endpoint) => caller.at?.(endpoint, KV.range, request, bounds) ?? []);
+  try {
+    return await Promise.any([ofQuorum, ...ofEach]).catch(() => signal?.throwIfAborted() ?? ofQuorum);
+  } finally {
+    stop.abort(null);
+  }
 }
 
 /** The wanted pairs of a range, page by page. Yields at least one page unless `limit` is 0. */
