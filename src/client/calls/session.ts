@@ -126,13 +126,10 @@ export class SessionWriter {
   }
 }
 
-/** The attempt goes on after a hurry, which does no harm under its number. Later attempts get their full time. */
+/** The attempt goes on after a hurry, which does no harm under its number. */
 function hurriable<T>(write: OpenWrite, attempt: Promise<T>, endpoint: string): Promise<T> {
   return new Promise((resolve, reject) => {
     attempt.then(resolve, reject);
-    write.hurry ??= () => {
-      write.hurry = () => {};
-      reject(new StoreError(`${endpoint} did not answer in time`, { code: "timeout", outcome: "unknown", endpoint }));
-    };
+    write.hurry = () => reject(new StoreError(`${endpoint} did not answer in time`, { code: "timeout", outcome: "unknown", endpoint }));
   });
 }

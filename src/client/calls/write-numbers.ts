@@ -4,7 +4,7 @@ import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import { type Bounds, timedOut, waitFor } from "../waiting.js";
 
-/** A write that may still be repeated. `hurry` ends its first attempt, so that it goes on at the next server. */
+/** A write that may still be repeated. `hurry` ends its attempt, so that it goes on at the next server. */
 export type OpenWrite = { readonly seq: number; hurry: (() => void) | undefined };
 
 export class WriteNumbers {
@@ -21,6 +21,8 @@ export class WriteNumbers {
   /** Each waits until `firstUnacked` is past a number. */
   private readonly waiting = new Set<{ readonly seq: number; readonly wake: () => void }>();
   private firstUnacked = 1;
+  /** The highest number that was hurried. A write that was hurried again and again might never end on a slow link. */
+  private hurried = 0;
 
   constructor(token: Uint8Array, outstandingMax: number) {
     this.token = Buffer.from(token).toString("base64");
@@ -61,7 +63,8 @@ export class WriteNumbers {
       return true;
     }
     for (const write of this.open.values()) {
-      if (write.seq <= seq) {
+      if (this.hurried < write.seq && write.seq <= seq) {
+        this.hurried = write.seq;
         write.hurry?.();
       }
     }
