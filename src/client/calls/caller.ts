@@ -3,7 +3,7 @@
  * It must never apply a write twice.
  */
 import { parseAddress } from "../../base/address.js";
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import { EMPTY_METADATA } from "../../grpc/terms/metadata.js";
 import type { RequestOptions } from "../api.js";
 import { invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
@@ -75,8 +75,8 @@ export class Caller {
     this.settings = settingsOf(endpoints, options);
     this.servers = new Servers(this.settings, options.follows && new OwnCluster(options.follows.clusterId));
     this.startWait = new StartWait(options);
-    this.sessions = new SessionWriter(this.servers, () => this.login?.token.value ?? EMPTY_METADATA);
     this.login = options.login === undefined ? undefined : new Login(this.servers, options.login);
+    this.sessions = new SessionWriter(this.servers, this.login);
     this.proofs = { user: options.login?.user, security: this.settings.security };
     this.discovers = options.discover === true || options.follows !== undefined;
   }
@@ -190,12 +190,16 @@ export class Caller {
   }
 
   private sendLoggedIn<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds, prepare: Steps["prepare"]): Promise<O> {
-    if (this.login === undefined) {
+    const { login } = this;
+    if (login === undefined) {
       return this.send(route, attempt, bounds, prepare);
     }
-    const sendWith = (token: Metadata): Promise<O> =>
-      this.send(route, (connection, share, metadata) => attempt(connection, share, [...token, ...metadata]), bounds, prepare);
-    return this.login.run(sendWith, bounds);
+    // A token can expire between two attempts, and a write that is in doubt must then go on under its number.
+    const loggedIn: WriteAttempt<O> = (connection, share, metadata) =>
+      login.run((token) => attempt(connection, share, [...token, ...metadata]), share);
+    const send = (): Promise<O> => this.send(route, loggedIn, bounds, prepare);
+    // If the refusal was decided in the log, only a new number helps.
+    return route === "session" ? login.run(send, bounds) : login.token.get(bounds).then(send);
   }
 
   private send<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds, prepare: Steps["prepare"]): Promise<O> {

@@ -2,14 +2,16 @@
  * The client's side of exactly-once writes (PROTOCOL §5.1). Each write gets a number in a session, and is repeated under that number until
  * it is answered. A write must never get a second number unless the first provably had no effect.
  */
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import type { Bounds } from "../waiting.js";
 import { timedOut } from "../waiting.js";
+import type { Method } from "../wire/protobuf.js";
 import { Sessions } from "../wire/sessions.js";
 import type { AttemptBounds, Connection } from "./connection.js";
+import type { Login } from "./login.js";
 import type { Attempt, Servers, Steps } from "./servers.js";
 import { Shared } from "./shared.js";
 import { type OpenWrite, WriteNumbers } from "./write-numbers.js";
@@ -25,14 +27,14 @@ export const NEEDS_LEADER: Metadata = [["hasleader", "true"]];
 /** Sends the writes of one client so that none is applied twice. */
 export class SessionWriter {
   private readonly servers: Servers;
-  private readonly token: () => Metadata;
+  private readonly login: Login | undefined;
   /** "none": the servers have no sessions. This is how the client tells etcd from Synod. */
   private readonly session = new Shared<WriteNumbers | "none">("a session", (bounds) => this.register(bounds));
 
-  /** `token`: that of the current login. A session belongs to the user who registered it. */
-  constructor(servers: Servers, token = (): Metadata => EMPTY_METADATA) {
+  /** A session belongs to the user who registered it. */
+  constructor(servers: Servers, login?: Login) {
     this.servers = servers;
-    this.token = token;
+    this.login = login;
   }
 
   get isOpen(): boolean {
@@ -87,16 +89,14 @@ export class SessionWriter {
     const session = this.session.value;
     if (session instanceof WriteNumbers) {
       const request = Sessions.close.encode({ session: Buffer.from(session.token, "base64") });
-      await this.servers
-        .ask("read", (connection, share) => connection.unary(Sessions.close, request, share, this.token()), bounds)
-        .finally(() => this.session.forget(session));
+      await this.servers.ask("read", this.attemptOf(Sessions.close, request), bounds).finally(() => this.session.forget(session));
     }
   }
 
   /** An etcd may have taken over Synod's address, and would apply a repeated write again. Closing no session tells the two apart. */
   private readonly requireSessions: Attempt<void> = async (connection, bounds) => {
     try {
-      await connection.unary(Sessions.close, Sessions.close.encode({}), bounds, this.token());
+      await this.attemptOf(Sessions.close, Sessions.close.encode({}))(connection, bounds);
     } catch (error) {
       if (hasCode(error, "unsupported")) {
         const { endpoint } = connection;
@@ -108,14 +108,17 @@ export class SessionWriter {
     }
   };
 
+  private attemptOf<O>(method: Method<never, O>, request: Uint8Array): Attempt<O> {
+    return (connection, bounds) => {
+      const send = (token?: Metadata): Promise<O> => connection.unary(method, request, bounds, token);
+      return this.login?.run(send, bounds) ?? send();
+    };
+  }
+
   private async register(bounds: Bounds): Promise<WriteNumbers | "none"> {
     const request = Sessions.register.encode({});
     try {
-      const answer = await this.servers.ask(
-        "read",
-        (connection, share) => connection.unary(Sessions.register, request, share, this.token()),
-        bounds,
-      );
+      const answer = await this.servers.ask("read", this.attemptOf(Sessions.register, request), bounds);
       return new WriteNumbers(answer.session, answer.outstandingMax);
     } catch (error) {
       if (hasCode(error, "unsupported")) {
