@@ -4,7 +4,7 @@ import { boundsOf, type Caller } from "../calls/caller.js";
 import { messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
-import { insist, keepAlive, NEVER } from "../waiting.js";
+import { insist, keepAlive, NEVER, waitFor } from "../waiting.js";
 import { KV } from "../wire/etcd.js";
 import { acquire, join, lockOf, queueOf } from "./queue.js";
 
@@ -15,11 +15,13 @@ export async function lock<V>(scope: Scope<V>, name: string, options: HoldOption
 
 /** See `Store.tryLock`. */
 export async function tryLock<V>(scope: Scope<V>, name: string, options: HoldOptions): Promise<Lock | undefined> {
-  const ticket = await join({ core: scope.core, queue: queueOf(scope, name) }, { ...options, ...boundsOf(options) });
+  const bounds = boundsOf(options);
+  const ticket = await join({ core: scope.core, queue: queueOf(scope, name) }, { ...options, ...bounds });
   if (ticket.isFirst) {
     return lockOf(ticket);
   }
-  await ticket.lease.release();
+  await waitFor(bounds, (wake) => void ticket.lease.release().then(wake));
+  bounds.signal?.throwIfAborted();
   return undefined;
 }
 
