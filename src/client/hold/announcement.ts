@@ -37,6 +37,8 @@ class Announcer {
   /** One put at a time, so that a repair cannot overwrite an update. */
   private readonly turns = new Turnstile(1);
   private value: Uint8Array;
+  /** The revision that wrote `value`. */
+  private writtenAt = 0;
   private lease: HeldLease | undefined;
   /** Lost leases that may still hold the key at the store. They are revoked once it has another, so it does not blink. */
   private readonly lost: HeldLease[] = [];
@@ -61,7 +63,9 @@ class Announcer {
     for (let last: Published | undefined = first; last !== undefined; last = await this.repair()) {
       const { signal } = last.lease;
       // Without the watch, the loss of the lease is still noticed.
-      await this.core.watches.untilDeleted(this.key, last.revision, signal).catch(() => waitFor({ endsAt: NEVER, signal }));
+      await this.core.watches
+        .untilDeleted(this.key, last.revision, signal, () => this.writtenAt)
+        .catch(() => waitFor({ endsAt: NEVER, signal }));
     }
   }
 
@@ -91,6 +95,7 @@ class Announcer {
     try {
       const { header } = await this.core.caller.write(KV.put, { key: this.key, value, lease: lease.id }, options);
       this.value = value;
+      this.writtenAt = header.revision;
       for (const old of this.lost.splice(0)) {
         void old.release({ isBackground: true });
       }

@@ -98,8 +98,8 @@ export class Watches {
     this.stream?.askProgress();
   }
 
-  /** Resolves when a key that existed at `revision` is deleted. Works in the background. */
-  async untilDeleted(key: Uint8Array, revision: number, signal: AbortSignal): Promise<void> {
+  /** Resolves when a key that existed at `revision` is deleted, or a restore has taken it back before `writtenAt`. Works in the background. */
+  async untilDeleted(key: Uint8Array, revision: number, signal: AbortSignal, writtenAt = (): number => 0): Promise<void> {
     const options = { signal, isBackground: true };
     for (let seenAt = revision; ; ) {
       try {
@@ -114,7 +114,7 @@ export class Watches {
         }
       }
       const { kvs, header } = await insist(() => this.caller.read(KV.range, { key, keysOnly: true }, options), { endsAt: NEVER, signal });
-      if (kvs[0] === undefined || kvs[0].createRevision > revision) {
+      if (kvs[0] === undefined || kvs[0].createRevision > revision || kvs[0].modRevision < writtenAt()) {
         return;
       }
       seenAt = header.revision;
