@@ -18,8 +18,8 @@ const OF_PROCESSES = ["pause", "suspend"] as const;
 const OF_THE_STORE = ["compact", "revoke", "evict", "logout"] as const;
 export const RUNBOOKS = ["restore", "force", "replace"] as const;
 export const TROUBLES = [...OF_SERVERS, ...OF_CONNECTIONS, ...OF_PROCESSES, ...OF_THE_STORE, ...RUNBOOKS] as const;
-/** These leave calls in doubt, so they are drawn more often. */
-const FAVOURITES = ["freeze", "freeze", "slow", "slow", "silent", "cut", "revoke", "compact"] as const;
+/** These test the most promises, so they are drawn more often. */
+const FAVOURITES = ["freeze", "freeze", "slow", "slow", "silent", "cut", "offline", "suspend", "revoke", "compact"] as const;
 
 export type Trouble = {
   readonly kind: (typeof TROUBLES)[number] | "founding";
@@ -57,7 +57,10 @@ export type Plan = {
 
 export function drawPlan(prng: Prng): Plan {
   const order = shuffled(prng, range(SERVERS));
-  const troubles = drawTroubles(prng, order);
+  // Any further trouble would open a silent stream again.
+  const isStill = nextChance(prng, 0.08);
+  const freeze = { kind: "freeze", at: TROUBLES_FROM_MS + nextInt(prng, 0, 3000), forMs: WORK_END_MS, server: order[0] ?? 0 } as const;
+  const troubles = isStill ? [freeze] : drawTroubles(prng, order);
   return {
     etcdVersion: nextChance(prng, 0.2) ? pick(prng, ["3.4.23", "3.7.0"]) : undefined,
     tokens: nextChance(prng, 0.35) ? { isSigned: nextChance(prng, 0.6), tokenTtlMs: pick(prng, [3000, 8000]) } : undefined,
@@ -71,7 +74,7 @@ export function drawPlan(prng: Prng): Plan {
 function drawClient(prng: Prng, id: number, order: readonly number[], troubles: readonly Trouble[]): ClientPlan {
   const way = pick(prng, ["all", "all", "all", "shuffled", "proxy", "proxy", "discover", "one"] as const);
   const isEarly = nextChance(prng, 0.25);
-  const amidTrouble = (): number => (troubles.length === 0 ? WORK_END_MS / 2 : pick(prng, troubles).at) + nextInt(prng, 0, 1500);
+  const amidTrouble = (): number => pick(prng, troubles).at + nextInt(prng, 0, 1500);
   const [first, second] = [amidTrouble(), amidTrouble()];
   const isLate = id === 2 && nextChance(prng, 0.4);
   const one = order.slice(0, 1);
@@ -93,8 +96,8 @@ function drawClient(prng: Prng, id: number, order: readonly number[], troubles: 
 
 /** A seed has one pair of kinds, seldom more or fewer: a third trouble often hides what two would show. The kinds come together. */
 function drawTroubles(prng: Prng, order: readonly number[]): readonly Trouble[] {
-  const kinds = range(pick(prng, [0, 1, 1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 5])).map(() => pick(prng, [...TROUBLES, ...FAVOURITES]));
-  const rounds = nextInt(prng, 1, 5);
+  const kinds = range(pick(prng, [1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 5])).map(() => pick(prng, [...TROUBLES, ...FAVOURITES]));
+  const rounds = nextInt(prng, 1, 6);
   const roundMs = Math.floor((WORK_END_MS - TROUBLES_FROM_MS) / rounds);
   return range(rounds).flatMap((round) => {
     const from = TROUBLES_FROM_MS + round * roundMs + nextInt(prng, 0, 2000);

@@ -33,8 +33,16 @@ export function begin(actor: Actor): void {
   const { startsAt = 0, closesAt, id } = actor.plan;
   const share = actor.pick([0.15, 0.3, 0.5]);
   actor.listeners.add((event) => judgeResumption(actor, event)).add((event) => judgeRenewal(actor, event));
-  for (const rounds of PROGRAMS.filter((_, at) => actor.chance(share) || (at === 0 && id === 1))) {
-    const restMs = actor.pick([400, 1500]);
+  const programs = PROGRAMS.filter((_, at) => actor.chance(share) || (at === 0 && id === 1));
+  // Most faults need calls that are under way when a trouble begins or ends.
+  for (const edge of actor.stage.plan.troubles.flatMap(({ at, forMs }) => [at, at + forMs]).filter((at) => at > startsAt)) {
+    for (const rounds of programs.filter(() => actor.chance(0.4))) {
+      const leadMs = actor.upTo(actor.pick([1, 10, 400]));
+      actor.process.after(edge - leadMs - actor.now, () => actor.isWorking && actor.spawn(actor.pick(rounds)));
+    }
+  }
+  for (const rounds of programs) {
+    const restMs = rounds === PROGRAMS[0] ? 500 : actor.pick([500, 3000, 3000]);
     actor.spawn(async () => {
       for (; actor.isWorking; await actor.sleep(actor.upTo(restMs))) {
         await actor.pick(rounds)(actor);

@@ -112,7 +112,7 @@ export async function watch(actor: Actor): Promise<void> {
 /** The revision of the state that a read or a write meets. Infinite if the call fails. */
 async function laterRevision(actor: Actor): Promise<number> {
   const { store } = actor;
-  const [options, isWrite] = [actor.bounds(), actor.chance(0.3)];
+  const [options, isWrite] = [actor.chance(0.5) ? { timeoutMs: 800 } : actor.bounds(), actor.chance(0.3)];
   const result = await call(actor, { name: isWrite ? "put after watch" : "read after watch", options, isWrite }, async () =>
     isWrite
       ? (await store.put("data/d", String(actor.stage.unique()), options)) - 1
