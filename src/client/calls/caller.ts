@@ -3,7 +3,7 @@
  * It must never apply a write twice.
  */
 import { parseAddress } from "../../base/address.js";
-import { EMPTY_METADATA } from "../../grpc/terms/metadata.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { RequestOptions } from "../api.js";
 import { invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
@@ -12,10 +12,11 @@ import { type Bounds, keepAlive, NEVER } from "../waiting.js";
 import { Cluster } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
 import { type Proofs, withDenial } from "./denial.js";
-import { Login } from "./login.js";
+import { Login, loggedIn } from "./login.js";
+import type { WriteAttempt } from "./numbered-write.js";
 import { OwnCluster } from "./own-cluster.js";
 import { type RequestKind, Servers, type Steps } from "./servers.js";
-import { SessionWriter, type WriteAttempt } from "./session.js";
+import { SessionWriter } from "./session.js";
 import { type CallerOptions, checkMs, dialled, type Settings, settingsOf } from "./settings.js";
 import { StartWait } from "./start-wait.js";
 import { Turnstile } from "./turnstile.js";
@@ -164,7 +165,7 @@ export class Caller {
       trail.attempts++;
       return connection.unary(method, message, share, metadata);
     };
-    let send = (bounds: Bounds): Promise<O> => this.sendLoggedIn(route, attempt, bounds, prepare);
+    let send = (bounds: Bounds): Promise<O> => this.send(route, attempt, bounds, prepare);
     if (typeof route === "string") {
       send = route === "read" ? this.watchStarts.beforeRead(send, method.path, request) : this.watchStarts.beforeWrite(send);
     }
@@ -189,27 +190,15 @@ export class Caller {
     return isBackground ? send(this.withDeadline(given)) : keepAlive(this.turnstile.run(send, given, this.settings.timeoutMs));
   }
 
-  private sendLoggedIn<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds, prepare: Steps["prepare"]): Promise<O> {
-    const { login } = this;
-    if (login === undefined) {
-      return this.send(route, attempt, bounds, prepare);
-    }
-    // A token can expire between two attempts, and a write that is in doubt must then go on under its number.
-    const loggedIn: WriteAttempt<O> = (connection, share, metadata) =>
-      login.run((token) => attempt(connection, share, [...token, ...metadata]), share);
-    const send = (): Promise<O> => this.send(route, loggedIn, bounds, prepare);
-    // If the refusal was decided in the log, only a new number helps.
-    return route === "session" ? login.run(send, bounds) : login.token.get(bounds).then(send);
-  }
-
   private send<O>(route: Route, attempt: WriteAttempt<O>, bounds: Bounds, prepare: Steps["prepare"]): Promise<O> {
     if (route === "session") {
       return this.sessions.write(attempt, bounds, prepare);
     }
-    if (typeof route === "object") {
-      return attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, EMPTY_METADATA);
-    }
-    return this.servers.ask(route, (connection, share) => attempt(connection, share, EMPTY_METADATA), bounds);
+    const sendWith = (token: Metadata): Promise<O> =>
+      typeof route === "object"
+        ? attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, token)
+        : this.servers.ask(route, (connection, share) => attempt(connection, share, token), bounds);
+    return loggedIn(this.login, sendWith, bounds);
   }
 
   private report(path: string, { calledAt, endpoint, attempts }: Trail, error?: StoreError): void {

@@ -37,6 +37,11 @@ export class Login {
   }
 }
 
+/** As `Login.run`, also for a client without a login. */
+export function loggedIn<T>(login: Login | undefined, send: (token: Metadata) => Promise<T>, bounds: Bounds): Promise<T> {
+  return login === undefined ? send(EMPTY_METADATA) : login.run(send, bounds);
+}
+
 async function authenticate(servers: Servers, credentials: Credentials, bounds: Bounds): Promise<Metadata> {
   const request = Auth.authenticate.encode({
     name: credentials.user,

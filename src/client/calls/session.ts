@@ -6,18 +6,14 @@ import type { Metadata } from "../../grpc/terms/metadata.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import type { Bounds } from "../waiting.js";
-import { timedOut } from "../waiting.js";
+import { type Bounds, timedOut } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";
 import { Sessions } from "../wire/sessions.js";
-import type { AttemptBounds, Connection } from "./connection.js";
-import type { Login } from "./login.js";
-import type { Attempt, Servers, Steps } from "./servers.js";
+import { type Login, loggedIn } from "./login.js";
+import { NumberedWrite, type Order, type WriteAttempt } from "./numbered-write.js";
+import type { Servers, Steps } from "./servers.js";
 import { Shared } from "./shared.js";
-import { type OpenWrite, WriteNumbers } from "./write-numbers.js";
-
-/** One attempt of a write, with the metadata that it has to carry. */
-export type WriteAttempt<T> = (connection: Connection, bounds: AttemptBounds, metadata: Metadata) => Promise<T>;
+import { WriteNumbers } from "./write-numbers.js";
 
 /** A write gives up after this many new sessions that all expired before it was applied. */
 export const RENEWALS_MAX = 3;
@@ -42,31 +38,9 @@ export class SessionWriter {
   }
 
   /** The first write registers the session. */
-  async write<T>(attempt: WriteAttempt<T>, bounds: Bounds, prepare?: Steps["prepare"]): Promise<T> {
-    for (let renewals = 0; ; renewals++) {
-      const session = this.session.value ?? (await this.session.get(bounds));
-      if (session === "none") {
-        return await this.servers.ask("once", (connection, share) => attempt(connection, share, NEEDS_LEADER), bounds, { prepare });
-      }
-      const write = session.take() ?? (await session.takeLater(bounds));
-      const send: Attempt<T> = (connection, share) =>
-        hurriable(write, attempt(connection, share, session.metadataOf(write.seq)), connection.endpoint);
-      let isInDoubt = false;
-      try {
-        return await this.servers.ask("repeatable", send, bounds, { prepare, beforeRepeat: this.requireSessions });
-      } catch (error) {
-        isInDoubt = !(error instanceof StoreError) || error.outcome === "unknown" || error === bounds.signal?.reason;
-        if (!(error instanceof StoreError && error.code === "session-expired")) {
-          throw error;
-        }
-        this.session.forget(session);
-        if (error.outcome === "unknown" || renewals === RENEWALS_MAX || runtime.steadyMs() >= bounds.endsAt) {
-          throw error;
-        }
-      } finally {
-        session.drop(write.seq, isInDoubt);
-      }
-    }
+  write<T>(attempt: WriteAttempt<T>, bounds: Bounds, prepare?: Steps["prepare"]): Promise<T> {
+    const { servers, login } = this;
+    return loggedIn(login, (token) => this.writeWith(token, { attempt, prepare, servers, login }, bounds), bounds);
   }
 
   /** Resolves once no write that was sent so far can be applied any more. If one is in doubt, that takes a further `write`. */
@@ -88,37 +62,38 @@ export class SessionWriter {
   async end(bounds: Bounds): Promise<void> {
     const session = this.session.value;
     if (session instanceof WriteNumbers) {
-      const request = Sessions.close.encode({ session: Buffer.from(session.token, "base64") });
-      await this.servers.ask("read", this.attemptOf(Sessions.close, request), bounds).finally(() => this.session.forget(session));
+      await this.ask(Sessions.close, { session: Buffer.from(session.token, "base64") }, bounds).finally(() => this.session.forget(session));
     }
   }
 
-  /** An etcd may have taken over Synod's address, and would apply a repeated write again. Closing no session tells the two apart. */
-  private readonly requireSessions: Attempt<void> = async (connection, bounds) => {
-    try {
-      await this.attemptOf(Sessions.close, Sessions.close.encode({}))(connection, bounds);
-    } catch (error) {
-      if (hasCode(error, "unsupported")) {
-        const { endpoint } = connection;
-        throw new StoreError(`${endpoint} no longer has sessions, so the write was not repeated`, { code: "session-expired", endpoint });
+  private async writeWith<T>(token: Metadata, order: Order<T>, bounds: Bounds): Promise<T> {
+    for (let renewals = 0; ; renewals++) {
+      const session = this.session.value ?? (await this.session.get(bounds));
+      if (session === "none") {
+        return await this.servers.ask(
+          "once",
+          (connection, share) => order.attempt(connection, share, token.concat(NEEDS_LEADER)),
+          bounds,
+          order,
+        );
       }
-      if (!hasCode(error, "invalid-argument")) {
-        throw error;
+      try {
+        return await new NumberedWrite(order, session, session.take() ?? (await session.takeLater(bounds))).send(token, bounds);
+      } catch (error) {
+        if (!(error instanceof StoreError && error.code === "session-expired")) {
+          throw error;
+        }
+        this.session.forget(session);
+        if (error.outcome === "unknown" || renewals === RENEWALS_MAX || runtime.steadyMs() >= bounds.endsAt) {
+          throw error;
+        }
       }
     }
-  };
-
-  private attemptOf<O>(method: Method<never, O>, request: Uint8Array): Attempt<O> {
-    return (connection, bounds) => {
-      const send = (token?: Metadata): Promise<O> => connection.unary(method, request, bounds, token);
-      return this.login?.run(send, bounds) ?? send();
-    };
   }
 
   private async register(bounds: Bounds): Promise<WriteNumbers | "none"> {
-    const request = Sessions.register.encode({});
     try {
-      const answer = await this.servers.ask("read", this.attemptOf(Sessions.register, request), bounds);
+      const answer = await this.ask(Sessions.register, {}, bounds);
       return new WriteNumbers(answer.session, answer.outstandingMax);
     } catch (error) {
       if (hasCode(error, "unsupported")) {
@@ -127,12 +102,10 @@ export class SessionWriter {
       throw error;
     }
   }
-}
 
-/** The attempt goes on after a hurry, which does no harm under its number. */
-function hurriable<T>(write: OpenWrite, attempt: Promise<T>, endpoint: string): Promise<T> {
-  return new Promise((resolve, reject) => {
-    attempt.then(resolve, reject);
-    write.hurry = () => reject(new StoreError(`${endpoint} did not answer in time`, { code: "timeout", outcome: "unknown", endpoint }));
-  });
+  private ask<I, O>(method: Method<I, O>, request: I, bounds: Bounds): Promise<O> {
+    const send = (token: Metadata): Promise<O> =>
+      this.servers.ask("read", (connection, share) => connection.unary(method, method.encode(request), share, token), bounds);
+    return loggedIn(this.login, send, bounds);
+  }
 }

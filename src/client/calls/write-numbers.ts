@@ -4,8 +4,8 @@ import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import { type Bounds, timedOut, waitFor } from "../waiting.js";
 
-/** A write that may still be repeated. `hurry` ends its attempt, so that it goes on at the next server. */
-export type OpenWrite = { readonly seq: number; hurry: (() => void) | undefined };
+/** A write that may still be repeated. `hurry` repeats it now, for somebody who can wait until `endsAt`. */
+export type OpenWrite = { readonly seq: number; hurry: ((endsAt: number) => void) | undefined };
 
 export class WriteNumbers {
   /** The session, in base64. */
@@ -21,8 +21,6 @@ export class WriteNumbers {
   /** Each waits until `firstUnacked` is past a number. */
   private readonly waiting = new Set<{ readonly seq: number; readonly wake: () => void }>();
   private firstUnacked = 1;
-  /** The highest number that was hurried. A write that was hurried again and again might never end on a slow link. */
-  private hurried = 0;
 
   constructor(token: Uint8Array, outstandingMax: number) {
     this.token = Buffer.from(token).toString("base64");
@@ -63,9 +61,8 @@ export class WriteNumbers {
       return true;
     }
     for (const write of this.open.values()) {
-      if (this.hurried < write.seq && write.seq <= seq) {
-        this.hurried = write.seq;
-        write.hurry?.();
+      if (write.seq <= seq) {
+        write.hurry?.(endsAt);
       }
     }
     return await this.waitPast(seq, { endsAt, signal });

@@ -2,7 +2,8 @@
 
 import type { RequestOptions } from "../../client/api.js";
 import { boundsOf, Caller } from "../../client/calls/caller.js";
-import { SessionWriter, type WriteAttempt } from "../../client/calls/session.js";
+import type { WriteAttempt } from "../../client/calls/numbered-write.js";
+import { SessionWriter } from "../../client/calls/session.js";
 import { invalid } from "../../client/checks.js";
 import type { Outcome } from "../../client/error.js";
 import { keepAlive } from "../../client/waiting.js";
