@@ -44,6 +44,10 @@ export async function redial(dial: () => Promise<void>, bounds: Bounds): Promise
   await dialled.finally(() => redials.delete(dialled));
 }
 
+export function halfwayTo(endsAt: number): number {
+  return (runtime.steadyMs() + endsAt) / 2;
+}
+
 /** Resolves at the deadline, at an abort, or when `subscribe` calls back, whichever is first. */
 export async function waitFor({ endsAt, signal, clock = runtime }: Bounds, subscribe?: (wake: () => void) => void): Promise<void> {
   let cleanUp = (): void => {};

@@ -1,15 +1,18 @@
 /** A value that one request fetches for all that need it, such as a session or a token. One caller's abort must never fail the others. */
 
 import { runtime } from "../runtime.js";
-import { type Bounds, NEVER, within } from "../waiting.js";
+import { type Bounds, halfwayTo, NEVER, waitFor, within } from "../waiting.js";
 import { ATTEMPT_MS_MIN } from "./servers.js";
+
+/** It may stay at a frozen server until `halfAt`. */
+type Fetch<T> = { readonly result: Promise<T>; readonly endsAt: number; readonly halfAt: number };
 
 export class Shared<T extends NonNullable<unknown>> {
   /** Undefined until it is fetched. */
   value: T | undefined;
   private readonly name: string;
   private readonly fetch: (bounds: Bounds) => Promise<T>;
-  private pending: { readonly result: Promise<T>; readonly endsAt: number } | undefined;
+  private pending: Fetch<T> | undefined;
 
   /** `name` completes "timed out waiting for". */
   constructor(name: string, fetch: (bounds: Bounds) => Promise<T>) {
@@ -20,8 +23,13 @@ export class Shared<T extends NonNullable<unknown>> {
   /** Fetches the value, or joins the request that does. */
   async get({ endsAt, signal }: Bounds): Promise<T> {
     while (this.value === undefined) {
-      this.pending ??= { result: this.load(endsAt), endsAt };
-      const { pending } = this;
+      if (this.pending !== undefined && this.pending.halfAt > halfwayTo(endsAt)) {
+        await this.outrun(this.pending, { endsAt, signal });
+        if (this.value !== undefined) {
+          break;
+        }
+      }
+      const pending = this.pending ?? this.begin(this.fetch({ endsAt }), endsAt);
       try {
         return await within(pending.result, { endsAt: endsAt < pending.endsAt ? endsAt : NEVER, signal }, this.name);
       } catch (error) {
@@ -42,12 +50,28 @@ export class Shared<T extends NonNullable<unknown>> {
     }
   }
 
-  private async load(endsAt: number): Promise<T> {
-    try {
-      this.value = await this.fetch({ endsAt });
-      return this.value;
-    } finally {
-      this.pending = undefined;
+  /** A fetch with more time than ours gets half of ours, as a server does. Then a second runs beside it. */
+  private async outrun(slow: Fetch<T>, { endsAt, signal }: Bounds): Promise<void> {
+    await waitFor({ endsAt: halfwayTo(endsAt), signal }, (wake) => void slow.result.then(wake, wake));
+    signal?.throwIfAborted();
+    if (this.pending === slow && this.value === undefined) {
+      const second = this.fetch({ endsAt });
+      this.begin(Promise.race([second, slow.result.catch(() => second)]), endsAt);
     }
+  }
+
+  private begin(fetched: Promise<T>, endsAt: number): Fetch<T> {
+    const load = async (): Promise<T> => {
+      try {
+        const value = await fetched;
+        this.value ??= value; // a second session would not shut out the writes of the first
+        return this.value;
+      } finally {
+        this.pending = this.pending === fetch ? undefined : this.pending;
+      }
+    };
+    const fetch: Fetch<T> = { result: load(), endsAt, halfAt: halfwayTo(endsAt) };
+    this.pending = fetch;
+    return fetch;
   }
 }

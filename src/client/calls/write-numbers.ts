@@ -1,8 +1,7 @@
 /** The numbers of one session. The store refuses those below `firstUnacked`, and nothing else keeps a write out that was given up. */
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, timedOut, waitFor } from "../waiting.js";
+import { type Bounds, halfwayTo, timedOut, waitFor } from "../waiting.js";
 
 /** A write that may still be repeated. `hurry` repeats it now, for somebody who can wait until `endsAt`. */
 export type OpenWrite = { readonly seq: number; hurry: ((endsAt: number) => void) | undefined };
@@ -57,7 +56,7 @@ export class WriteNumbers {
    * ours, as a server does.
    */
   async pass(seq: number, { endsAt, signal }: Bounds): Promise<boolean> {
-    if (await this.waitPast(seq, { endsAt: (runtime.steadyMs() + endsAt) / 2, signal })) {
+    if (await this.waitPast(seq, { endsAt: halfwayTo(endsAt), signal })) {
       return true;
     }
     for (const write of this.open.values()) {
