@@ -3,10 +3,14 @@ import type { HoldOptions, Lock } from "../api.js";
 import { boundsOf, type Caller } from "../calls/caller.js";
 import { messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
+import { runtime } from "../runtime.js";
 import type { Scope } from "../scope.js";
-import { insist, keepAlive, NEVER, waitFor } from "../waiting.js";
+import { insist, keepAlive, waitFor } from "../waiting.js";
 import { KV } from "../wire/etcd.js";
 import { acquire, join, lockOf, queueOf } from "./queue.js";
+
+/** Long enough for an election or a restart. Without a bound, finished work could wait for the whole of a long lease. */
+const CONFIRM_MS = 10_000;
 
 /** See `Store.lock`. */
 export async function lock<V>(scope: Scope<V>, name: string, options: HoldOptions): Promise<Lock> {
@@ -30,8 +34,10 @@ export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock:
   const ticket = await acquire({ core: scope.core, queue: queueOf(scope, name) }, options);
   const { lease } = ticket;
   const held = lockOf(ticket, options.signal);
+  let fate = "was lost before the work was done";
   const run = async (): Promise<T> => {
     const value = await work(held);
+    fate = held.signal.aborted ? fate : "could not be confirmed after the work";
     await confirm(scope.core.caller, held).catch((error: unknown) => held.signal.aborted || lease.lose(messageOf(error)));
     return value;
   };
@@ -42,7 +48,7 @@ export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock:
     throw options.signal?.reason;
   }
   if (!lease.isReleased) {
-    const message = `the lock '${name}' was lost before the work was done: ${messageOf(lease.signal.reason)}`;
+    const message = `the lock '${name}' ${fate}: ${messageOf(lease.signal.reason)}`;
     throw new StoreError(message, { code: "lost", outcome: "unknown" }, result.status === "rejected" ? result.reason : undefined);
   }
   if (result.status === "rejected") {
@@ -53,7 +59,8 @@ export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock:
 
 /** Rejects unless the store still has the holder's key. The news of a revoke may be on its way, or stuck at a silent server. */
 export async function confirm(caller: Caller, { keyBytes: key, fence, signal }: Lock): Promise<void> {
-  const { kvs } = await keepAlive(insist(() => caller.read(KV.range, { key, keysOnly: true }, { signal }), { endsAt: NEVER, signal }));
+  const bounds = { endsAt: runtime.steadyMs() + CONFIRM_MS, signal };
+  const { kvs } = await keepAlive(insist(() => caller.read(KV.range, { key, keysOnly: true }, { signal }), bounds));
   if (kvs[0]?.createRevision !== fence) {
     throw new StoreError("its key was deleted", { code: "lost" });
   }
