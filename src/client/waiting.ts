@@ -44,6 +44,17 @@ export async function redial(dial: () => Promise<void>, bounds: Bounds): Promise
   await dialled.finally(() => redials.delete(dialled));
 }
 
+/** A time on both clocks. Only the wall clock sees a suspend, and only the steady one cannot be set back. */
+export type Expiry = { readonly steady: number; readonly wall: number };
+
+export function expiryIn(ms: number): Expiry {
+  return { steady: runtime.steadyMs() + ms, wall: runtime.wallMs() + ms };
+}
+
+export function isPast({ steady, wall }: Expiry): boolean {
+  return runtime.steadyMs() >= steady || runtime.wallMs() >= wall;
+}
+
 export function halfwayTo(endsAt: number): number {
   return (runtime.steadyMs() + endsAt) / 2;
 }

@@ -2,13 +2,12 @@
 import type { Caller } from "../calls/caller.js";
 import { Shared } from "../calls/shared.js";
 import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import type { Bounds } from "../waiting.js";
+import { type Bounds, type Expiry, expiryIn, isPast } from "../waiting.js";
 import { Lease } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
 
-/** A lease that outlives its keys' time by a margin, and takes new keys during that margin. Only the wall clock sees a suspend. */
-type Batch = { readonly lease: Shared<bigint>; readonly openUntil: number; readonly openUntilWall: number };
+/** A lease that outlives its keys' time by a margin, and takes new keys during that margin. */
+type Batch = { readonly lease: Shared<bigint>; readonly openUntil: Expiry };
 
 /** A program with more different times than this shares leases only for the latest ones. */
 const BATCHES_MAX = 256;
@@ -44,18 +43,14 @@ export class TtlLeases {
 
   private batchOf(ttlSeconds: number): Batch {
     const open = this.batches.get(ttlSeconds);
-    if (open !== undefined && runtime.steadyMs() < open.openUntil && runtime.wallMs() < open.openUntilWall) {
+    if (open !== undefined && !isPast(open.openUntil)) {
       return open;
     }
     const marginSeconds = Math.ceil(ttlSeconds / 10);
     // A grant that arrives twice only leaves an empty lease, which ends by itself.
     const grant = async (bounds: Bounds): Promise<bigint> =>
       (await this.caller.read(Lease.grant, { ttl: ttlSeconds + marginSeconds }, { ...bounds, isBackground: true })).id;
-    const batch = {
-      lease: new Shared("a lease", grant),
-      openUntil: runtime.steadyMs() + marginSeconds * 1000,
-      openUntilWall: runtime.wallMs() + marginSeconds * 1000,
-    };
+    const batch = { lease: new Shared("a lease", grant), openUntil: expiryIn(marginSeconds * 1000) };
     this.batches.delete(ttlSeconds);
     this.batches.set(ttlSeconds, batch);
     if (this.batches.size > BATCHES_MAX) {

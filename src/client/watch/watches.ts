@@ -9,7 +9,20 @@ import { withDenial } from "../calls/denial.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import { type Bounds, backOff, insist, keepAlive, linkedTo, NEVER, timedOut, waitFor, within } from "../waiting.js";
+import {
+  type Bounds,
+  backOff,
+  type Expiry,
+  expiryIn,
+  insist,
+  isPast,
+  keepAlive,
+  linkedTo,
+  NEVER,
+  timedOut,
+  waitFor,
+  within,
+} from "../waiting.js";
 import { EVENT_TYPE, KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
 import { FIRST_KEY } from "../wire/keys.js";
 import { WatchStream } from "./watch-stream.js";
@@ -29,6 +42,8 @@ export type FollowOptions = {
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
 
+const ALWAYS: Expiry = { steady: NEVER, wall: NEVER };
+
 export class Watches {
   /** Told once when no server takes the watches, and without an error when one has taken them again. */
   onOutage: ((error?: StoreError) => void) | undefined;
@@ -40,8 +55,8 @@ export class Watches {
   private readonly silentSince = new WeakMap<Watcher, number>();
   private stream: WatchStream | undefined;
   private isRunning = false;
-  /** The server of the stream is known to have all that the store had at this time. */
-  private provenAt = NEVER;
+  /** `silenceMs` after the last time at which the server of the stream was known to have all. */
+  private currentUntil = ALWAYS;
   /** Streams in a row that failed before their second check. */
   private failures = 0;
   /** That of the newest stream. */
@@ -54,7 +69,7 @@ export class Watches {
 
   /** True from the loss of a stream, or after `silenceMs` without a check that passed, until one passes. */
   get isInterrupted(): boolean {
-    return runtime.steadyMs() > this.provenAt + this.caller.settings.silenceMs;
+    return isPast(this.currentUntil);
   }
 
   /** Watches from `startRevision`, or from now if that is 0. Throws if no server answers at the start, and waits for them later on. */
@@ -140,12 +155,12 @@ export class Watches {
   /** Keeps a stream open for as long as there are watchers. Never rejects. */
   private async run(): Promise<void> {
     this.isRunning = true;
-    this.provenAt = runtime.steadyMs();
+    this.currentUntil = expiryIn(this.caller.settings.silenceMs);
     while (this.watchers.size > 0) {
       try {
         await this.serve(await this.open().catch((error: unknown) => this.onNoServer(error)));
       } catch (error) {
-        this.provenAt = Number.NEGATIVE_INFINITY;
+        this.currentUntil = expiryIn(0);
         for (const watcher of this.watchers) {
           watcher.isResumed = true;
           if (!isPassing(error) && !hasCode(error, "internal")) {
@@ -156,7 +171,7 @@ export class Watches {
       }
     }
     this.isRunning = false;
-    this.provenAt = NEVER;
+    this.currentUntil = ALWAYS;
     this.hasToldOutage = false;
   }
 
@@ -187,15 +202,18 @@ export class Watches {
       for (const watcher of this.watchers) {
         stream.add(watcher);
       }
-      for (let askedAt = this.provenAt, isFirst = true; ; isFirst = false) {
-        await waitFor({ endsAt: askedAt + this.caller.settings.silenceMs / 2, signal: stream.ended });
+      const { silenceMs } = this.caller.settings;
+      // After a loss the first check is due at once, but a new stream has all of its time.
+      const keptUntil = runtime.steadyMs() + silenceMs;
+      for (let dueAt = this.currentUntil.steady - silenceMs / 2, isFirst = true; ; isFirst = false) {
+        await waitFor({ endsAt: dueAt, signal: stream.ended });
         stream.ended.throwIfAborted();
         this.failures = isFirst ? this.failures : 0;
         if (this.watchers.size === 0 || !stream.isUsable) {
           return;
         }
-        askedAt = runtime.steadyMs();
-        await this.check(stream, askedAt);
+        dueAt = runtime.steadyMs() + silenceMs / 2;
+        await this.check(stream, Math.max(dueAt, keptUntil));
       }
     } catch (error) {
       this.caller.servers.avoid(stream.endpoint);
@@ -213,8 +231,9 @@ export class Watches {
    * The stream must show the revision of a linearizable read. The read alone proves nothing, because a proxy may give it to another server.
    * A stream that is still busy with earlier events is kept.
    */
-  private async check(stream: WatchStream, askedAt: number): Promise<void> {
-    const bounds = { endsAt: askedAt + this.caller.settings.silenceMs / 2, signal: stream.ended };
+  private async check(stream: WatchStream, endsAt: number): Promise<void> {
+    const currentUntil = expiryIn(this.caller.settings.silenceMs);
+    const bounds = { endsAt, signal: stream.ended };
     const { inflow } = stream;
     const [watcher] = this.watchers;
     const key = watcher?.request.key?.length ? watcher.request.key : FIRST_KEY; // one that this user may read
@@ -228,7 +247,7 @@ export class Watches {
         }
         shown = stream.probe(key);
       }
-      this.provenAt = askedAt;
+      this.currentUntil = currentUntil;
     } catch (error) {
       if (stream.inflow === inflow) {
         throw error;
