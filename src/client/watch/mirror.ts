@@ -30,6 +30,8 @@ export class Mirror<V> {
   private readonly stamps = new Map<string, string>();
   /** Ends the present watch. */
   private watching: AbortController | undefined;
+  /** How far that has come. With a quiet range, it is far ahead of `revision`. */
+  private watched = 0;
   private needsReload = false;
 
   private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision }: Snapshot) {
@@ -106,12 +108,15 @@ export class Mirror<V> {
     this.stop.abort(new StoreError("the map is closed", { code: "cancelled" }));
   }
 
-  /** The answer counts only if the store still has the mirror's revision. If not, it may have been restored, so the mirror reads again. */
+  /** The answer counts only if the store has the last revision that was watched. If not, it may have been restored, so the mirror reads again. */
   private async readNewest(bounds: Bounds): Promise<TxnResponse> {
     for (;;) {
       const { revision, span } = this;
       const newest = { ...span, sortTarget: SORT_TARGET.mod, sortOrder: SORT_ORDER.descend, minModRevision: revision + 1, limit: 1 };
-      const success = [{ requestRange: { ...newest, keysOnly: true } }, { requestRange: { key: span.key, revision, countOnly: true } }];
+      const success = [
+        { requestRange: { ...newest, keysOnly: true } },
+        { requestRange: { key: span.key, revision: Math.max(revision, this.watched), countOnly: true } },
+      ];
       try {
         return await this.scope.core.caller.read(KV.txn, { success }, bounds);
       } catch (error) {
@@ -131,6 +136,9 @@ export class Mirror<V> {
   private async follow(): Promise<void> {
     const { core } = this.scope;
     const options = { signal: this.stop.signal, isBackground: true };
+    const onProgress = (revision: number): void => {
+      this.watched = revision;
+    };
     let hasWarned = false;
     for (let failures = 0; !options.signal.aborted; failures++) {
       try {
@@ -139,7 +147,7 @@ export class Mirror<V> {
         }
         this.watching = linkedTo(options.signal);
         const request = { ...this.span, startRevision: this.revision + 1 };
-        for await (const { events } of core.watches.from(request, { ...options, signal: this.watching.signal })) {
+        for await (const { events } of core.watches.from(request, { ...options, onProgress, signal: this.watching.signal })) {
           this.apply(events);
           failures = 0;
           hasWarned = false;
@@ -169,6 +177,7 @@ export class Mirror<V> {
     const before = this.revision;
     const { pairs, revision } = await readSnapshot(this.scope, this.span, options);
     this.needsReload = false;
+    this.watched = 0;
     if (before <= revision && revision < this.revision) {
       return this.advance(this.revision, []); // `catchUp` has gone ahead
     }

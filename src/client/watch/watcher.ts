@@ -23,6 +23,8 @@ export class Watcher {
   failure: { readonly error: unknown } | undefined;
   /** See `FollowOptions.wantsProgress`. */
   wantsProgress: ((isForAll: boolean) => boolean) | undefined;
+  /** See `FollowOptions.onProgress`. */
+  onProgress: ((revision: number) => void) | undefined;
   private queue: WatchResponse[] = [];
   private queuedBytes = 0;
   private wake = (): void => {};
@@ -54,6 +56,7 @@ export class Watcher {
   progress(revision: number): void {
     this.next = Math.max(this.next, revision + 1);
     this.heardOf = Math.max(this.heardOf, revision);
+    this.onProgress?.(this.heardOf);
   }
 
   /** Queues a response without events, if the reader wants it. */

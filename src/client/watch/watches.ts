@@ -38,6 +38,8 @@ export type FollowOptions = {
   readonly heardOf?: number;
   /** Whether to yield a report of progress, which has no events. `isForAll`: it answers `askProgress`, not the server's timer. */
   readonly wantsProgress?: (isForAll: boolean) => boolean;
+  /** Told how far the changes have arrived, which may be ahead of those that were yielded. */
+  readonly onProgress?: (revision: number) => void;
 };
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
@@ -93,6 +95,7 @@ export class Watches {
   async *from(request: WatchCreateRequest & { readonly startRevision: number }, options: FollowOptions): Responses {
     const watcher = new Watcher(request, options.isResumed === true, options.heardOf);
     watcher.wantsProgress = options.wantsProgress;
+    watcher.onProgress = options.onProgress;
     const stop = linkedTo(options.signal, this.closing);
     onAbort(stop.signal, () => this.fail(watcher, stop.signal.reason));
     try {
