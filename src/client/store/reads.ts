@@ -2,7 +2,7 @@
 import type { ListOptions, Pages, ReadOptions } from "../api.js";
 import { hasServerCode } from "../calls/call-error.js";
 import { boundsOf, type Caller, type CallOptions } from "../calls/caller.js";
-import { checkWhole, hasCode } from "../checks.js";
+import { checkWhole, hasCode, isPassing } from "../checks.js";
 import { type Bounds, linkedTo } from "../waiting.js";
 import { type KeyValue, KV, type RangeRequest, type RangeResponse, SORT_ORDER } from "../wire/etcd.js";
 import { FIRST_KEY, type Span } from "../wire/keys.js";
@@ -38,8 +38,9 @@ async function readStaleAt(caller: Reader, request: RangeRequest, { endsAt, sign
   const bounds = { endsAt, signal: stop.signal };
   const ofQuorum = caller.read(KV.range, { ...request, serializable: false }, bounds);
   const ofEach = (caller.endpoints ?? []).flatMap((endpoint) => caller.at?.(endpoint, KV.range, request, bounds) ?? []);
+  const ofAny = Promise.any(ofEach).catch(() => signal?.throwIfAborted() ?? ofQuorum);
   try {
-    return await Promise.any([ofQuorum, ...ofEach]).catch(() => signal?.throwIfAborted() ?? ofQuorum);
+    return await Promise.race([ofAny, ofQuorum.catch((error: unknown) => (isPassing(error) ? ofAny : ofQuorum))]);
   } finally {
     stop.abort(null);
   }
