@@ -36,6 +36,7 @@ export class Actor {
   reachedAt = Number.POSITIVE_INFINITY;
   /** The requests that `observe` was told of. */
   requests = 0;
+  hasHeardOfBadValue = false;
   /** Programs that have not ended. */
   running = 0;
   isClosed = false;
@@ -49,7 +50,7 @@ export class Actor {
     this.weather = new Weather(stage, plan);
     this.process = new ClientProcess(stage.cluster, splitPrng(stage.prng), (options, events) => this.dial(options, events));
     this.process.clock.setRate(plan.clockPpm);
-    const password = this.pick([PASSWORD, () => this.sleep(5).then(() => PASSWORD)]);
+    const password = this.pick([PASSWORD, () => this.sleep(100).then(() => PASSWORD)]);
     const login = stage.plan.tokens && { user: plan.startsAt === 0 ? "root" : "app", password };
     const options = { ...plan.options, login, observe: (event: ClientEvent) => this.observe(event) };
     const db = connect(
@@ -158,6 +159,7 @@ export class Actor {
         .join(" ")}`,
     );
     this.requests += Number(event.kind === "request");
+    this.hasHeardOfBadValue ||= event.kind === "background-error" && event.error.code === "bad-value";
     for (const listener of this.listeners) {
       listener(event);
     }

@@ -14,8 +14,8 @@ const OF_SERVERS = ["freeze", "kill", "stop", "cut", "lag", "stall", "outage"] a
 /** `silent` holds bytes back until its end, and `offline` does so for all servers. `forgotten` loses those of open connections for good. */
 const OF_CONNECTIONS = ["slow", "silent", "offline", "forgotten", "reset", "goaway"] as const;
 const OF_PROCESSES = ["pause", "suspend"] as const;
-/** `revoke` ends leases or deletes their keys, `evict` ends sessions, and `logout` tokens. */
-const OF_THE_STORE = ["compact", "revoke", "evict", "logout"] as const;
+/** `revoke` ends leases or deletes their keys, `evict` ends sessions, and `logout` tokens. `deny` takes the user's rights for a while. */
+const OF_THE_STORE = ["compact", "revoke", "evict", "logout", "deny"] as const;
 export const RUNBOOKS = ["restore", "force", "replace"] as const;
 export const TROUBLES = [...OF_SERVERS, ...OF_CONNECTIONS, ...OF_PROCESSES, ...OF_THE_STORE, ...RUNBOOKS] as const;
 /** These test the most promises, so they are drawn more often. */
@@ -63,7 +63,10 @@ export function drawPlan(prng: Prng): Plan {
   const troubles = isStill ? [freeze] : drawTroubles(prng, order);
   return {
     etcdVersion: nextChance(prng, 0.2) ? pick(prng, ["3.4.23", "3.7.0"]) : undefined,
-    tokens: nextChance(prng, 0.35) ? { isSigned: nextChance(prng, 0.6), tokenTtlMs: pick(prng, [3000, 8000]) } : undefined,
+    tokens:
+      nextChance(prng, 0.25) || troubles.some(({ kind }) => isAmong(["logout", "deny"], kind))
+        ? { isSigned: nextChance(prng, 0.6), tokenTtlMs: pick(prng, [4000, 8000]) }
+        : undefined,
     proxyChecksHealth: nextChance(prng, 0.75),
     rewinds: nextChance(prng, 0.1),
     clients: range(pick(prng, [2, 3])).map((id) => drawClient(prng, id, order, troubles)),
@@ -102,6 +105,7 @@ function drawTroubles(prng: Prng, order: readonly number[]): readonly Trouble[] 
   return range(rounds).flatMap((round) => {
     const from = TROUBLES_FROM_MS + round * roundMs + nextInt(prng, 0, 2000);
     return kinds
+      .filter((kind) => kind !== "deny" || !kinds.some((other) => isAmong(RUNBOOKS, other))) // a restore might keep the rights away
       .filter((kind) => round === rounds - 1 || !isAmong(RUNBOOKS, kind))
       .map((kind) => {
         const when = { at: from + nextInt(prng, 0, pick(prng, [50, 3000])), forMs: Math.ceil(roundMs * pick(prng, [0.05, 0.3, 0.5, 0.8])) };

@@ -15,6 +15,7 @@ export const PROMISES = [
   "only discover dials other members",
   "status reports each endpoint",
   "observe is told of each request",
+  "a burst does not time out while its queue moves",
   // Writes
   "a write is never applied twice",
   "an acknowledged write is applied",
@@ -34,6 +35,9 @@ export const PROMISES = [
   "a watch leaves a silent server",
   "a watch stays at a healthy server",
   "a quiet watch survives a compaction",
+  "a watch waits for a slow reader",
+  "a watch can go on after a bad value",
+  "a live map reports a bad value",
   "a live map shows the store at its revision",
   "onChange gets the difference",
   "a current map lags by no more than silenceMs",
@@ -58,6 +62,7 @@ export const PROMISES = [
   "a withdrawn key stays away",
   // The process
   "a request keeps the process alive",
+  "waiting loops and the work under a lock keep the process alive",
   "an idle client does not keep the process alive",
   "close takes a second at most",
   "close ends all work",

@@ -93,12 +93,17 @@ function judgeEnd(actor: Actor, what: Call, result: Result<unknown>, text: strin
   const { from } = result;
   const error = result.ok ? undefined : result.error;
   const code = codeOf(error);
-  if (stage.plan.tokens !== undefined && !weather.had(from, "logout", "slow", "lag", "pause", "suspend")) {
+  // One new login is due. A call that outlasts the new token too, whose end is rounded to a second, may fail.
+  if (actor.now - from < (stage.plan.tokens?.tokenTtlMs ?? 0) - 1000 && !weather.had(from, "logout")) {
     actor.demand("the client logs in again when its token expires", code !== "unauthenticated", text);
   }
   if (!result.ok && !isUnserved(error) && !(code === "unauthenticated" && stage.plan.tokens !== undefined)) {
     const isExplained = code === "session-expired" ? weather.had(0, "evict", "restore", "force") : code && what.explains?.(code);
-    actor.demand("an error's code names its cause", isExplained === true, text);
+    actor.demand(
+      "an error's code names its cause",
+      isExplained === true || (code === "permission-denied" && weather.had(from, "deny")),
+      text,
+    );
   }
   if (what.options.timeoutMs === undefined || (what.takes !== "turn" && what.takes !== "work")) {
     judgeService(actor, what, result, text);

@@ -67,10 +67,12 @@ export async function work(actor: Actor, name: string, given: Lock, call: Pick<H
 }
 
 /** Follows a release that began at `from`. */
-export function demandFreed(actor: Actor, { key, held }: Holding, from: number): void {
+export function demandFreed(actor: Actor, { key, held, from: heldFrom }: Holding, from: number): void {
+  const { weather } = actor;
   actor.demand(WARNS, held.signal.aborted, `${key} is released`);
   actor.process.after(actor.isClosed ? PROMPT_MS : 0, () => {
-    if (actor.weather.isCalm(from - actor.weather.timeoutMs) && actor.history.restored === 0) {
+    const canFailOver = !actor.isClosed && weather.timeoutMs >= 5000 && weather.canFailOver(from);
+    if ((canFailOver || weather.isCalm(actor.isClosed ? heldFrom : from)) && !weather.had(heldFrom, "restore", "force")) {
       actor.demand("a release frees at once", actor.history.entry(key) === undefined, `${key} is still there`);
     }
   });

@@ -73,6 +73,11 @@ export async function announce(actor: Actor): Promise<void> {
     const isThere = (): boolean => (updated.ok ? history.entry(key)?.value === "ready" : history.entry(key) !== undefined);
     await (actor.chance(0.7) && actor.eventually("an announced key is put again", isThere, `${key} stays absent or old`));
     await announcement.withdraw();
+    actor.demand(
+      "a withdrawn key stays away",
+      history.entry(key) === undefined || actor.isClosed || !weather.isCalm(announced.from),
+      `${key} stays`,
+    );
   }
   const end = actor.now + PROMPT_MS;
   stage.atEnd.push(() => {

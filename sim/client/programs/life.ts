@@ -1,11 +1,12 @@
 /** The life of one client: which programs it runs side by side, and its end. */
 import type { Actor } from "../actor.js";
 import { PROMPT_MS } from "../weather.js";
+import { burst, slowReader } from "./floods.js";
 import { announce, lease, putWithTtl } from "./leases.js";
 import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.js";
 import { live } from "./maps.js";
 import { earlier, get, list, status } from "./readers.js";
-import { judgeResumption, watch } from "./watchers.js";
+import { judgeResumption, watch, watchNumbers } from "./watchers.js";
 import { put, putBadValue, putIf, remove, transact, update } from "./writers.js";
 
 /** A program draws each of its rounds from one list. */
@@ -16,7 +17,7 @@ const PROGRAMS: ReadonlyArray<ReadonlyArray<(actor: Actor) => Promise<void>>> = 
   [get, get, get, status],
   [list, earlier],
   [watch],
-  [watch, live],
+  [watch, watchNumbers, live],
   [live],
   [lock, lockAndWork],
   [lockAndWork, elect],
@@ -26,7 +27,7 @@ const PROGRAMS: ReadonlyArray<ReadonlyArray<(actor: Actor) => Promise<void>>> = 
 ];
 const CLOSE_MS = 1020;
 /** The longest that a program sleeps, and a little more. */
-const WIND_UP_MS = 3000;
+const WIND_UP_MS = 5000;
 
 /** A client with few programs matters too: in a busy one, some other call has often found the way to a healthy server. */
 export function begin(actor: Actor): void {
@@ -50,7 +51,17 @@ export function begin(actor: Actor): void {
     }, startsAt - actor.now);
   }
   if (closesAt !== undefined) {
-    actor.spawn(close, closesAt - actor.now);
+    return actor.spawn(close, closesAt - actor.now);
+  }
+  const { troubles } = actor.stage.plan;
+  const { timeoutMs } = actor.weather;
+  const slow = troubles.find(
+    ({ kind, client, byMs = 0 }) => kind === "slow" && client === id && byMs >= timeoutMs / 8 && byMs < timeoutMs / 2,
+  );
+  if (slow !== undefined) {
+    actor.spawn(burst, slow.at - 10 - actor.now);
+  } else if (actor.chance(0.02)) {
+    actor.spawn(slowReader, actor.pick(troubles).at - actor.upTo(200) - actor.now);
   }
 }
 

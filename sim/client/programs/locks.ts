@@ -1,6 +1,7 @@
 /** Programs with locks and elections. All clients compete for one of each. */
 import type { ClientEvent, Lock } from "../../../src/client/index.js";
 import type { Actor } from "../actor.js";
+import { PROMPT_MS } from "../weather.js";
 import { call, codeOf, describe, isUnserved } from "./call.js";
 import { demandFreed, type Holding, holdOptions, mustBeKept, work } from "./holding.js";
 import { read } from "./readers.js";
@@ -33,7 +34,9 @@ export async function lockAndWork(actor: Actor): Promise<void> {
   const options = holdOptions(actor);
   let done: { readonly holding: Holding; readonly at: number; readonly isHeld: boolean } | undefined;
   const run = async (held: Lock): Promise<void> => {
+    const begunAt = actor.now;
     const holding = await work(actor, LOCK, held, { from, options });
+    actor.demand("waiting loops and the work under a lock keep the process alive", actor.process.isHeld || actor.now === begunAt, "a lock");
     done = { holding, at: actor.now, isHeld: history.entry(holding.key) !== undefined };
   };
   const explains = (code: string): boolean => code === "lost" && done !== undefined && !mustBeKept(actor, done.holding);
@@ -52,7 +55,8 @@ export async function elect(actor: Actor): Promise<void> {
   await call(actor, { name: "elect", options, takes: "work" }, async () => {
     let from = actor.now;
     for await (const term of actor.store.elect(ELECTION, `candidate ${stage.unique()}`, options)) {
-      const { key } = await work(actor, ELECTION, term, { from, options });
+      const holding = await work(actor, ELECTION, term, { from, options });
+      const { key } = holding;
       const explains = (code: string): boolean => code === "lost" && history.deletion(key) !== undefined;
       if (actor.chance(0.4)) {
         await write(actor, { name: "proclaim", key, options: {}, explains }, async (mint) => {
@@ -63,6 +67,8 @@ export async function elect(actor: Actor): Promise<void> {
           return true;
         });
       }
+      const endedAt = actor.now;
+      actor.process.after(PROMPT_MS, () => actor.weather.isCalm(endedAt) && demandFreed(actor, holding, endedAt));
       if (!actor.isWorking || actor.chance(0.4)) {
         break;
       }
@@ -82,7 +88,8 @@ export async function leaders(actor: Actor): Promise<void> {
       shown = { value, at: actor.now };
     }
   })().catch((error: unknown) => {
-    const isAtStart = shown === undefined && (isUnserved(error) || codeOf(error) === "unauthenticated");
+    const isAtStart =
+      shown === undefined && (isUnserved(error) || codeOf(error) === "unauthenticated" || codeOf(error) === "permission-denied");
     actor.demand(LEADS, error === stop.signal.reason || isAtStart, `leaders throws ${describe(error)}`);
   });
   await actor.poll(actor.pick([1000, 15_000]), () => {

@@ -35,7 +35,7 @@ export async function live(actor: Actor): Promise<void> {
     const looking = actor.poll(1500, () => {
       const text = `the map of ${prefix} is at revision ${map.revision}`;
       const silentFrom = actor.now - 1.011 * weather.silenceMs - PROMPT_MS;
-      if (silentFrom > since && !weather.had(silentFrom, "slow", "suspend")) {
+      if (silentFrom > since && !weather.had(silentFrom, "slow")) {
         actor.demand("a current map lags by no more than silenceMs", !map.isCurrent || hasAll(history.revisionAt(silentFrom)), text);
       }
       actor.demand(
@@ -55,6 +55,9 @@ export async function live(actor: Actor): Promise<void> {
   );
   demandShown();
   await map.close();
+  if (isJson && history.entries(prefix, map.revision).some(({ value }) => value.startsWith("bad"))) {
+    actor.demand("a live map reports a bad value", actor.hasHeardOfBadValue, "observe has heard of none");
+  }
 }
 
 async function catchUp(actor: Actor, map: Live<unknown>): Promise<void> {

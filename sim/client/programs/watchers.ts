@@ -1,5 +1,5 @@
 /** Programs that watch. */
-import type { Change, ClientEvent } from "../../../src/client/index.js";
+import { type Change, type ClientEvent, json, StoreError } from "../../../src/client/index.js";
 import type { Actor } from "../actor.js";
 import { textOf, type Version } from "../world/history.js";
 import { call, codeOf, describe, isUnserved } from "./call.js";
@@ -94,10 +94,16 @@ export async function watch(actor: Actor): Promise<void> {
   if (after === undefined) {
     follower.owedAfter = await laterRevision(actor);
   }
+  await actor.sleep(0);
   const since = weather.isCalm(from) ? from : actor.now + weather.timeoutMs;
   const hasAll = (revision: number): boolean => isOver || (follower.owed?.revision ?? Number.POSITIVE_INFINITY) > revision;
   await actor.poll(actor.pick([300, 300, 2000, 30_000]), () => {
     actor.demand(MOVES, isSlow || hasAll(weather.dueRevision(since)), `a watch from ${Math.round(from)} is stuck at ${follower.reached}`);
+    actor.demand(
+      "waiting loops and the work under a lock keep the process alive",
+      isSlow || isOver || actor.isClosed || actor.process.isHeld,
+      "a watch",
+    );
     const checkedAt = actor.now - weather.silenceMs - 1500;
     follower.safe = checkedAt > from && weather.isCalm(checkedAt - weather.silenceMs) ? history.revisionAt(checkedAt) : follower.safe;
     return !isOver;
@@ -107,6 +113,29 @@ export async function watch(actor: Actor): Promise<void> {
   stop.abort("the program has seen enough");
   await loop;
   follower.demandNoGap();
+}
+
+/** Watches through a codec that refuses some values, and goes on after each as the manual says. */
+export async function watchNumbers(actor: Actor): Promise<void> {
+  const { history } = actor;
+  const [start, signal, seen] = [history.revision, actor.signalAfter(4000), [] as number[]];
+  for (let after: number | undefined = start; after !== undefined && !actor.isClosed; ) {
+    try {
+      for await (const { revision } of actor.store.as(json()).watch({ prefix: "data/" }, { after, signal })) {
+        seen.push(revision);
+      }
+    } catch (error) {
+      after = error instanceof StoreError ? error.revision : undefined;
+    }
+  }
+  const good = history.versions.filter(
+    ({ key, revision, entry }) => revision > start && key.startsWith("data/") && !entry?.value.startsWith("bad"),
+  );
+  actor.demand(
+    "a watch can go on after a bad value",
+    seen.every((revision, at) => revision === good[at]?.revision),
+    `it yields ${seen}`,
+  );
 }
 
 /** The revision of the state that a read or a write meets. Infinite if the call fails. */
@@ -128,6 +157,8 @@ function judgeError(actor: Actor, { reached, safe }: Follower, error: unknown, f
   if (codeOf(error) === "compacted") {
     actor.demand("an error's code names its cause", history.compacted >= reached, text);
     actor.demand("a quiet watch survives a compaction", history.compacted >= safe || stage.plan.etcdVersion === "3.4.23", text);
+  } else if (codeOf(error) === "permission-denied") {
+    actor.demand("an error's code names its cause", weather.had(from, "deny"), text);
   } else if (codeOf(error) === "unauthenticated") {
     actor.demand("the client logs in again when its token expires", weather.had(from, "logout"), text);
   } else {
@@ -136,11 +167,14 @@ function judgeError(actor: Actor, { reached, safe }: Follower, error: unknown, f
   }
 }
 
-/** For each event of a client. A stream may also end with its token or its connection. */
+/** For each event of a client. A stream may also end with its token, and those of the seeds last only seconds. */
 export function judgeResumption(actor: Actor, event: ClientEvent): void {
   const { weather, stage } = actor;
   if (event.kind === "watch-resumed" && stage.plan.tokens === undefined) {
-    const isCalm = weather.isCalm(actor.now - 2 * weather.silenceMs) && stage.troubles.every(({ kind }) => kind !== "goaway");
-    actor.demand("a watch stays at a healthy server", !isCalm, `it is resumed at ${event.endpoint}`);
+    actor.demand(
+      "a watch stays at a healthy server",
+      !weather.isCalm(actor.now - 2 * weather.silenceMs),
+      `it is resumed at ${event.endpoint}`,
+    );
   }
 }

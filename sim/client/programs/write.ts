@@ -26,8 +26,13 @@ export async function write(
   const applied = (): readonly Version[] =>
     history.of(what.key).filter(({ entry, isRestored }) => !isRestored && values.has(entry?.value ?? ""));
   const called = stage.unique();
+  let ended = Number.POSITIVE_INFINITY;
+  const end = (): void => {
+    ended = Math.min(ended, stage.unique());
+  };
+  what.options.signal?.addEventListener("abort", end);
   const result = await call(actor, { ...what, name, isWrite: true }, () => run(mint));
-  const ended = stage.unique();
+  end();
   const text = `${name} from ${Math.round(result.from)} to ${Math.round(actor.now)}`;
   if (result.ok && result.value !== undefined) {
     const { revision = 0, entry } = applied().at(-1) ?? {};

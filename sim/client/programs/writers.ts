@@ -11,13 +11,27 @@ export const KEYS = ["data/a", "data/b", "data/c"];
 const CONDITION = "a conditional write obeys its condition";
 const isContention = (code: StoreErrorCode): boolean => code === "busy";
 
-/** Sometimes several at once, or one right after another. */
+/** Sometimes several at once, or one in the same turn as the abort of another. */
 export async function put(actor: Actor): Promise<void> {
-  const once = async (): Promise<void> => {
-    const [key, options] = [actor.pick(actor.chance(0.7) ? KEYS : [...LISTED.slice(0, 3), ...LISTED.slice(-3)]), actor.bounds()];
+  const once = async (options = actor.bounds()): Promise<void> => {
+    const key = actor.pick(actor.chance(0.7) ? KEYS : [...LISTED.slice(0, 3), ...LISTED.slice(-3)]);
     await write(actor, { name: "put", key, options }, (mint) => actor.store.put(key, mint(), options));
   };
-  await (actor.chance(0.7) ? once() : Promise.all([once(), once().then(once)]));
+  const stop = new AbortController();
+  const replaceIt = async (): Promise<void> => {
+    await once();
+    stop.abort("replaced by a later put");
+    await once({});
+  };
+  const rounds = [
+    once,
+    once,
+    once,
+    once,
+    () => Promise.all([once(), once().then(() => once())]),
+    () => Promise.all([once({ signal: stop.signal }), replaceIt()]),
+  ];
+  await actor.pick(rounds)();
 }
 
 export async function putIf(actor: Actor): Promise<void> {
@@ -72,7 +86,9 @@ export async function remove(actor: Actor): Promise<void> {
 
 /** A value that is not JSON, for the maps and watches that must cope with one. */
 export async function putBadValue(actor: Actor): Promise<void> {
-  await call(actor, { name: "put data/d", options: {}, isWrite: true }, () => actor.store.put("data/d", `bad ${actor.stage.unique()}`));
+  await call(actor, { name: "put data/d", options: {}, isWrite: true }, () =>
+    actor.store.txn((step) => ({ if: [], do: [step.put("data/d", `bad ${actor.stage.unique()}`), step.put("data/e", "0")] })),
+  );
 }
 
 export async function update(actor: Actor): Promise<void> {

@@ -58,8 +58,23 @@ export async function cause(stage: Stage, trouble: Trouble, process: Side | unde
     clock?.wake();
     process?.host.resume();
   }
+  if (kind === "deny") {
+    await stage.during(kind, () => deny(stage, forMs));
+  }
   for (; stage.now < at + forMs; await api.sleep(nextInt(stage.prng, 100, 2000))) {
     STRIKES[kind]?.(stage, trouble, nextInt(stage.prng, 0, SERVERS));
+  }
+}
+
+/** A revoke without an answer could take effect at any later time, so the operator then goes on granting. */
+async function deny(stage: Stage, forMs: number): Promise<void> {
+  const { api } = stage.site;
+  const via = (): number => nextInt(stage.prng, 0, SERVERS);
+  const revoked = await api.call(via(), Auth.method.userRevokeRole, { name: "app", role: "app" }, BOUNDS);
+  const end = revoked.ok ? 0 : Math.max(...stage.plan.troubles.map((trouble) => trouble.at + trouble.forMs)) + 5000;
+  await api.sleep(forMs);
+  while (!(await api.call(via(), Auth.method.userGrantRole, { user: "app", role: "app" }, BOUNDS)).ok || stage.now < end) {
+    await api.sleep(BOUNDS.deadlineMs);
   }
 }
 
