@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- client [-- ROUNDS --write]`: synod-client beside etcd3, both installed as a user does it, against three servers of Synod and of
- * etcd. The two take turns on the same servers, each time in a new process. Prints Markdown.
+ * `npm run bench -- client [-- ROUNDS --write]`: synod-client beside etcd3 and its own last release, all installed as a user does it,
+ * against three servers of Synod and of etcd. They take turns on the same servers, each time in a new process. Prints Markdown.
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
@@ -11,6 +11,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { MACHINE_TEXT, tableOf, writeResult } from "../../test/support/page.js";
 import { ROOT } from "../../test/support/processes.js";
+import { buildOf, LAST_RELEASE } from "../../test/support/release.js";
 import { pairRatios, spread, turns } from "../statistics.js";
 import { etcdIfAny, type System, start, synodAt, viewOf } from "../systems.js";
 import type { Figures } from "./program.js";
@@ -38,9 +39,10 @@ function npm(cwd: string, ...words: readonly string[]): string {
 }
 
 function install(parent: string, name: string, source: string): Installed {
-  const modules = join(parent, name, "node_modules");
+  const project = mkdtempSync(join(parent, name));
+  const modules = join(project, "node_modules");
   mkdirSync(modules, { recursive: true });
-  npm(join(parent, name), "install", "--ignore-scripts", "--no-audit", source);
+  npm(project, "install", "--ignore-scripts", "--no-audit", source);
   const files = readdirSync(modules, { recursive: true, encoding: "utf8" }).map((file) => statSync(join(modules, file)));
   return {
     name,
@@ -74,17 +76,31 @@ function rowOf(name: string, figures: readonly number[]): readonly string[] {
 
 function tableFor({ name, version }: System, figures: readonly Figures[][]): string {
   const rows = ROWS.map(([figure, title, better]) => {
-    const [ours = [], theirs = []] = figures.map((rounds) => rounds.map((round) => round[figure]));
+    const [ours = [], theirs = [], released] = figures.map((rounds) => rounds.map((round) => round[figure]));
     const ratio = spread(pairRatios(ours, theirs, better));
-    return rowOf(title, [spread(ours).median, spread(theirs).median, ratio.median, ratio.min]);
+    const gain = released && spread(pairRatios(ours, released, better));
+    return rowOf(title, [
+      spread(ours).median,
+      spread(theirs).median,
+      ratio.median,
+      ratio.min,
+      ...(gain ? [gain.median, gain.min, gain.max] : []),
+    ]);
   });
-  return tableOf([`on ${name} ${version}`, "synod-client", "etcd3", "times better", "worst pair"], rows);
+  const gainTitles = figures.length > 2 ? [`times better than ${LAST_RELEASE}`, "worst pair", "best pair"] : [];
+  return tableOf([`on ${name} ${version}`, "synod-client", "etcd3", "times better", "worst pair", ...gainTitles], rows);
 }
 
 const folder = mkdtempSync(join(tmpdir(), "synod-bench-"));
 try {
-  const tarball = join(folder, npm(folder, "pack", join(ROOT, "packages/client")));
-  const libraries = [install(folder, "synod-client", tarball), install(folder, "etcd3", ETCD3)];
+  const installFrom = (root: string): Installed =>
+    install(folder, "synod-client", join(folder, npm(folder, "pack", join(root, "packages/client"))));
+  const libraries = [installFrom(ROOT), install(folder, "etcd3", ETCD3)];
+  const { program, lack } = await buildOf(LAST_RELEASE);
+  const released = program === undefined ? [] : [installFrom(join(program, "../.."))];
+  if (lack !== undefined) {
+    console.error(`WARNING: the last release is left out: ${lack}`);
+  }
   const sizeOf = (figure: "packages" | "kilobytes"): readonly string[] =>
     rowOf(
       figure,
@@ -95,7 +111,7 @@ try {
     tableOf(["installed", "synod-client", "etcd3"], [sizeOf("packages"), sizeOf("kilobytes")]),
   ];
   for (const system of [synodAt(ROOT), ...etcdIfAny()]) {
-    parts.push(tableFor(system, await measure(system, libraries)));
+    parts.push(tableFor(system, await measure(system, [...libraries, ...released])));
   }
   console.log(parts.join("\n\n"));
   if (values.write) {
