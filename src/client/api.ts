@@ -265,7 +265,7 @@ export interface Store<V> {
   /** Waits for its turn, for ever unless `timeoutMs` is given. The same lock as that of `etcdctl lock` and of Go's concurrency package. */
   lock(name: string, options?: HoldOptions): Promise<Lock>;
   /**
-   * Locks, works, unlocks. Rejects with `lost` if the lock was lost before `work` was done.
+   * Locks, works, unlocks. Rejects with `lost` if the lock was lost before `work` was done, or if no server confirms it afterwards.
    * @example
    * await db.lock("locks/report", async ({ signal }) => fetch("https://example.org/report", { signal }));
    */
@@ -316,7 +316,7 @@ export type Change<V> = { readonly key: string; readonly revision: Revision; rea
 export interface Live<V> extends ReadonlyMap<string, V>, AsyncDisposable {
   /** The map shows the store as of this revision; changes of one revision appear together. */
   readonly revision: Revision;
-  /** False while no server can be reached: the map then shows what it last knew. */
+  /** False while no server can be reached, at the latest after `silenceMs`: the map then shows what it last knew. */
   readonly isCurrent: boolean;
   /** Waits until the map shows everything that was written before this call, or before `revision`. */
   catchUp(revision?: Revision, options?: RequestOptions): Promise<void>;
@@ -384,7 +384,10 @@ export interface Held extends AsyncDisposable {
    * Give it to whatever must not go on then.
    */
   readonly signal: AbortSignal;
-  /** Aborts `signal`, then gives the lease back. Never rejects: if no server answers, the lease ends by itself. */
+  /**
+   * Aborts `signal`, then gives the lease back. Never rejects: if no server answers, the lease ends by itself. On Synod, a lock or term is
+   * given back only once no write that this client has sent can still be applied.
+   */
   release(): Promise<void>;
 }
 export interface Lock extends Held {
