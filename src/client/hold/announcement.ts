@@ -6,8 +6,9 @@ import { hasCode, isPassing } from "../checks.js";
 import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
-import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.js";
+import { backOff, keepAlive, linkedTo, NEVER } from "../waiting.js";
 import { KV } from "../wire/etcd.js";
+import { untilLost } from "./deletion.js";
 import { grantLease, type HeldLease } from "./lease.js";
 
 /** A put that was answered. */
@@ -61,11 +62,8 @@ class Announcer {
   /** Repairs the key until it is withdrawn. Never rejects. */
   async keep(first: Published): Promise<void> {
     for (let last: Published | undefined = first; last !== undefined; last = await this.repair()) {
-      const { signal } = last.lease;
-      // Without the watch, the loss of the lease is still noticed.
-      await this.core.watches
-        .untilDeleted(this.key, last.revision, signal, () => this.writtenAt)
-        .catch(() => waitFor({ endsAt: NEVER, signal }));
+      const seen = { key: this.key, revision: last.revision, writtenAt: () => this.writtenAt };
+      await untilLost(this.core, seen, last.lease.signal).catch(() => undefined); // the lease is lost then
     }
   }
 

@@ -13,6 +13,7 @@ import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut } from "../waitin
 import { createdAt } from "../wire/compares.js";
 import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
 import { asBuffer, prefixSpan, type Span } from "../wire/keys.js";
+import { untilDeleted, untilLost } from "./deletion.js";
 import { grantLease, type HeldLease } from "./lease.js";
 
 /** A queue, and the value of our key in it. */
@@ -50,8 +51,8 @@ export async function join({ core, queue, value }: Claim, options: HoldOptions &
     if (fence === undefined) {
       throw new StoreError("the server did not return the key of the lock", { code: "internal", outcome: "unknown" });
     }
-    // An operator may delete the key or revoke its lease. If this watch fails, the lease still guards the lock.
-    core.watches.untilDeleted(key, fence, lease.signal).then(
+    // An operator may delete the key or revoke its lease.
+    untilLost(core, { key, revision: fence }, lease.signal).then(
       () => lease.lose(`its key '${key}' was deleted`),
       () => undefined,
     );
@@ -109,7 +110,7 @@ async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortS
       if (predecessor === undefined) {
         return ticket;
       }
-      await core.watches.untilDeleted(predecessor.key, header.revision, signal);
+      await untilDeleted(core, { key: predecessor.key, revision: header.revision }, signal);
     }
   } catch (error) {
     void lease.release();

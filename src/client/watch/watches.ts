@@ -9,21 +9,8 @@ import { withDenial } from "../calls/denial.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import {
-  type Bounds,
-  backOff,
-  type Expiry,
-  expiryIn,
-  insist,
-  isPast,
-  keepAlive,
-  linkedTo,
-  NEVER,
-  timedOut,
-  waitFor,
-  within,
-} from "../waiting.js";
-import { EVENT_TYPE, KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
+import { type Bounds, backOff, type Expiry, expiryIn, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor, within } from "../waiting.js";
+import { KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
 import { FIRST_KEY } from "../wire/keys.js";
 import { WatchStream } from "./watch-stream.js";
 import { Watcher } from "./watcher.js";
@@ -114,29 +101,6 @@ export class Watches {
   /** Asks now, and not only with the next check of the stream. */
   askProgress(): void {
     this.stream?.askProgress();
-  }
-
-  /** Resolves when a key that existed at `revision` is deleted, or a restore has taken it back before `writtenAt`. Works in the background. */
-  async untilDeleted(key: Uint8Array, revision: number, signal: AbortSignal, writtenAt = (): number => 0): Promise<void> {
-    const options = { signal, isBackground: true };
-    for (let seenAt = revision; ; ) {
-      try {
-        for await (const { events } of this.from({ key, startRevision: seenAt + 1 }, options)) {
-          if (events.some(({ type }) => type === EVENT_TYPE.delete)) {
-            return;
-          }
-        }
-      } catch (error) {
-        if (!hasCode(error, "compacted")) {
-          throw error;
-        }
-      }
-      const { kvs, header } = await insist(() => this.caller.read(KV.range, { key, keysOnly: true }, options), { endsAt: NEVER, signal });
-      if (kvs[0] === undefined || kvs[0].createRevision > revision || kvs[0].modRevision < writtenAt()) {
-        return;
-      }
-      seenAt = header.revision;
-    }
   }
 
   private add(watcher: Watcher): void {
