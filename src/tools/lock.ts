@@ -78,8 +78,12 @@ export const elect = storeCommand({
 
 /** Prints our key, then waits until it is lost or the user interrupts. */
 async function hold({ caller, flags, show }: Job, held: Lock, interrupted: AbortSignal): Promise<number> {
-  await show(rangeResult(await caller.read(KV.range, { key: held.keyBytes }), flags));
-  await keepAlive(waitFor({ endsAt: NEVER, signal: linkedTo(held.signal, interrupted).signal }));
+  const bounds = { endsAt: NEVER, signal: linkedTo(held.signal, interrupted).signal };
+  await keepAlive(insist(() => caller.read(KV.range, { key: held.keyBytes }, bounds), bounds)).then(
+    (answer) => show(rangeResult(answer, flags)),
+    (error: unknown) => (bounds.signal.aborted ? undefined : Promise.reject(error)),
+  );
+  await keepAlive(waitFor(bounds));
   return EXIT.ok;
 }
 
