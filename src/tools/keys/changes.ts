@@ -49,7 +49,7 @@ export function requestFor({ key, after }: Change, lease?: bigint): RequestOp {
 
 /** Writes changes of different keys in as few transactions as a server accepts. `onWritten` gets the changes of each. */
 export async function writeInBatches(
-  caller: Caller,
+  caller: Pick<Caller, "write">,
   changes: readonly Change[],
   onWritten: (batch: readonly Change[]) => unknown,
   keysMax = BATCH_KEYS_MAX,

@@ -1,11 +1,14 @@
 /** `make-mirror`: copies keys to another cluster, then follows their changes. It must never skip a change or reorder two revisions. */
+import type { Caller } from "../../client/calls/caller.js";
+import { hasCode, messageOf } from "../../client/checks.js";
 import { readPages } from "../../client/store/reads.js";
+import { insist, keepAlive, NEVER } from "../../client/waiting.js";
 import { EVENT_TYPE, type Event, type KeyValue } from "../../client/wire/etcd.js";
 import { prefixSpan } from "../../client/wire/keys.js";
 import { badArgument } from "../../terminal/errors.js";
 import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
 import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { print } from "../../terminal/output/print.js";
+import { note, print } from "../../terminal/output/print.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { DESTINATION_FLAGS, destinationOf, isSameCluster } from "../common/connect/destination.js";
 import { storeCommand } from "../common/job.js";
@@ -67,6 +70,7 @@ export const makeMirror = storeCommand({
         "another destination, or a --dest-prefix outside of --prefix",
       );
     }
+    const writer = insisting(destination);
     let written = 0;
     const count = (batch: readonly Change[]): void => {
       written += batch.length;
@@ -75,18 +79,33 @@ export const makeMirror = storeCommand({
     let startRevision = numberFlag(flags, "rev");
     if (!startRevision) {
       for await (const { pairs, revision } of readPages(caller, span, {})) {
-        await writeInBatches(destination, pairs.map(copyOf), count, keysMax);
+        await writeInBatches(writer, pairs.map(copyOf), count, keysMax);
         startRevision = revision + 1;
       }
     }
     for await (const { events } of client.core.watches.follow({ ...span, startRevision })) {
       for (const revision of byRevision(events)) {
         const changes = revision.map(({ type, kv }) => (type === EVENT_TYPE.put ? copyOf(kv) : { key: copyOf(kv).key }));
-        await writeInBatches(destination, changes, count, keysMax);
+        await writeInBatches(writer, changes, count, keysMax);
       }
     }
   },
 });
+
+/**
+ * Repeats a write that timed out, since a proxy may have given it to a frozen server. That needs a session, which shuts the first
+ * attempt out. At etcd it could still undo later changes.
+ */
+function insisting(destination: Caller): Pick<Caller, "write"> {
+  const mayRepeat = (error: unknown): boolean => {
+    const isSafe = hasCode(error, "timeout") && destination.hasSession;
+    if (isSafe) {
+      note(`Waiting for the destination: ${messageOf(error)}`);
+    }
+    return isSafe;
+  };
+  return { write: (method, request) => keepAlive(insist(() => destination.write(method, request), { endsAt: NEVER }, mayRepeat)) };
+}
 
 function destinationPrefix(flags: Flags): string | undefined {
   const given = textFlag(flags, "destPrefix") || undefined;
