@@ -1,0 +1,110 @@
+/** Calls that reach their server late or never, while the client's other calls go on. A proxy decides the order, and not a timer. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
+import type { Client } from "../../../../src/client/index.js";
+import { askHttp } from "../../../support/http-ask.js";
+import { withServers } from "../../../support/stores.js";
+import { PATIENCE_MS, pause, within } from "../../../support/wait.js";
+import { CallProxy } from "./call-proxy.js";
+import { patient } from "./cast.js";
+
+/** A put of `key` times out. The result delivers it to the server after all. */
+async function giveUpPut(db: Client, proxy: CallProxy, key: string) {
+  const held = proxy.holdNext("Put");
+  await assert.rejects(db.put(key, "given up", { timeoutMs: 400 }), { code: "timeout", outcome: "unknown" });
+  return await held;
+}
+
+type Scene = (
+  title: string,
+  body: (db: Client, proxy: CallProxy, other: Client) => Promise<void>,
+  skip?: string | boolean,
+) => Promise<void>;
+
+function testScenes(title: string, options: { readonly skip?: string | boolean }, body: (scene: Scene) => Promise<void>): void {
+  test(title, options, (t) =>
+    withServers("Synod", {}, (servers) =>
+      body((name, play, skip = false) =>
+        t.test(name, { skip, timeout: PATIENCE_MS }, async () => {
+          using proxy = await CallProxy.to(servers.endpoint(0));
+          await using db = patient(proxy.endpoint);
+          await using other = patient(servers.endpoints);
+          await db.put("opens the session", "");
+          await play(db, proxy, other);
+        }),
+      ),
+    ),
+  );
+}
+
+testScenes("a put that timed out", {}, async (scene) => {
+  await scene("does not overwrite a later one, while an older one still waits", async (db, proxy, other) => {
+    const held = proxy.holdNext("Put");
+    const older = db.put("other", "");
+    const deliverOlder = await held;
+    const deliverLate = await giveUpPut(db, proxy, "k");
+    const later = db.put("k", "acknowledged");
+    await Promise.race([later, pause(200)]); // it may wait for the older one
+    await Promise.all([deliverOlder(), older, later]);
+    await deliverLate();
+    assert.equal(await other.get("k"), "acknowledged");
+  });
+
+  for (const way of ["release", "close"]) {
+    await scene(`does not overwrite that of a lock's next holder, after ${way}()`, async (db, proxy, other) => {
+      const lock = await db.lock(way);
+      const deliverLate = await giveUpPut(db, proxy, way);
+      proxy.swallows = () => proxy.calls.includes("LeaseRevoke"); // whatever follows the release is too late
+      const released = way === "close" ? db.close() : lock.release();
+      await other.lock(way, () => other.put(way, "next holder"));
+      await deliverLate();
+      proxy.swallows = () => false;
+      await released;
+      assert.equal(await other.get(way), "next holder");
+    });
+  }
+
+  await scene(
+    "does not hold up close() at a silent server",
+    async (db, proxy) => {
+      await db.lock("silent");
+      await giveUpPut(db, proxy, "silent");
+      proxy.swallows = () => true;
+      await within("close()", db.close(), 1900);
+    },
+    ONLY_IN_FULL,
+  );
+});
+
+testScenes("leases", { skip: ONLY_IN_FULL }, async (scene) => {
+  await scene("lock(name, work) rejects if a rival got the lock, and no watch told of it", async (db, proxy, other) => {
+    proxy.swallows = (method) => method === "Watch";
+    const worked = db.lock("taken", async ({ lease }) => {
+      await askHttp(proxy.address, "/v3/lease/revoke", JSON.stringify({ ID: String(BigInt(`0x${lease}`)) }));
+      await other.lock("taken");
+    });
+    await assert.rejects(worked, { code: "lost" });
+  });
+
+  await scene("a key lives for its ttlSeconds after a slow failover", async (_, proxy, other) => {
+    await using db = patient([proxy.endpoint, proxy.address], { timeoutMs: 8000 });
+    await db.put("first", "", { ttlSeconds: 5 });
+    proxy.swallows = () => true;
+    const failsOverAt = performance.now() + 4000;
+    const after = await db.put("second", "", { ttlSeconds: 5 });
+    for await (const _deletion of other.watch("second", { after })) {
+      break;
+    }
+    const livedMs = performance.now() - failsOverAt;
+    assert.ok(livedMs >= 5000, `it lived ${livedMs} ms`);
+  });
+
+  await scene("a put with ttlSeconds and its grant share the client's timeout", async (_, proxy) => {
+    await using db = patient(proxy.endpoint, { timeoutMs: 4000 });
+    proxy.swallows = (method) => method === "Put";
+    const granted = proxy.holdNext("LeaseGrant").then((deliver) => pause(3000).then(deliver));
+    await assert.rejects(within("the put", db.put("slow", "", { ttlSeconds: 60 }), 6500), { code: "timeout" });
+    await granted;
+  });
+});
