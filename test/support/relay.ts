@@ -17,15 +17,15 @@ export class Relay {
   private readonly clients = new Set<Socket>();
   private loses: "nothing" | "answers" | "everything" = "nothing";
 
-  /** Starts a relay to `address`, which is `host:port`. */
-  static async to(address: string): Promise<Relay> {
+  /** Starts a relay to `address`, which is `host:port`. It listens at `ownPort`, or at any free one. */
+  static async to(address: string, ownPort = 0): Promise<Relay> {
     const relay = new Relay();
     relay.address = address;
     relay.server.on("connection", (client) => {
       const [host = "", port] = relay.address.split(":");
       relay.join(client, connect({ host, port: Number(port), noDelay: true }));
     });
-    await once(relay.server.listen(0, "127.0.0.1"), "listening");
+    await once(relay.server.listen(ownPort, "127.0.0.1"), "listening");
     return relay;
   }
 

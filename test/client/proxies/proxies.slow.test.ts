@@ -2,7 +2,6 @@
 /** The same clients on Synod and on etcd, behind real proxies with TLS on both sides: etcdctl, synodctl, curl, grpc-js and a WebSocket. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Client, compressionAlgorithms, credentials, status } from "@grpc/grpc-js";
@@ -14,10 +13,9 @@ import { runProgram, SYNODCTL } from "../../support/processes.js";
 import { KINDS, type Servers, withServers } from "../../support/stores.js";
 import { pause, until, within } from "../../support/wait.js";
 import { LACKS_ETCDCTL, RunningEtcdctl } from "../etcd/etcdctl.js";
-import { documented, lacksProgram, type Program, TLS, withProxy } from "./proxy.js";
+import { CA, documented, lacksProgram, type Program, TLS, withProxy } from "./proxy.js";
 
 const ETCD = etcdWithAllChecks();
-const CA = readFileSync(TLS.ca, "utf8");
 const LARGE = "v".repeat(1_000_000);
 const CURL = ["--silent", "--show-error", "--fail", "--no-buffer", "--noproxy", "*", "--cacert", TLS.ca];
 const IDLE_MS = 6000;

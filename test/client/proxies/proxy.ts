@@ -10,6 +10,7 @@ import { until } from "../../support/wait.js";
 
 const testdata = (name: string): string => join(ROOT, "src", "grpc", "testdata", name);
 export const TLS = { ca: testdata("ca.pem"), cert: testdata("server.pem"), key: testdata("server-key.pem") };
+export const CA = readFileSync(TLS.ca, "utf8");
 
 const NGINX_FOLDERS = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`).join(" ");
 
@@ -41,7 +42,7 @@ export function documented(program: Program): string {
 export async function withProxy(
   program: Program,
   config: string,
-  cluster: Cluster,
+  cluster: Pick<Cluster, "folder" | "endpoints">,
   body: (address: string) => Promise<void>,
 ): Promise<void> {
   const folder = mkdtempSync(join(cluster.folder, program));
