@@ -198,7 +198,9 @@ export class Caller {
       typeof route === "object"
         ? attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, token)
         : this.servers.ask(route, (connection, share) => attempt(connection, share, token), bounds);
-    return loggedIn(this.login, sendWith, bounds);
+    return route === "repeatable" && this.login !== undefined
+      ? this.login.runRepeatable(sendWith, bounds)
+      : loggedIn(this.login, sendWith, bounds);
   }
 
   private report(path: string, { calledAt, endpoint, attempts }: Trail, error?: StoreError): void {

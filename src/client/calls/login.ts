@@ -5,7 +5,7 @@ import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, within } from "../waiting.js";
 import { Auth } from "../wire/etcd.js";
-import { hasServerCode } from "./call-error.js";
+import { combine, hasServerCode } from "./call-error.js";
 import type { Servers } from "./servers.js";
 import { type CallerOptions, isToken } from "./settings.js";
 import { Shared } from "./shared.js";
@@ -33,6 +33,20 @@ export class Login {
       }
       this.token.forget(token);
       return await send(await this.token.get(bounds));
+    }
+  }
+
+  /** As `run`, for a write that may arrive twice: it also goes on if the token has expired after an attempt that is in doubt. */
+  async runRepeatable<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds): Promise<T> {
+    try {
+      return await this.run(send, bounds);
+    } catch (error) {
+      if (!(error instanceof StoreError && error.code === "unauthenticated" && error.outcome === "unknown")) {
+        throw error;
+      }
+      return await this.run(send, bounds).catch((last: unknown) =>
+        Promise.reject(last instanceof StoreError ? combine([last], "unknown") : last),
+      );
     }
   }
 }
