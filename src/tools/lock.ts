@@ -1,6 +1,7 @@
 /** `lock` and `elect`, in the same queues as those of etcdctl. It must never give a lock back while the user's command still runs. */
 import type { Lock } from "../client/api.js";
 import { messageOf } from "../client/checks.js";
+import { confirm } from "../client/hold/lock.js";
 import { OLDEST } from "../client/hold/queue.js";
 import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.js";
 import { KV } from "../client/wire/etcd.js";
@@ -26,6 +27,7 @@ export const lock = storeCommand({
   formats: FORMATS,
   notes: `
 The exit status is that of the command. If the lock is lost, the command gets SIGTERM, a second later SIGKILL, and the status is 1.
+It is also 1 if the command succeeds, and no server then confirms the lock.
 
 Example:
   synod lock nightly -- ./report.sh --all`,
@@ -41,6 +43,12 @@ Example:
     }
     if (status !== EXIT.ok) {
       throw new CliError(`exit status ${status}`, { exitCode: status });
+    }
+    if (command.length > 0) {
+      await confirm(job.caller, held).catch((error: unknown) => {
+        const text = `the command succeeded, but the lock '${name}' could not be confirmed after it: ${messageOf(error)}`;
+        throw refusal(text, "checking whether another holder ran at the same time");
+      });
     }
   },
 });

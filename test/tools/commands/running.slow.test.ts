@@ -4,6 +4,7 @@ import { equal, match } from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
+import { Relay } from "../../support/relay.js";
 import { until, within } from "../../support/wait.js";
 import { User } from "./user.js";
 
@@ -53,6 +54,18 @@ test("a lost lock ends the command and its children, even if they ignore SIGTERM
   t.after(() => user.cluster.server(0).signal("SIGCONT"));
   equal((await within("all processes to end", closed))[0], 1);
   match(lock.output, /Error: the lock 'lost' was lost: /);
+});
+
+test("lock does not report success if its key was deleted, and the news has not arrived", async (t) => {
+  const relay = await Relay.to(user.cluster.endpoints[0] ?? "");
+  t.after(() => relay.close());
+  using lock = user.start(["lock", "unheard", "--ttl", "600", "--endpoints", relay.endpoint, "--", "sh", "-c", "echo on; read x"]);
+  await lock.prints(/on/);
+  relay.lose("everything");
+  await db.deleteRange({ prefix: "unheard/" });
+  lock.child.stdin.end("\n");
+  equal(await lock.status(), 1);
+  match(lock.output, /the lock 'unheard' could not be confirmed/);
 });
 
 test("a leader whose lease is revoked ends with an error", async () => {
