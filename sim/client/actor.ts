@@ -36,17 +36,22 @@ export class Actor {
   reachedAt = Number.POSITIVE_INFINITY;
   /** The requests that `observe` was told of. */
   requests = 0;
+  /** Until then, calls may wait in its queue behind a burst. */
+  queuesUntil = 0;
   hasHeardOfBadValue = false;
   /** Programs that have not ended. */
   running = 0;
   isClosed = false;
   private readonly prng: Prng;
+  /** A timeout moves a client to the next server. Most must stay where the troubles expect them. */
+  private readonly shortestMs: number;
 
   constructor(stage: Stage, plan: ClientPlan) {
     this.stage = stage;
     this.history = stage.history;
     this.plan = plan;
     this.prng = splitPrng(stage.prng);
+    this.shortestMs = this.chance(0.2) ? 2 : 400;
     this.weather = new Weather(stage, plan);
     this.process = new ClientProcess(stage.cluster, splitPrng(stage.prng), (options, events) => this.dial(options, events));
     this.process.clock.setRate(plan.clockPpm);
@@ -107,7 +112,7 @@ export class Actor {
 
   /** Short and long timeouts, and aborts before, within and after a round trip. */
   bounds(): RequestOptions {
-    const timeoutMs = this.chance(0.4) ? this.pick([2, 400, 400, 400, 2000, 20_000]) : undefined;
+    const timeoutMs = this.chance(0.4) ? this.pick([this.shortestMs, 400, 400, 400, 2000, 20_000]) : undefined;
     return { timeoutMs, signal: this.chance(0.12) ? this.signalAfter(this.upTo(this.pick([4, 1000]))) : undefined };
   }
 

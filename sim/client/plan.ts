@@ -5,9 +5,9 @@ import { pick, range, shuffled } from "../scenario/random.js";
 
 export const SERVERS = 3;
 /** Programs begin no new work after this time. */
-export const WORK_END_MS = 30_000;
+export const WORK_END_MS = 22_000;
 /** The cluster is founded and filled by then. */
-const TROUBLES_FROM_MS = 5000;
+const TROUBLES_FROM_MS = 4000;
 
 /** `cut` parts a server from its peers, `lag` delays what they send to it, and `outage` cuts the power of all. */
 const OF_SERVERS = ["freeze", "kill", "stop", "cut", "lag", "stall", "outage"] as const;
@@ -51,16 +51,19 @@ export type Plan = {
   readonly proxyChecksHealth: boolean;
   /** At the end, the store is restored to a lower revision. */
   readonly rewinds: boolean;
+  /** The first client fills one of its queues. */
+  readonly flood: "burst" | "slow reader" | undefined;
   readonly clients: readonly ClientPlan[];
   readonly troubles: readonly Trouble[];
 };
 
+/** A burst takes longer on it than the default timeout. */
+const SLOW_LINK: Trouble = { kind: "slow", at: TROUBLES_FROM_MS, forMs: 10_000, client: 0, direction: "up", byMs: 1300 };
+
 export function drawPlan(prng: Prng): Plan {
   const order = shuffled(prng, range(SERVERS));
-  // Any further trouble would open a silent stream again.
-  const isStill = nextChance(prng, 0.08);
-  const freeze = { kind: "freeze", at: TROUBLES_FROM_MS + nextInt(prng, 0, 3000), forMs: WORK_END_MS, server: order[0] ?? 0 } as const;
-  const troubles = isStill ? [freeze] : drawTroubles(prng, order);
+  const flood = nextChance(prng, 0.04) ? pick(prng, ["burst", "slow reader"] as const) : undefined;
+  const troubles = flood === "burst" ? [SLOW_LINK] : nextChance(prng, 0.3) ? drawFailure(prng, order[0] ?? 0) : drawTroubles(prng, order);
   return {
     etcdVersion: nextChance(prng, 0.2) ? pick(prng, ["3.4.23", "3.7.0"]) : undefined,
     tokens:
@@ -71,6 +74,7 @@ export function drawPlan(prng: Prng): Plan {
     rewinds: nextChance(prng, 0.1),
     clients: range(pick(prng, [2, 3])).map((id) => drawClient(prng, id, order, troubles)),
     troubles,
+    flood,
   };
 }
 
@@ -97,10 +101,19 @@ function drawClient(prng: Prng, id: number, order: readonly number[], troubles: 
   };
 }
 
+/** The clients' first server fails for long, or gets their requests late. A further trouble would excuse much, or move them away. */
+function drawFailure(prng: Prng, server: number): readonly Trouble[] {
+  const when = { at: TROUBLES_FROM_MS + nextInt(prng, 0, 3000), forMs: WORK_END_MS - TROUBLES_FROM_MS };
+  const kind = pick(prng, ["freeze", "freeze", "freeze", "freeze", "cut", "stall", "kill", "slow", "slow", "slow"] as const);
+  const failure: Trouble = { kind, ...when, server, ...(kind === "slow" && { direction: "up", byMs: 1500 }) };
+  return [failure, ...pick(prng, [[], ["compact"], ["revoke"]] as const).map((other) => ({ kind: other, ...when }))];
+}
+
 /** A seed has one pair of kinds, seldom more or fewer: a third trouble often hides what two would show. The kinds come together. */
 function drawTroubles(prng: Prng, order: readonly number[]): readonly Trouble[] {
   const kinds = range(pick(prng, [1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 5])).map(() => pick(prng, [...TROUBLES, ...FAVOURITES]));
-  const rounds = nextInt(prng, 1, 6);
+  kinds.push(...(kinds.includes("deny") ? (["revoke"] as const) : [])); // shows whether a watch in the background has outlasted it
+  const rounds = nextInt(prng, 1, 4);
   const roundMs = Math.floor((WORK_END_MS - TROUBLES_FROM_MS) / rounds);
   return range(rounds).flatMap((round) => {
     const from = TROUBLES_FROM_MS + round * roundMs + nextInt(prng, 0, 2000);

@@ -26,7 +26,8 @@ export type Result<T> = { readonly from: number; readonly floor: number } & (
 
 /** Timers round up. */
 const SLACK_MS = 20;
-const AT_ONCE_MS = 100;
+/** Half of it is for the password function. */
+const AT_ONCE_MS = 200;
 const SLOW_CLOCK = 1.011;
 /** The least timeouts with which a call must succeed: in calm, and beside one failed server. */
 const ENOUGH_MS = { calm: 400, failover: 5000 } as const;
@@ -56,8 +57,9 @@ export async function call<T>(actor: Actor, what: Call, run: () => Promise<T>): 
   actor.say(text);
   if (weather.hasRun(from) && takes !== "pages" && takes !== "work") {
     const startMs = actor.reachedAt >= from ? (actor.plan.options.waitForStartMs ?? 0) : 0;
+    const queueMs = Math.max(0, actor.queuesUntil - from);
     const limitMs =
-      options.timeoutMs ?? (takes === undefined || takes === "watch" ? weather.timeoutMs + startMs : Number.POSITIVE_INFINITY);
+      options.timeoutMs ?? (takes === undefined || takes === "watch" ? weather.timeoutMs + startMs + queueMs : Number.POSITIVE_INFINITY);
     actor.demand("a call ends within its timeout", actor.now - from <= limitMs * SLOW_CLOCK + SLACK_MS, text);
     const isObeyed = actor.now <= abortedAt + SLACK_MS && (result.ok || result.error === options.signal?.reason || actor.isClosed);
     actor.demand("an aborted call rejects with the reason of its signal", actor.now < abortedAt || isObeyed, text);

@@ -16,10 +16,12 @@ export async function burst(actor: Actor): Promise<void> {
     () => false,
   );
   await actor.sleep(10);
+  actor.queuesUntil = Number.POSITIVE_INFINITY;
   const results = await Promise.allSettled(range(BURST).map(() => store.get("none")));
+  actor.queuesUntil = actor.now;
   const troubles = weather.troubles(from);
   const isMoving = troubles.every(
-    ({ kind, byMs = 0, direction }) => kind === "slow" && (direction ? byMs : 2 * byMs) < weather.timeoutMs / 2,
+    ({ kind, byMs = 0, direction }) => kind === "slow" && (direction ? byMs : 2 * byMs) < weather.timeoutMs / 3,
   );
   if (isConnected && isMoving && !actor.isClosed && stage.plan.tokens === undefined) {
     actor.demand(

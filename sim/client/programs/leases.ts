@@ -79,7 +79,7 @@ export async function announce(actor: Actor): Promise<void> {
       `${key} stays`,
     );
   }
-  const end = actor.now + PROMPT_MS;
+  const end = actor.now + (announced.ok && !actor.isClosed ? 0 : PROMPT_MS);
   stage.atEnd.push(() => {
     const isBack = history
       .of(key)

@@ -7,12 +7,12 @@ import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.js";
 import { live } from "./maps.js";
 import { earlier, get, list, status } from "./readers.js";
 import { judgeResumption, watch, watchNumbers } from "./watchers.js";
-import { put, putBadValue, putIf, remove, transact, update } from "./writers.js";
+import { overtake, put, putBadValue, putIf, remove, transact, update } from "./writers.js";
 
 /** A program draws each of its rounds from one list. */
 const PROGRAMS: ReadonlyArray<ReadonlyArray<(actor: Actor) => Promise<void>>> = [
   [put],
-  [put, putIf, putIf, remove, putBadValue],
+  [overtake, putIf, putIf, remove, putBadValue],
   [update, transact],
   [get, get, get, status],
   [list, earlier],
@@ -25,6 +25,15 @@ const PROGRAMS: ReadonlyArray<ReadonlyArray<(actor: Actor) => Promise<void>>> = 
   [putWithTtl],
   [lease, announce],
 ];
+/** Rounds, with their time after the beginning of a trouble. */
+const AMBUSHES = [
+  [announce, -200],
+  [lockAndWork, -200],
+  [overtake, 1],
+  [watch, 1],
+  [get, 300],
+  [list, 300],
+] as const;
 const CLOSE_MS = 1020;
 /** The longest that a program sleeps, and a little more. */
 const WIND_UP_MS = 5000;
@@ -32,14 +41,21 @@ const WIND_UP_MS = 5000;
 /** A client with few programs matters too: in a busy one, some other call has often found the way to a healthy server. */
 export function begin(actor: Actor): void {
   const { startsAt = 0, closesAt, id } = actor.plan;
+  const { troubles, flood } = actor.stage.plan;
   const share = actor.pick([0.15, 0.3, 0.5]);
   actor.listeners.add((event) => judgeResumption(actor, event)).add((event) => judgeRenewal(actor, event));
   const programs = PROGRAMS.filter((_, at) => actor.chance(share) || (at === 0 && id === 1));
   // Most faults need calls that are under way when a trouble begins or ends.
-  for (const edge of actor.stage.plan.troubles.flatMap(({ at, forMs }) => [at, at + forMs]).filter((at) => at > startsAt)) {
-    for (const rounds of programs.filter(() => actor.chance(0.4))) {
+  for (const edge of troubles.flatMap(({ at, forMs }) => [at, at + forMs]).filter((at) => at > startsAt)) {
+    for (const rounds of PROGRAMS.filter((one) => actor.chance((programs.includes(one) ? 0.6 : 0.1) / troubles.length))) {
       const leadMs = actor.upTo(actor.pick([1, 10, 400]));
       actor.process.after(edge - leadMs - actor.now, () => actor.isWorking && actor.spawn(actor.pick(rounds)));
+    }
+  }
+  // These meet a trouble before the client has noticed it.
+  for (const { at } of troubles.filter((trouble) => trouble.at > startsAt)) {
+    for (const [round, ms] of AMBUSHES.filter(() => actor.chance(troubles.length > 2 ? 0.25 : 0.6))) {
+      actor.process.after(at + ms - actor.now, () => actor.isWorking && actor.spawn(round));
     }
   }
   for (const rounds of programs) {
@@ -51,24 +67,17 @@ export function begin(actor: Actor): void {
     }, startsAt - actor.now);
   }
   if (closesAt !== undefined) {
-    return actor.spawn(close, closesAt - actor.now);
+    actor.spawn(close, closesAt - actor.now);
   }
-  const { troubles } = actor.stage.plan;
-  const { timeoutMs } = actor.weather;
-  const slow = troubles.find(
-    ({ kind, client, byMs = 0 }) => kind === "slow" && client === id && byMs >= timeoutMs / 8 && byMs < timeoutMs / 2,
-  );
-  if (slow !== undefined) {
-    actor.spawn(burst, slow.at - 10 - actor.now);
-  } else if (actor.chance(0.02)) {
-    actor.spawn(slowReader, actor.pick(troubles).at - actor.upTo(200) - actor.now);
+  if (id === 0 && flood !== undefined) {
+    actor.spawn(flood === "burst" ? burst : slowReader, actor.pick(troubles).at - 10 - actor.now);
   }
 }
 
 /** Leaves things open that work in the background. */
 export async function idle(actor: Actor): Promise<void> {
   const { store, weather, now } = actor;
-  await Promise.allSettled([store.live({ prefix: "data/" }), store.lease({ ttlSeconds: 2 }), store.announce("idle", "")]);
+  await Promise.allSettled([store.live({ prefix: "data/" }), store.lease({ ttlSeconds: 2 }), store.announce(`idle/${actor.plan.id}`, "")]);
   await actor.sleep(PROMPT_MS);
   if (weather.isCalm(now - weather.timeoutMs)) {
     actor.demand("an idle client does not keep the process alive", !actor.process.isHeld, "it is held");
@@ -81,6 +90,9 @@ export async function close(actor: Actor): Promise<void> {
   actor.isClosed = true;
   await actor.db.close();
   actor.demand("close takes a second at most", actor.now - from <= CLOSE_MS || !weather.hasRun(from), `it takes ${actor.now - from} ms`);
+  if (weather.isCalm(from - weather.timeoutMs) && !actor.stage.plan.rewinds) {
+    actor.demand("a release frees at once", actor.history.entry(`idle/${actor.plan.id}`) === undefined, "close leaves a key");
+  }
   await actor.sleep(actor.running > 1 ? WIND_UP_MS : PROMPT_MS);
   const open = actor.stage.network.wires.filter(({ client, near }) => client === actor.plan.id && !near.isClosed).length;
   const isOver = actor.running === 1 && open === 0 && !actor.process.isHeld;

@@ -35,6 +35,7 @@ export async function lockAndWork(actor: Actor): Promise<void> {
   let done: { readonly holding: Holding; readonly at: number; readonly isHeld: boolean } | undefined;
   const run = async (held: Lock): Promise<void> => {
     const begunAt = actor.now;
+    await (actor.chance(0.5) && actor.sleep(200));
     const holding = await work(actor, LOCK, held, { from, options });
     actor.demand("waiting loops and the work under a lock keep the process alive", actor.process.isHeld || actor.now === begunAt, "a lock");
     done = { holding, at: actor.now, isHeld: history.entry(holding.key) !== undefined };

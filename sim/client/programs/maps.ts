@@ -18,44 +18,38 @@ export async function live(actor: Actor): Promise<void> {
     return;
   }
   const [map, since] = [actor.use("Live", opened.value), actor.now];
+  let hasMetBadValue = false;
   const demandShown = (): void => {
     const entries = history.entries(prefix, map.revision);
     // A key with a refused value keeps an earlier one, or is absent.
     const good = entries.filter(({ value }) => !(isJson && value.startsWith("bad")));
+    hasMetBadValue ||= good.length < entries.length;
     const isEqual =
       good.every(({ key, value }) => String(map.get(key)) === value) && entries.filter(({ key }) => map.has(key)).length === map.size;
     actor.demand(SHOWS, isEqual && map.revision >= floor, `the map of ${prefix} differs at revision ${map.revision}`);
   };
-  const hasAll = (due: number): boolean =>
-    (history.versions.findLast(({ key, revision }) => revision <= due && key.startsWith(prefix))?.revision ?? 0) <= map.revision;
+  const hasAll = (due: number): boolean => (history.firstAfter(map.revision, prefix)?.revision ?? Number.POSITIVE_INFINITY) > due;
   demandShown();
   map.onChange(demandShown);
   map.onChange(differenceChecker(actor, map));
+  const look = (): boolean => {
+    const text = `the map of ${prefix} is at revision ${map.revision}`;
+    const silentFrom = actor.now - 1.011 * weather.silenceMs - PROMPT_MS;
+    if (silentFrom > since && !weather.had(silentFrom, "slow")) {
+      actor.demand("a current map lags by no more than silenceMs", !map.isCurrent || hasAll(history.revisionAt(silentFrom)), text);
+    }
+    const due = weather.dueRevision(since, history.compacted && weather.timeoutMs);
+    actor.demand("a watch leaves a silent server", actor.isClosed || hasAll(due), text);
+    return true;
+  };
   for (let rounds = actor.pick([1, 5, 30]); rounds > 0 && actor.isWorking; rounds--) {
-    const looking = actor.poll(1500, () => {
-      const text = `the map of ${prefix} is at revision ${map.revision}`;
-      const silentFrom = actor.now - 1.011 * weather.silenceMs - PROMPT_MS;
-      if (silentFrom > since && !weather.had(silentFrom, "slow")) {
-        actor.demand("a current map lags by no more than silenceMs", !map.isCurrent || hasAll(history.revisionAt(silentFrom)), text);
-      }
-      actor.demand(
-        "a watch leaves a silent server",
-        actor.isClosed || hasAll(weather.dueRevision(since, history.compacted && weather.timeoutMs)),
-        text,
-      );
-      return true;
-    });
-    await Promise.all([looking, actor.chance(0.4) && catchUp(actor, map).then(demandShown)]);
+    await Promise.all([actor.poll(1500, look), actor.chance(0.4) && catchUp(actor, map).then(demandShown)]);
   }
   const last = history.revision;
-  await actor.eventually(
-    "a live map recovers by itself",
-    () => map.isCurrent && hasAll(last),
-    `the map of ${prefix} never reaches ${last}`,
-  );
+  await actor.eventually("a live map recovers by itself", () => look() && map.isCurrent && hasAll(last), `it never reaches ${last}`);
   demandShown();
   await map.close();
-  if (isJson && history.entries(prefix, map.revision).some(({ value }) => value.startsWith("bad"))) {
+  if (hasMetBadValue) {
     actor.demand("a live map reports a bad value", actor.hasHeardOfBadValue, "observe has heard of none");
   }
 }

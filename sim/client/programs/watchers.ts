@@ -36,12 +36,7 @@ class Follower {
 
   /** The oldest change that must still come. */
   get owed(): Version | undefined {
-    const { versions } = this.actor.history;
-    const rest =
-      this.last === undefined
-        ? versions.filter(({ revision }) => revision > this.owedAfter)
-        : versions.slice(versions.lastIndexOf(this.last) + 1);
-    return rest.find(({ key }) => key.startsWith(this.prefix));
+    return this.actor.history.firstAfter(this.last ?? this.owedAfter, this.prefix);
   }
 
   take(change: Change<string>, hasPrevious: boolean): void {
@@ -62,7 +57,7 @@ class Follower {
 
   demandNoGap(): void {
     const { first, actor, owedAfter } = this;
-    const gap = actor.history.versions.find(({ key, revision }) => key.startsWith(this.prefix) && revision > owedAfter);
+    const gap = actor.history.firstAfter(owedAfter, this.prefix);
     if (first !== undefined && gap !== undefined) {
       actor.demand(BEGINS, first.revision <= gap.revision, `a call saw revision ${owedAfter}, and the watch begins with ${first.revision}`);
     }
@@ -97,7 +92,7 @@ export async function watch(actor: Actor): Promise<void> {
   await actor.sleep(0);
   const since = weather.isCalm(from) ? from : actor.now + weather.timeoutMs;
   const hasAll = (revision: number): boolean => isOver || (follower.owed?.revision ?? Number.POSITIVE_INFINITY) > revision;
-  await actor.poll(actor.pick([300, 300, 2000, 30_000]), () => {
+  const look = (): boolean => {
     actor.demand(MOVES, isSlow || hasAll(weather.dueRevision(since)), `a watch from ${Math.round(from)} is stuck at ${follower.reached}`);
     actor.demand(
       "waiting loops and the work under a lock keep the process alive",
@@ -107,9 +102,11 @@ export async function watch(actor: Actor): Promise<void> {
     const checkedAt = actor.now - weather.silenceMs - 1500;
     follower.safe = checkedAt > from && weather.isCalm(checkedAt - weather.silenceMs) ? history.revisionAt(checkedAt) : follower.safe;
     return !isOver;
-  });
+  };
+  await actor.poll(actor.pick([300, 300, 2000, 30_000]), look);
   const last = history.revision;
-  await (actor.chance(0.7) && actor.eventually(MOVES, () => hasAll(last), `a watch from ${Math.round(from)} never reaches ${last}`));
+  await (actor.chance(0.7) &&
+    actor.eventually(MOVES, () => !look() || hasAll(last), `a watch from ${Math.round(from)} never reaches ${last}`));
   stop.abort("the program has seen enough");
   await loop;
   follower.demandNoGap();

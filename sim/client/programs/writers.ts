@@ -11,27 +11,20 @@ export const KEYS = ["data/a", "data/b", "data/c"];
 const CONDITION = "a conditional write obeys its condition";
 const isContention = (code: StoreErrorCode): boolean => code === "busy";
 
-/** Sometimes several at once, or one in the same turn as the abort of another. */
-export async function put(actor: Actor): Promise<void> {
-  const once = async (options = actor.bounds()): Promise<void> => {
-    const key = actor.pick(actor.chance(0.7) ? KEYS : [...LISTED.slice(0, 3), ...LISTED.slice(-3)]);
-    await write(actor, { name: "put", key, options }, (mint) => actor.store.put(key, mint(), options));
-  };
+export async function put(actor: Actor, options = actor.bounds()): Promise<void> {
+  const key = actor.pick(actor.chance(0.7) ? KEYS : [...LISTED.slice(0, 3), ...LISTED.slice(-3)]);
+  await write(actor, { name: "put", key, options }, (mint) => actor.store.put(key, mint(), options));
+}
+
+/** Puts right after it has given a put up, while an older one waits on or is aborted in the same turn. */
+export async function overtake(actor: Actor): Promise<void> {
   const stop = new AbortController();
-  const replaceIt = async (): Promise<void> => {
-    await once();
+  const older = put(actor, { timeoutMs: actor.pick([undefined, 20_000]), signal: stop.signal });
+  await put(actor, { timeoutMs: actor.pick([400, 600]) });
+  if (actor.chance(0.4)) {
     stop.abort("replaced by a later put");
-    await once({});
-  };
-  const rounds = [
-    once,
-    once,
-    once,
-    once,
-    () => Promise.all([once(), once().then(() => once())]),
-    () => Promise.all([once({ signal: stop.signal }), replaceIt()]),
-  ];
-  await actor.pick(rounds)();
+  }
+  await Promise.all([older, put(actor, {})]);
 }
 
 export async function putIf(actor: Actor): Promise<void> {

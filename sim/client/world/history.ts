@@ -48,6 +48,13 @@ export class History {
     return (this.moments.findLast(({ revision }) => revision < floor || holds(revision))?.revision ?? -1) >= floor;
   }
 
+  /** The first change under `prefix` that follows a revision, or another change. */
+  firstAfter(last: number | Version, prefix: string): Version | undefined {
+    const { versions } = this;
+    const at = typeof last === "number" ? versions.findLastIndex(({ revision }) => revision <= last) : versions.lastIndexOf(last);
+    return versions.slice(at + 1).find(({ key }) => key.startsWith(prefix));
+  }
+
   of(key: string): readonly Version[] {
     return this.byKey.get(key) ?? [];
   }

@@ -89,5 +89,5 @@ export class Network {
 
 /** Whether a trouble of connections hits this one. The way to the proxy is the way to all servers. */
 export function hits(trouble: Trouble, { client, server }: Way): boolean {
-  return trouble.client === client && (server === PROXY || (trouble.server ?? server) === server);
+  return (trouble.client ?? client) === client && (server === PROXY || (trouble.server ?? server) === server);
 }

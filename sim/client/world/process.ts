@@ -7,6 +7,8 @@ import { MachineClock } from "../../cluster/machine-clock.js";
 import { MICROS_A_MILLI } from "../../engine/engine.js";
 import { Host } from "../../engine/host.js";
 
+const CLOCK_RATE_MAX = 1.01;
+
 /** A process as a connection needs it: that of a client, a server or the proxy. */
 export class Side {
   readonly host: Host;
@@ -31,7 +33,7 @@ export class Side {
   /** As Node's timers, it takes at least a millisecond, and does not count the time of a suspension. */
   timerAt(at: number, action: () => void): Timer {
     let isCancelled = false;
-    const arm = (): Timer => this.after(Math.max(1, at - this.steadyMs()), fire);
+    const arm = (): Timer => this.after(Math.max(1, (at - this.steadyMs()) / CLOCK_RATE_MAX), fire);
     const fire = (): void => {
       if (!isCancelled && this.steadyMs() < at) {
         timer = arm();
