@@ -4,6 +4,7 @@
  */
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
 import type { ConnectOptions } from "../api.js";
@@ -93,6 +94,42 @@ test("a number that is still asked for is not called acknowledged by the writes 
   overtaken();
   await slow;
   deepEqual(sessions.applied, ["2 put a=1", "3 put b=1", "1 put slow=1"]);
+});
+
+test("a write that waits for a patient one at a silent server repeats that one at the next", async () => {
+  const sessions = new FakeSessions();
+  const [silent, good] = await Promise.all([fake({ sessions, beforePut: silence }), fake({ sessions })]);
+  const store = client([silent.endpoint, good.endpoint], { timeoutMs: 600_000 });
+  await store.delete("registered");
+  const patient = store.put("patient", "1");
+  await failure(store.put("given up", "1", { timeoutMs: 100 }));
+  await Promise.all([patient, store.put("later", "1", { timeoutMs: 4000 })]);
+  deepEqual(sessions.applied, ["2 put patient=1", "4 put later=1"]);
+});
+
+test("a write in the same turn as an abort shuts the aborted one out", async () => {
+  const [sessions, stop, events] = [new FakeSessions(), new AbortController(), new EventEmitter()];
+  const server = await fake({
+    sessions,
+    beforePut: async (key) => void (key === "aborted" && events.emit("arrived") && (await once(events, "go"))),
+  });
+  const store = client([server.endpoint], { timeoutMs: 60_000 });
+  const aborted = store.put("aborted", "1", { signal: stop.signal }).catch(() => undefined);
+  await once(events, "arrived");
+  stop.abort();
+  await Promise.all([store.put("later", "1"), aborted]);
+  events.emit("go");
+  await store.get("later");
+  deepEqual(sessions.applied, ["2 put later=1"]);
+});
+
+test("a registration for a patient write does not keep another write at a silent server", async () => {
+  let silences = 1;
+  const server = await fake({ sessions: new FakeSessions(), beforeRegister: () => (silences-- > 0 ? silence() : undefined) });
+  const store = client([server.endpoint]);
+  store.put("patient", "1", { timeoutMs: 600_000 }).catch(() => undefined);
+  await store.put("a", "1", { timeoutMs: 4000 });
+  equal(server.store.get("a"), "1");
 });
 
 test("a silent server gets half of the time, and one that says unknown does not end it either", async () => {
