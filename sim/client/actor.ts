@@ -17,6 +17,7 @@ import type { Stage } from "./world/stage.js";
 /** Whatever must happen in the end has happened this long after the last trouble. */
 const EVENTUALLY_MS = 45_000;
 const POLL_MS = 100;
+const PASSWORD_MS = 100;
 
 export class Actor {
   readonly stage: Stage;
@@ -38,6 +39,8 @@ export class Actor {
   requests = 0;
   /** Until then, calls may wait in its queue behind a burst. */
   queuesUntil = 0;
+  /** The time that its password function has taken. */
+  passwordMs = 0;
   hasHeardOfBadValue = false;
   /** Programs that have not ended. */
   running = 0;
@@ -55,7 +58,7 @@ export class Actor {
     this.weather = new Weather(stage, plan);
     this.process = new ClientProcess(stage.cluster, splitPrng(stage.prng), (options, events) => this.dial(options, events));
     this.process.clock.setRate(plan.clockPpm);
-    const password = this.pick([PASSWORD, () => this.sleep(100).then(() => PASSWORD)]);
+    const password = this.pick([PASSWORD, () => this.fetchPassword()]);
     const login = stage.plan.tokens && { user: plan.startsAt === 0 ? "root" : "app", password };
     const options = { ...plan.options, login, observe: (event: ClientEvent) => this.observe(event) };
     const db = connect(
@@ -145,6 +148,11 @@ export class Actor {
       await this.sleep(POLL_MS);
     }
     this.demand(promise, this.isClosed || holds(), what);
+  }
+
+  private fetchPassword(): Promise<string> {
+    this.passwordMs += PASSWORD_MS;
+    return this.sleep(PASSWORD_MS).then(() => PASSWORD);
   }
 
   private dial(options: ConnectOptions, events: ChannelEvents): Channel {

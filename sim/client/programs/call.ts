@@ -26,8 +26,7 @@ export type Result<T> = { readonly from: number; readonly floor: number } & (
 
 /** Timers round up. */
 const SLACK_MS = 20;
-/** Half of it is for the password function. */
-const AT_ONCE_MS = 200;
+const AT_ONCE_MS = 100;
 const SLOW_CLOCK = 1.011;
 /** The least timeouts with which a call must succeed: in calm, and beside one failed server. */
 const ENOUGH_MS = { calm: 400, failover: 5000 } as const;
@@ -117,11 +116,12 @@ function judgeService(actor: Actor, { options, isWrite, takes }: Call, result: R
   const { from } = result;
   const isServed = result.ok || !isUnserved(result.error);
   const timeoutMs = options.timeoutMs ?? weather.timeoutMs;
-  if (from < FOUNDING_MS - AT_ONCE_MS && options.timeoutMs === undefined && plan.endpoints !== "proxy") {
+  const soon = from + AT_ONCE_MS + actor.passwordMs;
+  if (soon < FOUNDING_MS && options.timeoutMs === undefined && plan.endpoints !== "proxy") {
     if (plan.options.waitForStartMs !== undefined) {
       actor.demand("waitForStartMs waits for the store", isServed || actor.now > FOUNDING_MS + SLACK_MS, text);
     } else {
-      actor.demand("a call fails at once if no server listens", actor.now < from + AT_ONCE_MS, text);
+      actor.demand("a call fails at once if no server listens", actor.now < soon, text);
     }
   }
   if (takes === "watch" && !weather.isCalm(from - weather.silenceMs)) {
