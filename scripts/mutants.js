@@ -19,6 +19,8 @@ const SEEDS_MAX = 2000;
 /** Ends a hunt whose bug makes the run hang. */
 const HUNT_MS_MAX = 1_800_000;
 
+const drain = () => new Promise((resolve) => process.nextTick(resolve));
+
 /** Reads from sim/mutants/MUTANTS.md which check caught each bug last time. `seed` is 0 for bugs that tests catch. */
 export function readRecord() {
   const rows = existsSync(page) ? readFileSync(page, "utf8").matchAll(/^\| ([a-z0-9-]+) \| .* \| (.*) \| (\d*)(?: \((.*)\))? \|$/gm) : [];
@@ -45,7 +47,8 @@ These bugs test the tests. Each is [planted](README.md) in a copy of the program
 must catch it. Every implemented invariant of [PROTOCOL §7.1](../../docs/internals/protocol.md) has at least one.
 The files in \`sim/mutants\` say in a sentence what each does wrong.
 
-\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\` or \`--search\` if the seed says so.
+\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\`, \`--search\` or \`--client\` if
+the seed says so.
 \`npm run mutants\` tries them all and writes this page. The column "caught by" names the first check that fails, which
 may belong to another invariant.
 
@@ -84,7 +87,6 @@ function nameOf({ invariant, message }) {
 /** In a process of its own: runs seeds until one breaks a promise, and sends that. */
 async function runSeeds(path, before) {
   const { drawScenario, runScenario } = await import(pathToFileURL(path).href);
-  const drain = () => new Promise((resolve) => process.nextTick(resolve));
   for (const scenario of scenariosFor(before, drawScenario)) {
     const { violation } = await runScenario(scenario, { drain }).catch((error) => ({
       violation: { invariant: "error", message: String(error) },
@@ -111,8 +113,25 @@ async function runSearch(path, before) {
   process.disconnect();
 }
 
-async function huntBySeeds(bug, before) {
-  const path = await bundle(bug, before.schedule === "search" ? "sim/search/search.ts" : undefined);
+/** The same for a bug of the client. Only the check that it breaks counts; in a control, any does. */
+async function runClient(path, { seed: recorded, breaks, isOnly }) {
+  const { runClientSeed } = await import(pathToFileURL(path).href);
+  for (const seed of new Set([recorded || 1, ...Array.from({ length: isOnly ? 0 : SEEDS_MAX }, (_, i) => i + 1)])) {
+    const { broken } = await runClientSeed(seed, drain);
+    if (isOnly ? broken.size > 0 : broken.has(breaks)) {
+      process.send({ by: "that check", seed, schedule: "client" });
+      break;
+    }
+  }
+  process.disconnect();
+}
+
+/** The hunts that do not run ordinary seeds, by the schedule in their record. */
+const HUNTS = { search: { entry: "sim/search/search.ts", run: runSearch }, client: { entry: "sim/client/run.ts", run: runClient } };
+
+async function huntBySeeds(bug, record) {
+  const before = bug?.file.endsWith("/client.txt") ? { ...record, schedule: "client", breaks: bug.breaks } : record;
+  const path = await bundle(bug, HUNTS[before.schedule]?.entry);
   return new Promise((resolve) => {
     const child = fork(script, ["--seeds", path, JSON.stringify(before)], { timeout: HUNT_MS_MAX, killSignal: "SIGKILL" });
     child.once("message", resolve).once("exit", () => resolve(null));
@@ -184,5 +203,5 @@ async function main(names) {
 
 if (argv[1] === script) {
   const before = argv[2] === "--seeds" ? JSON.parse(argv[4]) : null;
-  await (before === null ? main(argv.slice(2)) : (before.schedule === "search" ? runSearch : runSeeds)(argv[3], before));
+  await (before === null ? main(argv.slice(2)) : (HUNTS[before.schedule]?.run ?? runSeeds)(argv[3], before));
 }

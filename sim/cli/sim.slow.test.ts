@@ -126,3 +126,10 @@ test("--search: --minutes ends it with status 0, and flags that it cannot obey a
   assert.match((await sim(["--search", "--storm"])).stderr, /--storm does not go with --search/);
   assert.match((await sim(["--search", "--servers", "7"])).stderr, /from 2 to 5/);
 });
+
+test("--client: a planted bug breaks its promise, and flags that it cannot obey are refused", async () => {
+  const { code, stdout } = await sim(["--client", "--seed", "1", "--mutant", "npm-success-unobserved"]);
+  assert.equal(code, 1);
+  assert.match(stdout, /^seed 1 breaks "observe is told of each request".*--client --seed 1 --mutant npm-success-unobserved/s);
+  assert.match((await sim(["--client", "--storm"])).stderr, /--storm does not go with --client/);
+});

@@ -4,6 +4,7 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
+import { PROMISES } from "../client/promises.js";
 import { loadPlanter, REPOSITORY } from "../testing/planter.js";
 
 const { readBugs, testFileOf } = await loadPlanter();
@@ -25,6 +26,10 @@ test("each invariant that is built has a bug that breaks it", () => {
     built.filter((invariant) => !broken.has(invariant)),
     [],
   );
+});
+
+test("each check of the client has a bug that breaks it", () => {
+  deepEqual(new Set(bugs.filter(({ name }) => name.startsWith("npm-")).map(({ breaks }) => breaks)), new Set(PROMISES));
 });
 
 test("sim/mutants/MUTANTS.md says what caught each of them", () => {
