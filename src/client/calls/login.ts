@@ -15,6 +15,7 @@ type Credentials = NonNullable<ConnectOptions["login"]>;
 export class Login {
   /** The metadata that calls carry; empty while the store has authentication turned off. */
   readonly token: Shared<Metadata>;
+  private readonly accepted = new WeakSet<Metadata>();
 
   constructor(servers: Servers, login: NonNullable<CallerOptions["login"]>) {
     this.token = new Shared<Metadata>("the login", (bounds) =>
@@ -22,17 +23,21 @@ export class Login {
     );
   }
 
-  /** Runs `send` with a token, and once more with a new one if that was refused. */
+  /** Runs `send` with a token, and with a new one if that was refused. If the new one has never worked either, a third would not help. */
   async run<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds): Promise<T> {
-    const token = await this.token.get(bounds);
-    try {
-      return await send(token);
-    } catch (error) {
-      if (!(error instanceof StoreError && error.code === "unauthenticated" && error.outcome === "not-applied")) {
-        throw error;
+    for (let isFirst = true; ; isFirst = false) {
+      const token = await this.token.get(bounds);
+      try {
+        const result = await send(token);
+        this.accepted.add(token);
+        return result;
+      } catch (error) {
+        const isRefused = error instanceof StoreError && error.code === "unauthenticated" && error.outcome === "not-applied";
+        if (!isRefused || !(isFirst || (this.accepted.has(token) && hasServerCode(error, "invalid-auth-token")))) {
+          throw error;
+        }
+        this.token.forget(token);
       }
-      this.token.forget(token);
-      return await send(await this.token.get(bounds));
     }
   }
 
