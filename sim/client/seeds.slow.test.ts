@@ -11,7 +11,7 @@ import { TROUBLES } from "./plan.js";
 import { PROMISES } from "./promises.js";
 import { runClientSeed } from "./run.js";
 
-const SEEDS = range(60).map((at) => at + 1);
+const SEEDS = range(70).map((at) => at + 1);
 const HANDLES = ["Client", "Store", "Pages", "Live", "Transaction", "Planner", "Held", "Lock", "Term", "Announcement"];
 const covered = new Tally();
 
