@@ -194,7 +194,16 @@ export function typeErrors(bugs) {
     ts.sys,
     root,
   );
-  const loose = { ...options, types: ["node"], composite: false, incremental: false, noUnusedLocals: false, noUnusedParameters: false };
+  const lib = [...options.lib, "lib.es2024.string.d.ts"]; // as src/client has it
+  const loose = {
+    ...options,
+    lib,
+    types: ["node"],
+    composite: false,
+    incremental: false,
+    noUnusedLocals: false,
+    noUnusedParameters: false,
+  };
   const host = ts.createCompilerHost(loose, true);
   const unchanged = new Map();
   let program;
