@@ -26,7 +26,7 @@ export class Mirror<V> {
   private readonly scope: Scope<V>;
   private readonly span: Required<Span>;
   private readonly stop: AbortController;
-  /** The `stampOf` each key. After a restore, a revision alone does not tell whether a pair has changed. */
+  /** The `stampOf` each entry. After a restore, a revision alone does not tell whether a pair has changed. */
   private readonly stamps = new Map<string, string>();
   /** Ends the present watch. */
   private watching: AbortController | undefined;
@@ -193,6 +193,7 @@ export class Mirror<V> {
       const entry = this.scope.entryOf(pair);
       const change = changeTo(entry, this.entries.get(id));
       this.entries.set(id, entry);
+      this.stamps.set(id, stampOf(pair));
       return [change];
     } catch (error) {
       if (this.scope.isValue(pair)) {
@@ -205,9 +206,8 @@ export class Mirror<V> {
       // If there is an entry, a reload has found that its key was deleted and created again, or restored.
       const changes = this.delete(id, pair.modRevision);
       this.entries.set(id, undefined);
-      return changes;
-    } finally {
       this.stamps.set(id, stampOf(pair));
+      return changes;
     }
   }
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
+import { json } from "../../../../src/client/index.js";
 import { SYNOD } from "../../../support/processes.js";
 import type { Relay } from "../../../support/relay.js";
 import { restoring, runTool } from "../../../support/snapshots.js";
@@ -15,6 +16,7 @@ test("a restore that raises the revision", (t) =>
   withServers("Synod", {}, async (lost) => {
     await using other = patient(lost.endpoints);
     await Promise.all(["map/same", "map/changed", "map/deleted", "setting/k"].map((key) => other.put(key, "saved")));
+    await other.put("number", "1");
     const file = join(lost.cluster.folder, "saved.db");
     await runTool([SYNOD, "snapshot", "save", file, `--endpoints=${lost.endpoint(0)}`]);
     const { servers: restored, command } = await restoring("Synod", file, "etcd");
@@ -37,6 +39,19 @@ test("a restore that raises the revision", (t) =>
       await eventually("the map to be read again", () => live.revision > 1000);
       assert.deepEqual(Object.fromEntries(live), { same: "saved", changed: "saved", deleted: "saved" });
       assert.deepEqual(heard.sort(), ["added: nothing", "changed: saved", "deleted: saved"]);
+    });
+
+    await t.test("onChange hears nothing of a key that gets its last good value back", async () => {
+      const relay = await lost.relay();
+      await using db = patient(relay.endpoint, { observe: () => {} });
+      const live = await db.as(json()).live({ prefix: "number" });
+      const heard: unknown[] = [];
+      live.onChange((changes) => heard.push(...changes));
+      await live.catchUp(await other.put("number", "no JSON"));
+      relay.address = restored.endpoint(0);
+      relay.reset();
+      await eventually("the map to be read again", () => live.revision > 1000);
+      assert.deepEqual([live.get("number"), heard], [1, []]);
     });
 
     await t.test("catchUp notices it before the watch does", async () => {
