@@ -10,7 +10,7 @@ import { runtime } from "./runtime.js";
 import { Scope } from "./scope.js";
 import { View } from "./store/view.js";
 import type { Bounds } from "./waiting.js";
-import { KV, Maintenance } from "./wire/etcd.js";
+import { KV, Maintenance, type RangeRequest, type RangeResponse } from "./wire/etcd.js";
 import { FIRST_KEY } from "./wire/keys.js";
 
 export class StoreClient extends View<string> implements Client {
@@ -37,9 +37,14 @@ export class StoreClient extends View<string> implements Client {
     const { caller } = this.#core;
     const bounds = boundsOf(checked(REQUEST, options));
     // An empty transaction needs no right. etcd answers it without a quorum, but has just asked one before it refused.
-    const { header } = await caller
-      .read(KV.range, { key: FIRST_KEY, countOnly: true }, bounds)
-      .catch((error: unknown) => (hasCode(error, "permission-denied") ? caller.read(KV.txn, {}, bounds) : Promise.reject(error)));
+    const { header } = await caller.read<RangeRequest, Pick<RangeResponse, "header">>(
+      KV.range,
+      { key: FIRST_KEY, countOnly: true },
+      {
+        ...bounds,
+        recover: (error, rest) => (hasCode(error, "permission-denied") ? caller.read(KV.txn, {}, rest) : Promise.reject(error)),
+      },
+    );
     return header.revision;
   }
 

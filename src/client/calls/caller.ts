@@ -30,8 +30,10 @@ export type CallOptions = RequestOptions & {
   readonly isBackground?: boolean;
 };
 
+/** `recover` may make further requests after a failure. With the options that it gets, they share the call's deadline and turn. */
+type Recovery<O> = CallOptions & { readonly recover?: (error: unknown, rest: Bounds & CallOptions) => Promise<O> };
 /** `amend` gives the request anew before each attempt, for one that gets old while it waits or fails over. */
-type WriteOptions<I> = CallOptions & { readonly amend?: (bounds: Bounds) => Promise<I> };
+type WriteOptions<I, O> = Recovery<O> & { readonly amend?: (bounds: Bounds) => Promise<I> };
 
 /** How a call finds its server: by failover, in a session, or at one address. */
 type Route = RequestKind | "session" | { readonly endpoint: string };
@@ -98,12 +100,12 @@ export class Caller {
   }
 
   /** A call that changes no data. Any server may be asked, any number of times. */
-  read<I, O>(method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
+  read<I, O>(method: Method<I, O>, request: I, options: Recovery<O> = {}): Promise<O> {
     return this.call("read", method, request, options);
   }
 
   /** A write that Synod applies once however often it is sent. etcd has no sessions, so there it is `writeOnce`. */
-  write<I, O>(method: Method<I, O>, request: I, options: WriteOptions<I> = {}): Promise<O> {
+  write<I, O>(method: Method<I, O>, request: I, options: WriteOptions<I, O> = {}): Promise<O> {
     return this.call("session", method, request, options);
   }
 
@@ -149,11 +151,11 @@ export class Caller {
     return this.close();
   }
 
-  private async call<I, O>(route: Route, method: Method<I, O>, request: I, options: WriteOptions<I>): Promise<O> {
+  private async call<I, O>(route: Route, method: Method<I, O>, request: I, options: WriteOptions<I, O>): Promise<O> {
     const given = boundsOf(options);
     given.signal?.throwIfAborted();
     let message = method.encode(request);
-    const { amend } = options;
+    const { amend, recover } = options;
     const prepare: Steps["prepare"] =
       amend &&
       (async (bounds) => {
@@ -168,6 +170,10 @@ export class Caller {
     let send = (bounds: Bounds): Promise<O> => this.send(route, attempt, bounds, prepare);
     if (typeof route === "string") {
       send = route === "read" ? this.watchStarts.beforeRead(send, method.path, request) : this.watchStarts.beforeWrite(send);
+    }
+    if (recover !== undefined) {
+      const first = send;
+      send = (bounds) => first(bounds).catch((error: unknown) => recover(error, { ...bounds, isBackground: true }));
     }
     const isBackground = options.isBackground === true;
     try {

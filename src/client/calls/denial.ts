@@ -36,7 +36,7 @@ export class Denial extends StoreError {
 
 /** `error` with the user and the right that it is about, if it is such a refusal of `request`. */
 export function withDenial(error: unknown, { user, security }: Proofs, path: string, request: unknown): unknown {
-  if (!(error instanceof StoreError)) {
+  if (!(error instanceof StoreError) || error instanceof Denial) {
     return error;
   }
   if (hasServerCode(error, "user-empty") && user === undefined) {

@@ -29,16 +29,15 @@ export class TtlLeases {
       forget = () => lease.forget(id);
       return requestWith(id);
     };
-    const write = (): Promise<O> => this.caller.write(method, requestWith(0n), { ...bounds, amend });
-    try {
-      return await write();
-    } catch (error) {
+    const request = requestWith(0n);
+    const recover = (error: unknown, rest: Bounds): Promise<O> => {
       if (!(error instanceof StoreError && error.code === "lost" && error.outcome === "not-applied")) {
         throw error;
       }
       forget();
-      return await write();
-    }
+      return this.caller.write(method, request, { ...rest, amend });
+    };
+    return await this.caller.write(method, request, { ...bounds, amend, recover });
   }
 
   private batchOf(ttlSeconds: number): Batch {

@@ -1,7 +1,7 @@
 /** Reads of keys, ranges and histories. All pages of one read must show the same revision. */
 import type { ListOptions, Pages, ReadOptions } from "../api.js";
 import { hasServerCode } from "../calls/call-error.js";
-import { boundsOf, type Caller, type CallOptions } from "../calls/caller.js";
+import type { Caller, CallOptions } from "../calls/caller.js";
 import { checkWhole, hasCode, isPassing } from "../checks.js";
 import { type Bounds, linkedTo } from "../waiting.js";
 import { type KeyValue, KV, type RangeRequest, type RangeResponse, SORT_ORDER } from "../wire/etcd.js";
@@ -22,20 +22,16 @@ export type Page = { readonly pairs: readonly KeyValue[]; readonly revision: num
 /** One Range call with the user's options. */
 export function readRange(caller: Reader, request: RangeRequest, options: ReadOptions & CallOptions): Promise<RangeResponse> {
   const whole = { revision: checkWhole("at", options.at, 1), serializable: options.stale === true, ...request };
-  return whole.serializable && whole.revision ? readStaleAt(caller, whole, boundsOf(options)) : caller.read(KV.range, whole, options);
+  const recover = (error: unknown, rest: Bounds): Promise<RangeResponse> =>
+    hasServerCode(error, "future-revision") ? readElsewhere(caller, whole, rest) : Promise.reject(error);
+  return caller.read(KV.range, whole, whole.serializable && whole.revision ? { ...options, recover } : options);
 }
 
 /** A server that lags takes the revision for one of the future. Another may have it, and only a quorum can say that none has. */
-async function readStaleAt(caller: Reader, request: RangeRequest, { endsAt, signal }: Bounds): Promise<RangeResponse> {
-  try {
-    return await caller.read(KV.range, request, { endsAt, signal });
-  } catch (error) {
-    if (!hasServerCode(error, "future-revision")) {
-      throw error;
-    }
-  }
+async function readElsewhere(caller: Reader, request: RangeRequest, given: Bounds): Promise<RangeResponse> {
+  const { signal } = given;
   const stop = linkedTo(signal);
-  const bounds = { endsAt, signal: stop.signal };
+  const bounds = { ...given, signal: stop.signal };
   const ofQuorum = caller.read(KV.range, { ...request, serializable: false }, bounds);
   const ofEach = (caller.endpoints ?? []).flatMap((endpoint) => caller.at?.(endpoint, KV.range, request, bounds) ?? []);
   const ofAny = Promise.any(ofEach).catch(() => signal?.throwIfAborted() ?? ofQuorum);

@@ -108,3 +108,38 @@ testScenes("leases", { skip: ONLY_IN_FULL }, async (scene) => {
     await granted;
   });
 });
+
+/** The first call of `method` is answered after 3 s of the client's 4, and no later call at all. */
+async function assertOneTimeout(proxy: CallProxy, method: string, call: () => Promise<unknown>): Promise<void> {
+  proxy.swallows = () => true;
+  const answered = proxy.holdNext(method).then((deliver) => pause(3000).then(deliver));
+  await assert.rejects(within("the call", call(), 6500), { code: "timeout" });
+  await answered;
+  proxy.swallows = () => false;
+}
+
+testScenes("a second request shares the timeout of its call", { skip: ONLY_IN_FULL }, async (scene) => {
+  await scene("a put with ttlSeconds whose shared lease was revoked", async (_, proxy) => {
+    await using db = patient(proxy.endpoint, { timeoutMs: 4000 });
+    const put = () => db.put("k", "", { ttlSeconds: 600 });
+    await put();
+    await askHttp(proxy.address, "/v3/lease/revoke", JSON.stringify({ ID: String(BigInt(`0x${(await db.entry("k"))?.lease}`)) }));
+    await assertOneTimeout(proxy, "Put", put);
+  });
+
+  await scene("a stale get at a revision that the server lacks", async (_, proxy) => {
+    await using db = patient(proxy.endpoint, { timeoutMs: 4000 });
+    await assertOneTimeout(proxy, "Range", () => db.get("k", { stale: true, at: 1000 }));
+  });
+
+  await scene("revision() of a user without rights", async (_, proxy) => {
+    for (const name of ["root", "nobody"]) {
+      await askHttp(proxy.address, "/v3/auth/user/add", JSON.stringify({ name, password: "secret" }));
+    }
+    await askHttp(proxy.address, "/v3/auth/user/grant", JSON.stringify({ user: "root", role: "root" }));
+    await askHttp(proxy.address, "/v3/auth/enable", "{}");
+    await using db = patient(proxy.endpoint, { timeoutMs: 4000, login: { user: "nobody", password: "secret" } });
+    await db.revision();
+    await assertOneTimeout(proxy, "Range", () => db.revision());
+  });
+});
