@@ -2,11 +2,16 @@
  * Watches that begin "now", until a read has told which revision that is. No later call of the client may meet a state from before it.
  * A write therefore waits. A read need not: the first answer gives the start, and a read that turns out to be older is repeated.
  */
-import { type Bounds, within } from "../waiting.js";
+
+import { isPassing } from "../checks.js";
+import { runtime } from "../runtime.js";
+import { type Bounds, NEVER, within } from "../waiting.js";
 import { KV, type ResponseHeader } from "../wire/etcd.js";
+import { ATTEMPT_MS_MIN } from "./servers.js";
 
 type Send<O> = (bounds: Bounds) => Promise<O>;
 type Answer = { readonly header: ResponseHeader };
+type Read = (bounds: Bounds & { readonly isBackground?: boolean }) => Promise<Answer>;
 
 export class WatchStarts {
   /** By the number of the watch, in their order. */
@@ -15,22 +20,38 @@ export class WatchStarts {
   private highest = 0;
   /** Resolves when all that are open now are over. */
   private allOver: Promise<unknown> = Promise.resolve();
+  /** That of the newest watch. */
+  private read: Read | undefined;
 
   /** The revision of `read`, or of a later read that is answered first. */
-  find(read: Promise<Answer>): Promise<number> {
+  find(read: Read, signal: AbortSignal | undefined): Promise<number> {
+    const answer = read({ endsAt: NEVER, signal });
+    this.read = read;
     const id = ++this.count;
     const start = new Promise<number>((resolve, reject) => {
       this.open.set(id, resolve);
-      read.then(({ header }) => this.fix(id, header.revision), reject).finally(() => this.open.delete(id));
+      answer.then(({ header }) => this.fix(id, header.revision), reject).finally(() => this.open.delete(id));
     });
     this.allOver = Promise.allSettled([this.allOver, start]).then(() => undefined);
     return start;
   }
 
-  /** `send` for a write that is called now. */
+  /** `send` for a write that is called now. A watch's read may be at a frozen server, or queued behind the write, which then reads too. */
   beforeWrite<O>(send: Send<O>): Send<O> {
-    const { allOver } = this;
-    return this.open.size === 0 ? send : (bounds) => within(allOver, bounds, "the start of a watch").then(() => send(bounds));
+    const { allOver, read } = this;
+    if (this.open.size === 0 || read === undefined) {
+      return send;
+    }
+    return async (bounds) => {
+      const started = new Promise((resolve, reject) => {
+        const readToo = (): unknown => read({ ...bounds, isBackground: true }).catch((error: unknown) => isPassing(error) && reject(error));
+        const soon = runtime.steadyMs() + ATTEMPT_MS_MIN;
+        const timer = runtime.timerAt(soon < bounds.endsAt ? soon : NEVER, readToo);
+        void allOver.then(() => resolve(timer.cancel()));
+      });
+      await within(started, bounds, "the start of a watch");
+      return await send(bounds);
+    };
   }
 
   /** `send` for a read that is called now. A stale one may see any state. */

@@ -69,8 +69,8 @@ export class Watches {
   /** As `follow` in two steps: "now" is the time of this call, and the server gets its watcher when the result is iterated. */
   prepare(request: WatchCreateRequest, { signal }: FollowOptions): (options: FollowOptions) => Responses {
     // A linearizable read, because the server of the stream may lag behind.
-    const read = this.caller.read(KV.range, { key: request.key?.length ? request.key : FIRST_KEY, countOnly: true }, { signal });
-    const now = this.caller.watchStarts.find(read);
+    const count = { key: request.key?.length ? request.key : FIRST_KEY, countOnly: true };
+    const now = this.caller.watchStarts.find((bounds) => this.caller.read(KV.range, count, bounds), signal);
     const from = this.from.bind(this);
     return async function* (options) {
       const revision = await within(now, { endsAt: NEVER, signal: options.signal }, "the start of a watch");
