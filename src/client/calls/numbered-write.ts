@@ -1,7 +1,7 @@
 /** Sends one write under its number until it is answered or given up. Nothing of it may be sent after that. */
 import { onAbort } from "../../grpc/abort.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
-import { hasCode } from "../checks.js";
+import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Bounds } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
@@ -43,7 +43,7 @@ export class NumberedWrite<T> {
     const stopListening = onAbort(bounds.signal, () => this.end(true));
     try {
       const answer = await new Promise<T>((resolve, reject) => {
-        this.open.hurry = (endsAt) => this.hurry(endsAt, resolve);
+        this.open.hurry = (endsAt) => this.hurry(endsAt, resolve, reject);
         const beforeRepeat: Attempt<void> = (connection, share) => requireSessions(connection, share, token);
         servers
           .ask("repeatable", (connection, share) => this.attempt(connection, share, token), bounds, { prepare, beforeRepeat })
@@ -88,12 +88,15 @@ export class NumberedWrite<T> {
   }
 
   /** Asks another server too. The attempt under way goes on, since its server may only be slow. */
-  private hurry(endsAt: number, resolve: (answer: T) => void): void {
+  private hurry(endsAt: number, resolve: (answer: T) => void, reject: (error: unknown) => void): void {
     if (!this.isHurried) {
       this.isHurried = true;
       this.order.servers.avoid(this.endpoint ?? "");
-      this.repeat({ endsAt }).then(resolve, () => {
+      this.repeat({ endsAt }).then(resolve, (error: unknown) => {
         this.isHurried = false;
+        if (this.isInDoubt && !isPassing(error)) {
+          reject(error);
+        }
       });
     }
   }
