@@ -71,6 +71,8 @@ export class Caller {
   members: readonly string[] = [];
   private readonly discovers: boolean;
   private readonly turnstile = new Turnstile(IN_FLIGHT_MAX);
+  /** The calls of `write` that are under way. */
+  private readonly writes = new Set<Promise<unknown>>();
   private discoverAt = 0;
 
   /** Throws a `StoreError` if an endpoint or option is wrong. Connects with the first call. */
@@ -106,7 +108,16 @@ export class Caller {
 
   /** A write that Synod applies once however often it is sent. etcd has no sessions, so there it is `writeOnce`. */
   write<I, O>(method: Method<I, O>, request: I, options: WriteOptions<I, O> = {}): Promise<O> {
-    return this.call("session", method, request, options);
+    const result = this.call("session", method, request, options);
+    this.writes.add(result);
+    return result.finally(() => this.writes.delete(result));
+  }
+
+  /** Resolves once no `write` that was called so far can be applied any more. If one is in doubt, that takes the given write. */
+  async shutOut<I, O>(method: Method<I, O>, request: I, options: CallOptions): Promise<void> {
+    const earlier = Promise.allSettled(this.writes);
+    await this.schedule((bounds) => this.sessions.outlast(earlier, bounds), boundsOf(options), options.isBackground === true);
+    await this.sessions.shutOut(() => this.write(method, request, options));
   }
 
   /** A write that goes to another server only if it provably had no effect. */

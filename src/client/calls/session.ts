@@ -6,7 +6,7 @@ import type { Metadata } from "../../grpc/terms/metadata.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
-import { type Bounds, timedOut } from "../waiting.js";
+import { type Bounds, halfwayTo, within } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";
 import { Sessions } from "../wire/sessions.js";
 import { type Login, loggedIn } from "./login.js";
@@ -34,7 +34,11 @@ export class SessionWriter {
   }
 
   get isOpen(): boolean {
-    return this.session.value instanceof WriteNumbers;
+    return this.numbers !== undefined;
+  }
+
+  private get numbers(): WriteNumbers | undefined {
+    return this.session.value === "none" ? undefined : this.session.value;
   }
 
   /** The first write registers the session. */
@@ -43,39 +47,38 @@ export class SessionWriter {
     return loggedIn(login, (token) => this.writeWith(token, { attempt, prepare, servers, login }, bounds), bounds);
   }
 
-  /** Resolves once no write that was sent so far can be applied any more. If one is in doubt, that takes a further `write`. */
-  async shutOut(write: () => Promise<unknown>, bounds: Bounds): Promise<void> {
-    const session = this.session.value;
-    if (session instanceof WriteNumbers) {
-      if (!(await session.pass(session.last, bounds))) {
-        throw timedOut("earlier writes of this client");
-      }
+  /** Waits for writes, also for those without a number so far. They get half of the time, as in `WriteNumbers.pass`. */
+  async outlast(writes: Promise<unknown>, bounds: Bounds): Promise<void> {
+    if (this.session.value !== "none") {
+      const timer = runtime.timerAt(halfwayTo(bounds.endsAt), () => this.numbers?.hurry(bounds.endsAt));
+      await within(writes, bounds, "earlier writes of this client").finally(() => timer.cancel());
+    }
+  }
+
+  /** Resolves once no write that was given up can be applied any more. If there is one, that takes a further `write`. */
+  async shutOut(write: () => Promise<unknown>): Promise<void> {
+    const session = this.numbers;
+    if (session !== undefined && session.doubtful > session.shutOut) {
       const { doubtful } = session;
-      if (doubtful > session.shutOut) {
-        await write();
-        session.shutOut = doubtful;
-      }
+      await write();
+      session.shutOut = doubtful;
     }
   }
 
   /** Tells the store that it may forget the session. Writes under way fail. */
   async end(bounds: Bounds): Promise<void> {
-    const session = this.session.value;
-    if (session instanceof WriteNumbers) {
+    const session = this.numbers;
+    if (session !== undefined) {
       await this.ask(Sessions.close, { session: Buffer.from(session.token, "base64") }, bounds).finally(() => this.session.forget(session));
     }
   }
 
   private async writeWith<T>(token: Metadata, order: Order<T>, bounds: Bounds): Promise<T> {
     for (let renewals = 0; ; renewals++) {
-      const session = this.session.value ?? (await this.session.get(bounds));
+      // Always awaited: a write from a listener of an abort must come after the writes that this abort gives up.
+      const session = await this.session.get(bounds);
       if (session === "none") {
-        return await this.servers.ask(
-          "once",
-          (connection, share) => order.attempt(connection, share, token.concat(NEEDS_LEADER)),
-          bounds,
-          order,
-        );
+        return await this.writeOnce(token.concat(NEEDS_LEADER), order, bounds);
       }
       try {
         return await new NumberedWrite(order, session, session.take() ?? (await session.takeLater(bounds))).send(token, bounds);
@@ -88,6 +91,17 @@ export class SessionWriter {
           throw error;
         }
       }
+    }
+  }
+
+  private async writeOnce<T>(metadata: Metadata, order: Order<T>, bounds: Bounds): Promise<T> {
+    try {
+      return await this.servers.ask("once", (connection, share) => order.attempt(connection, share, metadata), bounds, order);
+    } catch (error) {
+      if (hasCode(error, "unsupported")) {
+        this.session.forget("none"); // that was no etcd, but perhaps a proxy without its route
+      }
+      throw error;
     }
   }
 

@@ -59,12 +59,16 @@ export class WriteNumbers {
     if (await this.waitPast(seq, { endsAt: halfwayTo(endsAt), signal })) {
       return true;
     }
+    this.hurry(endsAt, seq);
+    return await this.waitPast(seq, { endsAt, signal });
+  }
+
+  hurry(endsAt: number, seqLast = this.last): void {
     for (const write of this.open.values()) {
-      if (write.seq <= seq) {
+      if (write.seq <= seqLast) {
         write.hurry?.(endsAt);
       }
     }
-    return await this.waitPast(seq, { endsAt, signal });
   }
 
   /** The write was answered or given up. */

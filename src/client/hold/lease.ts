@@ -9,7 +9,7 @@ import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
 import { runtime, type Timer } from "../runtime.js";
 import { leaseText } from "../scope.js";
-import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.js";
+import { backOff, linkedTo, NEVER, waitFor } from "../waiting.js";
 import { KV, Lease } from "../wire/etcd.js";
 
 const DEFAULT_TTL_SECONDS = 15;
@@ -121,9 +121,7 @@ export class HeldLease {
   private async revoke(options: CallOptions): Promise<void> {
     const [{ caller }, key] = [this.core, this.lockKey];
     if (key !== undefined) {
-      await keepAlive(
-        caller.sessions.shutOut(() => caller.write(KV.deleteRange, { key }, options), caller.withDeadline(boundsOf(options))),
-      );
+      await caller.shutOut(KV.deleteRange, { key }, options);
     }
     await caller.writeIdempotent(Lease.revoke, { id: this.id }, options);
   }

@@ -25,6 +25,8 @@ export class CallProxy {
   readonly calls: string[] = [];
   /** Picks the calls that get no answer, as at a frozen server. */
   swallows: (method: string) => boolean = () => false;
+  /** Without one, each call gets UNIMPLEMENTED. */
+  hasRoute = true;
   private next: { readonly method: string; resolve(deliver: Deliver): void } | undefined;
   private readonly server = createServer();
   private readonly clients: Http2Session[] = [];
@@ -63,7 +65,9 @@ export class CallProxy {
   private onCall(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     const method = headers[":path"]?.split("/").at(-1) ?? "";
     const body = stream.on("error", ignore).pipe(new PassThrough());
-    if (this.next?.method === method) {
+    if (!this.hasRoute) {
+      stream.respond({ "content-type": "application/grpc", "grpc-status": "12" }, { endStream: true });
+    } else if (this.next?.method === method) {
       this.next.resolve(() => this.forward(this.route(method), stream, headers, body));
       this.next = undefined;
     } else if (!this.swallows(method)) {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
 import type { Client } from "../../../../src/client/index.js";
 import { askHttp } from "../../../support/http-ask.js";
+import { Relay } from "../../../support/relay.js";
 import { withServers } from "../../../support/stores.js";
 import { PATIENCE_MS, pause, within } from "../../../support/wait.js";
 import { CallProxy } from "./call-proxy.js";
@@ -64,6 +65,31 @@ testScenes("a put that timed out", {}, async (scene) => {
       assert.equal(await other.get(way), "next holder");
     });
   }
+
+  await scene("or was aborted does not overwrite one from a listener of its signal", async (db, proxy, other) => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    const later = new Promise((resolve) => signal.addEventListener("abort", () => resolve(db.put("state", "stopped"))));
+    const held = proxy.holdNext("Put");
+    const aborted = assert.rejects(db.put("state", "running", { signal }));
+    const deliverLate = await held;
+    await db.get("state"); // the proxy has the whole request by now
+    controller.abort();
+    await Promise.all([aborted, later]);
+    await deliverLate();
+    assert.equal(await other.get("state"), "stopped");
+  });
+
+  await scene("or still waits for its session comes before a release", async (_, proxy, other) => {
+    await using db = patient(proxy.endpoint);
+    const lock = await db.lock("first write");
+    const held = proxy.holdNext("Put");
+    const left = Promise.all([db.put("owner", "old"), lock.release()]);
+    const next = other.lock("first write", () => other.put("owner", "next holder"));
+    await Promise.race([next, pause(300)]);
+    await Promise.all([(await held)(), left, next]);
+    assert.equal(await other.get("owner"), "next holder");
+  });
 
   await scene(
     "does not hold up close() at a silent server",
@@ -143,3 +169,52 @@ testScenes("a second request shares the timeout of its call", { skip: ONLY_IN_FU
     await assertOneTimeout(proxy, "Range", () => db.revision());
   });
 });
+
+testScenes("a write is not held up", { skip: ONLY_IN_FULL }, async (scene) => {
+  await scene("by the start of a watch at a frozen server", async (db, proxy) => {
+    const held = proxy.holdNext("Range");
+    const changes = db.watch("watched");
+    await held;
+    const revision = await db.put("watched", "", { timeoutMs: 2000 });
+    assert.equal((await changes[Symbol.asyncIterator]().next()).value?.revision, revision);
+  });
+
+  await scene("by a patient write at a frozen server that the next one refuses", async (db, proxy) => {
+    const lease = await db.lease();
+    await lease.release();
+    const held = proxy.holdNext("Put");
+    const refused = assert.rejects(db.put("leased", "", { lease }), { code: "lost" });
+    await held;
+    await giveUpPut(db, proxy, "k");
+    await Promise.all([db.put("k", "later", { timeoutMs: 2000 }), refused]);
+  });
+
+  await scene("by a watch that waits for the store's start behind a burst", async (_, proxy, other) => {
+    const absent = await Relay.to(proxy.address);
+    const { endpoint } = absent;
+    absent.close();
+    await using db = patient(endpoint, { waitForStartMs: 20_000 });
+    const calls = Promise.all([
+      db.watch("burst/0")[Symbol.asyncIterator]().next(),
+      ...Array.from({ length: 3000 }, (_, at) => db.put(`burst/${at}`, "")),
+    ]);
+    await pause(500);
+    const relay = await Relay.to(proxy.address, Number(endpoint.split(":")[1]));
+    await calls.finally(() => relay.close());
+    assert.equal(await other.count({ prefix: "burst/" }), 3000);
+  });
+});
+
+testScenes("a proxy that had no route at first", { skip: ONLY_IN_FULL }, (scene) =>
+  scene("does not cost the client its session", async (_, proxy) => {
+    await using db = patient(proxy.endpoint);
+    proxy.hasRoute = false;
+    await assert.rejects(db.put("k", ""), { code: "unsupported" });
+    proxy.hasRoute = true;
+    await db.put("k", "");
+    const deliverLate = await giveUpPut(db, proxy, "k");
+    await db.put("k", "acknowledged");
+    await deliverLate();
+    assert.equal(await db.get("k"), "acknowledged");
+  }),
+);
