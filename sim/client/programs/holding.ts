@@ -78,10 +78,10 @@ export function demandFreed(actor: Actor, { key, held, from: heldFrom }: Holding
   });
 }
 
-/** The work gives up on this write soon, or leaves it to the lock's signal. */
+/** The work gives up on this write soon, leaves it to the lock's signal, or does not await it. */
 async function putPlainly(actor: Actor, lock: Lock, lockKey: string): Promise<void> {
   const { history, stage } = actor;
-  const [key, options] = [actor.pick(KEYS), actor.pick([{ timeoutMs: 400 }, { timeoutMs: 600 }, { signal: lock.signal }])];
+  const [key, options] = [actor.pick(KEYS), actor.pick([{ timeoutMs: 400 }, { timeoutMs: 600 }, { signal: lock.signal }, {}])];
   const onApplied = ({ revision }: Version): void => {
     const gone = history.deletion(lockKey);
     if (gone?.isRestored === false && !history.expired.has(lock.lease) && !stage.revoked.has(lock.lease) && !stage.plan.etcdVersion) {
@@ -93,7 +93,7 @@ async function putPlainly(actor: Actor, lock: Lock, lockKey: string): Promise<vo
     }
   };
   const written = write(actor, { name: "put under a lock", key, options }, (mint) => actor.store.put(key, mint(onApplied), options));
-  await ("signal" in options ? actor.sleep(actor.pick([0, 300])) : written);
+  await ("signal" in options ? actor.sleep(actor.pick([0, 300])) : "timeoutMs" in options && written);
 }
 
 async function putGuarded(actor: Actor, lock: Lock, lockKey: string): Promise<void> {

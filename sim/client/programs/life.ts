@@ -30,6 +30,7 @@ const AMBUSHES = [
   [announce, -200],
   [lockAndWork, -200],
   [overtake, 1],
+  [putWithTtl, 1],
   [watch, 1],
   [get, 300],
   [list, 300],
