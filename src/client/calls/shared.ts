@@ -13,6 +13,8 @@ export class Shared<T extends NonNullable<unknown>> {
   private readonly name: string;
   private readonly fetch: (bounds: Bounds) => Promise<T>;
   private pending: Fetch<T> | undefined;
+  /** Each ends a fetch that is under way. The first value ends them all: a lease would grow old while the others wait. */
+  private readonly resolvers = new Set<(value: T) => void>();
 
   /** `name` completes "timed out waiting for". */
   constructor(name: string, fetch: (bounds: Bounds) => Promise<T>) {
@@ -55,16 +57,21 @@ export class Shared<T extends NonNullable<unknown>> {
     await waitFor({ endsAt: halfwayTo(endsAt), signal }, (wake) => void slow.result.then(wake, wake));
     signal?.throwIfAborted();
     if (this.pending === slow && this.value === undefined) {
-      const second = this.fetch({ endsAt });
-      this.begin(Promise.race([second, slow.result.catch(() => second)]), endsAt);
+      this.begin(this.fetch({ endsAt }), endsAt);
     }
   }
 
   private begin(fetched: Promise<T>, endsAt: number): Fetch<T> {
     const load = async (): Promise<T> => {
       try {
-        const value = await fetched;
+        const value = await new Promise<T>((resolve, reject) => {
+          this.resolvers.add(resolve);
+          fetched.then(resolve, reject).finally(() => this.resolvers.delete(resolve));
+        });
         this.value ??= value; // a second session would not shut out the writes of the first
+        for (const resolve of this.resolvers) {
+          resolve(this.value);
+        }
         return this.value;
       } finally {
         this.pending = this.pending === fetch ? undefined : this.pending;
