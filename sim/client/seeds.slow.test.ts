@@ -11,7 +11,9 @@ import { TROUBLES } from "./plan.js";
 import { PROMISES } from "./promises.js";
 import { runClientSeed } from "./run.js";
 
-const SEEDS = range(70).map((at) => at + 1);
+/** A token that ends during a hurried write or at a frozen stream, and a grant that is outrun. Few seeds draw these. */
+const RARE = [110_301, 111_503, 110_346];
+const SEEDS = [...range(70).map((at) => at + 1), ...RARE];
 const HANDLES = ["Client", "Store", "Pages", "Live", "Transaction", "Planner", "Held", "Lock", "Term", "Announcement"];
 const covered = new Tally();
 

@@ -15,9 +15,12 @@ type Credentials = NonNullable<ConnectOptions["login"]>;
 export class Login {
   /** The metadata that calls carry; empty while the store has authentication turned off. */
   readonly token: Shared<Metadata>;
+  /** False if the user gave a token, which cannot be renewed. */
+  readonly hasPassword: boolean;
   private readonly accepted = new WeakSet<Metadata>();
 
   constructor(servers: Servers, login: NonNullable<CallerOptions["login"]>) {
+    this.hasPassword = !isToken(login);
     this.token = new Shared<Metadata>("the login", (bounds) =>
       isToken(login) ? Promise.resolve([["token", login.token]]) : authenticate(servers, login, bounds),
     );

@@ -1,13 +1,13 @@
 /** Sends one write under its number until it is answered or given up. Nothing of it may be sent after that. */
 import { onAbort } from "../../grpc/abort.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Bounds } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
 import { combine } from "./call-error.js";
 import type { AttemptBounds, Connection } from "./connection.js";
-import { type Login, loggedIn } from "./login.js";
+import type { Login } from "./login.js";
 import type { Attempt, Servers, Steps } from "./servers.js";
 import type { OpenWrite, WriteNumbers } from "./write-numbers.js";
 
@@ -94,7 +94,7 @@ export class NumberedWrite<T> {
       this.order.servers.avoid(this.endpoint ?? "");
       this.repeat({ endsAt }).then(resolve, (error: unknown) => {
         this.isHurried = false;
-        if (this.isInDoubt && !isPassing(error)) {
+        if (this.isInDoubt && !isPassing(error) && !hasCode(error, "unauthenticated")) {
           reject(error);
         }
       });
@@ -108,11 +108,9 @@ export class NumberedWrite<T> {
       this.isInDoubt = true;
       return await this.attempt(connection, share, token);
     };
-    return loggedIn(
-      login,
-      (token) => servers.ask("repeatable", (connection, share) => again(connection, share, token), bounds, { prepare }),
-      bounds,
-    );
+    const send = (token: Metadata): Promise<T> =>
+      servers.ask("repeatable", (connection, share) => again(connection, share, token), bounds, { prepare });
+    return login?.runRepeatable(send, bounds) ?? send(EMPTY_METADATA);
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { onAbort } from "../../grpc/abort.js";
 import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import { hasServerCode } from "../calls/call-error.js";
 import type { Caller } from "../calls/caller.js";
 import { withDenial } from "../calls/denial.js";
 import { hasCode, isPassing } from "../checks.js";
@@ -259,7 +260,9 @@ export class Watches {
   /** A stream keeps the token that it was opened with. If it or a watcher is refused, one new stream with a new token is worth a try. */
   private onRefused(watcher: Watcher, error: unknown): void {
     const { login } = this.caller;
-    if (login !== undefined && !watcher.wasRefused && hasCode(error, "unauthenticated", "permission-denied")) {
+    // The new token can expire too, while its stream waits at a frozen server.
+    const mayPass = !watcher.wasRefused || (login?.hasPassword === true && hasServerCode(error, "invalid-auth-token"));
+    if (login !== undefined && mayPass && hasCode(error, "unauthenticated", "permission-denied")) {
       watcher.wasRefused = true;
       login.token.forget(this.token);
       this.stream?.end(new StoreError("the token of the stream has expired", { code: "unavailable" }, error));
