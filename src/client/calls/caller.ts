@@ -110,7 +110,9 @@ export class Caller {
   write<I, O>(method: Method<I, O>, request: I, options: WriteOptions<I, O> = {}): Promise<O> {
     const result = this.call("session", method, request, options);
     this.writes.add(result);
-    return result.finally(() => this.writes.delete(result));
+    const drop = (): boolean => this.writes.delete(result);
+    result.then(drop, drop);
+    return result;
   }
 
   /** Resolves once no `write` that was called so far can be applied any more. If one is in doubt, that takes the given write. */

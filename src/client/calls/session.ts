@@ -76,7 +76,7 @@ export class SessionWriter {
   private async writeWith<T>(token: Metadata, order: Order<T>, bounds: Bounds): Promise<T> {
     for (let renewals = 0; ; renewals++) {
       // Always awaited: a write from a listener of an abort must come after the writes that this abort gives up.
-      const session = await this.session.get(bounds);
+      const session = await (this.session.value ?? this.session.get(bounds));
       if (session === "none") {
         return await this.writeOnce(token.concat(NEEDS_LEADER), order, bounds);
       }
