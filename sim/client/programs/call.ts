@@ -61,7 +61,9 @@ export async function call<T>(actor: Actor, what: Call, run: () => Promise<T>): 
       options.timeoutMs ?? (takes === undefined || takes === "watch" ? weather.timeoutMs + startMs + queueMs : Number.POSITIVE_INFINITY);
     actor.demand("a call ends within its timeout", actor.now - from <= limitMs * SLOW_CLOCK + SLACK_MS, text);
     const isObeyed = actor.now <= abortedAt + SLACK_MS && (result.ok || result.error === options.signal?.reason || actor.isClosed);
-    actor.demand("an aborted call rejects with the reason of its signal", actor.now < abortedAt || isObeyed, text);
+    // One packet can bring the refusal of a call, and then end the lock whose signal it has. The rejection is on its way by then.
+    const isTie = actor.now === abortedAt && abortedAt > from && !result.ok && codeOf(result.error) === "permission-denied";
+    actor.demand("an aborted call rejects with the reason of its signal", actor.now < abortedAt || isTie || isObeyed, text);
   }
   if (result.ok && takes === undefined) {
     actor.demand("observe is told of each request", actor.requests > requests, text);
