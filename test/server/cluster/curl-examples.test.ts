@@ -7,6 +7,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { shellWord } from "../../../src/terminal/as-typed.js";
 import { withCluster } from "../../support/cluster.js";
 import { ending, ROOT, SECRET, startProgram } from "../../support/processes.js";
 
@@ -34,7 +35,7 @@ async function check({ command, shown }: Example, address: string): Promise<void
     .replace(/^curl/, "exec curl -sS --fail-with-body")
     .replace(/(localhost|HOST):8000/, address)
     .replace(/(?:synod-certs\/)?(\S+)\.(crt|key)\b/g, (_, stem, kind) =>
-      pem(`${stem.replace("user-alice", "client")}${kind === "key" ? "-key" : ""}.pem`),
+      shellWord(pem(`${stem.replace("user-alice", "client")}${kind === "key" ? "-key" : ""}.pem`)),
     );
   const pattern = new RegExp(`^${shown.replace(/[^\w\s]/g, "\\$&").replaceAll("\\.\\.\\.", ".*")}`);
   const child = startProgram("sh", ["-c", line]);

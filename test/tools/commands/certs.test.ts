@@ -90,7 +90,29 @@ test("synod certs", async (t) => {
   await t.test("it signs with an RSA CA that openssl made", { skip: LACKS_OPENSSL }, async () => {
     rmSync(path(""), { recursive: true });
     mkdirSync(path(""));
-    equal(openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/O=Ours/CN=CA", "-keyout", "ca.key", "-out", "ca.crt"), 0);
+    // The configuration of Apple's openssl would not mark it as a CA.
+    writeFileSync(
+      path("own.cnf"),
+      "[req]\ndistinguished_name=name\nx509_extensions=ca\n[name]\n[ca]\nbasicConstraints=CA:TRUE\nsubjectKeyIdentifier=hash\n",
+    );
+    equal(
+      openssl(
+        "req",
+        "-x509",
+        "-config",
+        "own.cnf",
+        "-newkey",
+        "rsa:2048",
+        "-nodes",
+        "-subj",
+        "/O=Ours/CN=CA",
+        "-keyout",
+        "ca.key",
+        "-out",
+        "ca.crt",
+      ),
+      0,
+    );
     await certs("--server", "db1");
     equal(openssl("verify", "-CAfile", "ca.crt", "server-db1.crt"), 0);
   });
