@@ -14,6 +14,7 @@ import { Difference } from "./difference.js";
 import { type Draft, isChanged, save } from "./draft.js";
 import { isJson } from "./json-text.js";
 import type { KeyLog } from "./key-log.js";
+import { withLineEndsOf } from "./line-ends.js";
 import { formsOf } from "./value-forms.js";
 
 type Props = {
@@ -71,6 +72,7 @@ export function ValueBox({ value, onInput, onReview }: BoxProps): JSX.Element {
   const box = useRef<HTMLTextAreaElement>(null);
   /** Set once: the box has its own text from then on, and a long one would be slow to set at each stroke. */
   const [text] = useState(() => utf8Decode(value ?? new Uint8Array()) ?? "");
+  const exact = useRef(text);
   useLayoutEffect(() => box.current?.focus({ preventScroll: true }), []);
   return (
     <textarea
@@ -78,7 +80,10 @@ export function ValueBox({ value, onInput, onReview }: BoxProps): JSX.Element {
       aria-label="Value"
       spellcheck={false}
       defaultValue={text}
-      onInput={({ currentTarget }) => onInput(utf8Encode(currentTarget.value))}
+      onInput={({ currentTarget }) => {
+        exact.current = withLineEndsOf(exact.current, currentTarget.value);
+        onInput(utf8Encode(exact.current));
+      }}
       onKeyDown={(event) => {
         if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
           event.preventDefault();

@@ -76,6 +76,17 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await page.getByText("max 80 → 50, gift true → false").waitFor();
     });
 
+    await t.test("an edit keeps CRLF", async () => {
+      await put(cluster, ["app/limits", "a\r\nb\r\n"]);
+      const page = await look("keys=app%2Flimits");
+      await button(page, "Edit").click();
+      await boxOf(page).fill("a\nc\n");
+      await button(page, "Review change").click();
+      await button(page, "Save").click();
+      await page.getByText(/^Saved at revision/).waitFor();
+      equal((await get(cluster, "app/limits"))?.value, base64("a\r\nc\r\n"));
+    });
+
     await t.test("two people edit one key: the second save is refused, both values are shown, and the text is kept", async () => {
       await put(cluster, ["app/replicas", "14"]);
       const [one, two] = [await look("keys=app%2Freplicas"), await look("keys=app%2Freplicas")];
