@@ -34,6 +34,8 @@ export interface CallOptions {
   /** Deadline from now in milliseconds, sent as grpc-timeout and kept on this side too. Default: none. */
   readonly timeoutMs?: number;
   readonly metadata?: Metadata;
+  /** Lowers the channel's limit for a message of the response. */
+  readonly responseBytesMax?: number | undefined;
   /** Takes the call back when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -77,7 +77,8 @@ export class ClientCall implements ClientStream {
     this.queue = new SendQueue(stream, host.session.sender.streamWindow);
     this.queue.drainBelow = host.streamQueueBytesMax / 2;
     this.queue.onDrain = () => host.defer(() => this.drained());
-    this.reader = new MessageReader(host.messageBytesMax, (message) => this.deliver(message));
+    const bytesMax = Math.min(host.messageBytesMax, options.responseBytesMax ?? host.messageBytesMax);
+    this.reader = new MessageReader(bytesMax, (message) => this.deliver(message));
     this.stopListening = onAbort(options.signal, () => this.cancel());
   }
 

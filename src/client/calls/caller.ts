@@ -22,12 +22,14 @@ import { StartWait } from "./start-wait.js";
 import { Turnstile } from "./turnstile.js";
 import { WatchStarts } from "./watch-starts.js";
 
-/** The public options of a request, and two more for requests that the client makes by itself. */
+/** The public options of a request, and more for requests that the client makes by itself. */
 export type CallOptions = RequestOptions & {
   /** A deadline that several calls share, in place of `timeoutMs`; see `boundsOf`. */
   readonly endsAt?: number;
   /** The call does not keep the process alive, and does not queue behind the user's requests. */
   readonly isBackground?: boolean;
+  /** A larger answer fails with `too-large` as soon as it begins. */
+  readonly responseBytesMax?: number | undefined;
 };
 
 /** `recover` may make further requests after a failure. With the options that it gets, they share the call's deadline and turn. */
@@ -168,7 +170,7 @@ export class Caller {
     const given = boundsOf(options);
     given.signal?.throwIfAborted();
     let message = method.encode(request);
-    const { amend, recover } = options;
+    const { amend, recover, responseBytesMax } = options;
     const prepare: Steps["prepare"] =
       amend &&
       (async (bounds) => {
@@ -178,7 +180,7 @@ export class Caller {
     const attempt: WriteAttempt<O> = (connection, share, metadata) => {
       trail.endpoint = connection.endpoint;
       trail.attempts++;
-      return connection.unary(method, message, share, metadata);
+      return connection.unary(method, message, responseBytesMax === undefined ? share : { ...share, responseBytesMax }, metadata);
     };
     let send = (bounds: Bounds): Promise<O> => this.send(route, attempt, bounds, prepare);
     if (typeof route === "string") {
@@ -186,7 +188,7 @@ export class Caller {
     }
     if (recover !== undefined) {
       const first = send;
-      send = (bounds) => first(bounds).catch((error: unknown) => recover(error, { ...bounds, isBackground: true }));
+      send = (bounds) => first(bounds).catch((error: unknown) => recover(error, { ...bounds, responseBytesMax, isBackground: true }));
     }
     const isBackground = options.isBackground === true;
     try {

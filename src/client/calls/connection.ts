@@ -13,7 +13,7 @@ import type { OwnCluster } from "./own-cluster.js";
 export type OpenStream = { readonly stream: ClientStream; readonly channel: Pick<Channel, "usable"> };
 
 /** The bounds of one attempt. `hasOthers`: a server that has not been asked yet comes next. */
-export type AttemptBounds = DialBounds & { readonly hasOthers?: boolean };
+export type AttemptBounds = DialBounds & Pick<CallOptions, "responseBytesMax"> & { readonly hasOthers?: boolean };
 
 function withOthers(metadata: Metadata, { hasOthers }: AttemptBounds): Metadata {
   return hasOthers === true ? [...metadata, [HAS_OTHER_SERVERS, "true"]] : metadata;
@@ -21,7 +21,7 @@ function withOthers(metadata: Metadata, { hasOthers }: AttemptBounds): Metadata 
 
 function optionsOf(bounds: AttemptBounds, metadata: Metadata): CallOptions {
   const timeoutMs = Math.max(1, Math.round(bounds.endsAt - runtime.steadyMs()));
-  return { timeoutMs, signal: bounds.signal, metadata: withOthers(metadata, bounds) };
+  return { timeoutMs, signal: bounds.signal, responseBytesMax: bounds.responseBytesMax, metadata: withOthers(metadata, bounds) };
 }
 
 /** A connection to `endpoint`, made by its first call. */

@@ -9,6 +9,10 @@ import { FIRST_KEY, type Span } from "../wire/keys.js";
 
 /** Pages are sized for this many bytes, judged by the page before. */
 const PAGE_BYTES = 1024 * 1024;
+/** A page that turns out larger is dropped unread, unless it has only one key. */
+const PAGE_BYTES_MAX = 16 * PAGE_BYTES;
+/** The number of keys grows by at most this factor from page to page, and shrinks by it after a page that was too large. */
+const PAGE_STEP = 8;
 const FIRST_PAGE_KEYS = 128;
 /** About the size of a pair without its key and value. */
 const PAIR_BYTES = 32;
@@ -64,15 +68,15 @@ export async function* readPages(
     request = { ...request, revision, ...(options.reverse === true ? { rangeEnd: last } : { key: Buffer.concat([last, FIRST_KEY]) }) };
     left -= pairs.length;
     const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length + PAIR_BYTES, 0);
-    pageKeys = Math.ceil(((options.pageBytes ?? PAGE_BYTES) * kvs.length) / bytes);
+    pageKeys = Math.ceil(kvs.length * Math.min(PAGE_STEP, (options.pageBytes ?? PAGE_BYTES) / bytes));
   }
 }
 
 /** Asks for fewer keys for as long as the answer would be too large. */
 async function readPage(caller: Reader, request: RangeRequest, keysMax: number, options: ReadOptions): Promise<RangeResponse> {
-  for (let limit = keysMax; ; limit = Math.ceil(limit / 8)) {
+  for (let limit = keysMax; ; limit = Math.ceil(limit / PAGE_STEP)) {
     try {
-      return await readRange(caller, { ...request, limit }, options);
+      return await readRange(caller, { ...request, limit }, { ...options, responseBytesMax: limit > 1 ? PAGE_BYTES_MAX : undefined });
     } catch (error) {
       if (limit === 1 || !hasCode(error, "too-large")) {
         throw error;

@@ -1,5 +1,6 @@
 /** The source or the target of an exact mirror. It waits out the failures that pass, and gives every other one the name of a stop. */
 import { failedBy, hasServerCode } from "../../client/calls/call-error.js";
+import type { CallOptions } from "../../client/calls/caller.js";
 import { LOOKING_UP } from "../../client/calls/line.js";
 import { hasCode, isPassing, messageOf } from "../../client/checks.js";
 import { StoreError } from "../../client/error.js";
@@ -61,8 +62,8 @@ export class Side {
     });
   }
 
-  read<I, O>(method: Method<I, O>, request: I): Promise<O> {
-    return this.insist((caller) => caller.read(method, request));
+  read<I, O>(method: Method<I, O>, request: I, { responseBytesMax }: CallOptions = {}): Promise<O> {
+    return this.insist((caller) => caller.read(method, request, { responseBytesMax }));
   }
 
   revision(): Promise<number> {
