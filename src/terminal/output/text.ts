@@ -6,12 +6,16 @@
 const { isUtf8 } = process.getBuiltinModule("node:buffer");
 
 const STRAY_BASE = 0xdc00;
-const STRAY = /([\udc80-\udcff])/u;
-/** In Latin-1: bytes with the shape of one UTF-8 character, or any other byte above ASCII. */
-const SEQUENCE = /[\xc0-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf7][\x80-\xbf]{3}|[\x80-\xff]/g;
+const STRAY = /[\udc80-\udcff]/u;
+const IS_BIG_ENDIAN = new Uint8Array(Uint16Array.of(1).buffer)[0] === 0;
+/** The lowest code point that may take one, two or three further bytes. */
+const CODE_MIN = [0, 0x80, 0x800, 0x10000];
 /** The characters that Go escapes by a letter, and those letters. */
 const ESCAPED = '\x07\b\f\n\r\t\v"\\';
 const LETTERS = 'abfnrtv"\\';
+
+/** The longest escape for one unit of UTF-16, as in `\u2028`. */
+const ESCAPE_UNITS_MAX = 6;
 
 /** The same memory with Buffer's methods. */
 export function viewOf(bytes: Uint8Array): Buffer {
@@ -23,19 +27,68 @@ export function textOf(bytes: Uint8Array): string {
   if (isUtf8(bytes)) {
     return viewOf(bytes).toString();
   }
-  return viewOf(bytes)
-    .toString("latin1")
-    .replace(SEQUENCE, (latin1) => {
-      const sequence = Buffer.from(latin1, "latin1");
-      return isUtf8(sequence) ? sequence.toString() : String.fromCharCode(...Array.from(sequence, (byte) => STRAY_BASE + byte));
-    });
+  const units = new Uint16Array(bytes.length);
+  let length = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at] as number;
+    const code = byte < 0xc0 ? -1 : codeAt(bytes, at);
+    if (code < 0) {
+      units[length++] = byte + (byte >> 7) * STRAY_BASE;
+    } else if (code <= 0xffff) {
+      units[length++] = code;
+      at += code < 0x800 ? 1 : 2;
+    } else {
+      units[length++] = 0xd7c0 + (code >> 10);
+      units[length++] = 0xdc00 + (code & 0x3ff);
+      at += 3;
+    }
+  }
+  return textOfUnits(units, length);
+}
+
+/** The code point of the sequence of UTF-8 that begins at `at`, or -1 if it is not valid. */
+function codeAt(bytes: Uint8Array, at: number): number {
+  const first = bytes[at] as number;
+  const further = Math.clz32(~first << 24) - 1;
+  if (further > 3 || at + further >= bytes.length) {
+    return -1;
+  }
+  let code = first & (0x3f >> further);
+  for (let next = at + 1; next <= at + further; next++) {
+    const byte = bytes[next] as number;
+    if (byte >> 6 !== 0b10) {
+      return -1;
+    }
+    code = (code << 6) | (byte & 0x3f);
+  }
+  return code < (CODE_MIN[further] as number) || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff) ? -1 : code;
+}
+
+function textOfUnits(units: Uint16Array, length: number): string {
+  const bytes = Buffer.from(units.buffer, 0, 2 * length);
+  return (IS_BIG_ENDIAN ? bytes.swap16() : bytes).toString("utf16le");
 }
 
 /** The inverse of `textOf`. */
 export function bytesOf(text: string): Uint8Array {
-  return Buffer.concat(
-    text.split(STRAY).map((part, at) => (at % 2 === 0 ? Buffer.from(part) : Buffer.of(part.charCodeAt(0) - STRAY_BASE))),
-  );
+  if (!STRAY.test(text)) {
+    return Buffer.from(text);
+  }
+  // Each stray byte is first encoded as U+FFFD, and then takes the place of those three bytes.
+  const bytes = Buffer.from(text);
+  let [from, length] = [0, 0];
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    const size = Math.max(1, Math.clz32(~(bytes[from] as number) << 24));
+    const isStray = unit >= STRAY_BASE + 0x80 && unit <= STRAY_BASE + 0xff;
+    bytes[length++] = isStray ? unit - STRAY_BASE : (bytes[from] as number);
+    for (let next = 1; !isStray && next < size; next++) {
+      bytes[length++] = bytes[from + next] as number;
+    }
+    from += size;
+    at += size >> 2;
+  }
+  return bytes.subarray(0, length);
 }
 
 /** The offset of the first byte in `text` that is not UTF-8, or -1. */
@@ -55,7 +108,7 @@ export function printable(text: string): string {
 
 /** Escapes only what could send commands to a terminal, or hide or reorder its text. Line ends and tabs stay. */
 export function harmless(text: string): string {
-  return text.replace(/(?!\r?\n|\t)[\p{Cc}\p{Cs}\p{Bidi_C}\p{Zl}\p{Zp}]/gu, escapeOf);
+  return escapeHarmful(text.replace(/\r(?!\n)/g, "\\r"));
 }
 
 /** A string literal as Go's `%q` prints it. */
@@ -75,8 +128,33 @@ export function unquote(literal: string): string {
   });
 }
 
-function escapeInvisible(text: string): string {
-  return text.replace(/[^ -~]/gu, (character) => (/[\p{C}\p{Z}]/u.test(character) ? escapeOf(character) : character));
+const escapeInvisible = escaper(/(?! )[\p{C}\p{Z}]/u, escapeOf);
+const escapeHarmful = escaper(/(?![\r\n\t])[\p{Cc}\p{Cs}\p{Bidi_C}\p{Zl}\p{Zp}]/u, escapeOf);
+
+/** Replaces each character that matches. Half of all random bytes do, which is too many for a call each, so it remembers the answers. */
+function escaper(pattern: RegExp, replace: (character: string) => string): (text: string) => string {
+  let known: Array<string | undefined> | undefined;
+  return (text) => {
+    if (!pattern.test(text)) {
+      return text;
+    }
+    known ??= new Array(0x10000);
+    const units = new Uint16Array(ESCAPE_UNITS_MAX * text.length);
+    let length = 0;
+    for (let at = 0; at < text.length; at++) {
+      const code = text.codePointAt(at) as number;
+      const shown = (code > 0xffff ? undefined : known[code]) ?? String.fromCodePoint(code).replace(pattern, replace);
+      if (code > 0xffff) {
+        at++;
+      } else {
+        known[code] = shown;
+      }
+      for (let next = 0; next < shown.length; next++) {
+        units[length++] = shown.charCodeAt(next);
+      }
+    }
+    return textOfUnits(units, length);
+  };
 }
 
 function escapeOf(character: string): string {
