@@ -2,7 +2,7 @@
  * `synod check-history FILE`: says whether a recorded history is linearizable. If not, it lists and draws the operations that prove it. It
  * must never print a verdict on a history that it did not read to the end.
  */
-import { createReadStream, writeFileSync } from "node:fs";
+import { createReadStream } from "node:fs";
 import { codeOf, messageOf } from "../base/errors.js";
 import { counted } from "../base/quantities.js";
 import { badArgument, badInput, CliError, EXIT } from "../terminal/errors.js";
@@ -11,6 +11,7 @@ import { decodeLines } from "../terminal/input/decode.js";
 import { clearProgress, showProgress } from "../terminal/output/progress.js";
 import { renderTable } from "../terminal/output/table.js";
 import { harmless, strayAt } from "../terminal/output/text.js";
+import { writeThrough } from "../terminal/output/whole-file.js";
 import { byKey, checkHistory } from "./common/linearizability/check.js";
 import { explain } from "./common/linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "./common/linearizability/history-format.js";
@@ -99,7 +100,7 @@ function report(name: string, { operations, originNs }: History, { key, contradi
     return;
   }
   try {
-    writeFileSync(svg, drawTimeline({ key, contradiction, history: ofKey, explanation }));
+    writeThrough(svg, drawTimeline({ key, contradiction, history: ofKey, explanation }), 0o666);
     process.stdout.write(`Timeline: ${svg}\n`);
   } catch (error) {
     // A failed drawing does not change the exit status, because scripts read the verdict from it.

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { temporaryFolder } from "../../base/testing/temporary-folder.js";
-import { writeWhole, writeWholeSync } from "./whole-file.js";
+import { writeThrough, writeWhole, writeWholeSync } from "./whole-file.js";
 
 const FORMS: Record<string, (...args: Parameters<typeof writeWholeSync>) => Promise<boolean>> = {
   writeWhole: (path, text, options) => writeWhole(path, Buffer.from(text), options),
@@ -43,13 +43,13 @@ for (const [name, write] of Object.entries(FORMS)) {
     deepEqual(synced, [{ file: "old" }, { file: "new" }]);
   });
 
-  test(`${name} follows no symbolic link at the name of the file or its draft`, async () => {
+  test(`${name} follows no symbolic link at the name of the file, and removes no other file`, async () => {
     const { path, files } = site();
     fs.writeFileSync(`${path}.other`, "other");
     fs.symlinkSync(`${path}.other`, path);
     fs.symlinkSync(`${path}.other`, `${path}.part`);
     await write(path, "new");
-    deepEqual(files(), { file: "new", "file.other": "other" });
+    deepEqual(files(), { file: "new", "file.other": "other", "file.part": "other" });
   });
 
   test(`${name} keeps an existing file if told to, with and without hard links`, async (t) => {
@@ -82,4 +82,12 @@ test("writeWhole leaves the old file and no draft if its stream breaks", async (
   }
   await rejects(writeWhole(path, pieces()), /ECONNRESET/);
   deepEqual(files(), { file: "old" });
+});
+
+test("writeThrough replaces the file that a symbolic link names, and keeps its mode", () => {
+  const { path, files } = site();
+  fs.writeFileSync(`${path}.other`, "old", { mode: 0o700 });
+  fs.symlinkSync(`${path}.other`, path);
+  writeThrough(path, "new");
+  deepEqual([files(), fs.statSync(path).mode & 0o777], [{ file: "new", "file.other": "new" }, 0o700]);
 });

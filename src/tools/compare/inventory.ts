@@ -68,7 +68,7 @@ export function hexId(id: bigint): string {
 }
 
 /** Replaces only a file of this kind, and only when the new one is whole. Resolves to the number of keys. */
-export async function saveInventory({ items, ...head }: Inventory, path: string): Promise<number> {
+export async function saveInventory({ items, ...head }: Inventory, path: string, signal?: AbortSignal): Promise<number> {
   const { stat } = process.getBuiltinModule("node:fs/promises");
   const existing = await stat(path).catch(() => undefined);
   if (existing !== undefined && !(existing.isFile() && (existing.size === 0 || (await isInventory(path).catch(() => false))))) {
@@ -78,6 +78,7 @@ export async function saveInventory({ items, ...head }: Inventory, path: string)
   async function* pieces(): AsyncGenerator<string> {
     let piece = `${JSON.stringify({ format: FORMAT, ...head })}\n`;
     for await (const item of items) {
+      signal?.throwIfAborted();
       count++;
       piece += `${JSON.stringify(item)}\n`;
       if (piece.length >= WRITE_CHARACTERS) {
@@ -88,9 +89,11 @@ export async function saveInventory({ items, ...head }: Inventory, path: string)
     yield `${piece}${END}\n`;
   }
   try {
-    await writeWhole(path, pieces(), { draft: `${path}.${process.pid}` });
+    await writeWhole(path, pieces());
   } catch (error) {
-    throw error instanceof Error && "syscall" in error ? fileFailure(`${path} cannot be written`, error, "another path") : error;
+    throw error instanceof Error && "syscall" in error
+      ? fileFailure(`${path} cannot be written`, error, "a directory that exists, may be written and has room")
+      : error;
   }
   return count;
 }

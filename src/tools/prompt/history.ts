@@ -1,8 +1,9 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Environment, variable } from "../../terminal/flags.js";
 import { homeDirectory } from "../../terminal/input/path.js";
+import { writeThrough } from "../../terminal/output/whole-file.js";
 
 /** Lines kept. */
 export const HISTORY_MAX = 1000;
@@ -29,7 +30,7 @@ export function loadHistory(path: string): string[] {
 export function saveHistory(path: string, newestFirst: readonly string[]): void {
   try {
     const lines = newestFirst.slice(0, HISTORY_MAX).reverse();
-    writeFileSync(path, lines.map((line) => `${line}\n`).join(""), { mode: 0o600 });
+    writeThrough(path, lines.map((line) => `${line}\n`).join(""));
   } catch {
     // a read-only home: the next prompt begins without history
   }

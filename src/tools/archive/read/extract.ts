@@ -1,5 +1,5 @@
 /** Writes a state as etcd's snapshot file. It must never replace a file, nor leave a part of one under its name. */
-import { createHash, randomBytes } from "node:crypto";
+import { createHash } from "node:crypto";
 import { access, constants, lstat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { exportStore } from "../../../core/etcd-file/export.js";
@@ -42,9 +42,8 @@ export async function checkNewFile(path: string): Promise<void> {
 
 /** Rejects with a `CliError`, or with the reason of `signal`. */
 export async function writeNewFile(path: string, pieces: Iterable<Uint8Array>, signal: AbortSignal): Promise<void> {
-  const draft = `${path}.${randomBytes(4).toString("hex")}.part`;
   try {
-    if (!(await writeWhole(path, () => writeDurably(draft, pieces, signal), { draft, existing: "keep" }))) {
+    if (!(await writeWhole(path, (draft) => writeDurably(draft, pieces, signal), { existing: "keep" }))) {
       throw existing(path);
     }
   } catch (error) {
