@@ -93,3 +93,11 @@ test("a history that cannot be read or written is not an error", () => {
   assert.equal(historyPath({ SYNOD_HISTORY: "/h" }), "/h");
   assert.match(historyPath({}), /\.synod_history$/);
 });
+
+test("the lines before the end of the input all run", async () => {
+  const slow = gate("SLOW");
+  const { input, prompt, said } = promptOver([slow.command]);
+  input.on("end", slow.open).end("slow\n".repeat(50));
+  await prompt.done;
+  assert.equal(said().match(/SLOW is done/g)?.length, 50);
+});

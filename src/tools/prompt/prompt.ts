@@ -26,6 +26,7 @@ export class Prompt {
   private lines: string[];
   private running: AbortController | undefined;
   private isClosed = false;
+  private onDone = (): void => {};
 
   constructor(
     interpreter: Interpreter,
@@ -54,12 +55,13 @@ export class Prompt {
     this.readline.on("SIGINT", () => this.onInterrupt());
     this.readline.on("error", () => undefined); // the terminal was closed and cannot be reset: "close" follows
     this.done = new Promise((resolve) => {
-      this.readline.on("close", () => {
-        this.isClosed = true;
-        this.running?.abort();
-        saveHistory(options.history, this.lines);
-        resolve();
-      });
+      this.onDone = resolve;
+    });
+    // Ctrl-D ends only the input. The lines before it still run.
+    this.readline.on("close", () => {
+      this.isClosed = true;
+      saveHistory(options.history, this.lines);
+      this.pump();
     });
     this.readline.prompt();
   }
@@ -84,20 +86,22 @@ export class Prompt {
 
   /** Closes the prompt from outside, as EXIT does. A partly typed line stays on the screen. */
   close(): void {
+    this.waiting.length = 0;
+    this.running?.abort();
     if (!this.isClosed) {
       this.options.output.write("\n");
       this.readline.close();
     }
+    this.onDone();
   }
 
   private pump(): void {
-    if (this.running !== undefined || this.isClosed) {
+    if (this.running !== undefined) {
       return;
     }
     const line = this.waiting.shift();
     if (line === undefined) {
-      this.readline.prompt();
-      return;
+      return this.isClosed ? this.onDone() : this.readline.prompt();
     }
     this.running = new AbortController();
     this.runLine(line, this.running.signal).finally(() => {
@@ -116,6 +120,7 @@ export class Prompt {
       this.options.output.write(isInvalid ? `${error.message}\nCommands: ${error.hint}\n` : renderError(error));
     }
     if (isExit) {
+      this.waiting.length = 0;
       this.readline.close();
     }
   }
