@@ -1,9 +1,10 @@
 /**
  * `import { startServer } from "synod"`: real servers inside the caller's process (docs/develop/embedding.md).
- * It must never handle a signal, end the process, read a setting from the environment, or print without being asked.
+ * It must never handle a signal, end the process, read a setting from the environment, or log without being asked.
  */
 import { launch, stopAll } from "./launch.js";
 import { optionsOfEach } from "./options.js";
+import { warnOfOtherStore } from "./other-store.js";
 import type { ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } from "./types.js";
 
 export type * from "./types.js";
@@ -16,6 +17,7 @@ export type * from "./types.js";
  * await using db = connect(server.endpoint);
  */
 export async function startServer(options: ServerOptions): Promise<EmbeddedServer> {
+  warnOfOtherStore(options?.dataDir, "startServer");
   const [server] = await launch([{ ...options }]);
   return server as EmbeddedServer;
 }
@@ -27,6 +29,7 @@ export async function startServer(options: ServerOptions): Promise<EmbeddedServe
  * await using db = connect(cluster.endpoints);
  */
 export async function startCluster(count: number, options: ClusterOptions): Promise<EmbeddedCluster> {
+  warnOfOtherStore(options?.dataDir, "startCluster");
   const servers = await launch(optionsOfEach(count, { ...options }));
   const stop = (): Promise<void> => stopAll(servers);
   return { servers, endpoints: servers.map(({ endpoint }) => endpoint), stop, [Symbol.asyncDispose]: stop };

@@ -59,6 +59,9 @@ export function configOf({ inMemory, onLog, rootPassword, ...settings }: ServerO
   if ((inMemory === true) === (settings.dataDir !== undefined)) {
     throw new SettingError("give exactly one of the options dataDir (keeps the data on disk) and inMemory: true (keeps nothing)");
   }
+  if (inMemory !== true && process.platform === "win32") {
+    throw new SettingError("option dataDir works on Linux and macOS, not on Windows; give inMemory: true, or run this program in WSL");
+  }
   if (onLog !== undefined && typeof onLog !== "function") {
     throw new SettingError(`option onLog is ${inspect(onLog, { depth: -1 })}; it must be a function`);
   }
