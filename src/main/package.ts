@@ -19,7 +19,7 @@ export function readVersion(): string {
 
 function findRoot(folder: URL): string {
   let at = folder;
-  while (!existsSync(new URL("package.json", at)) && at.pathname !== "/") {
+  while (!existsSync(new URL("package.json", at)) && new URL("../", at).href !== at.href) {
     at = new URL("../", at);
   }
   return fileURLToPath(at);

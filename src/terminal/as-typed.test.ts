@@ -11,6 +11,8 @@ const STARTS: ReadonlyArray<readonly [what: string, script: string, workingDir: 
   ["a clone below a name with spaces", "/my files/it's/bin/synod", "/tmp", "'/my files/it'\\''s/bin/synod'"],
   ["installed for everybody", "/usr/local/bin/synod", "/tmp", "synod"],
   ["installed in a project", "/code/shop/node_modules/.bin/synod", "/code/shop/src", "npx synod"],
+  ["in a project without links, as on Windows", "/shop/node_modules/synod/bin/synod", "/shop", "npx synod"],
+  ["for everybody without links", "/usr/bin/node_modules/synod/bin/synod", "/shop", "synod"],
   ["of a project elsewhere", "/shop/node_modules/.bin/synod", "/shopping", "/shop/node_modules/.bin/synod"],
   ["by pnpm in a project", "/shop/node_modules/.pnpm/synod@0.2.0/node_modules/synod/bin/synod", "/shop/src", "pnpm synod"],
   ["by pnpm elsewhere", "/shop/node_modules/.pnpm/synod@0.2.0/node_modules/synod/bin/synod", "/tmp", "/shop/node_modules/.bin/synod"],

@@ -30,11 +30,12 @@ export function commandName({ script, workingDir, path }: Start, program = "syno
       : shellWord(join(outside, "node_modules", ".bin", program));
   }
   // npx finds it from inside of the project only; elsewhere it would fetch whatever has that name.
-  const project = dirname(dirname(folder));
-  if (folder === join(project, "node_modules", ".bin") && `${workingDir}${sep}`.startsWith(`${project}${sep}`)) {
+  // On Windows, npm makes no links: the script starts in its package, which for a global install lies below a folder of the PATH.
+  const [, project, inPackage] = /^(.*)[\\/]node_modules[\\/](?:\.bin|([^\\/]+)[\\/]bin)$/.exec(folder) ?? [];
+  if (project !== undefined && `${workingDir}${sep}`.startsWith(`${project}${sep}`)) {
     return `npx ${program}`;
   }
-  if (path.split(delimiter).includes(folder)) {
+  if (path.split(delimiter).some((entry) => entry === folder || (inPackage !== undefined && entry === project))) {
     return program;
   }
   const near = relative(workingDir, script);

@@ -25,6 +25,8 @@ const SOCKET_NAME = /^lock\.(\d+)\.[0-9a-f]{24}$/;
 /** A socket's path has 108 bytes on Linux, 104 on macOS; the name takes some. */
 const SOCKET_PATH_MAX = 100;
 const SOCKET_NAME_MAX = 50;
+/** Of the 103 bytes on macOS, the link below TMPDIR takes 16, and the socket's name up to 37. */
+const TMPDIR_BYTES_MAX = 50;
 /** How file systems without sockets refuse one. */
 const NO_SOCKETS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"];
 const DESCRIPTORS = "/proc/self/fd";
@@ -143,7 +145,7 @@ async function shortPath(directory: string): Promise<{ readonly path: string; re
     const handle = await open(directory);
     return { path: `${DESCRIPTORS}/${handle.fd}`, remove: () => handle.close() };
   }
-  const folder = await mkdtemp(join(tmpdir(), "synod-"));
+  const folder = await mkdtemp(join(Buffer.byteLength(tmpdir()) <= TMPDIR_BYTES_MAX ? tmpdir() : "/tmp", "synod-"));
   const path = join(folder, "d");
   await symlink(resolve(directory), path);
   return { path, remove: () => rm(folder, { recursive: true, force: true }) };

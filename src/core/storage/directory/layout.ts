@@ -26,9 +26,9 @@ const SEGMENT_NAME = /^wal-(\d{8,12})\.log$/;
 const SNAPSHOT_NAME = /^snapshot-(\d{16})\.snap$/;
 /**
  * Made by the lock, as the secret where this is also the home directory, by the system at the root of a disk, by k3s and RKE2 before they
- * start etcd, or as a log file for people.
+ * start etcd, by the Finder of macOS, or as a log file for people.
  */
-const IGNORED_NAME = /^(lock\..*|\.synod_secret.*|lost\+found|config|name|(?!wal-).*\.log)$/;
+const IGNORED_NAME = /^(lock\..*|\.synod_secret.*|lost\+found|\.DS_Store|config|name|(?!wal-).*\.log)$/;
 const FORMAT_BYTES_MAX = 4096;
 
 export const segmentName = (number: number): string => `wal-${String(number).padStart(8, "0")}.log`;
