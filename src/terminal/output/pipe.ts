@@ -1,6 +1,8 @@
 /** Where a command sends a snapshot if its argument is no ordinary file. */
 import { badArgument, fileFailure } from "../errors.js";
 import { warn } from "./print.js";
+import { writeStdout } from "./stdout.js";
+import { isDescriptor } from "./whole-file.js";
 
 const STDOUT = ["-", "/dev/stdout", "/dev/fd/1"];
 
@@ -13,19 +15,22 @@ export async function pipeFor(file: string, command: string): Promise<Pipe | und
     if (process.stdout.isTTY) {
       throw badArgument("a snapshot is not written to a terminal", `synod ${command} - > FILE`);
     }
-    return { name: "stdout", write: (bytes) => new Promise((resolve) => process.stdout.write(bytes, () => resolve())) };
+    return { name: "stdout", write: writeStdout };
   }
   const { open, stat } = process.getBuiltinModule("node:fs/promises");
   const found = await stat(file).catch(() => undefined);
-  if (found === undefined || !(found.isFIFO() || found.isCharacterDevice())) {
+  if (found === undefined || found.isDirectory() || (found.isFile() && !isDescriptor(file))) {
     if (/\.(gz|zip|xz|zst|bz2)$/.test(file)) {
       warn(`${file} will not be compressed, whatever its name. To compress it, write to - and pipe that into gzip.`);
     }
     return undefined;
   }
+  if (found.isBlockDevice() || /\/(stderr|fd\/2)$/.test(file)) {
+    throw badArgument("a snapshot is written neither over a whole disk nor to stderr", "the name of a file");
+  }
   const fail = (error: unknown): never => {
     throw fileFailure(`${file} cannot be written`, error);
   };
-  const handle = await open(file, "w").catch(fail);
+  const handle = await open(file, "a").catch(fail);
   return { name: file, write: (bytes) => handle.writeFile(bytes).catch(fail) };
 }
