@@ -8,7 +8,7 @@ import { EXIT } from "../terminal/errors.js";
 import { type Flags, isSet } from "../terminal/flags.js";
 import { type Pipe, pipeFor } from "../terminal/output/pipe.js";
 import { progressLine } from "../terminal/output/progress.js";
-import { interruption } from "../terminal/processes.js";
+import { interruption } from "../terminal/signals.js";
 import { operatorOptions } from "./common/connect/client-options.js";
 import { inputPath, reading, told, warn } from "./common/file-work.js";
 import { clientAddressBeside } from "./common/operator/join-command.js";
@@ -45,7 +45,7 @@ async function verify(path: string): Promise<void> {
 }
 
 async function saveToFile(client: AdminClient, path: string): Promise<void> {
-  const { saveBackup } = await import("../main/files/last-resort.js");
+  const { saveBackup } = await import("../main/files/save-backup.js");
   const signal = interruption();
   const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
   const { index: slot, bytes, depth, warnings } = await told(saveBackup(path, client.backup({ signal }), watching));
@@ -54,7 +54,7 @@ async function saveToFile(client: AdminClient, path: string): Promise<void> {
 }
 
 async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
-  const { saveBackup } = await import("../main/files/last-resort.js");
+  const { saveBackup } = await import("../main/files/save-backup.js");
   const onWritten = progressLine("Saving");
   let written = 0;
   const write = (piece: Uint8Array): Promise<void> => {

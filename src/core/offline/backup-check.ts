@@ -4,10 +4,10 @@ import { SnapshotFailure, SnapshotNewer } from "../kv/snapshot/snapshot-format.j
 import { storeBytesOf } from "../kv/snapshot/snapshot-restore.js";
 import type { FileSystem } from "../ports/file.js";
 import { pageBytesFor } from "../server/terms/memory.js";
-import { removeIfThere } from "../storage/directory/layout.js";
 import { chunksOf } from "../storage/snapshots/snapshot-file.js";
 import { StorageFailure } from "../storage/storage-failure.js";
-import { aboutBackup, openBackup, type Saved } from "./backup-file.js";
+import { aboutBackup, openBackup } from "./backup-file.js";
+import type { Saved } from "./backup-stream.js";
 import type { OpenOptions } from "./etcd-snapshot.js";
 
 /** How far a file was checked: only by its checksums, also by loading it, or also by its state hash. A warning says why not further. */
@@ -20,7 +20,7 @@ const SHARE_OF_FREE_MEMORY = 1 / 2;
 
 export const NEWER = "The backup has a newer format, and was not loaded. To verify or restore it, use the version of the servers.";
 
-/** Rejects with a StorageFailure, and then no file has the name `path`. One that does not load is kept: it may be the only copy. */
+/** Rejects with a StorageFailure. A file that does not load is kept under another name: it may be the only copy. */
 export async function checkSaved(fileSystem: FileSystem, path: string, saved: Saved, options: CheckOptions): Promise<Checked> {
   try {
     const obstacle = saved.isNewer === true ? NEWER : await aboutBackup(path, () => obstacleTo(fileSystem, path, saved, options));
@@ -31,7 +31,6 @@ export async function checkSaved(fileSystem: FileSystem, path: string, saved: Sa
     return { depth: isVerified ? "verified" : "loaded", warnings };
   } catch (error) {
     if (!(error instanceof StorageFailure && error.cause instanceof SnapshotFailure)) {
-      await removeIfThere(fileSystem, path);
       throw error;
     }
     await fileSystem.rename(path, `${path}.damaged`);

@@ -1,6 +1,6 @@
 /**
  * Backup files over a disk in memory: what is written is read back the same and begins a new cluster; every byte of damage, and every
- * stream that is not whole, is refused; a power cut leaves a whole file or none under its name.
+ * stream that is not whole, is refused.
  */
 
 import assert from "node:assert/strict";
@@ -20,13 +20,16 @@ import { encodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
 import { DEAF } from "../kv/testing/kit.js";
 import { idOf, manage, permit, storeWith } from "../kv/testing/users.js";
+import type { FileSystem } from "../ports/file.js";
 import { loadStore } from "../server/lifecycle/load-store.js";
 import { takeOrigin } from "../server/lifecycle/origin.js";
 import { applyEntries } from "../server/start/replay.js";
+import { writeAt } from "../storage/directory/layout.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
 import { checkSaved } from "./backup-check.js";
-import { type BackupParts, openBackup, restoreBackup, writeBackup } from "./backup-file.js";
+import { openBackup, restoreBackup } from "./backup-file.js";
+import { type BackupParts, streamBackup } from "./backup-stream.js";
 import { restoreFounder } from "./restored-founder.js";
 
 const FILE = "/backups/b";
@@ -69,6 +72,11 @@ async function* streamOf(parts: readonly BackupParts[], failure?: Error): AsyncG
   }
 }
 
+async function writeBackup(fileSystem: FileSystem, path: string, parts: AsyncIterable<BackupParts>) {
+  const file = await fileSystem.open(path, { mode: "create", durable: false });
+  return await streamBackup(async (bytes) => writeAt(file, await file.size(), bytes), parts).finally(() => file.close());
+}
+
 function newDisk(): TestDisk {
   const disk = new TestDisk();
   disk.makeDirectory("/backups");
@@ -91,7 +99,6 @@ test("a backup is read back, and starts a cluster with the same state at a later
     assert.equal(written.index, keys);
     const { meta, store: opened } = await openBackup(fileSystem, FILE);
     assert.deepEqual([meta, opened.stats().keys, opened.revision], [written, keys, keys + 1]);
-    await assert.rejects(writeBackup(fileSystem, FILE, streamOf(partsOf(of))), /^StorageFailure: \/backups\/b: exists already/);
 
     const restored = await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
     const { storage } = await openWorld(disk, 1, { directory: "/new" });
@@ -183,11 +190,6 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
   closed.open = () => Promise.reject(Object.assign(new Error("EACCES: permission denied"), { code: "EACCES" }));
   const isForbidden = { kind: "foreign", remedy: "Check the path, and whether this user may use it." };
   await assert.rejects(openBackup(closed, FILE), { ...isForbidden, finding: "this user may not read it: EACCES: permission denied" });
-  await assert.rejects(writeBackup(closed, "/backups/new", streamOf(partsOf(store(1)))), {
-    ...isForbidden,
-    path: "/backups",
-    finding: "no file can be made here: EACCES: permission denied",
-  });
   for (const text of ["", "SY", "# Notes\n\nWhat a person wrote, longer than the tail of a backup.\n"]) {
     const other = disk.clone();
     other.inode(FILE).truncate(0);
@@ -199,7 +201,7 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
   }
 });
 
-test("a stream that is not whole leaves no file", async () => {
+test("a stream that is not whole gives no file that opens", async () => {
   const parts = partsOf(store(3));
   const [head, chunk, end] = parts as [BackupParts, BackupParts, BackupParts];
   assert.ok(end.kind === "end");
@@ -215,30 +217,8 @@ test("a stream that is not whole leaves no file", async () => {
   for (const [stream, expected] of broken) {
     const disk = newDisk();
     await assert.rejects(writeBackup(tools(disk).fileSystem, FILE, stream), expected);
-    assert.deepEqual([...disk.directoryOf("/backups").names.keys()], []);
+    await assert.rejects(openBackup(tools(disk).fileSystem, FILE), /^StorageFailure/);
   }
-});
-
-test("a power cut at any step leaves the whole backup under its name, or none", async () => {
-  const parts = partsOf(store(30));
-  const whole = newDisk();
-  await writeBackup(whole.fileSystem(), FILE, streamOf(parts));
-  const steps = whole.changes;
-  const ends = { none: 0, whole: 0 };
-  for (let step = 1; step <= steps; step++) {
-    for (let variant = 0; variant < 6; variant++) {
-      const disk = newDisk().clone(step * 6 + variant);
-      await disk.losePowerAt(step, () => writeBackup(disk.fileSystem(), FILE, streamOf(parts)));
-      const isThere = disk.directoryOf("/backups").names.has("b");
-      ends[isThere ? "whole" : "none"]++;
-      if (isThere) {
-        await openBackup(tools(disk).fileSystem, FILE);
-      } else {
-        await writeBackup(tools(disk).fileSystem, FILE, streamOf(parts));
-      }
-    }
-  }
-  assert.ok(ends.none > 0 && ends.whole > 0, JSON.stringify(ends));
 });
 
 test("a restore keeps users, hashes and the switch, and ends all tokens, also from a cluster that has applied nothing yet", async () => {

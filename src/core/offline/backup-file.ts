@@ -1,12 +1,11 @@
 /**
- * A backup file has the format of a snapshot file (docs/internals/storage.md §3). It is written under a temporary name, synced, renamed and
- * read back. It is verified by loading its whole state, and restored as the start of a new cluster. So is a snapshot of etcd.
+ * A backup file has the format of a snapshot file (docs/internals/storage.md §3). It is verified by loading its whole state, and restored as
+ * the start of a new cluster. So is a snapshot of etcd.
  */
 
-import { equalBytes, MalformedBytes } from "../../base/bytes.js";
+import { MalformedBytes } from "../../base/bytes.js";
 import { codeOf, isError } from "../../base/errors.js";
-import { chainHash, type Hash64, ZERO_HASH } from "../../base/hash64.js";
-import { sha256 } from "../../base/native.js";
+import type { Hash64 } from "../../base/hash64.js";
 import { atLevel, type Configuration, genesisConfiguration, levelOf } from "../../paxos/terms/configuration.js";
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
@@ -16,40 +15,14 @@ import type { KvStore } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
 import { TornSessions } from "../kv/snapshot/torn-sessions.js";
 import type { File, FileSystem } from "../ports/file.js";
-import type { SnapshotBase, SnapshotWriter } from "../ports/snapshot-store.js";
-import { removeIfThere } from "../storage/directory/layout.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
-import {
-  type ChunkPlace,
-  chunksOf,
-  encodeEnd,
-  encodeHead,
-  hashChunk,
-  hashChunks,
-  isMarked,
-  placeOf,
-  readContent,
-  SNAPSHOT_HEAD_BYTES,
-} from "../storage/snapshots/snapshot-file.js";
-import { DiskSnapshotWriter } from "../storage/snapshots/snapshot-writing.js";
+import { chunksOf, isMarked, readContent } from "../storage/snapshots/snapshot-file.js";
 import { failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
-import { type Copy, fileCopy, pipedCopy } from "./backup-copy.js";
 import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.js";
 import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";
 import { recordsOfNewLife } from "./new-life.js";
 import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
 import { chunksOfStore, stateOf, TORN } from "./state.js";
-
-/** The parts of a backup, as a server sends them. */
-export type BackupParts =
-  | { readonly kind: "head"; readonly base: SnapshotBase }
-  | { readonly kind: "chunk"; readonly bytes: Uint8Array }
-  | { readonly kind: "end"; readonly chunks: number; readonly bytes: number; readonly hash: Hash64 }
-  | { readonly kind: "file"; readonly bytes: Uint8Array }
-  | { readonly kind: "fileEnd"; readonly index: number; readonly sha256: Uint8Array };
-
-/** A backup that was saved. One of a newer format came as a finished file, and only its checksum was checked. */
-export type Saved = { readonly index: number; readonly bytes: number; readonly isNewer?: boolean };
 
 export type OpenedBackup = {
   readonly kind: "synod" | "etcd";
@@ -67,11 +40,6 @@ export type OpenedBackup = {
   readonly warnings: readonly string[];
 };
 
-/** The stream of a backup was incomplete. No file is kept. */
-export class BackupBroken extends Error {
-  override readonly name = "BackupBroken";
-}
-
 const REMEDY_BACKUP = "Use another backup; a damaged one cannot be restored.";
 const REMEDY_PATH = "Check the path.";
 const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
@@ -79,144 +47,12 @@ const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
 /** The level of a cluster that begins with a file of etcd's: the first with users, or with beats if leases have used up some time. */
 const importLevel = ({ leases }: KvStore): number => (leases.beats > 0 ? 11 : 10);
 
-/** Texts for the error codes that mean a wrong path rather than a bad disk: for the backup's file, and for its directory. */
+/** Texts for the error codes that mean a wrong path rather than a bad disk. */
 const NO_FILE: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   ENOTDIR: "there is no such file",
   EISDIR: "this is a directory, not a backup",
 };
-const NO_DIRECTORY: Readonly<Record<string, string>> = {
-  ENOENT: "there is no such directory",
-  ENOTDIR: "this is a file, not a directory",
-};
-
-/** Writes the parts to the new file `path`. Rejects with a StorageFailure, BackupBroken, or what `parts` threw; then there is no file. */
-export async function writeBackup(fileSystem: FileSystem, path: string, parts: AsyncIterable<BackupParts>): Promise<Saved> {
-  const { directory, name } = split(path);
-  await refuseExisting(fileSystem, path);
-  const site = { fileSystem, directory, nameOf: () => name, onPlaced: () => {}, onEnd: () => {} };
-  const misplaced = (error: unknown): never => {
-    throw aboutDirectory(error, directory);
-  };
-  const copy = () => fileCopy(fileSystem, directory, path).catch(misplaced);
-  return await receive(parts, copy, async (base) => {
-    const writer = await DiskSnapshotWriter.begin(site, `${name}.tmp`, base).catch(misplaced);
-    return { push: (chunk) => writer.push(chunk), finish: () => finish(fileSystem, path, writer), abort: () => writer.abort() };
-  });
-}
-
-/** Passes the bytes of the same file to `write`. Its footer follows only a complete backup, so no reader takes a broken one. */
-export async function streamBackup(write: (bytes: Uint8Array) => Promise<void>, parts: AsyncIterable<BackupParts>): Promise<Saved> {
-  return await receive(
-    parts,
-    async () => pipedCopy(write),
-    async (base) => {
-      const chunks: ChunkPlace[] = [];
-      let bytes = 0;
-      await write(encodeHead());
-      return {
-        push: async (chunk) => {
-          chunks.push(placeOf(chunk, SNAPSHOT_HEAD_BYTES + bytes));
-          bytes += chunk.length;
-          await write(chunk);
-        },
-        finish: async () => {
-          const meta = { ...base, chunks: chunks.length, bytes, hash: hashChunks(chunks.map(({ hash }) => hash)) };
-          await write(encodeEnd({ meta, chunks }, SNAPSHOT_HEAD_BYTES + bytes));
-          return meta;
-        },
-        abort: async () => {},
-      };
-    },
-  );
-}
-
-async function receive(
-  parts: AsyncIterable<BackupParts>,
-  beginCopy: () => Promise<Copy>,
-  begin: (base: SnapshotBase) => Promise<SnapshotWriter>,
-): Promise<Saved> {
-  let writer: SnapshotWriter | null = null;
-  let copy: Copy | null = null;
-  const checksum = sha256();
-  const sum = { chunks: 0, bytes: 0, hash: ZERO_HASH };
-  try {
-    for await (const part of parts) {
-      if (part.kind === "file" && writer === null) {
-        copy ??= await beginCopy();
-        await copy.push(part.bytes);
-        checksum.update(part.bytes);
-        sum.bytes += part.bytes.length;
-      } else if (part.kind === "fileEnd" && copy !== null) {
-        checkIntact(equalBytes(checksum.digest(), part.sha256));
-        await copy.finish(part.sha256);
-        return { index: part.index, bytes: sum.bytes, isNewer: true };
-      } else if (part.kind === "head" && (writer ?? copy) === null) {
-        writer = await begin(part.base);
-      } else if (part.kind === "chunk" && writer !== null) {
-        await writer.push(part.bytes);
-        sum.chunks++;
-        sum.bytes += part.bytes.length;
-        sum.hash = chainHash(sum.hash, hashChunk(part.bytes));
-      } else if (part.kind === "end" && writer !== null) {
-        checkIntact(part.chunks === sum.chunks && part.bytes === sum.bytes && part.hash === sum.hash);
-        return await writer.finish();
-      } else {
-        throw new BackupBroken(`The server sent a part that does not belong here (${part.kind}).`);
-      }
-    }
-    throw new BackupBroken("The stream ended before the backup was complete, so it was discarded.");
-  } catch (error) {
-    await (writer ?? copy)?.abort();
-    throw error;
-  }
-}
-
-function checkIntact(isIntact: boolean): void {
-  if (!isIntact) {
-    throw new BackupBroken("The backup was corrupted in transit, and was discarded.");
-  }
-}
-
-/** If the first file cannot even be created, the path is at fault, not the disk. */
-function aboutDirectory(error: unknown, directory: string): unknown {
-  const cause = error instanceof StorageFailure ? error.cause : error;
-  const isPlace = isForbidden(cause) || codeOf(cause) === "EROFS" || codeOf(cause) === "ENOENT";
-  return isPlace && isError(cause)
-    ? new StorageFailure("foreign", `no file can be made here: ${cause.message}`, { path: directory, remedy: REMEDY_RIGHTS, cause })
-    : error;
-}
-
-/** The file is renamed before it is read back, so it is removed if that check fails. */
-async function finish(fileSystem: FileSystem, path: string, writer: DiskSnapshotWriter): Promise<SnapshotMeta> {
-  try {
-    return await writer.finish();
-  } catch (error) {
-    await removeIfThere(fileSystem, path);
-    throw error;
-  }
-}
-
-async function refuseExisting(fileSystem: FileSystem, path: string): Promise<void> {
-  const { directory, name } = split(path);
-  let names: readonly string[];
-  try {
-    names = await fileSystem.list(directory);
-  } catch (error) {
-    const finding = NO_DIRECTORY[codeOf(error)];
-    throw finding === undefined
-      ? failureOf(error, directory, "read the directory of the backup")
-      : new StorageFailure("foreign", finding, { path: directory, remedy: REMEDY_PATH, cause: error });
-  }
-  if (names.includes(name)) {
-    throw new StorageFailure("foreign", "exists already: a backup overwrites nothing", { path, remedy: "Name another file." });
-  }
-}
-
-function split(path: string): { readonly directory: string; readonly name: string } {
-  const at = path.lastIndexOf("/");
-  return { directory: at === 0 ? "/" : path.slice(0, at), name: path.slice(at + 1) };
-}
 
 /** Verifies a backup of either store by loading its state into memory. Rejects with a StorageFailure. */
 export async function openBackup(fileSystem: FileSystem, path: string, options: OpenOptions = {}): Promise<OpenedBackup> {

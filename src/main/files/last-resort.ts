@@ -2,22 +2,9 @@
  * Connects backup, restore and forced recovery to this machine's files and randomness, for the command line. It must never start a server.
  */
 
-import type { BackupPart } from "../../api/gen/admin_pb.js";
-import { ByteReader } from "../../base/bytes.js";
 import { hash64, lowWord } from "../../base/hash64.js";
 import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../../core/kv/limits.js";
-import { type Checked, type CheckOptions, checkSaved, NEWER } from "../../core/offline/backup-check.js";
-import {
-  aboutBackup,
-  BackupBroken,
-  type BackupParts,
-  type OpenedBackup,
-  openBackup,
-  restoreBackup,
-  type Saved,
-  streamBackup,
-  writeBackup,
-} from "../../core/offline/backup-file.js";
+import { aboutBackup, type OpenedBackup, openBackup, restoreBackup } from "../../core/offline/backup-file.js";
 import { type OpenOptions, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.js";
 import { prepareRecovery, type Recovery, type Tools } from "../../core/offline/forced-recovery.js";
 import { recoveryReport } from "../../core/offline/recovery-report.js";
@@ -25,9 +12,8 @@ import { type FounderOptions, type RestoredFounder, restoreFounder } from "../..
 import type { RevisionSkip } from "../../core/offline/revision-skip.js";
 import { refuseOccupied } from "../../core/storage/directory/new-directory.js";
 import { failureOf } from "../../core/storage/storage-failure.js";
-import { freeMemoryBytes, machineMemoryBytes } from "../../grpc/machine-memory.js";
-import { readConfiguration } from "../../paxos/terms/configuration.js";
-import { address as addressOf, formatClusterId, slot as slotOf } from "../../paxos/terms/ids.js";
+import { machineMemoryBytes } from "../../grpc/machine-memory.js";
+import { address as addressOf, formatClusterId } from "../../paxos/terms/ids.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
@@ -88,54 +74,6 @@ export type BackupFacts = {
   readonly isVerified: boolean;
   readonly warnings: readonly string[];
 };
-
-/** Writes the parts that a server sends to a new file, and loads that; or to a pipe. Rejects with a StorageFailure or BackupBroken. */
-export async function saveBackup(
-  to: string | ((bytes: Uint8Array) => Promise<void>),
-  parts: AsyncIterable<BackupPart>,
-  watching: Watching & Partial<CheckOptions> = {},
-): Promise<Saved & Checked> {
-  if (typeof to !== "string") {
-    const saved = await streamBackup(to, understood(parts));
-    return { ...saved, depth: "checksums", warnings: saved.isNewer === true ? [NEWER] : [] };
-  }
-  return await withTools(watching, async ({ fileSystem }) => {
-    const saved = await writeBackup(fileSystem, to, understood(parts));
-    return { ...saved, ...(await checkSaved(fileSystem, to, saved, { memoryBytesFree: freeMemoryBytes(), ...watching })) };
-  });
-}
-
-async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<BackupParts> {
-  for await (const { part } of parts) {
-    switch (part.case) {
-      case "head": {
-        const { slot, chain, stateHash, configuration } = part.value;
-        const base = {
-          index: slotOf(Number(slot)),
-          chain: hash64(chain),
-          stateHash: hash64(stateHash),
-          configuration: readConfiguration(new ByteReader(configuration)),
-        };
-        yield { kind: "head", base };
-        break;
-      }
-      case "chunk":
-        yield { kind: "chunk", bytes: part.value };
-        break;
-      case "end":
-        yield { kind: "end", chunks: Number(part.value.chunks), bytes: Number(part.value.bytes), hash: hash64(part.value.hash) };
-        break;
-      case "file":
-        yield { kind: "file", bytes: part.value };
-        break;
-      case "fileEnd":
-        yield { kind: "fileEnd", index: Number(part.value.slot), sha256: part.value.sha256 };
-        break;
-      default:
-        throw new BackupBroken("The server sent a part that this version does not know.");
-    }
-  }
-}
 
 /** Reads and verifies a whole backup of either store. Rejects with a StorageFailure. */
 export function inspectBackup(path: string, options: Reading): Promise<BackupFacts> {

@@ -6,6 +6,12 @@ import { storageError } from "./storage-error.js";
 
 const STDIN = ["-", "/dev/stdin", "/dev/fd/0"];
 
+/** The storage's own remedies for these failures are meant for a server. */
+const OF_DISK = {
+  full: "Make room on the disk of that path, or name a path on another disk.",
+  io: "Check the disk of that path, or name a path on another disk.",
+};
+
 /** The absolute path of a backup that is to be read, or "stdin". */
 export function inputPath(file: string): string {
   if (!STDIN.includes(file)) {
@@ -30,7 +36,7 @@ export async function told<T>(work: Promise<T>): Promise<T> {
     const isBroken = error instanceof Error && error.name === "BackupBroken";
     throw isBroken
       ? new CliError(error.message, { exitCode: EXIT.io, hint: "the same command again", cause: error })
-      : (storageError(error) ?? error);
+      : (storageError(error, OF_DISK) ?? error);
   } finally {
     clearProgress();
   }

@@ -4,7 +4,7 @@ import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
 import { CliError } from "../../terminal/errors.js";
 
 /** A data directory or backup that cannot be used; undefined for any other error. */
-export function storageError(error: unknown): CliError | undefined {
+export function storageError(error: unknown, remedyByKind: Readonly<Record<string, string>> = {}): CliError | undefined {
   if (!(error instanceof Error && error.name === "StorageFailure" && "kind" in error && "remedy" in error)) {
     return undefined;
   }
@@ -12,7 +12,7 @@ export function storageError(error: unknown): CliError | undefined {
   const isAboutUse = error.kind === "locked" || error.kind === "foreign" || error.kind === "newer-format";
   return new CliError(error.message.replace(remedy, "").replace(" [foreign].", ".").trimEnd(), {
     exitCode: isAboutUse ? EXIT_STATUS.startup : EXIT_STATUS.storage,
-    hint: remedy,
+    hint: remedyByKind[String(error.kind)] ?? remedy,
     cause: error,
   });
 }

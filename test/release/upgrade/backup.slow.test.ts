@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { BackupPart } from "../../../src/api/gen/admin_pb.js";
 import { LEVEL_MAX } from "../../../src/base/levels.js";
-import { saveBackup } from "../../../src/main/files/last-resort.js";
+import { saveBackup } from "../../../src/main/files/save-backup.js";
 import { withCluster } from "../../support/cluster.js";
 import { runProgram, synod } from "../../support/processes.js";
 import { buildOf, RELEASES } from "../../support/release.js";

@@ -1,9 +1,10 @@
 /** The commands for backups with pipes and packed files, and what they leave after Ctrl-C. */
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, readdirSync } from "node:fs";
+import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { prepare, restore, restoreAsFounder, saveBackup } from "../../../src/main/files/last-resort.js";
+import { prepare, restore, restoreAsFounder } from "../../../src/main/files/last-resort.js";
+import { saveBackup } from "../../../src/main/files/save-backup.js";
 import { withCluster } from "../../support/cluster.js";
 import { ending, runProgram, SYNOD, spawnSynod } from "../../support/processes.js";
 import { until } from "../../support/wait.js";
@@ -82,7 +83,7 @@ test("backups through pipes, packed, and interrupted", async (t) => {
 
       server.signal("SIGSTOP");
       const saving = spawnSynod(["snapshot", "save", join(out, "db"), "--dial-timeout", "10m", "--command-timeout", "10m"], { env });
-      await until("the temporary file", () => existsSync(join(out, "db.part")) || null);
+      await until("the temporary file", () => readdirSync(out).length > 0 || null);
       saving.kill("SIGINT");
       assert.deepEqual(await ending(saving), { status: 5, signal: null });
       server.signal("SIGCONT");

@@ -18,17 +18,7 @@ import { inBatches } from "../wal/live-tail.js";
 import { SegmentPool } from "../wal/segment-pool.js";
 import { SegmentedWal } from "../wal/segmented-wal.js";
 import { whileHeld } from "./held-directory.js";
-import {
-  FORMAT_TEMP,
-  listContent,
-  pathIn,
-  placeFormat,
-  SNAPSHOT_WRITE_TEMP,
-  snapshotName,
-  takePlace,
-  UNFINISHED_FILE,
-  writeFormatAs,
-} from "./layout.js";
+import { FORMAT_TEMP, listContent, pathIn, placeFormat, SNAPSHOT_WRITE_TEMP, takePlace, UNFINISHED_FILE, writeFormatAs } from "./layout.js";
 import { SpaceKeeper } from "./space.js";
 
 export type NewDirectoryOptions = {
@@ -115,11 +105,7 @@ async function make(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promi
   const disk: NewDisk = {
     diskId: diskId(toHex(options.random.bytes(16))),
     createSnapshot: (base) =>
-      DiskSnapshotWriter.begin(
-        { fileSystem, directory, nameOf: snapshotName, onPlaced: () => {}, onEnd: () => {}, isOffline: true },
-        SNAPSHOT_WRITE_TEMP,
-        base,
-      ),
+      DiskSnapshotWriter.begin({ fileSystem, directory, onPlaced: () => {}, onEnd: () => {}, isOffline: true }, SNAPSHOT_WRITE_TEMP, base),
   };
   const records = await fill(disk);
   await writeLog(options, disk.diskId, records);

@@ -4,11 +4,10 @@
  */
 import { assert } from "../../../base/assert.js";
 import { MalformedBytes } from "../../../base/bytes.js";
-import type { Slot } from "../../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
-import { pathIn, removeIfThere, writeAt } from "../directory/layout.js";
+import { pathIn, removeIfThere, snapshotName, writeAt } from "../directory/layout.js";
 import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX, SNAPSHOT_SYNC_BYTES } from "../limits.js";
 import { corrupt, guard } from "../storage-failure.js";
 import {
@@ -28,8 +27,6 @@ import { WriteBehind } from "./write-behind.js";
 export type SnapshotSite = {
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  /** The name of the finished file; `snapshotName` in a data directory. */
-  readonly nameOf: (index: Slot) => string;
   /** A verified snapshot is in place. */
   readonly onPlaced: (meta: SnapshotMeta, bytes: number) => void;
   /** Finished or given up: the temporary file is gone. */
@@ -97,8 +94,8 @@ class TemporarySnapshot {
 
   /** Makes it the snapshot that `meta` describes, and reads it back whole. */
   async place(meta: SnapshotMeta, chunks: readonly ChunkPlace[]): Promise<void> {
-    const { fileSystem, directory, nameOf } = this.site;
-    const path = pathIn(directory, nameOf(meta.index));
+    const { fileSystem, directory } = this.site;
+    const path = pathIn(directory, snapshotName(meta.index));
     const end = encodeEnd({ meta, chunks }, this.end);
     await this.alone("finish a snapshot", async () => {
       assert(!this.ended, "a snapshot is finished once, or given up");

@@ -1,0 +1,116 @@
+/** Saves the backup that a server sends. A file gets its name only once it is verified, and never takes the place of another. */
+import { lstatSync } from "node:fs";
+import { dirname } from "node:path";
+import { crc32 } from "node:zlib";
+import type { BackupPart } from "../../api/gen/admin_pb.js";
+import { ByteReader } from "../../base/bytes.js";
+import { codeOf, isError } from "../../base/errors.js";
+import { hash64 } from "../../base/hash64.js";
+import { type Checked, type CheckOptions, checkSaved, NEWER } from "../../core/offline/backup-check.js";
+import { BackupBroken, type BackupParts, type Saved, streamBackup } from "../../core/offline/backup-stream.js";
+import type { File } from "../../core/ports/file.js";
+import { writeAt } from "../../core/storage/directory/layout.js";
+import { SNAPSHOT_SYNC_BYTES } from "../../core/storage/limits.js";
+import { failureOf, isForbidden, StorageFailure } from "../../core/storage/storage-failure.js";
+import { freeMemoryBytes } from "../../grpc/machine-memory.js";
+import { readConfiguration } from "../../paxos/terms/configuration.js";
+import { slot as slotOf } from "../../paxos/terms/ids.js";
+import { writeWhole } from "../../terminal/output/whole-file.js";
+import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
+
+const READ_BYTES = 1024 * 1024;
+/** Texts for the error codes that mean a wrong path rather than a bad disk. */
+const NO_DIRECTORY: Readonly<Record<string, string>> = { ENOENT: "there is no such directory", ENOTDIR: "this is a file, not a directory" };
+
+/** Writes to a new file, and loads that; or to a pipe. Rejects with a StorageFailure, BackupBroken, or what `parts` threw. */
+export async function saveBackup(
+  to: string | ((bytes: Uint8Array) => Promise<void>),
+  parts: AsyncIterable<BackupPart>,
+  watching: CommandFilesOptions & Partial<CheckOptions> = {},
+): Promise<Saved & Checked> {
+  if (typeof to !== "string") {
+    const saved = await streamBackup(to, understood(parts));
+    return { ...saved, depth: "checksums", warnings: saved.isNewer === true ? [NEWER] : [] };
+  }
+  const files = new CommandFiles(watching);
+  let result: (Saved & Checked) | undefined;
+  const write = async (draft: string): Promise<void> => {
+    const file = await files.open(draft, { mode: "create", durable: false });
+    const saved = await fill(file, to, understood(parts)).finally(() => file.close());
+    result = { ...saved, ...(await checkSaved(files, draft, saved, { memoryBytesFree: freeMemoryBytes(), ...watching })) };
+  };
+  try {
+    const isFree = lstatSync(to, { throwIfNoEntry: false }) === undefined;
+    if (isFree && (await files.run(() => writeWhole(to, write, { existing: "keep" }))) && result !== undefined) {
+      return result;
+    }
+  } catch (error) {
+    throw isError(error) && /^E[A-Z]+$/.test(codeOf(error)) ? unwritable(error, to) : error;
+  }
+  throw new StorageFailure("foreign", "exists already: a backup overwrites nothing", { path: to, remedy: "Name another file." });
+}
+
+/** Syncs in steps, because a server's log may share the disk. Then reads all back. */
+async function fill(file: File, path: string, parts: AsyncIterable<BackupParts>): Promise<Saved> {
+  let [size, synced, written, read] = [0, 0, 0, 0];
+  const append = async (bytes: Uint8Array): Promise<void> => {
+    await writeAt(file, size, bytes);
+    written = bytes.length === 0 ? written : crc32(bytes, written);
+    size += bytes.length;
+    if (size - synced >= SNAPSHOT_SYNC_BYTES) {
+      await file.sync();
+      synced = size;
+    }
+  };
+  const saved = await streamBackup(append, parts);
+  await file.sync();
+  for (let at = 0; at < size; at += READ_BYTES) {
+    read = crc32(await file.read(at, Math.min(READ_BYTES, size - at)), read);
+  }
+  if (read !== written) {
+    throw new StorageFailure("corrupt", "the disk returns other bytes than it was given", { path, remedy: "Use another disk." });
+  }
+  return saved;
+}
+
+function unwritable(cause: Error, path: string): StorageFailure {
+  const isClosed = isForbidden(cause) || codeOf(cause) === "EROFS";
+  const finding = isClosed ? `no file can be made here: ${cause.message}` : NO_DIRECTORY[codeOf(cause)];
+  if (finding === undefined) {
+    return failureOf(cause, path, "write the backup");
+  }
+  const remedy = isClosed ? "Check the path, and whether this user may use it." : "Check the path.";
+  return new StorageFailure("foreign", finding, { path: dirname(path), remedy, cause });
+}
+
+async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<BackupParts> {
+  for await (const { part } of parts) {
+    switch (part.case) {
+      case "head": {
+        const { slot, chain, stateHash, configuration } = part.value;
+        const base = {
+          index: slotOf(Number(slot)),
+          chain: hash64(chain),
+          stateHash: hash64(stateHash),
+          configuration: readConfiguration(new ByteReader(configuration)),
+        };
+        yield { kind: "head", base };
+        break;
+      }
+      case "chunk":
+        yield { kind: "chunk", bytes: part.value };
+        break;
+      case "end":
+        yield { kind: "end", chunks: Number(part.value.chunks), bytes: Number(part.value.bytes), hash: hash64(part.value.hash) };
+        break;
+      case "file":
+        yield { kind: "file", bytes: part.value };
+        break;
+      case "fileEnd":
+        yield { kind: "fileEnd", index: Number(part.value.slot), sha256: part.value.sha256 };
+        break;
+      default:
+        throw new BackupBroken("The server sent a part that this version does not know.");
+    }
+  }
+}
