@@ -4,7 +4,8 @@ import { badArgument, EXIT } from "../terminal/errors.js";
 import type { Flags } from "../terminal/flags.js";
 import { print } from "../terminal/output/print.js";
 import { renderTextTable } from "../terminal/output/table.js";
-import { CONTEXT_SETTINGS, type Context, type Contexts, contextNamed, readContexts, writeContexts } from "./common/connect/contexts.js";
+import { interruption } from "../terminal/signals.js";
+import { CONTEXT_SETTINGS, type Context, type Contexts, changeContexts, contextNamed, readContexts } from "./common/connect/contexts.js";
 import { CONNECTION_FLAGS, flagLookup, parseEndpoints, tlsOf } from "./common/connect/options.js";
 import type { Command, Group } from "./common/frame/command.js";
 
@@ -20,8 +21,8 @@ const add: Command = {
     "--user <name>": "log in as this user",
   },
   run({ args: [name = ""], flags }) {
-    const { current, contexts } = readContexts(process.env);
-    return save({ current, contexts: new Map(contexts).set(name, contextOf(flags)) }, `Context ${name} saved.`);
+    const added = contextOf(flags);
+    return save(({ current, contexts }) => ({ current, contexts: new Map(contexts).set(name, added) }), `Context ${name} saved.`);
   },
 };
 
@@ -32,7 +33,7 @@ const use: Command = {
   run({ args: [name] }) {
     const saved = readContexts(process.env);
     const line = name === undefined ? "Using no context." : `Using ${name}: ${contextNamed(saved, name)["endpoints"]}`;
-    return save({ ...saved, current: name }, line);
+    return save(({ contexts }) => ({ contexts, current: name }), line);
   },
 };
 
@@ -56,10 +57,12 @@ const remove: Command = {
   summary: "forget a context",
   args: { "<context>": "its name" },
   run({ args: [name = ""] }) {
-    const saved = readContexts(process.env);
-    const removed = contextNamed(saved, name);
-    const contexts = new Map([...saved.contexts].filter(([, context]) => context !== removed));
-    return save({ current: saved.current === name ? undefined : saved.current, contexts }, `Context ${name} removed.`);
+    const without = (saved: Contexts): Contexts => {
+      const removed = contextNamed(saved, name);
+      const contexts = new Map([...saved.contexts].filter(([, context]) => context !== removed));
+      return { current: saved.current === name ? undefined : saved.current, contexts };
+    };
+    return save(without, `Context ${name} removed.`);
   },
 };
 
@@ -86,8 +89,8 @@ function contextOf(flags: Flags): Context {
   return Object.fromEntries(settings.map(([name, text]) => [name, text && FILES.includes(name) ? resolve(text) : text]));
 }
 
-async function save(contexts: Contexts, line: string): Promise<number> {
-  writeContexts(process.env, contexts);
+async function save(change: (saved: Contexts) => Contexts, line: string): Promise<number> {
+  await changeContexts(process.env, change, interruption());
   await print([line]);
   return EXIT.ok;
 }

@@ -9,6 +9,7 @@ import { badArgument, EXIT } from "../../terminal/errors.js";
 import { type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
 import { readPath } from "../../terminal/input/path.js";
 import { printable } from "../../terminal/output/text.js";
+import { interruption } from "../../terminal/signals.js";
 import { DAY_MS, Folder } from "./folder.js";
 import { CLIENT_CA, isForUp, PASSWORD_FILE, report, SECRET_FILE, SERVER_CA } from "./report.js";
 
@@ -62,6 +63,7 @@ export async function runCerts(flags: Flags): Promise<number> {
   if (isFirst && !isForUp(servers.map(([host = ""]) => host))) {
     folder.addSecret(SECRET_FILE, `${randomBytes(SECRET_BYTES).toString("hex")}\n`);
   }
+  interruption(); // a signal must not leave half of the files
   folder.save();
   process.stdout.write(report(folder, isFirst));
   return EXIT.ok;

@@ -3,11 +3,11 @@
  * a refusal changes nothing. It must never overwrite a key or a password.
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { asUtf8 } from "../../base/encoding.js";
 import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
-import { badInput, CliError, EXIT, reasonOf } from "../../terminal/errors.js";
+import { badInput, CliError, EXIT, reasonOf, refusal } from "../../terminal/errors.js";
 import { writeWholeSync } from "../../terminal/output/whole-file.js";
 import { makeDirectories } from "../up/directories.js";
 
@@ -23,7 +23,7 @@ export class Folder {
   private readonly directory: string;
   private readonly notAfter: Date;
   private readonly secrets = new Map<string, string>();
-  private readonly certificates = new Map<string, string>();
+  private readonly certificates = new Map<Issued, string>();
 
   /** New certificates of servers and users last until `notAfter`, or as long as their authority. */
   constructor(directory: string, notAfter: Date) {
@@ -93,24 +93,43 @@ export class Folder {
     await this.add({ stem, subject, isRenewed: earlier !== undefined, notAfter }, this.keyOf(stem), authority);
   }
 
-  /** Keys come first: after a crash, the same command completes the rest. A running server never reads half a certificate. */
+  /** Keys come first, and a failure takes the new certificates back. So the same command completes the rest. */
   save(): void {
+    const made: string[] = [];
     try {
       makeDirectories(this.directory);
       for (const [name, text] of this.secrets) {
-        writeFileSync(this.pathOf(name), text, { flag: "wx", mode: 0o600, flush: true });
+        this.create(name, text, 0o600);
       }
-      for (const [name, text] of this.certificates) {
-        writeWholeSync(this.pathOf(name), text, { mode: 0o666 });
+      for (const [{ stem, isRenewed }, text] of this.certificates) {
+        if (isRenewed) {
+          writeWholeSync(this.pathOf(`${stem}.crt`), text, { mode: 0o666 });
+        } else {
+          made.push(this.create(`${stem}.crt`, text, 0o666));
+        }
       }
     } catch (cause) {
+      if (cause instanceof CliError) {
+        throw cause;
+      }
+      for (const path of made) {
+        rmSync(path, { force: true });
+      }
       throw this.failure(`${this.directory} cannot be written`, cause);
     }
   }
 
+  private create(name: string, text: string, mode: number): string {
+    const path = this.pathOf(name);
+    if (!writeWholeSync(path, text, { mode, existing: "keep" })) {
+      throw refusal(`another process has made ${path} meanwhile`, "the same command, once that one has ended");
+    }
+    return path;
+  }
+
   private async add(issued: Issued, key: KeyObject, authority?: Authority): Promise<string> {
     const cert = await sign(issued.subject, key, issued.notAfter, authority);
-    this.certificates.set(`${issued.stem}.crt`, cert);
+    this.certificates.set(issued, cert);
     this.issued.push(issued);
     return cert;
   }
@@ -136,6 +155,10 @@ export class Folder {
   }
 
   private failure(what: string, cause: unknown): CliError {
-    return new CliError(`${what} (${reasonOf(cause)})`, { exitCode: EXIT.io, hint: "--dir with a folder that this user may write", cause });
+    return new CliError(`${what} (${reasonOf(cause)})`, {
+      exitCode: EXIT.io,
+      hint: "--dir with a folder that has room, and that this user may write",
+      cause,
+    });
   }
 }

@@ -1,13 +1,18 @@
 /** The file of named clusters: `~/.config/synod/contexts.json`. It must never hold a password. */
 
 import { dirname, join } from "node:path";
-import { badArgument, fileFailure } from "../../../terminal/errors.js";
+import { shellWord } from "../../../terminal/as-typed.js";
+import { badArgument, CliError, fileFailure, reasonOf, refusal } from "../../../terminal/errors.js";
 import { type Environment, variable } from "../../../terminal/flags.js";
 import { decodeText } from "../../../terminal/input/decode.js";
 import { homeDirectory } from "../../../terminal/input/path.js";
 import { writeWholeSync } from "../../../terminal/output/whole-file.js";
 
-const { existsSync, mkdirSync, readFileSync } = process.getBuiltinModule("node:fs");
+const { existsSync, mkdirSync, readFileSync, rmdirSync } = process.getBuiltinModule("node:fs");
+
+/** Others hold the lock only while they write the file. */
+const LOCK_WAIT_MS = 10_000;
+const LOCK_POLL_MS = 20;
 
 /** The flags whose values a context keeps. */
 export const CONTEXT_SETTINGS = ["endpoints", "cacert", "cert", "key", "insecure-skip-tls-verify", "user"];
@@ -34,17 +39,38 @@ export function readContexts(environment: Environment): Contexts {
   }
 }
 
-/** Replaces the file in one step, so that other commands never read half of it. */
-export function writeContexts(environment: Environment, { current, contexts }: Contexts): void {
+/** Reads and replaces the file under a lock, so that no other command's change is lost. */
+export async function changeContexts(environment: Environment, change: (saved: Contexts) => Contexts, signal: AbortSignal): Promise<void> {
   const path = pathOf(environment);
-  const draft = `${path}.${crypto.randomUUID()}`;
   try {
     mkdirSync(dirname(path), { recursive: true });
-    writeWholeSync(path, `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`, { draft });
+    await takeLock(`${path}.lock`, signal);
+    try {
+      const { current, contexts } = change(readContexts(environment));
+      writeWholeSync(path, `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`);
+    } finally {
+      rmdirSync(`${path}.lock`);
+    }
   } catch (error) {
-    const hint = "XDG_CONFIG_HOME with a directory that you may write to";
-    throw fileFailure(`${path} cannot be written`, error, hint);
+    const hint = "XDG_CONFIG_HOME with a directory that has room, and that you may write to";
+    throw error instanceof CliError ? error : fileFailure(`${path} cannot be written`, error, hint);
   }
+}
+
+/** The lock is a directory, which every system lets only one process make. */
+async function takeLock(lock: string, signal: AbortSignal): Promise<void> {
+  for (let waitedMs = 0; waitedMs < LOCK_WAIT_MS; waitedMs += LOCK_POLL_MS) {
+    signal.throwIfAborted();
+    try {
+      return mkdirSync(lock);
+    } catch (error) {
+      if (reasonOf(error) !== "EEXIST") {
+        throw error;
+      }
+    }
+    await new Promise((resolve) => setTimeout(resolve, LOCK_POLL_MS));
+  }
+  throw refusal("another command is changing the contexts, or was killed while it did", `rmdir ${shellWord(lock)}\nif none runs`);
 }
 
 /** Throws a `CliError` if there is no such context. */
