@@ -4,9 +4,11 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { codeOf } from "../../base/errors.js";
+import { codeOf, messageOf } from "../../base/errors.js";
 import { counted } from "../../base/quantities.js";
 import { FORMAT_FILE } from "../../core/storage/directory/layout.js";
+import { lockDirectory } from "../../main/adapters/node-directory-lock.js";
+import { MEMBER } from "../../main/directory/data-directory.js";
 import { asTyped } from "../../terminal/as-typed.js";
 import { CliError, EXIT, refusal } from "../../terminal/errors.js";
 import { type Flags, isSet } from "../../terminal/flags.js";
@@ -28,6 +30,9 @@ export async function runDown(flags: Flags): Promise<number> {
     await end([up], UP_MS_MAX);
   }
   await end(servers.filter(isRunning), STOP_MS_MAX);
+  if (isSet(flags, "wipe")) {
+    await refuseUsed(dataDir, cluster?.servers ?? 0);
+  }
   process.stdout.write(
     servers.length === 0 ? `No server is running in ${shown}.\n` : `Stopped ${counted(servers.length, "server")} in ${shown}.\n`,
   );
@@ -47,6 +52,21 @@ export async function runDown(flags: Flags): Promise<number> {
     process.stdout.write(kept && asTyped(`Kept, because synod up did not make them: ${kept}.\n`));
   }
   return EXIT.ok;
+}
+
+/** A server that was started by hand is not in up.json, but holds the lock of its directory. */
+async function refuseUsed(dataDir: string, servers: number): Promise<void> {
+  const stores = Array.from({ length: servers }, (_, at) => join(dataDir, String(at + 1), "data"));
+  for (const store of stores.flatMap((flat) => [flat, join(flat, MEMBER)]).filter((one) => existsSync(join(one, FORMAT_FILE)))) {
+    try {
+      await (await lockDirectory(store)).release();
+    } catch (error) {
+      // Any other failure, such as a full disk, must not keep the user from making room.
+      if (codeOf(error) === "ELOCKED") {
+        throw refusal(`${messageOf(error)}; nothing was deleted`, "the same command, once that server is stopped");
+      }
+    }
+  }
 }
 
 /** Names the data directories in `dataDir` that `synod up` did not make, for their owner to delete; empty if there is none. */

@@ -2,18 +2,7 @@
  * The files of `synod up` in its data directory. cluster.json describes the cluster. up.json lists the running processes, and locks the
  * directory against a second `up`. It must never remove a file that it does not know.
  */
-import {
-  closeSync,
-  existsSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-  statSync,
-  unlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync, rmdirSync, rmSync, statSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../base/errors.js";
 import { CliError, EXIT, refusal } from "../../terminal/errors.js";
@@ -36,23 +25,30 @@ export type ClusterFile = {
   readonly protection?: Protection;
 };
 /** The content of up.json. */
-export type UpFile = { readonly up: ProcessRecord; readonly servers: ReadonlyArray<ProcessRecord & { readonly number: number }> };
+export type UpFile = {
+  /** The path and the inode of the directory. A copy has neither. Absent in the files of earlier releases. */
+  readonly place?: readonly string[];
+  readonly up: ProcessRecord;
+  readonly servers: ReadonlyArray<ProcessRecord & { readonly number: number }>;
+};
+
+type Existing = "keep" | "replace";
 
 const CLUSTER_NAME = "cluster.json";
 const UP_NAME = "up.json";
 /** What a killed first start may leave. */
-const OF_UP = /^up\.json|^cluster\.json\.part$/;
+const OF_UP = /^up\.json|^cluster\.json\.(\w+\.)?part$/;
 /** The default data directories of `synod server` in the same folder, such as `127.0.0.1_9000`. */
 const OF_SERVER = /_[0-9]+$/;
-/** Exists at the root of a mounted file system. */
-const LOST_FOUND = "lost+found";
+/** At the root of a mounted file system, and wherever the Finder of macOS has looked. */
+const OF_SYSTEM = ["lost+found", ".DS_Store"];
 /** How many foreign files an error lists. */
 const NAMES_SHOWN = 3;
 
 /** Throws `CliError` if a new cluster would share its directory with foreign files, which `down --wipe` might delete. */
 export function refuseForeign(dataDir: string, shown: string): void {
   const names = existsSync(dataDir) && statSync(dataDir).isDirectory() ? readdirSync(dataDir) : [];
-  const strange = names.filter((name) => !OF_UP.test(name) && !OF_SERVER.test(name) && name !== LOST_FOUND).sort();
+  const strange = names.filter((name) => !OF_UP.test(name) && !OF_SERVER.test(name) && !OF_SYSTEM.includes(name)).sort();
   if (strange.length > 0 && !names.includes(CLUSTER_NAME)) {
     const more = strange.length > NAMES_SHOWN ? ` and ${strange.length - NAMES_SHOWN} more` : "";
     throw refusal(
@@ -94,10 +90,15 @@ export function writeClusterFile(dataDir: string, file: ClusterFile): void {
   }
 }
 
-/** The recorded processes; undefined if the file is missing or unreadable. */
+/** The recorded processes; undefined if the file is missing, unreadable, or a copy. */
 export function readUpFile(dataDir: string): UpFile | undefined {
   const parsed = parseJson(join(dataDir, UP_NAME));
-  return isUpFile(parsed) ? parsed : undefined;
+  return isUpFile(parsed) && placeOf(dataDir).some((sign) => parsed.place?.includes(sign) ?? true) ? parsed : undefined;
+}
+
+function placeOf(dataDir: string): readonly string[] {
+  const { dev, ino } = statSync(dataDir, { bigint: true });
+  return [realpathSync(dataDir), `${dev}:${ino}`];
 }
 
 /** The processes of `file` that still run. */
@@ -128,26 +129,20 @@ export function refuseIfRunning(dataDir: string, shown: string): void {
 
 /** Makes this process the one `up` of `dataDir`. Throws `CliError` as `refuseIfRunning` does. */
 export function lockUp(dataDir: string, shown: string): void {
-  refuseIfRunning(dataDir, shown);
-  const path = join(dataDir, UP_NAME);
-  rmSync(path, { force: true });
-  try {
-    closeSync(openSync(path, "wx"));
-  } catch (error) {
-    throw new CliError(`another synod up is starting in ${shown}`, { exitCode: EXIT.error, hint: "synod status", cause: error });
+  if (!writeUpFile(dataDir, [], "keep")) {
+    refuseIfRunning(dataDir, shown);
+    writeUpFile(dataDir, []);
   }
-  writeUpFile(dataDir, []);
 }
 
-/** Writes down which servers run. */
-export function writeUpFile(dataDir: string, servers: UpFile["servers"]): void {
-  const file: UpFile = { up: recordOf(process.pid), servers: [...servers] };
-  writeJson(join(dataDir, UP_NAME), file);
+/** Writes down which servers run. False if an existing file was kept. */
+export function writeUpFile(dataDir: string, servers: UpFile["servers"], existing: Existing = "replace"): boolean {
+  return writeJson(join(dataDir, UP_NAME), { place: placeOf(dataDir), up: recordOf(process.pid), servers }, existing);
 }
 
 /** Tells clients that are started in the same folder where the servers are. */
 export function writeEndpoints(dataDir: string, endpoints: readonly string[]): void {
-  writeFileSync(join(dataDir, ENDPOINTS_NAME), `${endpoints.join(",")}\n`);
+  writeWholeSync(join(dataDir, ENDPOINTS_NAME), `${endpoints.join(",")}\n`, { mode: 0o666 });
 }
 
 /** Unlocks the data directory. Call it once nothing runs. */
@@ -174,8 +169,8 @@ export function wipe(dataDir: string, cluster: ClusterFile): readonly string[] {
   return removed;
 }
 
-function writeJson(path: string, file: ClusterFile | UpFile): void {
-  writeWholeSync(path, `${JSON.stringify(file)}\n`, { mode: 0o666 });
+function writeJson(path: string, file: ClusterFile | UpFile, existing: Existing = "replace"): boolean {
+  return writeWholeSync(path, `${JSON.stringify(file)}\n`, { mode: 0o666, existing });
 }
 
 function parseJson(path: string): unknown {
