@@ -1,69 +1,94 @@
-/** Signals to this process, and the programs that it runs for the user. It must never return while such a program still runs. */
-
-import { CliError, EXIT, reasonOf, refusal } from "./errors.js";
+/** Runs programs for the user, and passes signals on to them. It must never return while a process that it has signalled still runs. */
+import { CliError, reasonOf, refusal } from "./errors.js";
 import type { Environment } from "./flags.js";
+import { inheritedStdio, withExactBytes } from "./inheritance.js";
+import { isSessionAlive, signal, signalSession } from "./session.js";
+import { HAS_TERMINAL, STOP_SIGNALS, statusOf } from "./signals.js";
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-/** A terminal sends these to our process group. They must not end or pause us alone, while a program in another group runs on. */
-const KEYBOARD_SIGNALS = ["SIGINT", "SIGQUIT", "SIGTSTP"];
-/** The time between SIGTERM and SIGKILL. Milliseconds. */
+/** None of these may end us alone, while the program runs on. */
+const ENDING: readonly NodeJS.Signals[] = [...STOP_SIGNALS, "SIGQUIT", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGIO", "SIGPWR"];
+/** A terminal sends these to all of our process group. */
+const OF_KEYBOARD: readonly NodeJS.Signals[] = HAS_TERMINAL ? ["SIGINT", "SIGQUIT"] : [];
+const NOHUP = "/usr/bin/nohup";
+/** The time between SIGTERM and SIGKILL. */
 const GRACE_MS = 1000;
-/** Shells report a death by signal as this plus the signal's number. */
-const SIGNALLED = 128;
+const POLL_MS = 100;
 
-/** Aborts at Ctrl-C, SIGTERM or SIGHUP, which then no longer end the process: the command has to clean up and return. */
-export function interruption(): AbortSignal {
-  const controller = new AbortController();
-  for (const name of SIGNALS) {
-    process.on(name, () => controller.abort(new CliError("interrupted", { exitCode: EXIT.unhealthy })));
+/** A program and its arguments, or a line for the system's shell. */
+type Command = readonly string[] | string;
+/** A session lets signals reach the program's children too, but cuts it off from the terminal and from a kill of our group. */
+type Supervision = { readonly passedOn: readonly NodeJS.Signals[]; readonly hasSession: boolean; readonly stop?: AbortSignal };
+type Ending = { readonly status: number; readonly received: ReadonlySet<NodeJS.Signals> };
+
+/** Runs a program on our open files, with further variables. Gives its exit status, or rejects if a signal asked us to end meanwhile. */
+export async function runChild(command: Command, variables: Environment = {}): Promise<number> {
+  const { status, received } = await run(command, variables, { passedOn: ENDING, hasSession: false });
+  const [ending] = received;
+  if (ending !== undefined) {
+    throw new CliError(`interrupted by ${ending}`, { exitCode: statusOf(ending) });
   }
-  return controller.signal;
+  return status;
 }
 
-/** Runs a program on our stdin, stdout and stderr, with further variables. Gives its exit status. */
-export function runChild(words: readonly string[], variables: Environment = {}): Promise<number> {
-  return start(words, variables, false).exitCode;
-}
-
-/** As `runChild`, but passes signals on, and ends the program when `stop` aborts. */
-export async function superviseChild(words: readonly string[], variables: Environment, stop: AbortSignal): Promise<number> {
+/** As `runChild`, but the program alone decides what a signal means, and it is ended when `stop` aborts. */
+export async function superviseChild(command: Command, variables: Environment, stop: AbortSignal): Promise<number> {
   stop.throwIfAborted();
-  // A process group lets signals reach the program's children too. It would cut the program off from a terminal.
-  const hasGroup = !process.stdin.isTTY && process.platform !== "win32";
-  const { pid, exitCode } = start(words, variables, hasGroup);
-  const send = (signal: NodeJS.Signals): boolean => {
-    try {
-      return pid !== undefined && process.kill(hasGroup ? -pid : pid, signal);
-    } catch {
-      return false; // it has ended already
+  const hasSession = process.platform !== "win32" && !process.getBuiltinModule("node:tty").isatty(0);
+  const passedOn = ENDING.concat(hasSession ? ["SIGUSR1", "SIGTSTP"] : ["SIGUSR1"]);
+  return (await run(command, variables, { passedOn, hasSession, stop })).status;
+}
+
+async function run(command: Command, variables: Environment, { passedOn, hasSession, stop }: Supervision): Promise<Ending> {
+  const received = new Set<NodeJS.Signals>();
+  let pid: number | undefined;
+  let killer: NodeJS.Timeout | undefined;
+  const send = (name: NodeJS.Signals): void => {
+    received.add(name);
+    if (pid !== undefined && (hasSession || !OF_KEYBOARD.includes(name))) {
+      (hasSession ? signalSession : signal)(pid, name);
     }
   };
-  let killed: Promise<unknown> | undefined;
   const end = (): void => {
     send("SIGTERM");
-    killed = new Promise((resolve) => setTimeout(resolve, GRACE_MS)).then(() => send("SIGKILL"));
+    killer = setTimeout(send, GRACE_MS, "SIGKILL");
   };
-  for (const name of ["SIGTERM", "SIGHUP", ...(hasGroup ? KEYBOARD_SIGNALS : [])]) {
-    process.on(name, send);
+  for (const name of passedOn) {
+    process.setMaxListeners(0).on(name, send);
   }
-  stop.addEventListener("abort", end);
+  stop?.addEventListener("abort", end);
   try {
-    return await exitCode;
+    const status = await start(command, variables, hasSession, (started) => {
+      pid = started;
+    });
+    while (hasSession && received.size > 0 && !received.has("SIGKILL") && isSessionAlive(Number(pid))) {
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    }
+    return { status, received };
   } finally {
-    stop.removeEventListener("abort", end);
-    await killed;
+    clearTimeout(killer);
+    stop?.removeEventListener("abort", end);
+    for (const name of passedOn) {
+      process.off(name, send);
+    }
   }
 }
 
-function start([file = "", ...args]: readonly string[], variables: Environment, detached: boolean) {
-  const { spawn } = process.getBuiltinModule("node:child_process");
-  const { signals } = process.getBuiltinModule("node:os").constants;
-  const child = spawn(file, args, { stdio: "inherit", env: { ...process.env, ...variables }, detached });
-  const exitCode = new Promise<number>((resolve, reject) => {
-    child.on("exit", (status, signal) => resolve(signal === null ? Number(status) : SIGNALLED + signals[signal]));
-    child.on("error", (error) => {
-      reject(refusal(`'${file}' cannot be run: ${reasonOf(error)}`, "the full path of the program"));
-    });
+function start(command: Command, variables: Environment, detached: boolean, onPid: (pid: number | undefined) => void): Promise<number> {
+  const given = [command].flat();
+  return new Promise<number>((resolve, reject) => {
+    const shell = typeof command === "string";
+    // At a logout our whole group gets SIGHUP, and Node gives a child the default for it.
+    const nohup = !HAS_TERMINAL && !detached && process.getBuiltinModule("node:fs").existsSync(NOHUP) ? [NOHUP] : [];
+    const { words, env } = withExactBytes(
+      [...nohup, ...(shell && process.platform !== "win32" ? ["/bin/sh", "-c"] : []), ...given],
+      variables,
+    );
+    const options = { stdio: inheritedStdio(), env, detached, shell: shell && process.platform === "win32" };
+    const child = process.getBuiltinModule("node:child_process").spawn(words[0] ?? "", words.slice(1), options);
+    child.on("exit", (status, name) => resolve(name === null ? Number(status) : statusOf(name))).on("error", reject);
+    onPid(child.pid);
+  }).catch((error: unknown) => {
+    const ofWindows = process.platform === "win32" ? ", or cmd /c before a script such as npm" : "";
+    throw refusal(`'${given[0]}' cannot be run: ${reasonOf(error)}`, `the full path of the program${ofWindows}`);
   });
-  return { pid: child.pid, exitCode };
 }

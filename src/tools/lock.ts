@@ -9,7 +9,8 @@ import { prefixSpan } from "../client/wire/keys.js";
 import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.js";
 import { isSet, numberFlag } from "../terminal/flags.js";
 import { bytesOf, textOf } from "../terminal/output/text.js";
-import { interruption, superviseChild } from "../terminal/processes.js";
+import { superviseChild } from "../terminal/processes.js";
+import { interruption } from "../terminal/signals.js";
 import { type Job, storeCommand } from "./common/job.js";
 import { FORMATS, rangeResult } from "./keys/results.js";
 

@@ -9,7 +9,7 @@ import { asTyped } from "../terminal/as-typed.js";
 import { badArgument, CliError, EXIT } from "../terminal/errors.js";
 import { type Flags, textFlag } from "../terminal/flags.js";
 import { progressLine } from "../terminal/output/progress.js";
-import { interruption } from "../terminal/processes.js";
+import { interruption } from "../terminal/signals.js";
 import { confirm } from "./common/confirm.js";
 import { told } from "./common/file-work.js";
 

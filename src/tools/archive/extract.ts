@@ -6,7 +6,7 @@ import { type Flags, isSet, textFlag } from "../../terminal/flags.js";
 import { pipeFor } from "../../terminal/output/pipe.js";
 import { note, show } from "../../terminal/output/print.js";
 import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import { UNKNOWN_TTL_SECONDS } from "./format/part.js";
 import { openFor, pointFor } from "./open.js";
 import { checkNewFile, snapshotOf, writeNewFile } from "./read/extract.js";

@@ -18,6 +18,7 @@ prints it. Without a zone it is local time.`;
 
 const run: Command = {
   name: "run",
+  needsUnix: true,
   summary: "record every change of a cluster, until it is stopped",
   args: URL_ARG,
   flags: {

@@ -8,8 +8,9 @@ import { EXIT, refusal } from "../../terminal/errors.js";
 import { type Flags, isSet, textFlag } from "../../terminal/flags.js";
 import { print } from "../../terminal/output/print.js";
 import { clearProgress, progressLine } from "../../terminal/output/progress.js";
+import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, printable } from "../../terminal/output/text.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import { confirm } from "../common/confirm.js";
 import { clientOptions } from "../common/connect/client-options.js";
 import { openFor, pointFor } from "./open.js";
@@ -54,6 +55,7 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
   const onRead = (keys: number): void => progress(keys, count);
   const options = { span, onlyDeleted: isSet(flags, "onlyDeleted"), liveLeases: isSet(flags, "liveLeases"), onRead };
   const plan = await planRevert(caller, earlier, options).finally(clearProgress);
+  ifStdoutFails("nothing was written");
   await print([
     describePoint(point),
     ...checked,
@@ -65,6 +67,7 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
     await print([(plan.steps.length === 0 ? nothing : `Dry run: ${counted(plan.steps.length, "key")} would change.`) + leftOut(plan)]);
     return EXIT.ok;
   }
+  ifStdoutFails(undefined);
   await confirm(flags, { word: "yes", purpose: `change ${counted(plan.steps.length, "key")}`, otherwise: "nothing was written" });
   await carryOut(caller, plan, { earlier, deletions });
   return EXIT.ok;

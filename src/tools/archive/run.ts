@@ -6,7 +6,7 @@ import { badArgument, EXIT } from "../../terminal/errors.js";
 import { type Flags, textFlag } from "../../terminal/flags.js";
 import { note } from "../../terminal/output/print.js";
 import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import { clientOptions } from "../common/connect/client-options.js";
 import { etcdCluster } from "../common/follow/etcd-cluster.js";
 import { serveMetrics } from "../common/follow/metrics.js";

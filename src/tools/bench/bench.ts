@@ -4,7 +4,7 @@ import { KV } from "../../client/wire/etcd.js";
 import { badArgument, badInput, EXIT } from "../../terminal/errors.js";
 import { isSet, numberFlag, oneOf, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { note, print } from "../../terminal/output/print.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import { defragment } from "../alarm-defrag.js";
 import type { Group } from "../common/frame/command.js";
 import { type Job, storeCommand } from "../common/job.js";

@@ -5,6 +5,7 @@ import { badArgument, EXIT } from "../../terminal/errors.js";
 import { isSet, textFlag } from "../../terminal/flags.js";
 import { note, print } from "../../terminal/output/print.js";
 import { printable, textOf } from "../../terminal/output/text.js";
+import { interruption } from "../../terminal/signals.js";
 import { DESTINATION_FLAGS, destinationOf } from "../common/connect/destination.js";
 import { type Job, storeCommand } from "../common/job.js";
 import { contrast, differenceOf, paired } from "./differences.js";
@@ -46,7 +47,7 @@ export const compare = storeCommand({
     }
     if (save !== undefined) {
       const inventory = await takeInventory(caller, prefix ?? "", await revisionOf(caller, prefix ?? ""));
-      await print([`Saved ${summaryOf(inventory, await saveInventory(inventory, save))} to ${save}`]);
+      await print([`Saved ${summaryOf(inventory, await saveInventory(inventory, save, interruption()))} to ${save}`]);
       return EXIT.ok;
     }
     if (file !== undefined) {

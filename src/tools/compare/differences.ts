@@ -1,11 +1,11 @@
 /** Finds and words the differences between the keys of two stores. */
-import type { Inventory, Item } from "./inventory.js";
+import type { Item } from "./inventory.js";
 
 const FIELDS = { createRevision: "create revision", modRevision: "mod revision", version: "version", lease: "lease" } as const;
 
 /** Each key of either list, with its item in each. */
-export async function* paired(left: Inventory["items"], right: Inventory["items"]) {
-  const next = async (items: Inventory["items"]): Promise<Item | undefined> => (await items.next()).value ?? undefined;
+export async function* paired<T extends { readonly key: string }>(left: AsyncIterator<T, void>, right: AsyncIterator<T, void>) {
+  const next = async (items: AsyncIterator<T, void>): Promise<T | undefined> => (await items.next()).value ?? undefined;
   let [a, b] = [await next(left), await next(right)];
   for (;;) {
     const key = a !== undefined && (b === undefined || a.key <= b.key) ? a.key : b?.key;

@@ -38,6 +38,7 @@ export function migrateCommand(serverFlags: Terms): Command {
       "--etcdutl <program>": "with --to etcd: etcd's own etcdutl, or etcdctl before 3.5 (default: on the PATH)",
     },
     connects: true,
+    needsUnix: true,
     notes: NOTES,
     async run({ args: [word = "check"], afterDashes, flags }) {
       const step = oneOf(word, "the step", STEPS);

@@ -5,7 +5,7 @@ import { keepAlive } from "../../client/waiting.js";
 import { badArgument, CliError } from "../../terminal/errors.js";
 import { camelCase, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { note, print } from "../../terminal/output/print.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import { destinationLookup, destinationOf } from "../common/connect/destination.js";
 import { flagsAgain } from "../common/connect/flags-again.js";
 import { flagLookup, type Lookup, settingLookup } from "../common/connect/options.js";

@@ -114,6 +114,7 @@ const TABLE_FORMATS = ["table", "simple", "json"];
 
 const up: Command = {
   name: "up",
+  needsUnix: true,
   summary: "start a cluster on this machine and open a prompt",
   args: { "[servers]": "number of servers (default: 5, or as many as the data directory has)" },
   flags: {
@@ -132,6 +133,7 @@ const up: Command = {
 
 const down: Command = {
   name: "down",
+  needsUnix: true,
   summary: "stop the cluster that synod up started",
   flags: { "--data-dir <dir>": `the data directory of synod up (default ${DEFAULT_DATA_DIR})`, "--wipe": "also remove its data and logs" },
   run: async ({ flags }) => (await tools()).runDown(flags),
@@ -166,6 +168,7 @@ const webConsole: Command = {
 
 const server: Command = {
   name: "server",
+  needsUnix: true,
   summary: "run one server",
   args: { "[config]": "the settings, in double quotes (see below)", "[more...]": "" },
   flags: { ...SETTING_FLAGS, "--version": "print the versions of etcd's API and of Synod" },
@@ -270,6 +273,7 @@ const upgrade: Group = {
 
 const backup: Command = {
   name: "backup",
+  needsUnix: true,
   summary: "save the whole store to a file, or verify such a file",
   args: { "<file>": "a new file, or - for stdout; with --verify a backup, or - for stdin" },
   flags: { "--verify": "verify the file and show what it holds" },
@@ -285,6 +289,7 @@ const NEW_SERVER_FLAGS: Terms = {
 
 const restore: Command = {
   name: "restore",
+  needsUnix: true,
   summary: "start a new cluster from a backup",
   args: { "<file>": "the backup, also in gzip or zip; - is stdin" },
   flags: NEW_SERVER_FLAGS,
@@ -296,6 +301,7 @@ const IGNORED_CONNECTION_FLAGS = Object.fromEntries([...Object.keys(CONNECTION_F
 
 const snapshotRestore: Command = {
   name: "restore",
+  needsUnix: true,
   summary: "make a member's data directory from a snapshot of etcd or a backup of Synod",
   args: { "<file>": "a snapshot, a backup, or member/snap/db of a stopped etcd; gzip, zip and - (stdin) work too" },
   flags: {
@@ -333,6 +339,7 @@ function withFileCommands(command: Command | Group): Command | Group {
 
 const recover: Command = {
   name: "recover",
+  needsUnix: true,
   summary: "rebuild a cluster after most of its disks are permanently lost",
   args: { "[dirs...]": "" }, // in `--from a b c`, the flag takes the first directory and these are the others
   flags: {

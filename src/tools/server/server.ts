@@ -14,10 +14,8 @@ import { resolveServerConfig } from "../../main/settings/server-config.js";
 import { loadSources } from "../../main/settings/sources/read-sources.js";
 import { CliError } from "../../terminal/errors.js";
 import { type Flags, isSet } from "../../terminal/flags.js";
+import { HAS_TERMINAL, statusOf } from "../../terminal/signals.js";
 import { storageError } from "../common/storage-error.js";
-
-/** Shells report a death by signal as 128 plus the signal's number. */
-const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /** Runs until the server has ended; resolves to its exit status. */
 export async function runServerCommand(text: string | undefined, flags: Flags): Promise<number> {
@@ -35,22 +33,17 @@ export async function runServerCommand(text: string | undefined, flags: Flags): 
     (error: unknown) => Promise.reject(startFailure(error, config)),
   );
   let stopping = false;
-  const onSignal = (signal: keyof typeof SIGNAL_STATUS): void => {
+  const onSignal = (signal: NodeJS.Signals): void => {
     if (stopping) {
-      process.exit(SIGNAL_STATUS[signal]);
+      process.exit(statusOf(signal));
     }
     stopping = true;
     server.stop();
   };
   process.on("SIGINT", onSignal);
   process.on("SIGTERM", onSignal);
-  process.on("SIGHUP", isOnTerminal() ? onSignal : () => server.reload());
+  process.on("SIGHUP", HAS_TERMINAL ? onSignal : () => server.reload());
   return (await server.closed).status;
-}
-
-/** Must be called at the start: after the terminal has closed, it can no longer be detected. */
-function isOnTerminal(): boolean {
-  return process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
 }
 
 /** Every address that the server listens on, with the name of its port. */

@@ -9,7 +9,7 @@ import { readSources } from "../../main/settings/sources/read-sources.js";
 import { badArgument, EXIT } from "../../terminal/errors.js";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
 import { progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import { inputPath, reading, told, warn } from "../common/file-work.js";
 
 /** Resolves to the exit status. */

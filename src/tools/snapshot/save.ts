@@ -7,7 +7,7 @@ import { type Pipe, pipeFor } from "../../terminal/output/pipe.js";
 import { note, print } from "../../terminal/output/print.js";
 import { clearProgress, progressLine } from "../../terminal/output/progress.js";
 import { writeWhole } from "../../terminal/output/whole-file.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import type { Group } from "../common/frame/command.js";
 import { type Job, storeCommand } from "../common/job.js";
 import { Upkeep } from "../common/wire.js";
@@ -24,7 +24,9 @@ const save = storeCommand({
     try {
       await (pipe === undefined ? saveToFile(job, file) : saveToPipe(job, pipe));
     } catch (error) {
-      throw error instanceof StoreError || error instanceof CliError ? error : fileFailure(`${pipe?.name ?? file} was not saved`, error);
+      throw error instanceof StoreError || error instanceof CliError
+        ? error
+        : fileFailure(`${pipe?.name ?? file} was not saved`, error, "a directory that exists, may be written and has room");
     } finally {
       clearProgress();
     }

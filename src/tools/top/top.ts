@@ -6,7 +6,7 @@ import { NEVER, within } from "../../client/waiting.js";
 import { badArgument, CliError, EXIT } from "../../terminal/errors.js";
 import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from "../../terminal/flags.js";
 import { print } from "../../terminal/output/print.js";
-import { interruption } from "../../terminal/processes.js";
+import { interruption } from "../../terminal/signals.js";
 import { clientOptions } from "../common/connect/client-options.js";
 import { GAP, ORDERS } from "../common/operator/traffic.js";
 import { Counters, STATUS, TRAFFIC } from "./counters.js";

@@ -11,6 +11,7 @@ import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.js";
 import { type Flags, isSet } from "../../terminal/flags.js";
 import { renderTable } from "../../terminal/output/table.js";
 import { harmless } from "../../terminal/output/text.js";
+import { HAS_TERMINAL } from "../../terminal/signals.js";
 import { readLine } from "../../terminal/stdin.js";
 import { dataDirFlag } from "../common/connect/local-cluster.js";
 import { judge } from "../common/operator/health.js";
@@ -192,7 +193,9 @@ function listenForStops(): Stops {
     stops.isTerminalGone = true;
     stops.asked.abort();
   };
-  process.on("SIGHUP", hangUp);
+  if (HAS_TERMINAL) {
+    process.on("SIGHUP", hangUp);
+  }
   if (process.stdin.isTTY) {
     process.stdin.on("error", hangUp);
   }

@@ -23,6 +23,8 @@ export type Command = {
   readonly formats?: readonly string[];
   /** The command talks to servers, so it also takes the program's `connectionFlags`. */
   readonly connects?: boolean;
+  /** The command locks or syncs directories, so it refuses to run on Windows. */
+  readonly needsUnix?: boolean;
   /** The command gets its words unparsed, as arguments. */
   readonly isRaw?: boolean;
   /** The end of --help. */

@@ -4,11 +4,13 @@ import { collectGarbage } from "../../../base/native.js";
 import { messageOf } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
 import { asTyped, nameProgram } from "../../../terminal/as-typed.js";
-import { CliError, EXIT, renderError } from "../../../terminal/errors.js";
+import { CliError, EXIT, refusal, renderError } from "../../../terminal/errors.js";
 import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "../../../terminal/flags.js";
+import { startedWith } from "../../../terminal/inheritance.js";
 import { readPath } from "../../../terminal/input/path.js";
 import { warn } from "../../../terminal/output/print.js";
-import { textOf } from "../../../terminal/output/text.js";
+import { guardStdout, writeStdout } from "../../../terminal/output/stdout.js";
+import { ignoreStraySignals } from "../../../terminal/signals.js";
 import { allFlags, type Program, type Terms } from "./command.js";
 import { renderHelp } from "./help.js";
 import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.js";
@@ -20,13 +22,15 @@ const SMALL_HEAP_BYTES = 16 * 1024 * 1024;
 export async function runProgram(program: Program, argv: readonly string[]): Promise<void> {
   nameProgram(program.name);
   process.on("exit", makeRoomForCompiler);
-  process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
+  ignoreStraySignals();
+  guardStdout();
   process.stderr.on("error", () => undefined);
   const given = withExactBytes(argv.slice(2));
   const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
   const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
   // Waits for the output, then exits even if a socket or stdin is still open.
-  process.stdout.write("", () => process.stderr.write("", () => process.exit(exitCode)));
+  await writeStdout("");
+  process.stderr.write("", () => process.exit(exitCode));
 }
 
 /** Node 24 waits for V8's compiler threads as it exits. It hangs for ever if one of them waits for a collection (nodejs/node#54918). */
@@ -39,11 +43,7 @@ function makeRoomForCompiler(): void {
 
 /** Node replaces bytes that are not UTF-8 by U+FFFD, which names other keys. Linux still has the original arguments. */
 function withExactBytes(words: readonly string[]): readonly string[] {
-  if (process.platform !== "linux" || !words.some((word) => word.includes("\ufffd"))) {
-    return words;
-  }
-  const all = textOf(process.getBuiltinModule("node:fs").readFileSync("/proc/self/cmdline")).split("\0");
-  return all.slice(-words.length - 1, -1);
+  return (words.some((word) => word.includes("\ufffd")) && startedWith("cmdline")?.slice(-words.length)) || words;
 }
 
 async function run(program: Program, words: readonly string[]): Promise<number> {
@@ -64,7 +64,16 @@ async function run(program: Program, words: readonly string[]): Promise<number> 
   }
   checkArgs(syntax, input);
   const flags = { ...input.flags, ...pathFlags(syntax.flags, input.flags), writeOut: formatOf(input.flags, target.formats ?? []) };
-  return await target.run({ ...input, flags, program });
+  if (target.needsUnix === true && process.platform === "win32") {
+    throw refusal(`${path} runs on Linux and macOS, not on Windows`, "the same command in WSL, which `wsl --install` sets up");
+  }
+  return await target.run({ ...input, args: withPaths(target.args ?? {}, input.args), flags, program });
+}
+
+/** Reads the arguments that name a file or directory as `readPath` does. */
+function withPaths(terms: Terms, args: readonly string[]): readonly string[] {
+  const names = Object.keys(terms);
+  return args.map((text, at) => (/^.(file|dir|url)/.test(names[at] ?? names.at(-1) ?? "") ? readPath(text, "an argument", warn) : text));
 }
 
 /** The flags that name a file or directory, as `readPath` reads them. */
