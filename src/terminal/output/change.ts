@@ -1,7 +1,7 @@
 /** The change of one key as one readable line, for watch, diff and every --dry-run. It must never print a control character of the data. */
 
 import { counted } from "../../base/quantities.js";
-import { note, print } from "./print.js";
+import { note, type Painted, printEach } from "./print.js";
 import { painter } from "./table.js";
 import { printable } from "./text.js";
 
@@ -12,15 +12,15 @@ export type Change = { readonly key: string; readonly before?: string | undefine
 export const DRY_RUN_FLAG = { "--dry-run": "show the changes without making them" };
 
 /** `+ key = new`, `~ key = old → new` or `- key = old`, in colour on a terminal. */
-export function changeLine({ key, before, after }: Change): string {
+export function changeLine({ key, before, after }: Change): Painted {
   const [sign, colour] =
     after === undefined ? (["-", "red"] as const) : before === undefined ? (["+", "green"] as const) : (["~", "yellow"] as const);
   const values = [before, after].filter((value) => value !== undefined).map(printable);
-  return `${painter(process.stdout, process.env)(`${sign} ${printable(key)}`, colour)}${values.length > 0 ? " = " : ""}${values.join(" → ")}`;
+  const head = painter(process.stdout, process.env)(`${sign} ${printable(key)}`, colour);
+  return { painted: `${head}${values.length > 0 ? " = " : ""}${values.join(" → ")}` };
 }
 
 /** Prints the result of a --dry-run. */
-export async function showDryRun(changes: readonly Change[]): Promise<void> {
-  await print(changes.map(changeLine));
-  note(`Dry run: ${counted(changes.length, "key")} would change.`);
+export async function showDryRun(changes: Iterable<Change> | AsyncIterable<Change>): Promise<void> {
+  note(`Dry run: ${counted(await printEach(changes, changeLine), "key")} would change.`);
 }

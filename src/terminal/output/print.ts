@@ -1,12 +1,18 @@
 /** Writes results to stdout and remarks to stderr. A pipe gets the exact bytes of keys and values; a terminal gets harmless text. */
 import { goJson } from "./go.js";
+import { writeStdout } from "./stdout.js";
 import { MARKS } from "./table.js";
-import { harmless, textOf } from "./text.js";
+import { bytesOf, harmless, textOf } from "./text.js";
 
 const LINE_END = Buffer.from("\n");
 
+/** `printEach` writes once it has this much. */
+const PIECE_BYTES = 64 * 1024;
+
 /** A line of output, without its end. */
-export type Line = string | Uint8Array;
+export type Line = string | Uint8Array | Painted;
+/** Text with the colours of `painter`. The data in it must be escaped already. */
+export type Painted = { readonly painted: string };
 
 /** A result in each format of --write-out that its command offers. */
 export type Result = {
@@ -21,7 +27,7 @@ export type Result = {
 /** Prints a result in one of its formats. */
 export async function show(result: Result, format: string | undefined): Promise<void> {
   if (format === "protobuf" && result.protobuf !== undefined) {
-    return write(bytesFor(process.stdout, result.protobuf()));
+    return writeStdout(bytesFor(process.stdout, result.protobuf()));
   }
   if (format === "json" && result.json !== undefined) {
     return print([goJson(result.json())]);
@@ -31,16 +37,37 @@ export async function show(result: Result, format: string | undefined): Promise<
 
 /** Resolves when the reader has taken the lines, so a slow reader slows the command down. */
 export function print(lines: readonly Line[]): Promise<void> {
-  return write(Buffer.concat(lines.flatMap((line) => [bytesFor(process.stdout, line), LINE_END])));
+  return writeStdout(Buffer.concat(lines.flatMap((line) => [bytesFor(process.stdout, line), LINE_END])));
 }
 
-/** `line` as `stream` may get it. Data comes as bytes; only a string may keep the colours of `painter`. */
-export function bytesFor(stream: { readonly isTTY?: boolean }, line: Line): Uint8Array {
-  if (stream.isTTY !== true) {
-    return typeof line === "string" ? Buffer.from(line) : line;
+/** Prints a line for each item, without holding them all. Gives their number. */
+export async function printEach<T>(items: Iterable<T> | AsyncIterable<T>, lineOf: (item: T) => Line): Promise<number> {
+  const pieces: Uint8Array[] = [];
+  let [count, bytes] = [0, 0];
+  for await (const item of items) {
+    const line = bytesFor(process.stdout, lineOf(item));
+    pieces.push(line, LINE_END);
+    count++;
+    bytes += line.length;
+    if (bytes >= PIECE_BYTES) {
+      await writeStdout(Buffer.concat(pieces.splice(0)));
+      bytes = 0;
+    }
   }
-  const parts = typeof line === "string" ? line.split(MARKS) : [textOf(line)];
-  return Buffer.from(parts.map((part, at) => (at % 2 === 0 ? harmless(part) : part)).join(""));
+  await writeStdout(Buffer.concat(pieces));
+  return count;
+}
+
+/** `line` as `stream` may get it. */
+export function bytesFor({ isTTY }: { readonly isTTY?: boolean }, line: Line): Uint8Array {
+  if (typeof line === "string") {
+    return bytesOf(isTTY === true ? harmless(line) : line);
+  }
+  if ("painted" in line) {
+    const parts = isTTY === true ? line.painted.split(MARKS).map((part, at) => (at % 2 === 0 ? harmless(part) : part)) : [line.painted];
+    return Buffer.from(parts.join(""));
+  }
+  return isTTY === true ? Buffer.from(harmless(textOf(line))) : line;
 }
 
 /** Writes a line to stderr. */
@@ -51,8 +78,4 @@ export function note(line: string): void {
 /** Writes a warning to stderr. */
 export function warn(sentence: string): void {
   note(`Warning: ${sentence}`);
-}
-
-function write(bytes: Uint8Array): Promise<void> {
-  return new Promise((resolve) => process.stdout.write(bytes, () => resolve()));
 }

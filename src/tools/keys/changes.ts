@@ -1,10 +1,11 @@
 /** Reads many keys, compares them with the values that they should have, and writes the difference. It must never write an unchanged key. */
 import type { Caller } from "../../client/calls/caller.js";
-import { readPages } from "../../client/store/reads.js";
-import { type KeyValue, KV, type RequestOp } from "../../client/wire/etcd.js";
-import type { Span } from "../../client/wire/keys.js";
+import { pagesOf, readPages } from "../../client/store/reads.js";
+import type { KeyValue, RequestOp } from "../../client/wire/etcd.js";
+import { idOf, type Span } from "../../client/wire/keys.js";
 import type { Change } from "../../terminal/output/change.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
+import { paired } from "../compare/differences.js";
 
 /** By default a server takes 128 requests and 1.5 MiB in one transaction. */
 const BATCH_KEYS_MAX = 128;
@@ -15,15 +16,41 @@ export type Pairs = ReadonlyMap<string, KeyValue>;
 /** Values by their keys, both as `textOf` gives them. */
 export type Values = ReadonlyMap<string, string>;
 
-/** All pairs of a span at one revision: `at`, or the newest. */
-export async function readPairs(caller: Caller, span: Required<Span>, at?: number): Promise<Pairs> {
-  const all = new Map<string, KeyValue>();
-  for await (const { pairs } of readPages(caller, span, { at })) {
-    for (const pair of pairs) {
-      all.set(textOf(pair.key), pair);
+/** A key at two revisions. Undefined means absent. */
+export type Versions = { readonly key: string; readonly before: KeyValue | undefined; readonly after: KeyValue | undefined };
+
+/** The pairs of a span at one revision, `at` or the newest, as `itemOf` gives them. Only one page is in memory at a time. */
+export function readEach<T>(caller: Caller, span: Required<Span>, itemOf: (pair: KeyValue) => T, at?: number): AsyncIterable<T> {
+  return pagesOf(() => readPages(caller, span, { at }), itemOf);
+}
+
+/** All pairs of a span at the newest revision. */
+export async function readPairs(caller: Caller, span: Required<Span>): Promise<Pairs> {
+  return new Map(
+    await pagesOf(
+      () => readPages(caller, span, {}),
+      (pair) => [textOf(pair.key), pair] as const,
+    ).toArray(),
+  );
+}
+
+/** The keys whose values differ between two revisions, in order. Undefined is the newest. */
+export async function* readDifferences(
+  caller: Caller,
+  span: Required<Span>,
+  [from, to]: ReadonlyArray<number | undefined>,
+): AsyncGenerator<Versions, void> {
+  const read = (at: number | undefined) => readEach(caller, span, (pair) => ({ key: idOf(pair.key), pair }), at)[Symbol.asyncIterator]();
+  for await (const [id, one, other] of paired(read(from), read(to))) {
+    if (one === undefined || other === undefined || Buffer.compare(one.pair.value, other.pair.value) !== 0) {
+      yield { key: textOf(Buffer.from(id, "latin1")), before: one?.pair, after: other?.pair };
     }
   }
-  return all;
+}
+
+/** The values of `versions`. */
+export function changeOf({ key, before, after }: Versions): Change {
+  return { key, before: before && textOf(before.value), after: after && textOf(after.value) };
 }
 
 /** The values of `pairs`. */
@@ -45,19 +72,6 @@ export function requestFor({ key, after }: Change, lease?: bigint): RequestOp {
   return after === undefined
     ? { requestDeleteRange: { key: bytesOf(key) } }
     : { requestPut: { key: bytesOf(key), value: bytesOf(after), lease } };
-}
-
-/** Writes changes of different keys in as few transactions as a server accepts. `onWritten` gets the changes of each. */
-export async function writeInBatches(
-  caller: Pick<Caller, "write">,
-  changes: readonly Change[],
-  onWritten: (batch: readonly Change[]) => unknown,
-  keysMax = BATCH_KEYS_MAX,
-): Promise<void> {
-  for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after), keysMax)) {
-    await caller.write(KV.txn, { success: batch.map((change) => requestFor(change)) });
-    await onWritten(batch);
-  }
 }
 
 /** Cuts `items` into batches that a server with the default limits accepts as one transaction each. */

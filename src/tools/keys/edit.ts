@@ -3,21 +3,27 @@ import { join } from "node:path";
 import { counted } from "../../base/quantities.js";
 import { writtenAt } from "../../client/wire/compares.js";
 import { KV } from "../../client/wire/etcd.js";
-import { EXIT, refusal } from "../../terminal/errors.js";
+import { shellWord } from "../../terminal/as-typed.js";
+import { EXIT, fileFailure, refusal } from "../../terminal/errors.js";
 import { isSet, variable } from "../../terminal/flags.js";
-import { changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, print, warn } from "../../terminal/output/print.js";
+import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
+import { note, printEach, warn } from "../../terminal/output/print.js";
+import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
+import { writeWhole } from "../../terminal/output/whole-file.js";
 import { runChild } from "../../terminal/processes.js";
 import { type Job, storeCommand } from "../common/job.js";
-import { changesBetween, type Pairs, readPairs, requestFor, type Values, valuesOf } from "./changes.js";
+import { changesBetween, readPairs, requestFor, type Values, valuesOf } from "./changes.js";
 import { documentLine, readDocument } from "./document.js";
 import { spanOf } from "./requests.js";
 
-const { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = process.getBuiltinModule("node:fs");
+const { existsSync, mkdtempSync, readFileSync, rmSync } = process.getBuiltinModule("node:fs");
 
 /** The file for the editor, and the way from its edited text back to values. */
 type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: Uint8Array) => Values | Promise<Values> };
+
+/** A change, with the revision and the lease that its key had when it was read. The revision of an absent key is 0. */
+export type Edit = Change & { readonly seenRevision: number; readonly lease?: bigint | undefined };
 
 /** Keeps the edited file if anything fails. */
 export const edit = storeCommand({
@@ -26,7 +32,7 @@ export const edit = storeCommand({
   args: { "<key>": "a key, or a prefix that ends with a slash" },
   flags: DRY_RUN_FLAG,
   notes: `
-The editor is VISUAL, else EDITOR, else vi. All changes are written in one transaction, and keys keep their leases.
+The editor is VISUAL, else EDITOR, else vi or notepad. All changes are written in one transaction, and keys keep their leases.
 Nothing is written if another client has changed one of the edited keys meanwhile.`,
   async run(job) {
     const [key = ""] = job.args;
@@ -35,10 +41,17 @@ Nothing is written if another client has changed one of the edited keys meanwhil
     const draft = (isFolder ? folderDraft : valueDraft)(key, valuesOf(pairs));
     const folder = mkdtempSync(join(process.getBuiltinModule("node:os").tmpdir(), "synod-edit-"));
     const path = join(folder, draft.name);
-    writeFileSync(path, bytesOf(draft.text));
+    await writeWhole(path, bytesOf(draft.text)).catch((error: unknown) => {
+      rmSync(folder, { recursive: true });
+      throw fileFailure(`${path} cannot be written`, error, "TMPDIR with a directory that has room");
+    });
     try {
       await runEditor(path);
-      await replaceIfUnchanged(job, pairs, await draft.parse(readFileSync(path)));
+      const edits = changesBetween(pairs, await draft.parse(readFileSync(path))).map((change) => {
+        const { modRevision = 0, lease } = pairs.get(change.key) ?? {};
+        return { ...change, seenRevision: modRevision, lease };
+      });
+      await writeIfUnchanged(job, edits, `nothing was written, and your text is kept in ${path}`);
     } catch (error) {
       if (existsSync(path) && textOf(readFileSync(path)) !== draft.text) {
         note(`Your text is kept in ${path}`);
@@ -51,15 +64,20 @@ Nothing is written if another client has changed one of the edited keys meanwhil
   },
 });
 
-/** Shows the changes from `pairs` to `wanted`, and makes them in one transaction unless one of those keys was written since it was read. */
-export async function replaceIfUnchanged({ caller, flags }: Job, pairs: Pairs, wanted: Values): Promise<void> {
-  const changes = changesBetween(pairs, wanted);
+/** Shows the changes, and makes them in one transaction unless one of those keys was written since it was read. */
+export async function writeIfUnchanged(
+  { caller, flags }: Job,
+  changes: readonly Edit[],
+  ifNotShown = "nothing was written",
+): Promise<void> {
   if (isSet(flags, "dryRun")) {
     return await showDryRun(changes);
   }
-  await print(changes.map(changeLine));
-  const compare = changes.map(({ key }) => writtenAt(bytesOf(key), pairs.get(key)?.modRevision ?? 0));
-  const success = changes.map((change) => requestFor(change, pairs.get(change.key)?.lease));
+  ifStdoutFails(ifNotShown);
+  await printEach(changes, changeLine);
+  ifStdoutFails(undefined);
+  const compare = changes.map(({ key, seenRevision }) => writtenAt(bytesOf(key), seenRevision));
+  const success = changes.map((change) => requestFor(change, change.lease));
   if (changes.length > 0 && !(await caller.write(KV.txn, { compare, success })).succeeded) {
     const hint = "the same command again, which starts from the new values";
     throw refusal("another client has changed one of these keys meanwhile; nothing was written", hint);
@@ -85,8 +103,10 @@ function valueDraft(key: string, values: Values): Draft {
 
 /** A shell runs the editor, because the variable may hold flags, as in `code --wait`. */
 async function runEditor(path: string): Promise<void> {
-  const editor = variable(process.env, "VISUAL") ?? variable(process.env, "EDITOR") ?? "vi";
-  const status = await runChild(["sh", "-c", `${editor} "$1"`, "sh", path]);
+  const isWindows = process.platform === "win32";
+  const editor = variable(process.env, "VISUAL") ?? variable(process.env, "EDITOR") ?? (isWindows ? "notepad" : "vi");
+  const exec = /^\w+=|^exec |[;&|(\n]|^:/.test(editor) ? "" : "exec "; // a signal must reach the editor, and not only its shell
+  const status = await runChild(isWindows ? `${editor} "${path}"` : `${exec}${editor} ${shellWord(path)}`);
   if (status !== EXIT.ok) {
     throw refusal(`the editor ended with status ${status}; nothing was written`, "another editor in VISUAL or EDITOR");
   }

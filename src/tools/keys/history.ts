@@ -3,15 +3,17 @@ import { StoreError } from "../../client/error.js";
 import { readHistory } from "../../client/store/reads.js";
 import type { KeyValue } from "../../client/wire/etcd.js";
 import { prefixSpan } from "../../client/wire/keys.js";
+import { shellWord } from "../../terminal/as-typed.js";
 import { badArgument, type CliError, refusal } from "../../terminal/errors.js";
-import { type Flags, isSet, numberFlag } from "../../terminal/flags.js";
-import { changeLine, DRY_RUN_FLAG } from "../../terminal/output/change.js";
-import { note } from "../../terminal/output/print.js";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
+import { type Change, changeLine, DRY_RUN_FLAG } from "../../terminal/output/change.js";
+import { goJson } from "../../terminal/output/go.js";
+import { note, print, printEach } from "../../terminal/output/print.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { explainRequest } from "../common/connect/failures.js";
-import { storeCommand } from "../common/job.js";
-import { changesBetween, readPairs, valuesOf } from "./changes.js";
-import { replaceIfUnchanged } from "./edit.js";
+import { type Job, storeCommand } from "../common/job.js";
+import { changeOf, readDifferences, readPairs } from "./changes.js";
+import { type Edit, writeIfUnchanged } from "./edit.js";
 import { spanOf } from "./requests.js";
 
 /** Goes back to the creation of the key. */
@@ -52,11 +54,18 @@ export const diff = storeCommand({
   args: { "[prefix]": "the beginning of the keys (default: all keys)" },
   flags: { "--rev <revision>": "the revision to compare with (required)", "--to <revision>": "the later revision (default: the newest)" },
   formats: ["simple", "json"],
-  async run({ args: [prefix = ""], flags, caller, show }) {
+  async run({ args: [prefix = ""], flags, caller }) {
     const span = prefixSpan(bytesOf(prefix));
-    const before = await readPairs(caller, span, requiredRevision(flags));
-    const changes = changesBetween(before, valuesOf(await readPairs(caller, span, numberFlag(flags, "to", 1))));
-    await show({ simple: () => changes.map(changeLine), json: () => changes });
+    const differences = readDifferences(caller, span, [requiredRevision(flags), numberFlag(flags, "to", 1)]);
+    if (textFlag(flags, "writeOut") === "simple") {
+      await printEach(differences, (versions) => changeLine(changeOf(versions)));
+      return;
+    }
+    const changes: Change[] = [];
+    for await (const versions of differences) {
+      changes.push(changeOf(versions));
+    }
+    await print([goJson(changes)]);
   },
 });
 
@@ -70,24 +79,46 @@ export const revert = storeCommand({
     "--prefix": "all keys that begin with <key>; needs --rev",
     ...DRY_RUN_FLAG,
   },
-  notes: "A key that did not exist then is deleted. Nothing is written if another client changes one of the keys meanwhile.",
+  notes: `A key that did not exist then is deleted. Keys that had or have a lease, such as locks, are left alone.
+Nothing is written if another client changes one of the keys meanwhile.`,
   async run(job) {
-    const { args, flags, caller } = job;
-    const given = isSet(flags, "prefix") ? requiredRevision(flags) : numberFlag(flags, "rev", 1);
-    const span = spanOf(job);
-    const pairs = await readPairs(caller, span);
-    const [pair] = pairs.values();
-    const revision = given ?? (pair && pair.modRevision - 1);
-    if (revision === undefined) {
-      throw absent(args[0]);
-    }
     try {
-      await replaceIfUnchanged(job, pairs, valuesOf(await readPairs(caller, span, revision)));
+      await revertBetween(job, await revisionsOf(job));
     } catch (error) {
       throw error instanceof StoreError ? withArchiveHint(error) : error;
     }
   },
 });
+
+/** The revisions that a revert leads from and to. */
+async function revisionsOf(job: Job): Promise<ReadonlyArray<number | undefined>> {
+  const given = isSet(job.flags, "prefix") ? requiredRevision(job.flags) : numberFlag(job.flags, "rev", 1);
+  if (given !== undefined) {
+    return [undefined, given];
+  }
+  const [pair] = (await readPairs(job.caller, spanOf(job))).values();
+  if (pair === undefined) {
+    throw absent(job.args[0]);
+  }
+  return [pair.modRevision, pair.modRevision - 1];
+}
+
+/** A key with a lease belongs to its holder. A restored lock would never be released, and a deleted one would get a second holder. */
+async function revertBetween(job: Job, revisions: ReadonlyArray<number | undefined>): Promise<void> {
+  const edits: Edit[] = [];
+  for await (const versions of readDifferences(job.caller, spanOf(job), revisions)) {
+    const { key, before, after } = versions;
+    if (!before?.lease && !after?.lease) {
+      edits.push({ ...changeOf(versions), seenRevision: before?.modRevision ?? 0 });
+    } else if (isSet(job.flags, "prefix")) {
+      note(`Left alone, with a lease then or now: ${printable(key)}`);
+    } else {
+      const hint = `synod get --rev ${revisions[1]} -- ${shellWord(key)}\nshows the earlier value, which you can put yourself`;
+      throw refusal(`the key '${key}' had or has a lease, as a lock does; nothing was written`, hint);
+    }
+  }
+  await writeIfUnchanged(job, edits);
+}
 
 /** Only `synod` has the command, so the hint must not have the form that `asTyped` rewrites. */
 function withArchiveHint(error: StoreError): Error {

@@ -7,10 +7,11 @@ import { badArgument } from "../../terminal/errors.js";
 import { isSet, textFlag, wholeNumber } from "../../terminal/flags.js";
 import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { note, print } from "../../terminal/output/print.js";
+import { textOf } from "../../terminal/output/text.js";
 import { claimStdin, readLine, readStdin } from "../../terminal/stdin.js";
 import { storeCommand } from "../common/job.js";
 import { rangeStream } from "../common/wire.js";
-import { changesBetween, readPairs } from "./changes.js";
+import { readEach } from "./changes.js";
 import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.js";
 import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.js";
 import { readTxn } from "./txn-text.js";
@@ -76,7 +77,7 @@ export const del = storeCommand({
   formats: [...FORMATS, "table"],
   async run({ args, flags, caller, show }) {
     if (isSet(flags, "dryRun")) {
-      await showDryRun(changesBetween(await readPairs(caller, spanOf({ args, flags })), new Map()));
+      await showDryRun(readEach(caller, spanOf({ args, flags }), ({ key, value }) => ({ key: textOf(key), before: textOf(value) })));
     } else {
       await show(withTable(deleteResult(await caller.write(KV.deleteRange, deleteOf({ args, flags })), flags), caller.endpoint));
     }

@@ -1,16 +1,18 @@
 /** `export` and `import`. An import must never delete a key, and never write before all of its input was understood. */
 
 import { counted } from "../../base/quantities.js";
-import { readPages } from "../../client/store/reads.js";
-import { prefixSpan } from "../../client/wire/keys.js";
+import type { Caller } from "../../client/calls/caller.js";
+import { type KeyValue, KV } from "../../client/wire/etcd.js";
+import { FIRST_KEY, prefixSpan, spanBetween } from "../../client/wire/keys.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
-import { changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, print, warn } from "../../terminal/output/print.js";
-import { bytesOf, textOf } from "../../terminal/output/text.js";
+import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
+import { note, printEach, warn } from "../../terminal/output/print.js";
+import { ifStdoutFails } from "../../terminal/output/stdout.js";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { readAll, readStdin } from "../../terminal/stdin.js";
 import { storeCommand } from "../common/job.js";
 import { REV_FLAG } from "./browse.js";
-import { changesBetween, readPairs, writeInBatches } from "./changes.js";
+import { batchesOf, readEach, requestFor, type Values } from "./changes.js";
 import { documentLine, readDocument } from "./document.js";
 
 const NOTES = `
@@ -30,17 +32,21 @@ export const exportKeys = storeCommand({
   notes: NOTES,
   async run({ args: [prefix = ""], flags, caller }) {
     const isJson = oneOf(textFlag(flags, "output") ?? "json", "--output", ["json", "yaml"]) === "json";
-    let opening = ["{"];
-    let last: readonly string[] = []; // held back until it is known whether a comma follows
-    for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at: numberFlag(flags, "rev", 1) })) {
-      const lines = [...last, ...pairs.map(({ key, value }) => documentLine(textOf(key.subarray(bytesOf(prefix).length)), textOf(value)))];
-      last = lines.splice(-1);
-      await print(isJson ? [...opening, ...lines.map((line) => `  ${line},`)] : lines);
-      opening = [];
-    }
-    await print(isJson ? [...last.map((line) => `  ${line}`), "}"] : last);
+    const start = bytesOf(prefix);
+    const lineOf = ({ key, value }: KeyValue): string => documentLine(textOf(key.subarray(start.length)), textOf(value));
+    const lines = readEach(caller, prefixSpan(start), lineOf, numberFlag(flags, "rev", 1));
+    await printEach(isJson ? asObject(lines) : lines, (line) => line);
   },
 });
+
+async function* asObject(lines: AsyncIterable<string>): AsyncGenerator<string, void> {
+  let last: string | undefined; // held back until it is known whether a comma follows
+  for await (const line of lines) {
+    yield last === undefined ? "{" : `  ${last},`;
+    last = line;
+  }
+  yield* [last === undefined ? "{" : `  ${last}`, "}"];
+}
 
 /** Writes only the keys that differ, so a second run completes an interrupted one. */
 export const importKeys = storeCommand({
@@ -61,11 +67,41 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
     if (wanted.size === 0) {
       warn("the input is empty: it has no keys");
     }
-    const changes = changesBetween(await readPairs(caller, prefixSpan(bytesOf(prefix))), wanted).filter(({ key }) => wanted.has(key));
+    const changes = await changesTo(wanted, caller);
     if (isSet(flags, "dryRun")) {
       return await showDryRun(changes);
     }
-    await writeInBatches(caller, changes, (batch) => print(batch.map(changeLine)));
+    let written = 0;
+    for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after))) {
+      await caller.write(KV.txn, { success: batch.map((change) => requestFor(change)) });
+      written += batch.length;
+      ifStdoutFails(written === changes.length ? undefined : `the import stopped after ${written} of ${counted(changes.length, "key")}`);
+      await printEach(batch, changeLine);
+    }
     note(`${counted(changes.length, "key")} written, ${wanted.size - changes.length} unchanged.`);
   },
 });
+
+/** Reads from the first wanted key to the last, and keeps only the values that change. Warns of the leases that a write would drop. */
+async function changesTo(wanted: Values, caller: Caller): Promise<readonly Change[]> {
+  const changes = new Map<string, Change>([...wanted.keys()].sort().map((key) => [key, { key, after: wanted.get(key) }]));
+  const keys = Array.from(changes.keys(), bytesOf).sort(Buffer.compare);
+  const [first, last] = [keys[0], keys.at(-1)];
+  if (first === undefined || last === undefined) {
+    return [];
+  }
+  for await (const pair of readEach(caller, spanBetween(first, Buffer.concat([last, FIRST_KEY])), (one) => one)) {
+    const key = textOf(pair.key);
+    const after = wanted.get(key);
+    const before = after === undefined ? undefined : textOf(pair.value);
+    if (before === after) {
+      changes.delete(key);
+      continue;
+    }
+    changes.set(key, { key, before, after });
+    if (pair.lease !== 0n) {
+      warn(`the import takes '${printable(key)}' off its lease, so the key no longer expires`);
+    }
+  }
+  return [...changes.values()];
+}

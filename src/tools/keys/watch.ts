@@ -5,7 +5,7 @@ import type { Event, WatchResponse } from "../../client/wire/etcd.js";
 import { badArgument, badInput, type CliError, EXIT, refusal } from "../../terminal/errors.js";
 import { isSet, numberFlag, textFlag, variable } from "../../terminal/flags.js";
 import { changeLine } from "../../terminal/output/change.js";
-import { note, print } from "../../terminal/output/print.js";
+import { note, type Painted, print } from "../../terminal/output/print.js";
 import { quote, textOf } from "../../terminal/output/text.js";
 import { runChild } from "../../terminal/processes.js";
 import { readLine } from "../../terminal/stdin.js";
@@ -95,11 +95,12 @@ function argsFromVariables(): readonly string[] {
 }
 
 /** The time is that of the arrival, because the store keeps none. */
-export function readableLine(event: Event): string {
+export function readableLine(event: Event): Painted {
   const { kv, prevKv } = event;
   const before = prevKv === undefined ? (kv.version > 1 ? "(compacted)" : undefined) : textOf(prevKv.value);
   const after = typeOf(event) === "PUT" ? textOf(kv.value) : undefined;
-  return `${new Date().toTimeString().split(" ")[0]}  ${kv.modRevision}  ${changeLine({ key: textOf(kv.key), before, after })}`;
+  const { painted } = changeLine({ key: textOf(kv.key), before, after });
+  return { painted: `${new Date().toTimeString().split(" ")[0]}  ${kv.modRevision}  ${painted}` };
 }
 
 /** The variables include the quotes, as those of etcdctl do. */

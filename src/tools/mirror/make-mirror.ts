@@ -3,19 +3,23 @@ import type { Caller } from "../../client/calls/caller.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { readPages } from "../../client/store/reads.js";
 import { insist, keepAlive, NEVER } from "../../client/waiting.js";
-import { EVENT_TYPE, type Event, type KeyValue } from "../../client/wire/etcd.js";
+import { EVENT_TYPE, type Event, type KeyValue, KV } from "../../client/wire/etcd.js";
 import { prefixSpan } from "../../client/wire/keys.js";
 import { badArgument } from "../../terminal/errors.js";
 import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
-import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
+import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { note, print } from "../../terminal/output/print.js";
+import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { DESTINATION_FLAGS, destinationOf, isSameCluster } from "../common/connect/destination.js";
 import { storeCommand } from "../common/job.js";
-import { readPairs, writeInBatches } from "../keys/changes.js";
+import { batchesOf, readEach } from "../keys/changes.js";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
 const REPORT_MS = 30_000;
+
+/** Without a value, the key is deleted. */
+type Write = { readonly key: Uint8Array; readonly value?: Uint8Array };
 
 const NOTES = `
 Without --exact, leases are not copied, and the number of written keys is printed every 30 seconds.
@@ -55,13 +59,12 @@ export const makeMirror = storeCommand({
     const prefix = textFlag(flags, "prefix") ?? "";
     const newPrefix = destinationPrefix(flags) ?? prefix;
     const keysMax = numberFlag(flags, "max-txn-ops", 1);
-    const span = prefixSpan(bytesOf(prefix));
-    const copyOf = ({ key, value }: KeyValue): Change => ({
-      key: newPrefix + textOf(key.subarray(bytesOf(prefix).length)),
-      after: textOf(value),
-    });
+    const [start, newStart] = [bytesOf(prefix), bytesOf(newPrefix)];
+    const span = prefixSpan(start);
+    const keyOf = ({ key }: KeyValue): Uint8Array => Buffer.concat([newStart, key.subarray(start.length)]);
+    const copyOf = (pair: KeyValue): Write => ({ key: keyOf(pair), value: pair.value });
     if (isSet(flags, "dryRun")) {
-      return await showDryRun(Array.from((await readPairs(caller, span)).values(), copyOf));
+      return await showDryRun(readEach(caller, span, (pair) => ({ key: textOf(keyOf(pair)), after: textOf(pair.value) })));
     }
     await using destination = await destinationOf(job);
     if (newPrefix.startsWith(prefix) && (await isSameCluster(caller, destination))) {
@@ -72,21 +75,26 @@ export const makeMirror = storeCommand({
     }
     const writer = insisting(destination);
     let written = 0;
-    const count = (batch: readonly Change[]): void => {
-      written += batch.length;
+    const write = async (writes: readonly Write[]): Promise<void> => {
+      for (const batch of batchesOf(writes, ({ key, value }) => key.length + (value?.length ?? 0), keysMax)) {
+        await writer.write(KV.txn, {
+          success: batch.map((one) => (one.value === undefined ? { requestDeleteRange: one } : { requestPut: one })),
+        });
+        written += batch.length;
+      }
     };
+    ifStdoutFails("the mirror has stopped");
     setInterval(() => print([String(written)]), REPORT_MS).unref();
     let startRevision = numberFlag(flags, "rev");
     if (!startRevision) {
       for await (const { pairs, revision } of readPages(caller, span, {})) {
-        await writeInBatches(writer, pairs.map(copyOf), count, keysMax);
+        await write(pairs.map(copyOf));
         startRevision = revision + 1;
       }
     }
     for await (const { events } of client.core.watches.follow({ ...span, startRevision })) {
       for (const revision of byRevision(events)) {
-        const changes = revision.map(({ type, kv }) => (type === EVENT_TYPE.put ? copyOf(kv) : { key: copyOf(kv).key }));
-        await writeInBatches(writer, changes, count, keysMax);
+        await write(revision.map(({ type, kv }) => (type === EVENT_TYPE.put ? copyOf(kv) : { key: keyOf(kv) })));
       }
     }
   },

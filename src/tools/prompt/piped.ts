@@ -19,7 +19,7 @@ export type PipedResult = { readonly exitCode: number; readonly isExit: boolean 
 export async function runPiped(interpreter: Interpreter, streams: PipedStreams, signal: AbortSignal): Promise<PipedResult> {
   const { nextLine, output, errors } = streams;
   const print = (line: Line): void => void output.write(Buffer.concat([bytesFor(output, line), Buffer.from("\n")]));
-  interpreter.announce = print;
+  interpreter.announce = (painted) => print({ painted });
   interpreter.remark = (line) => void errors.write(`${line}\n`);
   let exitCode: number = EXIT.ok;
   for (let number = 1, line = await nextLine(); line !== undefined && !signal.aborted; number++, line = await nextLine()) {

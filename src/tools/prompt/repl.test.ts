@@ -9,6 +9,7 @@ import { status } from "@grpc/grpc-js";
 import { fc } from "../../base/testing/fast-check.js";
 import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../client/testing/fake-server.js";
 import { decodeLines } from "../../terminal/input/decode.js";
+import { bytesFor } from "../../terminal/output/print.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";
 import { parseLine, quoteWord } from "./parse.js";
 import { runPiped } from "./piped.js";
@@ -39,7 +40,7 @@ const NEVER = new AbortController().signal;
 
 async function say(interpreter: Interpreter, line: string): Promise<string> {
   const { output, error, isExit } = await interpreter.run(line, NEVER);
-  return isExit ? "<exit>" : (error?.message ?? (output === undefined ? "<nothing>" : Buffer.from(output).toString()));
+  return isExit ? "<exit>" : (error?.message ?? (output === undefined ? "<nothing>" : Buffer.from(bytesFor({}, output)).toString()));
 }
 
 const LINES: ReadonlyArray<readonly [line: string, words: readonly string[] | string]> = [

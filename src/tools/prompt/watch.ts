@@ -43,7 +43,7 @@ export class PromptWatch {
     try {
       for await (const { events } of client.core.watches.from(request, { signal })) {
         for (const event of events) {
-          announce(readableLine(event));
+          announce(readableLine(event).painted);
           this.revision = event.kv.modRevision;
         }
         this.progress.emit("shown");

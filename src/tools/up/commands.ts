@@ -3,6 +3,7 @@
 import { insist } from "../../client/waiting.js";
 import type { AdminClient } from "../../main/client-entry/admin-client.js";
 import { refusal } from "../../terminal/errors.js";
+import type { Painted } from "../../terminal/output/print.js";
 import { painter } from "../../terminal/output/table.js";
 import { type Asker, gatherStatus, probing, type ServerRow } from "../common/operator/gather.js";
 import { judge } from "../common/operator/health.js";
@@ -81,8 +82,8 @@ function rowsOf({ plan }: Cluster, client: Asker): Promise<readonly ServerRow[]>
   return gatherStatus(client, [...paxos.keys()], paxos);
 }
 
-async function statusText(cluster: Cluster, client: AdminClient): Promise<string> {
+async function statusText(cluster: Cluster, client: AdminClient): Promise<Painted> {
   const rows = await rowsOf(cluster, probing(client));
   const view = { format: "table", columns: process.stdout.columns, paint: painter(process.stdout, process.env) } as const;
-  return `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster.plan, rows)}`.trimEnd();
+  return { painted: `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster.plan, rows)}`.trimEnd() };
 }
