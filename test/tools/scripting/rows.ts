@@ -1,0 +1,133 @@
+/**
+ * How each command of `synod` is used in a script. The key `${P}k` was "old" at revision `$REV`, and is `$V` now. `$LEASE` lives, and `$N`
+ * is also a user and a role. `$SHARED` holds a backup, an archive and the directory of a stopped server. Files go to the folder `out`.
+ */
+export type Row = {
+  /** What follows the command's name. */
+  readonly words?: string;
+  readonly before?: string;
+  /** A line that succeeds once the command has done all of its work. Its stdout is in the file `printed`. */
+  readonly check?: string;
+  readonly after?: string;
+  readonly writesFile?: true;
+  /** It calls no server, so no test can hold it for a signal. */
+  readonly isLocal?: true;
+  /** It runs until it is stopped, and prints this when it has begun. */
+  readonly runsOn?: RegExp;
+  /** Its stdout stays empty, at least at first. */
+  readonly isQuiet?: true;
+};
+
+const K = '"$P"k';
+const holds = (value: string, key = K): string => `test "$(synod get ${key} --print-value-only)" = "${value}"`;
+const printed = (text: string): string => `grep -qF "${text}" printed`;
+const ESCAPED = printed(String.raw`caf\xe9`);
+const SAVED = { words: "out/f", check: "synod backup --verify out/f", writesFile: true } as const;
+const MADE = { check: 'test -n "$(find out/d -name synod-format)"', writesFile: true, isLocal: true } as const;
+const NEW_SERVER = "--to out/d --address 127.0.0.1:1";
+const CONTEXT = { before: "synod context add a --endpoints localhost:1", isLocal: true } as const;
+const ARCHIVE = '"$SHARED"/archive';
+const OF_CLUSTER = "it needs several servers; it writes no file, and starts no program";
+
+/** A text says why the command has no row. */
+export const ROWS: Readonly<Record<string, Row | string>> = {
+  up: "laptop.slow.test.ts has it",
+  down: { isLocal: true },
+  client: { words: '<<<"PUT $P""k $V$V"', check: holds("$V$V") },
+  get: { words: K, check: printed("$V") },
+  put: { words: `${K} "$V$V"`, check: holds("$V$V") },
+  del: { words: K, check: holds("") },
+  watch: { words: `${K} --rev $REV`, runsOn: /caf/ },
+  txn: { words: String.raw`< <(printf '\nput %sk %s\n\n\n' "$P" "$V$V")`, check: holds("$V$V") },
+  "lease grant": { words: "600" },
+  "lease revoke": { words: "$LEASE", check: "synod lease timetolive $LEASE | grep expired" },
+  "lease timetolive": { words: "$LEASE" },
+  "lease list": { check: printed("$LEASE") },
+  "lease keep-alive": { words: "$LEASE", runsOn: /TTL/ },
+  lock: { words: "$N", runsOn: /x\// },
+  elect: { words: '$N "$V"', runsOn: /caf/ },
+  ls: { words: '"$P"', check: printed("k") },
+  tree: { words: '"$P"', check: ESCAPED },
+  history: { words: K, check: ESCAPED },
+  diff: { words: '"$P" --rev $REV', check: ESCAPED },
+  revert: { words: `${K} --rev $REV`, check: holds("old") },
+  edit: { words: K, before: 'printf %s "$V$V" >edited', check: holds("$V$V") },
+  export: { words: '"$P"', check: `synod import copy$N printed; ${holds("$V", "copy$N'k'")}` },
+  import: { words: String.raw`"$P" <<<'{"new": "caf\udce9"}'`, check: holds("$V", '"$P"new') },
+  status: {},
+  top: { words: "--interval 1s", runsOn: /\{/ },
+  du: { words: '"$P"' },
+  console: {},
+  server: "test/server/cluster has its signals, its lock and its full disk",
+  "config show": { words: "--name one", isLocal: true },
+  "member list": {},
+  "member add": {},
+  "member remove": OF_CLUSTER,
+  "member promote": OF_CLUSTER,
+  "member replace": OF_CLUSTER,
+  handover: OF_CLUSTER,
+  "move-leader": OF_CLUSTER,
+  "upgrade finish": {},
+  migrate: "test/tools/migrate kills and repeats its steps",
+  backup: SAVED,
+  restore: { words: `"$SHARED"/backup ${NEW_SERVER}`, ...MADE },
+  "archive run": { words: "out/a", runsOn: /base/, isQuiet: true, check: "synod archive verify out/a" },
+  "archive list": { words: `${ARCHIVE} --stale-after 24h`, isLocal: true },
+  "archive changes": { words: `${ARCHIVE} --min-keys 1`, isLocal: true },
+  "archive verify": { words: ARCHIVE, isLocal: true },
+  "archive extract": { ...SAVED, words: `${ARCHIVE} out/f`, isLocal: true },
+  "archive revert": { words: `${ARCHIVE} "$P" --rev $ARCHIVED --yes`, check: holds("") },
+  recover: { words: `--from "$SHARED"/stopped ${NEW_SERVER} --yes`, ...MADE },
+  "endpoint health": {},
+  "endpoint status": {},
+  "endpoint hashkv": {},
+  "alarm list": { words: "-w json" },
+  "alarm disarm": { words: "-w json" },
+  defrag: {},
+  "snapshot save": SAVED,
+  "snapshot restore": { words: '"$SHARED"/backup --data-dir out/d', ...MADE },
+  "snapshot status": { words: '"$SHARED"/backup', isLocal: true },
+  fence: { check: "! synod put fenced 1", after: "synod fence --lift" },
+  "make-mirror": {
+    words: '$ETCDCTL_ENDPOINTS --prefix "$P" --dest-prefix copy$N',
+    runsOn: /^/,
+    isQuiet: true,
+    check: holds("$V", "copy$N'k'"),
+  },
+  compare: { words: "--prefix large/ --save out/f", check: "synod compare --file out/f", writesFile: true },
+  "auth enable": "it would lock the other rows out; it writes no file, and starts no program",
+  "auth disable": {},
+  "auth status": {},
+  "user add": { words: "new$N --no-password", check: "synod user get new$N" },
+  "user delete": { words: "$N", check: "! synod user get $N" },
+  "user get": { words: "$N" },
+  "user list": { check: printed("$N") },
+  "user passwd": { words: "$N --interactive=false <<<other" },
+  "user grant-role": { words: "$N $N", check: 'synod user get $N | grep "Roles: $N"' },
+  "user revoke-role": { words: "$N $N", before: "synod user grant-role $N $N" },
+  "role add": { words: "new$N", check: "synod role get new$N" },
+  "role delete": { words: "$N", check: "! synod role get $N" },
+  "role get": { words: "$N", before: 'synod role grant-permission $N read "$V"', check: printed("$V") },
+  "role list": { check: printed("$N") },
+  "role grant-permission": { words: '$N read "$V"', check: 'synod role revoke-permission $N "$V"' },
+  "role revoke-permission": { words: '$N "$V"', before: 'synod role grant-permission $N read "$V"' },
+  compaction: { words: "$((REV + 1))", check: `! synod get ${K} --rev $REV` },
+  bench: { words: "--total 20 --clients 2" },
+  "check perf": "its status depends on the machine's speed; it takes signals as bench does",
+  "check datascale": "it only says that it is missing",
+  "check-history": { words: '"$ROOT"src/tools/common/linearizability/testdata/good.jsonl', isLocal: true },
+  sim: "it would build the checkout anew; it starts its programs as watch does",
+  certs: {
+    words: "--dir out/c",
+    check: "test -s out/c/user-root.crt; synod certs --dir out/c --user a --server b",
+    writesFile: true,
+    isLocal: true,
+  },
+  "context add": { words: "a --endpoints localhost:1", check: "synod context use a", writesFile: true, isLocal: true },
+  "context use": { ...CONTEXT, words: "a", check: "synod context list | grep -F '* a'" },
+  "context list": { ...CONTEXT, check: printed("localhost:1") },
+  "context remove": { ...CONTEXT, words: "a", check: "! synod context use a" },
+  completion: { words: "bash", isLocal: true },
+  __complete: "only the Tab key calls it",
+  version: { isLocal: true },
+};

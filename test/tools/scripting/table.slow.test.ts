@@ -1,0 +1,171 @@
+/** Each command of the program's own list meets the troubles of a script. Nothing may be lost, and status 0 must be true. */
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
+import { commandsOf } from "../../../src/tools/common/frame/command.js";
+import { SYNOD } from "../../../src/tools/programs/program.js";
+import { askHttp } from "../../support/http-ask.js";
+import { pause, until } from "../../support/wait.js";
+import { User } from "../commands/user.js";
+import { ROWS, type Row } from "./rows.js";
+import { Script } from "./script.js";
+
+/** A short run has one or more commands for each cause of a known fault. */
+const IN_SHORT = /^(get: a full disk|(certs|backup): no room|(lock|watch|make-mirror|archive run): SIGHUP|role get: bytes)/;
+const UNSHARE = ["unshare", "--map-root-user", "--mount"];
+const LACKS_MOUNTS = spawnSync("env", [...UNSHARE, "mount", "-t", "tmpfs", "none", "/tmp"]).status !== 0 && "no mount namespaces here";
+const FILE_KIB_MAX = 2 ** 20;
+const STACK = /\n\s+at /;
+
+const user = await User.create();
+await Promise.all(Array.from({ length: 400 }, (_, at) => user.db.put(`large/${at}`, "x".repeat(200))));
+const shared = new Script(user);
+if (!ONLY_IN_FULL) {
+  await shared.output("synod backup backup; synod restore backup --to stopped --address 127.0.0.1:1");
+  using archiver = shared.start("exec synod archive run archive");
+  await archiver.prints(/base/);
+  await user.db.put("archived", "");
+  equal(await archiver.status("SIGTERM"), 0, archiver.output);
+}
+const archived = await user.db.revision();
+
+async function ask(path: string, request: object) {
+  return JSON.parse((await askHttp(user.cluster.endpoints.join(), `/v3/${path}`, JSON.stringify(request))).text);
+}
+
+async function prepare(name: string, { before }: Row): Promise<Script> {
+  const script = new Script(user);
+  const put = (value: string) => ask("kv/put", { key: btoa(`${script.name}\xe9/k`), value: btoa(value) });
+  const [{ header }, , { ID }] = [await put("old"), await put("caf\xe9"), await ask("lease/grant", { TTL: 3600 })];
+  await ask("auth/role/add", { name: script.name });
+  await (name.startsWith("user") && ask("auth/user/add", { name: script.name, password: "secret" }));
+  const given = { REV: header.revision, LEASE: BigInt(ID).toString(16), SHARED: shared.cwd, ARCHIVED: `${archived}` };
+  Object.assign(script.env, given, { VISUAL: "cp edited", TMPDIR: script.cwd });
+  mkdirSync(join(script.cwd, "out"));
+  await (before && script.output(before));
+  return script;
+}
+
+async function assertDone(script: Script, { check }: Row): Promise<void> {
+  await (check && script.output(check));
+  deepEqual(script.drafts, []);
+}
+
+async function startLong(script: Script, line: string, row: Row) {
+  const running = script.start(`exec ${line}`);
+  await running.prints(row.runsOn ?? /^/);
+  await (row.check && until("its first work", () => script.output(row.check ?? "").then(() => true)));
+  return running;
+}
+
+type Trouble = { appliesTo(row: Row): unknown; meet(script: Script, line: string, row: Row): Promise<void> };
+
+function stopBy(signal: NodeJS.Signals): Trouble {
+  return {
+    appliesTo: (row) => !row.isLocal,
+    async meet(script, line, row) {
+      const held = row.runsOn ? undefined : await script.startHeld(`exec ${line} >printed`, row.writesFile ? 20_000 : 0);
+      using running = held ?? (await startLong(script, line, row));
+      running.child.kill(signal);
+      held?.resume();
+      await assertDone(script, (await running.status()) === 0 ? row : {});
+      doesNotMatch(running.output, STACK);
+      equal(await user.db.count({ prefix: `${script.name}/` }), 0, "no lock or term is left");
+    },
+  };
+}
+
+const TROUBLES: Readonly<Record<string, Trouble>> = {
+  "bytes that are not UTF-8": {
+    appliesTo: (row) => !row.runsOn && /\$[PV]/.test(`${row.words}${row.before}`),
+    meet: (script, line, row) => script.output(`${line} >printed`).then(() => assertDone(script, row)),
+  },
+  "a second run": {
+    appliesTo: (row) => !row.runsOn,
+    async meet(script, line, row) {
+      const results = await Promise.all([script.run(`${line} >printed`), script.run(line)]);
+      const failed = results.filter(({ status }) => status !== 0).map(({ stderr }) => stderr);
+      ok(failed.length < 2 && failed.every((text) => /^Error: /m.test(text) && !STACK.test(text)), failed.join());
+      await assertDone(script, failed.join().includes("Your text is kept") ? { check: `rm -r synod-edit-*; ${row.check}` } : row);
+    },
+  },
+  "a second run that outlasts the first": {
+    appliesTo: (row) => row.runsOn,
+    async meet(script, line, row) {
+      using first = await startLong(script, line, row);
+      using second = await script.startHeld(`exec ${line}`);
+      second.resume();
+      await pause(500);
+      await first.status("SIGTERM");
+      await second.prints(row.isQuiet ? /^/ : (row.runsOn ?? /^/));
+      await assertDone(script, row);
+      equal(second.child.exitCode, null, second.output);
+    },
+  },
+  "SIGHUP and SIGUSR1 without a terminal": {
+    appliesTo: (row) => !row.isLocal,
+    async meet(script, line, row) {
+      const held = row.runsOn ? undefined : await script.startHeld(`exec ${line} >printed`);
+      using running = held ?? (await startLong(script, line, row));
+      running.child.kill("SIGHUP");
+      running.child.kill("SIGUSR1");
+      held?.resume();
+      await (held?.status() ?? pause(700));
+      deepEqual([running.child.exitCode, running.child.signalCode], [held ? 0 : null, null], running.output);
+      doesNotMatch(running.output, /Debugger|inspector/);
+      await (held && assertDone(script, row));
+    },
+  },
+  SIGINT: stopBy("SIGINT"),
+  SIGTERM: stopBy("SIGTERM"),
+  "a closed pipe": {
+    appliesTo: (row) => !row.isQuiet,
+    async meet(script, line) {
+      using running = script.start(`mkfifo pipe; exec 3<>pipe >pipe 3<&-; exec ${line}`);
+      equal(await running.status(), 6, running.output);
+      doesNotMatch(running.output, STACK);
+    },
+  },
+  // A limit on the size of files cuts a write short just as a disk does.
+  "a full disk after one byte of stdout": {
+    appliesTo: (row) => !row.isQuiet,
+    async meet(script, line) {
+      writeFileSync(join(script.cwd, "printed"), "");
+      truncateSync(join(script.cwd, "printed"), 1024 * FILE_KIB_MAX - 1);
+      const { status, stderr } = await script.run(`ulimit -f ${FILE_KIB_MAX}; exec ${line} >>printed`);
+      match(stderr, /stdout cannot be written: EFBIG/);
+      equal(status, 6);
+    },
+  },
+  "no room for its file, little room, and then enough": {
+    appliesTo: (row) => row.writesFile,
+    async meet(script, line, row) {
+      const attempt = `mount -o remount,size=$size out; if ${line}; then break; fi; test -z "$(find out -name '*.part' -o -name f)"`;
+      const steps = `mount -t tmpfs none out; echo >out/filler; for size in 4k 28k 1g; do ${attempt}; done; ${row.check}`;
+      const { status, stderr } = await script.run(steps, UNSHARE);
+      equal(status, 0, stderr);
+      match(stderr, /^Error: .*ENOSPC.*\ntry: .*room/m);
+      doesNotMatch(stderr, /server/);
+    },
+  },
+};
+
+test("every command has a row, or a reason to have none", () => {
+  const names = commandsOf(SYNOD).flatMap((top) => ("commands" in top ? top.commands.map(({ name }) => `${top.name} ${name}`) : top.name));
+  deepEqual(Object.keys(ROWS).sort(), names.sort());
+});
+
+for (const [name, row] of Object.entries(ROWS)) {
+  for (const [trouble, { appliesTo, meet }] of Object.entries(TROUBLES)) {
+    const title = `${name}: ${trouble}`;
+    if (typeof row !== "string" && appliesTo(row) && (!ONLY_IN_FULL || IN_SHORT.test(title))) {
+      test(title, { skip: trouble.startsWith("no room") && LACKS_MOUNTS }, async () => {
+        const script = await prepare(name, row);
+        await meet(script, `synod ${name} ${row.words ?? ""}`, row).finally(() => row.after && script.output(row.after));
+      });
+    }
+  }
+}
