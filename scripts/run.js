@@ -22,6 +22,7 @@ const PROGRAMS = {
     archive: ["dist/bench/archive.js", "continuous backup"],
     "archive-memory": ["dist/bench/archive-memory.js", "its memory after a long log, and with a year of parts"],
     command: ["dist/bench/command.js", "the time of synod get, beside Node.js alone"],
+    transfer: ["dist/bench/transfer.js", "export, import, make-mirror and the like, beside etcdctl"],
     client: ["dist/bench/client/main.js", "synod-client beside etcd3"],
     embedded: ["dist/bench/embedded.js", "the start of a server in memory"],
     sim: ["dist/bench/simulator.js", "the simulator's speed and coverage"],
