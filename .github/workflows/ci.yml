@@ -56,6 +56,27 @@ jobs:
           node-version: 24
       - run: npm test
 
+  windows:
+    name: The client on Windows
+    runs-on: windows-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          path: synod
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - shell: bash
+        run: |
+          mkdir "my project" && cd "my project" && echo '{}' > package.json
+          npm pack ../synod
+          npm pack ../synod/packages/client
+          npm install ./*.tgz
+          cp ../synod/test/release/package/smoke.mjs .
+          node smoke.mjs
+
   pins:
     name: Newer releases of the pinned clients
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

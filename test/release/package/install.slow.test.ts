@@ -81,6 +81,12 @@ test("the package installs and works", async (t) => {
     assert.match(run(checkout, process.execPath, "bin/synod", ...words), /"seed":1\b/);
     assert.throws(() => run(project, "node_modules/.bin/synod", ...words), /needs a checkout/);
   });
+  await t.test("the program that the workflow runs on Windows passes here", { skip: ONLY_IN_FULL || skip }, () => {
+    run(project, "npm", "pack", "../synod/packages/client");
+    run(project, "npm", "install", `./synod-client-${VERSION}.tgz`);
+    writeFileSync(join(project, "smoke.mjs"), readFileSync(join(ROOT, "test/release/package/smoke.mjs")));
+    assert.match(run(project, process.execPath, "smoke.mjs"), /servers in memory work/);
+  });
 });
 
 function checkContents(project: string, tarball: string): void {
