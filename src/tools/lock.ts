@@ -1,6 +1,7 @@
 /** `lock` and `elect`, in the same queues as those of etcdctl. It must never give a lock back while the user's command still runs. */
 import type { Lock } from "../client/api.js";
 import { messageOf } from "../client/checks.js";
+import { bytes } from "../client/codecs.js";
 import { confirm } from "../client/hold/lock.js";
 import { OLDEST } from "../client/hold/queue.js";
 import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.js";
@@ -75,7 +76,7 @@ export const elect = storeCommand({
       return await keepAlive(listen(job, name, signal)).catch((error: unknown) => (signal.aborted ? undefined : Promise.reject(error)));
     }
     const ttlSeconds = numberFlag(job.flags, "ttl", 1) ?? ELECT_TTL_SECONDS;
-    for await (const term of job.client.elect(name, proposal, { ttlSeconds, signal })) {
+    for await (const term of job.client.as(bytes).elect(name, bytesOf(proposal), { ttlSeconds, signal })) {
       await hold(job, term, signal);
       if (signal.aborted) {
         return;
@@ -100,7 +101,7 @@ async function hold({ caller, flags, show }: Job, held: Lock, interrupted: Abort
 async function listen({ caller, client, flags, show }: Job, name: string, signal: AbortSignal): Promise<void> {
   const request = { ...prefixSpan(bytesOf(`${name}/`)), ...OLDEST };
   let shownRevision = 0;
-  for await (const _ of client.leaders(name, { signal })) {
+  for await (const _ of client.as(bytes).leaders(name, { signal })) {
     const { header, kvs } = await insist(() => caller.read(KV.range, request, { signal }), { endsAt: NEVER, signal });
     if (kvs[0] !== undefined && kvs[0].modRevision !== shownRevision) {
       shownRevision = kvs[0].modRevision;
