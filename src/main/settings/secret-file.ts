@@ -18,6 +18,8 @@ export const SECRET_VARIABLE = "SYNOD_SECRET";
 const USUAL_NAME = ".synod_secret";
 const OTHERS = 0o007;
 const OTHERS_WRITE = 0o002;
+/** Random bytes in the name of a file that is being written. */
+const NAME_BYTES = 8;
 const NOTE =
   "# The secret that the Synod servers of a cluster share. Copy this file to the other machines of the cluster, and keep it from all others.\n";
 const BY_VARIABLE = `give all servers the same ${SECRET_VARIABLE}=TEXT, with a text from \`openssl rand -hex 32\``;
@@ -83,7 +85,7 @@ export function openSecretFile(path: string, random: (count: number) => Uint8Arr
     statSync(path);
   } catch {
     // Of several servers that start together, the first wins.
-    const options = { existing: "keep-strictly" } as const;
+    const options = { draft: `${path}.${hex(NAME_BYTES)}`, existing: "keep-strictly" } as const;
     if (attempt(path, () => writeWholeSync(path, `${NOTE}${hex(SECRET_BYTES)}\n`, options))) {
       const exposure = exposureOfSecret(path);
       if (exposure !== null) {
