@@ -2,8 +2,8 @@
 /** Snapshots and hashes of three real servers, taken with the real etcdctl and with ours. */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { withCluster } from "../../support/cluster.js";
 import { startSynod, synod } from "../../support/processes.js";
@@ -60,7 +60,8 @@ test("etcd's Maintenance service", { skip: LACKS_ETCDCTL }, async (t) => {
 
       const saved = readFileSync(file);
       assert.match(await new Synodctl(first.clientAddress).run({ words: `snapshot save ${file} --command-timeout 200ms` }), /Error: /);
-      assert.ok(readFileSync(file).equals(saved) && !existsSync(`${file}.part`), "a failed save keeps the previous file");
+      const hasDraft = readdirSync(dirname(file)).some((name) => name.endsWith(".part"));
+      assert.ok(readFileSync(file).equals(saved) && !hasDraft, "a failed save keeps the previous file");
 
       assert.equal((await synod(["restore", file, "--to", to, "--address", `http://${first.paxosAddress}`])).stderr, "");
       for (const peers of [[], [cluster.server(1).paxosAddress]]) {
