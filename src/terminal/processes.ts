@@ -14,7 +14,7 @@ const NOHUP = "/usr/bin/nohup";
 const GRACE_MS = 1000;
 const POLL_MS = 100;
 
-/** A program and its arguments, or a line for the system's shell. */
+/** A program and its arguments, or on Windows a line for cmd. */
 type Command = readonly string[] | string;
 /** A session lets signals reach the program's children too, but cuts it off from the terminal and from a kill of our group. */
 type Supervision = { readonly passedOn: readonly NodeJS.Signals[]; readonly hasSession: boolean; readonly stop?: AbortSignal };
@@ -76,14 +76,10 @@ async function run(command: Command, variables: Environment, { passedOn, hasSess
 function start(command: Command, variables: Environment, detached: boolean, onPid: (pid: number | undefined) => void): Promise<number> {
   const given = [command].flat();
   return new Promise<number>((resolve, reject) => {
-    const shell = typeof command === "string";
     // At a logout our whole group gets SIGHUP, and Node gives a child the default for it.
     const nohup = !HAS_TERMINAL && !detached && process.getBuiltinModule("node:fs").existsSync(NOHUP) ? [NOHUP] : [];
-    const { words, env } = withExactBytes(
-      [...nohup, ...(shell && process.platform !== "win32" ? ["/bin/sh", "-c"] : []), ...given],
-      variables,
-    );
-    const options = { stdio: inheritedStdio(), env, detached, shell: shell && process.platform === "win32" };
+    const { words, env } = withExactBytes([...nohup, ...given], variables);
+    const options = { stdio: inheritedStdio(), env, detached, shell: typeof command === "string" };
     const child = process.getBuiltinModule("node:child_process").spawn(words[0] ?? "", words.slice(1), options);
     child.on("exit", (status, name) => resolve(name === null ? Number(status) : statusOf(name))).on("error", reject);
     onPid(child.pid);

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { counted } from "../../base/quantities.js";
 import { writtenAt } from "../../client/wire/compares.js";
 import { KV } from "../../client/wire/etcd.js";
-import { shellWord } from "../../terminal/as-typed.js";
 import { EXIT, fileFailure, refusal } from "../../terminal/errors.js";
 import { isSet, variable } from "../../terminal/flags.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
@@ -106,7 +105,7 @@ async function runEditor(path: string): Promise<void> {
   const isWindows = process.platform === "win32";
   const editor = variable(process.env, "VISUAL") ?? variable(process.env, "EDITOR") ?? (isWindows ? "notepad" : "vi");
   const exec = /^\w+=|^exec |[;&|(\n]|^:/.test(editor) ? "" : "exec "; // a signal must reach the editor, and not only its shell
-  const status = await runChild(isWindows ? `${editor} "${path}"` : `${exec}${editor} ${shellWord(path)}`);
+  const status = await runChild(isWindows ? `${editor} "${path}"` : ["sh", "-c", `${exec}${editor} "$1"`, "sh", path]);
   if (status !== EXIT.ok) {
     throw refusal(`the editor ended with status ${status}; nothing was written`, "another editor in VISUAL or EDITOR");
   }
