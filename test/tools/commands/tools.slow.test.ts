@@ -52,10 +52,11 @@ test("history, diff and revert reach back to the compaction", async () => {
 
 test("--dry-run shows the changes and writes nothing", async () => {
   await using lease = await db.lease({ ttlSeconds: 600 });
+  await db.put("dry-plain", "1");
   const revision = await db.put("dry/a", "1", { lease });
   for (const [words, expected] of Object.entries({
     "del dry/ --prefix": "- dry/a = 1\n",
-    "revert dry/a": "- dry/a = 1\n",
+    "revert dry-plain": "- dry-plain = 1\n",
     "edit dry/a": "~ dry/a = 1 → 3\n",
     "import dry/": "~ dry/a = 1 → 2\n",
     [`lease revoke ${lease.lease}`]: "- dry/a\n",
