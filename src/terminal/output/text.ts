@@ -128,11 +128,11 @@ export function unquote(literal: string): string {
   });
 }
 
-const escapeInvisible = escaper(/(?! )[\p{C}\p{Z}]/u, escapeOf);
-const escapeHarmful = escaper(/(?![\r\n\t])[\p{Cc}\p{Cs}\p{Bidi_C}\p{Zl}\p{Zp}]/u, escapeOf);
+const escapeInvisible = escaper(/(?! )[\p{C}\p{Z}]/u);
+const escapeHarmful = escaper(/(?![\r\n\t])[\p{Cc}\p{Cs}\p{Bidi_C}\p{Zl}\p{Zp}]/u);
 
-/** Replaces each character that matches. Half of all random bytes do, which is too many for a call each, so it remembers the answers. */
-function escaper(pattern: RegExp, replace: (character: string) => string): (text: string) => string {
+/** Escapes each character that matches. Half of all random bytes do, which is too many for a call each, so it remembers the answers. */
+function escaper(pattern: RegExp): (text: string) => string {
   let known: Array<string | undefined> | undefined;
   return (text) => {
     if (!pattern.test(text)) {
@@ -143,7 +143,7 @@ function escaper(pattern: RegExp, replace: (character: string) => string): (text
     let length = 0;
     for (let at = 0; at < text.length; at++) {
       const code = text.codePointAt(at) as number;
-      const shown = (code > 0xffff ? undefined : known[code]) ?? String.fromCodePoint(code).replace(pattern, replace);
+      const shown = (code > 0xffff ? undefined : known[code]) ?? String.fromCodePoint(code).replace(pattern, escapeOf);
       if (code > 0xffff) {
         at++;
       } else {

@@ -1,4 +1,6 @@
 /** Reads many keys, compares them with the values that they should have, and writes the difference. It must never write an unchanged key. */
+
+import type { Pages } from "../../client/api.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { pagesOf, readPages } from "../../client/store/reads.js";
 import type { KeyValue, RequestOp } from "../../client/wire/etcd.js";
@@ -20,18 +22,13 @@ export type Values = ReadonlyMap<string, string>;
 export type Versions = { readonly key: string; readonly before: KeyValue | undefined; readonly after: KeyValue | undefined };
 
 /** The pairs of a span at one revision, `at` or the newest, as `itemOf` gives them. Only one page is in memory at a time. */
-export function readEach<T>(caller: Caller, span: Required<Span>, itemOf: (pair: KeyValue) => T, at?: number): AsyncIterable<T> {
+export function readEach<T>(caller: Caller, span: Required<Span>, itemOf: (pair: KeyValue) => T, at?: number): Pages<T> {
   return pagesOf(() => readPages(caller, span, { at }), itemOf);
 }
 
 /** All pairs of a span at the newest revision. */
 export async function readPairs(caller: Caller, span: Required<Span>): Promise<Pairs> {
-  return new Map(
-    await pagesOf(
-      () => readPages(caller, span, {}),
-      (pair) => [textOf(pair.key), pair] as const,
-    ).toArray(),
-  );
+  return new Map(await readEach(caller, span, (pair) => [textOf(pair.key), pair] as const).toArray());
 }
 
 /** The keys whose values differ between two revisions, in order. Undefined is the newest. */
