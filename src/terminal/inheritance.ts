@@ -42,7 +42,8 @@ export function withExactBytes(
   words: readonly string[],
   variables: Environment,
 ): { readonly words: readonly string[]; readonly env: Environment } {
-  const original = (startedWith("environ") ?? []).filter(hasStray).map((entry) => entry.split(/=(.*)/s, 2));
+  const isAltered = Object.values(process.env).some((value) => value?.includes("\ufffd"));
+  const original = ((isAltered && startedWith("environ")) || []).filter(hasStray).map((entry) => entry.split(/=(.*)/s, 2));
   const env: Record<string, string> = { ...process.env, ...Object.fromEntries(original), ...variables };
   const stray = Object.entries(env).filter(([name, value]) => /^[a-z_]\w*$/i.test(name) && hasStray(value));
   if ((stray.length === 0 && !words.some(hasStray)) || !existsSync("/bin/sh")) {
