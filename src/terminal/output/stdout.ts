@@ -24,7 +24,8 @@ export function guardStdout(): void {
     // A reader that leaves, as `head` does, needs no word unless work is left undone.
     if (reasonOf(error) !== "EPIPE" || consequence !== undefined) {
       const what = `${consequence === undefined ? "" : `${consequence}, because `}stdout cannot be written`;
-      process.stderr.write(renderError(fileFailure(what, error, "the same command, with its output in a file that has room")));
+      const hint = consequence && "the same command, with its output in a file that has room"; // any other may have done its work
+      process.stderr.write(renderError(fileFailure(what, error, hint)));
     }
     process.exit(EXIT.io);
   });

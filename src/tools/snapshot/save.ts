@@ -24,9 +24,10 @@ const save = storeCommand({
     try {
       await (pipe === undefined ? saveToFile(job, file) : saveToPipe(job, pipe));
     } catch (error) {
+      const hint = "syscall" in Object(error) ? "a directory that exists, may be written and has room" : undefined;
       throw error instanceof StoreError || error instanceof CliError
         ? error
-        : fileFailure(`${pipe?.name ?? file} was not saved`, error, "a directory that exists, may be written and has room");
+        : fileFailure(`${pipe?.name ?? file} was not saved`, error, hint);
     } finally {
       clearProgress();
     }
