@@ -47,7 +47,7 @@ export function textOf(bytes: Uint8Array): string {
 }
 
 /** The code point of the sequence of UTF-8 that begins at `at`, or -1 if it is not valid. */
-function codeAt(bytes: Uint8Array, at: number): number {
+export function codeAt(bytes: Uint8Array, at: number): number {
   const first = bytes[at] as number;
   const further = Math.clz32(~first << 24) - 1;
   if (further > 3 || at + further >= bytes.length) {

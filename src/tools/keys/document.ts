@@ -5,6 +5,7 @@ import { decodeText, keptBytesWarning, lineFinder } from "../../terminal/input/d
 import { quoteEnd } from "../../terminal/input/words.js";
 import { bytesOf, printable, strayAt, textOf } from "../../terminal/output/text.js";
 import type { Values } from "./changes.js";
+import { jsonString } from "./json-string.js";
 
 type Entry = { readonly key: string; readonly value: string; readonly line: () => number };
 
@@ -16,12 +17,17 @@ const YAML_LENGTH_MAX = 8 * 1024 * 1024;
 const GAP = String.raw`\s*(?:(?:#[^\n]*|---(?=[ \t]*$))\s*)*`;
 const JSON_FORM = [/\s*\{\s*/y, /\s*,\s*/y, /\s*\}\s*/y] as const;
 const LINE_FORM = [new RegExp(GAP, "my"), new RegExp(String.raw`[ \t]*(?:,[ \t]*|\n${GAP})`, "my"), new RegExp(GAP, "my")] as const;
+const AFTER_KEY = bytesOf(": ");
 const COLON = /\s*:\s*/y;
 
-/** The line of one key, without the comma of JSON. Also escapes what YAML forbids or takes for a line break, and what reorders text. */
+/** The line of one key, without the comma of JSON. */
+export function documentBytes(key: Uint8Array, value: Uint8Array): Uint8Array {
+  return Buffer.concat([jsonString(key), AFTER_KEY, jsonString(value)]);
+}
+
+/** As `documentBytes`, for text. */
 export function documentLine(key: string, value: string): string {
-  const escapeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return `${JSON.stringify(key)}: ${JSON.stringify(value)}`.replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff\p{Bidi_C}]/gu, escapeOf);
+  return textOf(documentBytes(bytesOf(key), bytesOf(value)));
 }
 
 /** Puts `prefix` before each key. Undefined if the file is blank. Throws a `CliError` that names the wrong line. */

@@ -6,14 +6,14 @@ import { type KeyValue, KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY, prefixSpan, spanBetween } from "../../client/wire/keys.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, printEach, warn } from "../../terminal/output/print.js";
+import { type Line, note, printEach, warn } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { readAll, readStdin } from "../../terminal/stdin.js";
 import { storeCommand } from "../common/job.js";
 import { REV_FLAG } from "./browse.js";
 import { batchesOf, readEach, requestFor, type Values } from "./changes.js";
-import { documentLine, readDocument } from "./document.js";
+import { documentBytes, readDocument } from "./document.js";
 
 const NOTES = `
 Keys in the file are relative to the prefix. Leases and revisions are not part of it.
@@ -33,19 +33,20 @@ export const exportKeys = storeCommand({
   async run({ args: [prefix = ""], flags, caller }) {
     const isJson = oneOf(textFlag(flags, "output") ?? "json", "--output", ["json", "yaml"]) === "json";
     const start = bytesOf(prefix);
-    const lineOf = ({ key, value }: KeyValue): string => documentLine(textOf(key.subarray(start.length)), textOf(value));
+    const lineOf = ({ key, value }: KeyValue): Uint8Array => documentBytes(key.subarray(start.length), value);
     const lines = readEach(caller, prefixSpan(start), lineOf, numberFlag(flags, "rev", 1));
     await printEach(isJson ? asObject(lines) : lines, (line) => line);
   },
 });
 
-async function* asObject(lines: AsyncIterable<string>): AsyncGenerator<string, void> {
-  let last: string | undefined; // held back until it is known whether a comma follows
+async function* asObject(lines: AsyncIterable<Uint8Array>): AsyncGenerator<Line, void> {
+  const [indent, comma] = [bytesOf("  "), bytesOf(",")];
+  let last: Uint8Array | undefined; // held back until it is known whether a comma follows
   for await (const line of lines) {
-    yield last === undefined ? "{" : `  ${last},`;
+    yield last === undefined ? "{" : Buffer.concat([indent, last, comma]);
     last = line;
   }
-  yield* [last === undefined ? "{" : `  ${last}`, "}"];
+  yield* [last === undefined ? "{" : Buffer.concat([indent, last]), "}"];
 }
 
 /** Writes only the keys that differ, so a second run completes an interrupted one. */
