@@ -169,7 +169,7 @@ function Conflict({ draft: { base, value } }: { readonly draft: Draft }): JSX.El
 
 function questionOf({ base, value, restores }: Draft): string {
   if (value === undefined) {
-    return "Delete this key? Until the next compaction you can restore it from its history.";
+    return "Delete this key? Until the next compaction its history keeps the value.";
   }
   if (restores !== undefined) {
     return `Restore revision ${countText(restores)}?`;

@@ -29,6 +29,9 @@ export function History({ log, onRestore, onMore }: Props): JSX.Element {
           const { revision, value } = version;
           const before = versions[index + 1];
           const isOpen = revision === open;
+          // As in `revert`: a restored lock would never be released, and a restored value would end with another's lease.
+          const isLeased = version.lease !== 0n || versions[0]?.lease !== 0n;
+          const isEarlier = index > 0 && value !== undefined && onRestore !== undefined;
           return (
             <li key={String(revision)}>
               <button type="button" class="version" aria-expanded={isOpen} onClick={() => setOpen(isOpen ? undefined : revision)}>
@@ -39,7 +42,10 @@ export function History({ log, onRestore, onMore }: Props): JSX.Element {
               {isOpen && (
                 <div class="opened">
                   <Difference before={before?.value} after={value} />
-                  {index > 0 && value !== undefined && onRestore !== undefined && (
+                  {isEarlier && isLeased && (
+                    <p class="small soft">This key had or has a lease, as a lock does, so it cannot be restored.</p>
+                  )}
+                  {isEarlier && !isLeased && (
                     <button type="button" onClick={() => onRestore(version)}>
                       Restore revision {countText(revision)}
                     </button>

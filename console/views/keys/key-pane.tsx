@@ -139,7 +139,7 @@ function Present({ newest: { value }, versions, onBegin }: PresentProps): JSX.El
       <div class="row actions">
         <button
           type="button"
-          disabled={!mayWrite || last === undefined}
+          disabled={!mayWrite || last?.lease !== 0n}
           onClick={() => last && onBegin({ value: last.value, restores: last.revision, step: "review" })}
         >
           Restore …

@@ -76,6 +76,17 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await page.getByText("max 80 → 50, gift true → false").waitFor();
     });
 
+    await t.test("the key of a released lock cannot be restored", async () => {
+      const ask = (path: string, body: object) => askHttp(cluster.server(0).clientAddress, `/v3/${path}`, JSON.stringify(body));
+      await ask("lease/grant", { ID: 99, TTL: 600 });
+      await ask("kv/put", { key: base64("app/lock"), lease: 99 });
+      await ask("lease/revoke", { ID: 99 });
+      const page = await look("keys=app%2Flock");
+      await page.locator(".version").nth(1).click();
+      await page.getByText("so it cannot be restored").waitFor();
+      equal(await page.getByRole("button", { name: /^Restore/, disabled: false }).count(), 0);
+    });
+
     await t.test("an edit keeps CRLF", async () => {
       await put(cluster, ["app/limits", "a\r\nb\r\n"]);
       const page = await look("keys=app%2Flimits");
