@@ -11,6 +11,8 @@ import { goJson } from "../../terminal/output/go.js";
 import { note, print, printEach } from "../../terminal/output/print.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { explainRequest } from "../common/connect/failures.js";
+import { flagsAgain } from "../common/connect/flags-again.js";
+import { settingLookup } from "../common/connect/options.js";
 import { type Job, storeCommand } from "../common/job.js";
 import { changeOf, readDifferences, readPairs } from "./changes.js";
 import { type Edit, writeIfUnchanged } from "./edit.js";
@@ -113,7 +115,8 @@ async function revertBetween(job: Job, revisions: ReadonlyArray<number | undefin
     } else if (isSet(job.flags, "prefix")) {
       note(`Left alone, with a lease then or now: ${printable(key)}`);
     } else {
-      const hint = `synod get --rev ${revisions[1]} -- ${shellWord(key)}\nshows the earlier value, which you can put yourself`;
+      const get = `synod get${flagsAgain(settingLookup(job.flags, process.env))}`;
+      const hint = `${get} --rev ${revisions[1]} -- ${shellWord(key)}\nshows the earlier value, which you can put yourself`;
       throw refusal(`the key '${key}' had or has a lease, as a lock does; nothing was written`, hint);
     }
   }

@@ -73,7 +73,7 @@ test("revert refuses one key with a lease, and import warns as it drops the leas
   await Promise.all(["k", "same"].map((key) => db.put(`leased/${key}`, "oops", { ttlSeconds: 600 })));
   const refused = await user.run("revert leased/k");
   equal(refused.status, 1);
-  equal(await user.shell(/try: (.*)/.exec(refused.stderr)?.[1] ?? ""), "leased/k\nkeep\n");
+  equal(await user.shell(`unset ETCDCTL_ENDPOINTS; ${/try: (.*)/.exec(refused.stderr)?.[1]}`), "leased/k\nkeep\n");
   const { stderr } = await user.run("import leased/", { input: '{"k": "new", "same": "oops"}' });
   match(stderr, /^Warning: the import takes 'leased\/k' off its lease.*\n1 key written, 1 unchanged/);
 });
