@@ -1,8 +1,11 @@
 /** What signals mean to a command. */
 import { CliError, EXIT } from "./errors.js";
 
-/** It is taken at the start, because a terminal that has closed is no longer detected. */
-export const HAS_TERMINAL = [0, 1, 2].some((descriptor) => process.getBuiltinModule("node:tty").isatty(descriptor));
+const { isatty } = process.getBuiltinModule("node:tty");
+
+/** They are listed at the start, because a terminal that has closed is no longer detected. */
+const TERMINALS = [0, 1, 2].filter(isatty);
+export const HAS_TERMINAL = TERMINALS.length > 0;
 
 /** These ask a command to stop. Node forgets that `nohup` has ignored SIGHUP, so that one counts only with a terminal. */
 export const STOP_SIGNALS: readonly NodeJS.Signals[] = HAS_TERMINAL ? ["SIGINT", "SIGTERM", "SIGHUP"] : ["SIGINT", "SIGTERM"];
@@ -11,6 +14,13 @@ export const STOP_SIGNALS: readonly NodeJS.Signals[] = HAS_TERMINAL ? ["SIGINT",
 export function ignoreStraySignals(): void {
   for (const name of HAS_TERMINAL ? ["SIGUSR1"] : ["SIGUSR1", "SIGHUP"]) {
     process.on(name, () => {});
+  }
+}
+
+/** Call it at the exit. Node then resets each terminal that is still open, and aborts if that has hung up. */
+export function closeLostTerminals(): void {
+  for (const descriptor of TERMINALS.filter((one) => !isatty(one))) {
+    process.getBuiltinModule("node:fs").closeSync(descriptor);
   }
 }
 

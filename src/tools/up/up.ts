@@ -203,7 +203,7 @@ function listenForStops(): Stops {
   return stops;
 }
 
-/** Ends the process by SIGHUP. An ordinary exit would try to reset the closed terminal, and Node aborts if that fails. */
+/** Ends the process by SIGHUP. That tells its parent why. */
 function endHungUp(): void {
   process.removeAllListeners("SIGHUP");
   process.kill(process.pid, "SIGHUP");

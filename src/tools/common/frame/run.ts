@@ -10,7 +10,7 @@ import { startedWith } from "../../../terminal/inheritance.js";
 import { readPath } from "../../../terminal/input/path.js";
 import { warn } from "../../../terminal/output/print.js";
 import { guardStdout, writeStdout } from "../../../terminal/output/stdout.js";
-import { ignoreStraySignals } from "../../../terminal/signals.js";
+import { closeLostTerminals, ignoreStraySignals } from "../../../terminal/signals.js";
 import { allFlags, type Program, type Terms } from "./command.js";
 import { renderHelp } from "./help.js";
 import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.js";
@@ -21,15 +21,15 @@ const SMALL_HEAP_BYTES = 16 * 1024 * 1024;
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
 export async function runProgram(program: Program, argv: readonly string[]): Promise<void> {
   nameProgram(program.name);
-  process.on("exit", makeRoomForCompiler);
+  process.on("exit", makeRoomForCompiler).on("exit", closeLostTerminals);
   ignoreStraySignals();
   guardStdout();
   process.stderr.on("error", () => undefined);
   const given = withExactBytes(argv.slice(2));
   const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
   const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
-  // Waits for the output, then exits even if a socket or stdin is still open.
-  await writeStdout("");
+  // Waits for the output, then exits even if a socket or stdin is still open. A closed terminal fails even an empty write.
+  await (process.stdout.bytesWritten === 0 || writeStdout(""));
   process.stderr.write("", () => process.exit(exitCode));
 }
 
