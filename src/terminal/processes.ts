@@ -2,7 +2,7 @@
 import { CliError, reasonOf, refusal } from "./errors.js";
 import type { Environment } from "./flags.js";
 import { inheritedStdio, withExactBytes } from "./inheritance.js";
-import { isSessionAlive, signal, signalSession } from "./session.js";
+import { type Family, isFamilyAlive, signal, signalFamily } from "./session.js";
 import { HAS_TERMINAL, STOP_SIGNALS, statusOf } from "./signals.js";
 
 /** None of these may end us alone, while the program runs on. */
@@ -30,7 +30,10 @@ export async function runChild(command: Command, variables: Environment = {}): P
   return status;
 }
 
-/** As `runChild`, but the program alone decides what a signal means, and it is ended when `stop` aborts. */
+/**
+ * As `runChild`, but the program alone decides what a signal means, and it is ended when `stop` aborts. Signals reach its children too,
+ * which on a terminal are known by `variables`. So no other run may have the same.
+ */
 export async function superviseChild(command: Command, variables: Environment, stop: AbortSignal): Promise<number> {
   stop.throwIfAborted();
   const hasSession = process.platform !== "win32" && !process.getBuiltinModule("node:tty").isatty(0);
@@ -40,12 +43,13 @@ export async function superviseChild(command: Command, variables: Environment, s
 
 async function run(command: Command, variables: Environment, { passedOn, hasSession, stop }: Supervision): Promise<Ending> {
   const received = new Set<NodeJS.Signals>();
-  let pid: number | undefined;
+  const marks = Object.entries(variables).map((entry) => entry.join("="));
+  let family: Family | undefined;
   let killer: NodeJS.Timeout | undefined;
   const send = (name: NodeJS.Signals): void => {
     received.add(name);
-    if (pid !== undefined && (hasSession || !OF_KEYBOARD.includes(name))) {
-      (hasSession ? signalSession : signal)(pid, name);
+    if (family !== undefined && (hasSession || !OF_KEYBOARD.includes(name))) {
+      stop ? signalFamily(family, name) : signal(family.pid, name);
     }
   };
   const end = (): void => {
@@ -57,10 +61,10 @@ async function run(command: Command, variables: Environment, { passedOn, hasSess
   }
   stop?.addEventListener("abort", end);
   try {
-    const status = await start(command, variables, hasSession, (started) => {
-      pid = started;
+    const status = await start(command, variables, hasSession, (pid) => {
+      family = pid === undefined ? undefined : { pid, ...(!hasSession && { marks }) };
     });
-    while (hasSession && received.size > 0 && !received.has("SIGKILL") && isSessionAlive(Number(pid))) {
+    while (stop && family && received.size > 0 && !received.has("SIGKILL") && isFamilyAlive(family)) {
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     return { status, received };

@@ -84,6 +84,46 @@ test("on a terminal, SIGHUP ends lock and its job", { skip: ONLY_IN_FULL }, asyn
   await lock.prints(/exit status 129/);
 });
 
+for (const way of ["SIGTERM", "Ctrl-C"]) {
+  test(`on a terminal, lock holds after ${way} until the job's worker has ended`, { skip: ONLY_IN_FULL }, async () => {
+    const script = withJob();
+    const job = `sh -c 'echo "of $PPID"; sh worker.sh & wait'`;
+    using lock = user.inTerminal(`cd '${script.cwd}'; exec synodctl lock ${script.name} -- ${job}`);
+    await lock.prints(/working/);
+    way === "SIGTERM" ? process.kill(Number(/of (\d+)/.exec(lock.output)?.[1])) : lock.child.stdin?.write("\x03");
+    await lock.prints(/finishing|\^C/);
+    await pause(500);
+    equal(await db.tryLock(script.name), undefined);
+    await script.output("touch finish");
+    await lock.prints(/exit status (130|143)/);
+  });
+}
+
+test("on a terminal, a lost lock kills the job's worker, and spares the rest of its pipeline", { skip: ONLY_IN_FULL }, async () => {
+  const script = withJob();
+  using lock = user.inTerminal(`cd '${script.cwd}'; synodctl lock ${script.name} sh job.sh | (cat && echo spared)`);
+  await lock.prints(/working/);
+  await db.deleteRange({ prefix: script.name });
+  await lock.prints(/spared/);
+});
+
+test("a lost lock kills the job of a second lock inside it", { skip: ONLY_IN_FULL }, async () => {
+  const script = withJob();
+  using lock = script.start("exec synodctl lock $N synodctl lock inner$N sh worker.sh");
+  const closed = once(lock.child, "close");
+  await lock.prints(/working/);
+  await db.deleteRange({ prefix: script.name });
+  equal((await within("all processes to end", closed))[0], 1);
+});
+
+test("lock passes its job's status on after the terminal has closed", { skip: ONLY_IN_FULL }, async () => {
+  const script = withJob();
+  using lock = user.inTerminal(`cd '${script.cwd}'; trap "" HUP; synodctl lock ${script.name} sh worker.sh; echo $? >status`);
+  await lock.prints(/working/);
+  await lock.status("SIGKILL");
+  equal(await script.output("touch finish; until test -s status; do sleep 0.1; done; cat status"), "0\n");
+});
+
 for (const command of ["watch $N --rev 1 -- sh worker.sh", "edit $N"]) {
   test(`after SIGTERM, ${command.split(" ")[0]} ends only when its program has`, { skip: ONLY_IN_FULL }, async () => {
     const script = withJob();
