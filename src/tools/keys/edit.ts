@@ -16,7 +16,7 @@ import { changesBetween, readPairs, requestFor, type Values, valuesOf } from "./
 import { documentLine, readDocument } from "./document.js";
 import { spanOf } from "./requests.js";
 
-const { existsSync, mkdtempSync, readFileSync, rmSync } = process.getBuiltinModule("node:fs");
+const { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } = process.getBuiltinModule("node:fs");
 
 /** The file for the editor, and the way from its edited text back to values. */
 type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: Uint8Array) => Values | Promise<Values> };
@@ -54,6 +54,8 @@ Nothing is written if another client has changed one of the edited keys meanwhil
     } catch (error) {
       if (existsSync(path) && textOf(readFileSync(path)) !== draft.text) {
         note(`Your text is kept in ${path}`);
+      } else if (readdirSync(folder).some((name) => name !== draft.name)) {
+        note(`The editor has left files in ${folder}`); // as vim does with text that was not saved
       } else {
         rmSync(folder, { recursive: true }); // the values may be secrets
       }
