@@ -6,7 +6,7 @@ import { type KeyValue, KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY, prefixSpan, spanBetween } from "../../client/wire/keys.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { type Line, note, printEach, warn } from "../../terminal/output/print.js";
+import { type Line, note, print, printEach, warn } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { readAll, readStdin } from "../../terminal/stdin.js";
@@ -35,9 +35,23 @@ export const exportKeys = storeCommand({
     const start = bytesOf(prefix);
     const lineOf = ({ key, value }: KeyValue): Uint8Array => documentBytes(key.subarray(start.length), value);
     const lines = readEach(caller, prefixSpan(start), lineOf, numberFlag(flags, "rev", 1));
-    await printEach(isJson ? asObject(lines) : lines, (line) => line);
+    await printEach(isJson ? asObject(lines) : asYaml(lines), (line) => line);
   },
 });
+
+/** A part of the lines would be valid YAML, so a failure adds one that is not. */
+async function* asYaml(lines: AsyncIterable<Uint8Array>): AsyncGenerator<Line, void> {
+  let hasBegun = false;
+  try {
+    for await (const line of lines) {
+      hasBegun = true;
+      yield line;
+    }
+  } catch (error) {
+    await print(hasBegun ? ['"the export has failed here'] : []);
+    throw error;
+  }
+}
 
 async function* asObject(lines: AsyncIterable<Uint8Array>): AsyncGenerator<Line, void> {
   const [indent, comma] = [bytesOf("  "), bytesOf(",")];

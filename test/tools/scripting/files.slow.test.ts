@@ -104,3 +104,18 @@ test("export, import, diff and a dry run need no heap for a folder whose values 
     ok(pairs.reduce((sum, { value }) => sum + value.length, 0) <= 16 * 2 ** 20, "a page of the library has 16 MiB at most");
   }
 });
+
+test("import refuses YAML whose export was cut short by a compaction", { skip: ONLY_IN_FULL }, async () => {
+  const script = new Script(user);
+  await Promise.all(Array.from({ length: 300 }, (_, at) => db.put(`cut/${at}`, "x".repeat(100_000))));
+  using exporter = await script.startHeld("exec synodctl export cut/ -o yaml >f", 50_000);
+  await script.output(`synodctl compaction ${await user.fill({ later: "" })}`);
+  exporter.resume();
+  equal(await exporter.status(), 1);
+  equal((await script.run("grep -q xxx f; synodctl import $N f")).status, 3);
+});
+
+test("edit keeps the recovery file of an editor that has failed", { skip: ONLY_IN_FULL }, async () => {
+  const edit = `echo 'echo typed >"$1.swp"; false' >editor; ! TMPDIR=$PWD VISUAL='sh editor' synodctl edit app/a; cat */*.swp`;
+  equal(await new Script(user).output(edit), "typed\n");
+});
