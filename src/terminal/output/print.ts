@@ -9,6 +9,8 @@ const LINE_END = Buffer.from("\n");
 /** `printEach` writes once it has this much. */
 const PIECE_BYTES = 64 * 1024;
 
+let lastNote: Promise<unknown> = Promise.resolve();
+
 /** A line of output, without its end. */
 export type Line = string | Uint8Array | Painted;
 /** Text with the colours of `painter`. The data in it must be escaped already. */
@@ -73,6 +75,12 @@ export function bytesFor({ isTTY }: { readonly isTTY?: boolean }, line: Line): U
 /** Writes a line to stderr. */
 export function note(line: string): void {
   process.stderr.write(`${harmless(line)}\n`);
+}
+
+/** As `note`, for a process that renews leases: a paused terminal or a full pipe would stop all its work. The line may be lost. */
+export function noteInBackground(line: string): void {
+  const { write } = process.getBuiltinModule("node:fs");
+  lastNote = lastNote.then(() => new Promise((resolve) => write(process.stderr.fd, `${harmless(line)}\n`, resolve)));
 }
 
 /** Writes a warning to stderr. */

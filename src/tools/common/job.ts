@@ -6,7 +6,7 @@ import { StoreError } from "../../client/error.js";
 import { NEVER } from "../../client/waiting.js";
 import { EXIT } from "../../terminal/errors.js";
 import { parseSwitch, textFlag, variable } from "../../terminal/flags.js";
-import { note, type Result, show } from "../../terminal/output/print.js";
+import { noteInBackground, type Result, show } from "../../terminal/output/print.js";
 import { outageText, requestExitCode } from "./connect/failures.js";
 import type { ConnectionOptions } from "./connect/options.js";
 import type { Command, Input, Invocation } from "./frame/command.js";
@@ -44,7 +44,7 @@ async function runJob(run: StoreCommand["run"], isPatient: boolean, { program, .
   const connection = isPatient && given.isEtcdctl && given.mayWaitForEver ? { ...given, waitForStartMs: NEVER } : given;
   const caller = new Caller(connection.endpoints, { ...connection, observe: connection.observe ?? noteResumedWatch });
   const client = new StoreClient(caller);
-  client.core.watches.onOutage = (error) => error && note(outageText(error));
+  client.core.watches.onOutage = (error) => error && noteInBackground(outageText(error));
   try {
     return (
       (await run({ ...input, flags, connection, caller, client, show: (result) => show(result, textFlag(flags, "writeOut")) })) ?? EXIT.ok
@@ -58,6 +58,6 @@ async function runJob(run: StoreCommand["run"], isPatient: boolean, { program, .
 
 function noteResumedWatch(event: ClientEvent): void {
   if (event.kind === "watch-resumed") {
-    note(`A server was lost; continuing at ${event.endpoint} from revision ${event.after + 1}.`);
+    noteInBackground(`A server was lost; continuing at ${event.endpoint} from revision ${event.after + 1}.`);
   }
 }
