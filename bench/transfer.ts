@@ -7,7 +7,7 @@ import { closeSync, existsSync, openSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { bytes, connect } from "../src/client/index.js";
-import { statOf } from "../src/terminal/session.js";
+import { statOf } from "../src/terminal/family.js";
 import { batchesOf } from "../src/tools/keys/changes.js";
 import { etcdToCompare } from "../test/support/etcd.js";
 import { flagsOf } from "../test/support/flags.js";

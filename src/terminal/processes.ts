@@ -1,8 +1,8 @@
 /** Runs programs for the user, and passes signals on to them. It must never return while a process that it has signalled still runs. */
 import { CliError, reasonOf, refusal } from "./errors.js";
+import { Family, signal } from "./family.js";
 import type { Environment } from "./flags.js";
 import { inheritedStdio, withExactBytes } from "./inheritance.js";
-import { type Family, isFamilyAlive, signal, signalFamily } from "./session.js";
 import { HAS_TERMINAL, STOP_SIGNALS, statusOf } from "./signals.js";
 
 /** None of these may end us alone, while the program runs on. */
@@ -37,7 +37,7 @@ export async function runChild(command: Command, variables: Environment = {}): P
 export async function superviseChild(command: Command, variables: Environment, stop: AbortSignal): Promise<number> {
   stop.throwIfAborted();
   const hasSession = process.platform !== "win32" && !process.getBuiltinModule("node:tty").isatty(0);
-  const passedOn = ENDING.concat(hasSession ? ["SIGUSR1", "SIGTSTP"] : ["SIGUSR1"]);
+  const passedOn = ENDING.concat("SIGUSR1", "SIGTSTP");
   return (await run(command, variables, { passedOn, hasSession, stop })).status;
 }
 
@@ -47,9 +47,20 @@ async function run(command: Command, variables: Environment, { passedOn, hasSess
   let family: Family | undefined;
   let killer: NodeJS.Timeout | undefined;
   const send = (name: NodeJS.Signals): void => {
+    if (name === "SIGTSTP" && !hasSession) {
+      // Ctrl-Z: nothing may run on while we renew no lease. `kill` returns when the shell resumes us.
+      family?.signalOtherGroups("SIGSTOP");
+      process.off(name, send).kill(process.pid, name);
+      process.on(name, send);
+      family?.signalOtherGroups("SIGCONT");
+      return;
+    }
     received.add(name);
-    if (family !== undefined && (hasSession || !OF_KEYBOARD.includes(name))) {
-      stop ? signalFamily(family, name) : signal(family.pid, name);
+    const isTyped = !hasSession && OF_KEYBOARD.includes(name);
+    if (stop !== undefined) {
+      family?.[isTyped ? "signalOtherGroups" : "signal"](name);
+    } else if (family !== undefined && !isTyped) {
+      signal(family.pid, name);
     }
   };
   const end = (): void => {
@@ -62,9 +73,9 @@ async function run(command: Command, variables: Environment, { passedOn, hasSess
   stop?.addEventListener("abort", end);
   try {
     const status = await start(command, variables, hasSession, (pid) => {
-      family = pid === undefined ? undefined : { pid, ...(!hasSession && { marks }) };
+      family = pid === undefined ? undefined : new Family(pid, hasSession ? undefined : marks);
     });
-    while (stop && family && received.size > 0 && !received.has("SIGKILL") && isFamilyAlive(family)) {
+    while (stop && received.size > 0 && !received.has("SIGKILL") && family?.isAlive()) {
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     return { status, received };

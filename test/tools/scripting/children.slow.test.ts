@@ -6,7 +6,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { pause, within } from "../../support/wait.js";
+import { statOf } from "../../../src/terminal/family.js";
+import { Relay } from "../../support/relay.js";
+import { pause, until, within } from "../../support/wait.js";
 import { User } from "../commands/user.js";
 import { Script } from "./script.js";
 
@@ -107,9 +109,36 @@ test("on a terminal, a lost lock kills the job's worker, and spares the rest of 
   await lock.prints(/spared/);
 });
 
+test("Ctrl-Z and Ctrl-C reach a job that has a group of its own", { skip: ONLY_IN_FULL }, async () => {
+  using shell = user.inTerminal("bash --norc -i");
+  shell.child.stdin?.write(`synodctl lock typed --ttl 60 -- timeout 600 sh -c 'echo "job $$."; exec sleep 600'\n`);
+  await shell.prints(/job \d+\./);
+  const becomes = (state: string) => until(state, () => statOf(Number(/job (\d+)/.exec(shell.output)?.[1]))[0] === state || null);
+  shell.child.stdin?.write("\x1a");
+  await Promise.all([becomes("T"), shell.prints(/Stopped/)]);
+  shell.child.stdin?.write("fg\n");
+  await becomes("S");
+  shell.child.stdin?.write("\x03");
+  await shell.prints(/exit status 130/);
+});
+
+test("lock outlasts a broken connection while its stderr is full", { skip: ONLY_IN_FULL }, async (t) => {
+  const [script, relay] = [withJob(), await Relay.to(user.cluster.endpoints.join())];
+  t.after(() => relay.close());
+  const job = "sh -c 'yes >&2 & sh worker.sh; kill $!'";
+  using lock = script.start(`mkfifo full; exec synodctl lock $N --ttl 4 -- ${job} 2<>full`, relay.endpoint);
+  await lock.prints(/working/);
+  await pause(2000);
+  relay.reset();
+  await pause(6000);
+  const holders = await db.count({ prefix: script.name });
+  await script.output("touch finish; cat full >/dev/null");
+  equal(holders, 1);
+});
+
 test("a lost lock kills the job of a second lock inside it", { skip: ONLY_IN_FULL }, async () => {
   const script = withJob();
-  using lock = script.start("exec synodctl lock $N synodctl lock inner$N sh worker.sh");
+  using lock = script.start("exec synodctl lock $N synodctl lock inner$N sh job.sh");
   const closed = once(lock.child, "close");
   await lock.prints(/working/);
   await db.deleteRange({ prefix: script.name });
