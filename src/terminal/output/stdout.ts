@@ -1,16 +1,15 @@
 /** Stdout takes every byte, or the command ends with status 6. */
 import { EXIT, fileFailure, reasonOf, renderError } from "../errors.js";
 
-const { fstatSync, writeFileSync } = process.getBuiltinModule("node:fs");
+const { writeFileSync } = process.getBuiltinModule("node:fs");
 
 const STDOUT = 1;
 let consequence: string | undefined;
 
 /** Call it before anything is printed. */
 export function guardStdout(): void {
-  const found = fstatSync(STDOUT);
-  if (found.isFile() || found.isBlockDevice()) {
-    // Node's own drops the rest of a short write, as when the disk fills.
+  // For a file it is no socket, and Node drops the rest of a short write, as when the disk fills.
+  if (process.stdout.bytesWritten === undefined) {
     process.stdout._write = (bytes: Uint8Array, _, done) => {
       try {
         writeFileSync(STDOUT, bytes);
