@@ -13,8 +13,14 @@ import { User } from "../commands/user.js";
 import { ROWS, type Row } from "./rows.js";
 import { Script } from "./script.js";
 
-/** A short run has one or more commands for each cause of a known fault. */
-const IN_SHORT = /^(get: a full disk|(certs|backup): no room|(lock|watch|make-mirror|archive run): SIGHUP|role get: bytes)/;
+/** The cases that fail with 0.6.0. Nearly every command fails the first two troubles there, from one cause each, so a few stand for all. */
+const IN_SHORT = [
+  /^(get|export): a full disk/,
+  /^(lock|watch|make-mirror|archive run): SIGHUP/,
+  /^(down|elect|status|console|config show|member \w+|upgrade finish|backup|(snapshot )?restore|check-history|certs): a closed pipe/,
+  /^(?!archive).*: no room/,
+  /^elect: (a second|SIGINT|SIGTERM)|^role get: (bytes|a second)/,
+];
 const UNSHARE = ["unshare", "--map-root-user", "--mount"];
 const LACKS_MOUNTS = spawnSync("env", [...UNSHARE, "mount", "-t", "tmpfs", "none", "/tmp"]).status !== 0 && "no mount namespaces here";
 const FILE_KIB_MAX = 2 ** 20;
@@ -23,8 +29,8 @@ const STACK = /\n\s+at /;
 const user = await User.create();
 await Promise.all(Array.from({ length: 400 }, (_, at) => user.db.put(`large/${at}`, "x".repeat(200))));
 const shared = new Script(user);
+await shared.output("synod backup backup; synod restore backup --to stopped --address 127.0.0.1:1");
 if (!ONLY_IN_FULL) {
-  await shared.output("synod backup backup; synod restore backup --to stopped --address 127.0.0.1:1");
   using archiver = shared.start("exec synod archive run archive");
   await archiver.prints(/base/);
   await user.db.put("archived", "");
@@ -161,7 +167,7 @@ test("every command has a row, or a reason to have none", () => {
 for (const [name, row] of Object.entries(ROWS)) {
   for (const [trouble, { appliesTo, meet }] of Object.entries(TROUBLES)) {
     const title = `${name}: ${trouble}`;
-    if (typeof row !== "string" && appliesTo(row) && (!ONLY_IN_FULL || IN_SHORT.test(title))) {
+    if (typeof row !== "string" && appliesTo(row) && (!ONLY_IN_FULL || IN_SHORT.some((titles) => titles.test(title)))) {
       test(title, { skip: trouble.startsWith("no room") && LACKS_MOUNTS }, async () => {
         const script = await prepare(name, row);
         await meet(script, `synod ${name} ${row.words ?? ""}`, row).finally(() => row.after && script.output(row.after));
