@@ -29,7 +29,7 @@ export async function runProgram(program: Program, argv: readonly string[]): Pro
   const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
   const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
   // Waits for the output, then exits even if a socket or stdin is still open. A closed terminal fails even an empty write.
-  await (process.stdout.bytesWritten === 0 || writeStdout(""));
+  await ((process.stdout.isTTY && process.stdout.bytesWritten === 0) || writeStdout(""));
   process.stderr.write("", () => process.exit(exitCode));
 }
 
