@@ -145,11 +145,11 @@ function writeChunk(response: HttpResponse, text: string): void {
   response.write(text);
 }
 
-/** Only a call that streams its requests may have several. */
-function messagesOf(
+/** The requests in a body, or in a message of a WebSocket. Only a call that streams its requests may have several. */
+export function messagesOf(
   { input, methodKind }: DescMethod,
   body: Buffer | null,
-  packing: Packing,
+  packing: Packing = { encoding: "identity", bytesMax: 0 },
   maxTxnOps = 0,
 ): readonly Uint8Array[] | Failure {
   const bytes = body === null ? null : unpacked(body, packing);
@@ -161,11 +161,6 @@ function messagesOf(
     const text = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.length).toString();
     return methodKind === "bidi_streaming" ? bytesOfEachJson(input, text) : [bytesOfJson(input, text, maxTxnOps)];
   });
-}
-
-/** The request of a call that `text` describes, or why it describes none. */
-export function messageOfJson(method: DescMethod, text: string): Uint8Array | Failure {
-  return orFailure(() => bytesOfJson(method.input, text));
 }
 
 function orFailure<T>(read: () => T): T | Failure {

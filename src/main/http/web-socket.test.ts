@@ -50,7 +50,7 @@ test("while an upgrade has removed the library, a WebSocket is refused and the s
   await watch(t, serving);
 });
 
-test("each message is a request, and each answer a message", async (t) => {
+test("a message may have several requests, and each answer is a message", async (t) => {
   const { client, stream } = await watch(t, await serve(t));
   const asked: string[] = [];
   const both = new Promise<void>((resolve) =>
@@ -61,8 +61,7 @@ test("each message is a request, and each answer a message", async (t) => {
       }
     }),
   );
-  client.send('{"create_request":{"key":"YQ=="}}');
-  client.send('{"progress_request":{}}');
+  client.send('{"create_request":{"key":"YQ=="}}\n{"progress_request":{}}\n');
   await both;
   deepEqual(asked, ["createRequest", "progressRequest"]);
   const [answer] = await Promise.all([

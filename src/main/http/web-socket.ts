@@ -1,5 +1,5 @@
 /**
- * Streaming calls by WebSocket, as etcd's gateway has them: each message is one request or one answer in JSON.
+ * Streaming calls by WebSocket, as etcd's gateway has them: each message has requests, or one answer, in JSON.
  * Pages use them for watches, of which a browser allows only six by HTTP. Access is checked before a connection comes here.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
@@ -9,7 +9,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { WebSocket, WebSocketServer } from "ws";
 import type { StreamHandler } from "../../grpc/terms/service.js";
 import type { HttpConnection } from "./http-connection.js";
-import { messageOfJson } from "./json-call.js";
+import { messagesOf } from "./json-call.js";
 import { StreamCall, type StreamCallOptions } from "./stream-call.js";
 
 /** A page can give a token only as the name of a protocol: `new WebSocket(url, ["Bearer", token])`. */
@@ -105,11 +105,12 @@ function converse(client: WebSocket, socket: Duplex, { method, handler, connecti
     connection.release(arrivingBytes);
     arrivingBytes = 0;
     hasAsked = true;
-    const message = messageOfJson(method, data.toString());
-    if (message instanceof Uint8Array) {
+    const messages = messagesOf(method, data);
+    if ("status" in messages) {
+      return call.abort(messages);
+    }
+    for (const message of messages) {
       call.take(message);
-    } else {
-      call.abort(message);
     }
   });
   handler(call);
