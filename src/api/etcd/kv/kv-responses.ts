@@ -1,8 +1,10 @@
 /** Replies of the state machine as messages of etcd's KV service, written by hand: they are the hot path. */
 
+import { present } from "../../../base/assert.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
-import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../core/kv/model.js";
+import type { PinnedRange } from "../../../core/kv/kv-store.js";
+import { type Found, newFound, type OperationResult, type PairList, type RangeResult, type TxnResult } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
 import { pairsIn } from "../../rpc/long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
@@ -60,6 +62,26 @@ export function answerOf(result: OperationResult, server: Pick<Server, "identity
   return new LongAnswer(server, pinned, message([header, ...partsOf(result)]));
 }
 
+/** The response of a transaction that has read `ranges`, of which the first holds the pin. */
+export function answerOfRanges(
+  { revision, succeeded }: TxnResult,
+  ranges: readonly PinnedRange[],
+  server: Pick<Server, "identity" | "clock">,
+): LongAnswer {
+  const inners = ranges.map((range) => {
+    const rest = fixed(() => bytesOf(() => writeBody({ kind: "range", ...range.result() })));
+    return innerPart("range", revision, [items(() => range.slices(), pairsIn(PAIRS)), rest]);
+  });
+  const pinned = {
+    pin: present(ranges[0], "there is a range").pin,
+    get memoryBytes(): number {
+      return ranges.reduce((sum, range) => sum + PARTS_BYTES + range.memoryBytes, 0);
+    },
+  };
+  const head = encodeResult({ kind: "txn", revision, succeeded, results: [] }, server).slice();
+  return new LongAnswer(server, pinned, message([fixed(head), ...inners]));
+}
+
 function firstListOf(result: OperationResult): PairList | undefined {
   if (result.kind !== "txn") {
     return result.list;
@@ -83,10 +105,7 @@ function listBytesOf(result: OperationResult): number {
 /** What `writeBody` writes. The parts keep none of the copies that a result has beside its list. */
 function partsOf(result: OperationResult): readonly Part[] {
   if (result.kind === "txn") {
-    const inners = result.results.map((inner) => {
-      const header = encoded(() => writer.number(REVISION, inner.kind === "txn" ? 0 : inner.revision));
-      return nested(RESPONSES, [nested(RESPONSE_OF[inner.kind], [nested(HEADER, [header]), ...partsOf(inner)])]);
-    });
+    const inners = result.results.map((inner) => innerPart(inner.kind, inner.kind === "txn" ? 0 : inner.revision, partsOf(inner)));
     return [encoded(() => writer.number(SUCCEEDED, result.succeeded ? 1 : 0)), ...inners];
   }
   if (result.list === undefined) {
@@ -102,14 +121,22 @@ function partsOf(result: OperationResult): readonly Part[] {
   }
 }
 
+function innerPart(kind: OperationResult["kind"], revision: number, body: readonly Part[]): Part {
+  return nested(RESPONSES, [nested(RESPONSE_OF[kind], [nested(HEADER, [encoded(() => writer.number(REVISION, revision))]), ...body])]);
+}
+
 function listed(list: PairList, field: number): Part {
   return items(() => [list], pairsIn(field));
 }
 
-function encoded(write: () => void, bytesMax = RESPONSE_BYTES_MAX): Part {
+function encoded(write: () => void, bytesMax?: number): Part {
+  return fixed(bytesOf(write, bytesMax));
+}
+
+function bytesOf(write: () => void, bytesMax = RESPONSE_BYTES_MAX): Uint8Array {
   writer.begin(bytesMax <= scratch.length ? scratch : uncleared(bytesMax));
   write();
-  return fixed(writer.written().slice());
+  return writer.written().slice();
 }
 
 /** The response for a result that has copies of all its pairs; valid until the next. */

@@ -37,7 +37,7 @@ import { ofKvError, ofStoreError, Refusal, refusal } from "../../rpc/terms/etcd-
 import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest, type Writable } from "./kv-requests.js";
-import { answerOf, encodeGet } from "./kv-responses.js";
+import { answerOf, answerOfRanges, encodeGet } from "./kv-responses.js";
 import { answerRange, streamedRange } from "./range-reads.js";
 import { writeNumberOf } from "./write-number.js";
 
@@ -56,7 +56,7 @@ function rangeNeedsQuorum(message: Uint8Array): boolean {
 
 function txnNeedsQuorum(message: Uint8Array): boolean {
   const { txn } = readTxnRequest(fields.begin(message));
-  return !(readsKeys(txn) && isStale(txn));
+  return !(comparesKeys(txn) && isStale(txn));
 }
 
 export function kvService(options: KvOptions): readonly Rpc[] {
@@ -181,11 +181,11 @@ class KvService {
     this.submit(request, call);
   }
 
-  /** A transaction that only reads single keys runs as a read. One with ranges goes through the log, where long work runs in slices. */
+  /** A transaction that reads only single keys, or only serializably, runs as a read. Others go through the log, which works in slices. */
   txn(message: Uint8Array, call: Call): void {
     const { txn, flaws } = readTxnRequest(fields.begin(message), this.txnOperationsMax);
     check(checkTxn(txn, flaws, this.txnOperationsMax));
-    if (!readsKeys(txn)) {
+    if (!readsKeys(txn) && !this.readsStaleRanges(txn)) {
       this.submit(txn, call);
       return;
     }
@@ -198,6 +198,9 @@ class KvService {
       if (refused !== undefined) {
         fail(call, refused);
         return 0;
+      }
+      if (!readsKeys(kept)) {
+        return this.answerStaleRanges(kept, call);
       }
       const result = this.server.store.readTxn(kept);
       return this.answer(call, "kind" in result ? result : { kind: "txn", ...result });
@@ -222,6 +225,33 @@ class KvService {
       return 0;
     };
     this.server.read(new ReadCall(call, answer));
+  }
+
+  /** One that lists too much takes the way of a write, where it is refused. */
+  private readsStaleRanges(txn: TxnRequest): boolean {
+    return txn.success.every(isRange) && comparesKeys(txn) && isStale(txn) && !this.server.store.listsTooMuch(txn);
+  }
+
+  /** All ranges are pinned in this turn, and so show the revision of the compares. */
+  private answerStaleRanges(txn: TxnRequest, call: Call): number {
+    const { store } = this.server;
+    const compared = store.readTxn({ ...txn, success: [], failure: [] });
+    if ("kind" in compared) {
+      return this.answer(call, compared);
+    }
+    const operations = (compared.succeeded ? txn.success : txn.failure).filter(isRange);
+    const found = operations.map((operation) => store.pinRange(operation));
+    const ranges = found.filter((range) => "pin" in range);
+    const error = found.find((range) => "kind" in range);
+    // One pin keeps the versions of all.
+    for (const { pin } of ranges.slice(error === undefined ? 1 : 0)) {
+      pin.release();
+    }
+    if (error !== undefined || ranges.length === 0) {
+      return this.answer(call, error ?? { kind: "txn", ...compared });
+    }
+    answerOfRanges(compared, ranges, this.server).loggedFor(call, operations[0]).reply(call.responder, call.stream);
+    return 0;
   }
 
   private answer({ responder, stream }: Call, result: OperationResult | KvError): number {
@@ -289,10 +319,11 @@ function isFiltered(range: RangeRequest): boolean {
 }
 
 /** Whether a transaction does nothing but read single keys. */
-function readsKeys({ compares, success, failure }: TxnRequest): boolean {
-  return success.every(readsKey) && failure.every(readsKey) && compares.every(({ rangeEnd }) => rangeEnd === undefined);
+function readsKeys(txn: TxnRequest): boolean {
+  return txn.success.every(readsKey) && txn.failure.every(readsKey) && comparesKeys(txn);
 }
 
+const comparesKeys = ({ compares }: TxnRequest): boolean => compares.every(({ rangeEnd }) => rangeEnd === undefined);
 const isRange = (operation: Operation): operation is RangeOperation => operation.kind === "range";
 const readsKey = (operation: Operation): boolean => operation.kind === "range" && operation.rangeEnd === undefined;
 
