@@ -1,11 +1,11 @@
 /**
- * Ends long-lived streams when this server stops, or has had no coordinator for so long that other servers may have one.
- * Clients then move to another server; otherwise they would wait here for ever.
+ * Ends long-lived streams when this server stops. When it has had no coordinator for so long that other servers may have one, it ends
+ * those whose clients have asked for that, or will move to another server. Other clients would never hear an event again.
  */
 
 import type { Server } from "../../core/server/server.js";
-import type { WaitPolicy } from "../../core/server/terms/wait-policy.js";
 import type { ServerStream } from "../../grpc/terms/service.js";
+import { policyOf, reopensStreams } from "../rpc/client-policy.js";
 import { CUT_OFF, NO_LEADER, stopped } from "../rpc/terms/etcd-errors.js";
 import type { Failure } from "../rpc/terms/failure.js";
 import { Poller } from "../rpc/terms/timers.js";
@@ -26,8 +26,9 @@ export class StreamGuard {
   }
 
   /** Calls `end` when `stream` has to end. */
-  add(stream: ServerStream, policy: WaitPolicy, end: (why: Failure) => void): void {
+  add(stream: ServerStream, end: (why: Failure) => void, { isReopened = reopensStreams(stream.metadata) } = {}): void {
     const { server } = this;
+    const withoutLeader = policyOf(stream.metadata) === "needs-leader" ? NO_LEADER : isReopened ? CUT_OFF : undefined;
     let misses = 0;
     this.poller.add(() => {
       if (stream.closed) {
@@ -36,8 +37,8 @@ export class StreamGuard {
       misses = server.withoutCoordinatorMs > 0 ? misses + 1 : 0;
       if (!server.takesStreams) {
         end(stopped("This server takes no requests any more."));
-      } else if (misses >= ELECTIONS_MAX) {
-        end(policy === "needs-leader" ? NO_LEADER : CUT_OFF);
+      } else if (misses >= ELECTIONS_MAX && withoutLeader !== undefined) {
+        end(withoutLeader);
       }
       return false;
     });

@@ -9,7 +9,9 @@ import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/
 import { Refusal } from "./terms/etcd-errors.js";
 
 /** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */
-export const OWN_AGENT = "synod";
+const OWN_AGENT = "synod";
+/** The gateway gives this name to each call by JSON. */
+export const GATEWAY_AGENT = "synod-gateway";
 
 /** Calls with the same headers share their metadata, and come in runs. */
 const last: { metadata?: Metadata; policy: WaitPolicy } = { policy: "patient" };
@@ -17,9 +19,10 @@ const last: { metadata?: Metadata; policy: WaitPolicy } = { policy: "patient" };
 /** Go's `clientv3.WithRequireLeader` sets `hasleader`. */
 export function policyOf(metadata: Metadata): WaitPolicy {
   if (metadata !== last.metadata) {
-    const failsFast = metadataGet(metadata, "user-agent") === OWN_AGENT;
+    const agent = metadataGet(metadata, "user-agent");
+    const ofAgent = agent === OWN_AGENT ? "fail-fast" : agent === GATEWAY_AGENT ? "json" : "patient";
     last.metadata = metadata;
-    last.policy = metadataGet(metadata, "hasleader") === "true" ? "needs-leader" : failsFast ? "fail-fast" : "patient";
+    last.policy = metadataGet(metadata, "hasleader") === "true" ? "needs-leader" : ofAgent;
   }
   return last.policy;
 }
@@ -40,6 +43,11 @@ const OWN_CALL: Redirect = { waitMs: 250, code: "unavailable", drains: false };
 
 /** Set by the interceptor of Go's etcd client that also repeats its calls. */
 const GO_HEADER = "client-api-version";
+
+/** Whether the client is known to open a stream of watches or renewals again when that ends. */
+export function reopensStreams(metadata: Metadata): boolean {
+  return metadataGet(metadata, "user-agent") === OWN_AGENT || metadataGet(metadata, GO_HEADER) !== undefined;
+}
 
 type Door = { readonly method: DescMethod; readonly needs: Stage; readonly needsQuorum?: (message: Uint8Array) => boolean };
 

@@ -290,7 +290,7 @@ export class Gate {
 
 /** If the wait fails, so does the call. A patient one waits until its deadline, as it does for an etcd that starts. */
 function waiterOf({ door, metadata, deadline, isGone, then }: Held, answer: () => void): ReadWaiter {
-  const policy = policyOf(metadata);
+  const policy = door.isOwn && policyOf(metadata) === "json" ? "fail-fast" : policyOf(metadata); // the console shows the reason
   return { deadline, isGone, policy: policy === "patient" ? undefined : policy, answer, fail: (error) => then(worded(door, error)) };
 }
 

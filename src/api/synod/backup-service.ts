@@ -36,7 +36,7 @@ export function backupService(
     const deadline = server.nowMicros() + Math.min(Number(request.waitMs) || waitMs, REQUEST_MS_MAX) * MICROS_A_MILLI;
     const withBeats = request.levelMax !== 0; // the commands of 0.1 and 0.2 could not read them
     const open = () => backups.open((source) => messagesFor(request.levelMax, source), withBeats);
-    backups.begin(stream, { who, deadline, mayBeStale: false, open, ofFailure: ofStoreError });
+    backups.begin(stream, { who, deadline, mayBeStale: () => false, open, ofFailure: ofStoreError });
   });
   return [streaming(Admin.method.backup, { access: "operator", needs: "caught-up" }, backup)];
 }

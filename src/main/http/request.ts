@@ -1,7 +1,7 @@
 /** A request in either version of HTTP, and how a body is read in HTTP/1. It must never take more memory than is counted. */
 import type { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
-import { OWN_AGENT } from "../../api/rpc/client-policy.js";
+import { GATEWAY_AGENT } from "../../api/rpc/client-policy.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import { type Metadata, metadataFromFields } from "../../grpc/terms/metadata.js";
 import type { HttpConnection } from "./http-connection.js";
@@ -93,6 +93,6 @@ export function metadataOf(headers: IncomingHttpHeaders): Metadata {
   const fields = Object.entries(headers).flatMap(([name, value]) =>
     name.startsWith(METADATA_PREFIX) && typeof value === "string" ? [name.slice(METADATA_PREFIX.length), value] : [],
   );
-  fields.push("user-agent", OWN_AGENT); // a call by JSON is refused as promptly as one of Synod's client
+  fields.push("user-agent", GATEWAY_AGENT);
   return metadataFromFields(headers.authorization === undefined ? fields : [...fields, "authorization", headers.authorization]);
 }

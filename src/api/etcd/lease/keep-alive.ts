@@ -11,6 +11,7 @@ import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
 import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.js";
 import type { Server } from "../../../core/server/server.js";
 import { StoreError } from "../../../core/server/terms/store-error.js";
+import { ETCD_ELECTION_MS } from "../../../core/server/terms/wait-policy.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import { deadlineOf, type RawStreamHandler } from "../../rpc/calls.js";
@@ -37,11 +38,17 @@ export type KeepAliveOptions = CallOptions & {
   readonly server: Pick<Server, "store" | "nowMicros" | "identity" | "clock"> & { readonly leases: Pick<Server["leases"], "renew"> };
 };
 
-/** Renewals carry no policy: the guard ends their stream after an outage as long as etcd's, and Go's client may then give its leases up. */
+/** How long a question about a lease waits for the coordinator. As in etcd, there is time for two elections. */
+export function leaseWaitMs({ requestTimeoutMs }: CallOptions["config"]): number {
+  return requestTimeoutMs + 2 * ETCD_ELECTION_MS;
+}
+
+/** Renewals carry no policy: one that fails ends its stream, and the client may then give its leases up. */
 export function keepAliveHandler({ server, config, guard }: KeepAliveOptions): RawStreamHandler {
+  const waitMs = leaseWaitMs(config);
   return (stream, who) => {
-    const renewals = new Renewals(server, stream, who, () => deadlineOf(server, stream.deadlineMs(), config.requestTimeoutMs));
-    guard.add(stream, who.policy, (why) => failStream(stream, why));
+    const renewals = new Renewals(server, stream, who, () => deadlineOf(server, stream.deadlineMs(), waitMs));
+    guard.add(stream, (why) => failStream(stream, why));
     stream.onMessage((message) => answering(stream, () => renewals.take(message)));
     stream.onHalfClose(() => renewals.close());
     stream.onDrain(() => renewals.send());

@@ -24,7 +24,7 @@ import type { Failure } from "../../rpc/terms/failure.js";
 import { headerOf } from "../header.js";
 import { writeNumberOf } from "../kv/write-number.js";
 import { GrantCall } from "./grant-call.js";
-import { type KeepAliveOptions, keepAliveHandler } from "./keep-alive.js";
+import { type KeepAliveOptions, keepAliveHandler, leaseWaitMs } from "./keep-alive.js";
 import { withKeys, withLeases } from "./lease-list.js";
 import { checkLeaseKeys } from "./lease-rights.js";
 
@@ -64,13 +64,13 @@ class LeaseService {
   private readonly server: LeaseBackend;
   private readonly random: Random;
   private readonly ttlSecondsMin: number;
-  private readonly requestTimeoutMs: number;
+  private readonly waitMs: number;
   private readonly tokens: SessionTokens;
 
   constructor({ server, random, config }: LeaseOptions) {
     this.server = server;
     this.random = random;
-    this.requestTimeoutMs = config.requestTimeoutMs;
+    this.waitMs = leaseWaitMs(config);
     this.ttlSecondsMin = Math.max(TTL_SECONDS_MIN, Math.ceil((TTL_GRANTS_MIN * config.grantMs) / MILLIS_A_SECOND));
     this.tokens = new SessionTokens(server);
   }
@@ -113,7 +113,7 @@ class LeaseService {
 
   /** The deadline of a question to the coordinator, which answers from memory. */
   private askBy({ deadline }: Call): number {
-    return Math.min(deadline, this.server.nowMicros() + this.requestTimeoutMs * MICROS_A_MILLI);
+    return Math.min(deadline, this.server.nowMicros() + this.waitMs * MICROS_A_MILLI);
   }
 
   /** A server that is cut off answers from its own state, as etcd always does. */

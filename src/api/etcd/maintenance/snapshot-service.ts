@@ -52,7 +52,7 @@ export function snapshotService(
       who: { check: () => refusalOf(who, server, config.adminFrom), record: who.record.bind(who), logLimit: who.logLimit.bind(who) },
       deadline: deadlineOf(server, stream.deadlineMs(), config.requestTimeoutMs),
       policy: who.policy,
-      mayBeStale: server.replicaStatus().coordinator === null,
+      mayBeStale: () => server.replicaStatus().coordinator === null,
       open,
       ofFailure: ofStoreError,
     });

@@ -337,7 +337,7 @@ test("a quiet watcher that asked for it hears how far the server is", async (con
 
 test("without a leader an open watch ends after a while", async (context) => {
   const world = await World.start(context);
-  const [wants, plain] = [world.watch({ hasleader: "true" }).begin("a"), world.watch().begin("a")];
+  const [wants, plain] = [world.watch({ hasleader: "true" }).begin("a"), world.watch({ "client-api-version": "3.7" }).begin("a")];
   await Promise.all([wants.hear(1), plain.hear(1)]);
   world.withoutCoordinatorMs = 1000;
   const statuses = await Promise.all([wants, plain].map(({ status }) => status));

@@ -33,7 +33,7 @@ export function watchService({ server, config, guard, random, fragmentBytesMax }
         fragmentBytesMax: fragmentBytesMax ?? config.maxRequestBytes + OVERHEAD_BYTES,
         progressMs: config.watchProgressMs * (1 + (JITTER * (random.bytes(1)[0] ?? 0)) / 256),
       });
-      guard.add(stream, who.policy, (why) => call.end(why));
+      guard.add(stream, (why) => call.end(why));
       stream.sendHeaders();
     }),
   ];

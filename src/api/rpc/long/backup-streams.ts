@@ -40,7 +40,7 @@ export type OpenBackup = { readonly view: Pick<Backup, "revision" | "close">; re
 export type BackupOrder = Wait & {
   readonly who: Pick<Who, "check" | "record" | "logLimit">;
   /** Whether the backup may lack acknowledged writes. It then needs no quorum. */
-  readonly mayBeStale: boolean;
+  readonly mayBeStale: () => boolean;
   /** Takes a view of the state, which is between two batches. */
   readonly open: () => OpenBackup;
   readonly ofFailure: (error: StoreError) => ApiError & { readonly trailers?: Metadata };
@@ -100,6 +100,7 @@ class BackupCall implements ReadWaiter {
   private held: Uint8Array | undefined;
   private timer: TimerHandle | undefined;
   private ended = false;
+  private isStale = false;
 
   constructor(streams: BackupStreams, stream: ServerStream, order: BackupOrder) {
     this.streams = streams;
@@ -113,7 +114,8 @@ class BackupCall implements ReadWaiter {
 
   read(): void {
     const { server } = this.streams;
-    if (this.order.mayBeStale) {
+    this.isStale = this.order.mayBeStale();
+    if (this.isStale) {
       this.after(PAUSE_MS, () => server.readStale(this)); // it answers at once, so a busy store needs the pause
     } else {
       server.read(this);
@@ -125,6 +127,10 @@ class BackupCall implements ReadWaiter {
   }
 
   fail(error: StoreError): void {
+    if (!this.ended && !this.isStale && error.code === "unavailable" && this.order.mayBeStale()) {
+      this.read(); // the quorum was lost during the read
+      return;
+    }
     const { status, text, trailers } = this.order.ofFailure(error);
     this.stream.end(status, text, trailers);
     this.finish();

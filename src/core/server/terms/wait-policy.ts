@@ -11,8 +11,9 @@ export const ETCD_ELECTION_MS = 1000;
  * - `patient`: once the call itself has waited as long as the server takes to be cut off. Its client retries only so often, and would
  *   use up its attempts in the first seconds of an outage.
  * - `awaits-outcome`: like `patient`, but never a write that was sent. Its client could not repeat that safely.
+ * - `json`: like `patient`, but always with the code on which clients of the gateway try another server.
  */
-export type WaitPolicy = "fail-fast" | "needs-leader" | "patient" | "awaits-outcome";
+export type WaitPolicy = "fail-fast" | "needs-leader" | "patient" | "awaits-outcome" | "json";
 
 /** How long a call waits. */
 export interface Wait {
@@ -47,7 +48,7 @@ export function verdictOf({ deadline, policy }: Wait, { now, outage }: Situation
   if (waitedMs < outage.cutOffMs || (policy === "awaits-outcome" && progress === "sent-write")) {
     return "wait";
   }
-  return progress === "unsent-write" ? "cut-off" : "unavailable";
+  return progress === "unsent-write" && policy !== "json" ? "cut-off" : "unavailable";
 }
 
 /**
