@@ -11,7 +11,7 @@ export type Authority = { readonly cert: string; readonly key: KeyObject };
 export type Subject =
   | { readonly kind: "authority"; readonly name: string }
   | { readonly kind: "server"; readonly hosts: readonly string[] }
-  | { readonly kind: "user"; readonly name: string };
+  | { readonly kind: "user"; readonly name: string; readonly hosts?: readonly string[]; readonly serial?: bigint };
 
 /** A certificate is valid from this long ago, for machines whose clocks are behind. */
 const BACKDATED_MS = 3_600_000;
@@ -32,6 +32,7 @@ export async function sign(subject: Subject, key: KeyObject, notAfter: Date, aut
   const name = new x509.Name([subject.kind === "server" ? { O: ["Synod server"] } : { CN: [{ utf8String: subject.name }] }]);
   const certificate = await x509.X509CertificateGenerator.create({
     subject: name,
+    ...("serial" in subject && { serialNumber: subject.serial.toString(16) }),
     issuer: issuer?.subjectName ?? name,
     notBefore: new Date(Date.now() - BACKDATED_MS),
     notAfter,
@@ -66,7 +67,7 @@ function usesOf(subject: Subject): readonly x509.Extension[] {
     return [new x509.BasicConstraintsExtension(true, 0, true), new x509.KeyUsagesExtension(keyCertSign | cRLSign, true)];
   }
   const leaf = [new x509.BasicConstraintsExtension(false, undefined, true), new x509.KeyUsagesExtension(digitalSignature, true)];
-  if (subject.kind === "user") {
+  if (!subject.hosts?.length) {
     return [...leaf, new x509.ExtendedKeyUsageExtension([clientAuth])];
   }
   const names = subject.hosts.map((value) => ({ type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value }));

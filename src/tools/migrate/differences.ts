@@ -117,7 +117,16 @@ const RULES = {
 } satisfies Record<string, Rule>;
 
 /** The differences that steps find in the running server, the data and etcd's programs. */
-const FINDINGS = ["running-server", "unknown-settings", "history", "etcd-release", "etcd-start", "lost-quorum", "later-writes"] as const;
+const FINDINGS = [
+  "running-server",
+  "unknown-settings",
+  "history",
+  "etcd-release",
+  "etcd-start",
+  "etcd-access",
+  "lost-quorum",
+  "later-writes",
+] as const;
 
 export type DifferenceName = keyof typeof RULES | (typeof FINDINGS)[number];
 export type Difference = { readonly name: DifferenceName; readonly text: string };

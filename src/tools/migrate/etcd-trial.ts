@@ -16,6 +16,7 @@ import type { Difference } from "./differences.js";
 import type { Program } from "./etcd-programs.js";
 import { checkSpace, makeFolder, remove } from "./files.js";
 import type { Member } from "./member.js";
+import { hasRestrictions, trialAuthority, tryCallers } from "./trial-callers.js";
 import { TRIAL_LOG, type TrialSettings, trialSettings } from "./trial-settings.js";
 
 /** The time for a start on a busy machine. Two election timeouts come on top. */
@@ -28,12 +29,22 @@ const WATCHDOG = 'exec 3<&0; (read -r _ <&3; kill -9 0) & exec "$@"';
 /** Variables that would bring in other settings, or report to the operator's service manager. */
 const NOT_INHERITED = /^(ETCD_(?!UNSUPPORTED_ARCH)|NOTIFY_SOCKET$)/;
 
-export async function tryEtcd(etcd: Program, member: Member, connection: ConnectionOptions): Promise<readonly Difference[]> {
+/** Without a program, no restriction of callers can be shown. */
+export async function tryEtcd(etcd: Program | undefined, member: Member, connection: ConnectionOptions): Promise<readonly Difference[]> {
+  if (etcd === undefined) {
+    const text = "without an etcd program on the PATH, nothing shows that it obeys the lists of allowed or revoked certificates";
+    return hasRestrictions(member.service) ? [{ name: "etcd-access", text }] : [];
+  }
   const folder = join(member.folders.moves, "trial");
   checkSpace(member.folders.moves, 0);
   remove(folder);
-  const problem = conflictOf(member) ?? (await problemOf(etcd, member, connection, makeFolder(folder)).finally(() => remove(folder)));
-  return problem === undefined ? [] : [{ name: "etcd-start", text: `${etcd.path} ${etcd.version} ${problem}` }];
+  const found = conflictOf(member) ?? (await outcomeOf(etcd, member, connection, makeFolder(folder)).finally(() => remove(folder)));
+  const named = (name: Difference["name"], clause: string): Difference => ({ name, text: `${etcd.path} ${etcd.version} ${clause}` });
+  if (typeof found !== "string") {
+    return found.map((clause) => named("etcd-access", clause));
+  }
+  const untried = named("etcd-access", "has therefore not shown that it obeys the lists of allowed or revoked certificates");
+  return [named("etcd-start", found), ...(hasRestrictions(member.service) ? [untried] : [])];
 }
 
 /** The trial cannot show this one, because it must not look for other members. */
@@ -44,11 +55,18 @@ function conflictOf({ given }: Member): string | undefined {
   return lists.length > 1 ? `takes only one of ${lists.join(" and ")}` : undefined;
 }
 
-async function problemOf(etcd: Program, member: Member, connection: ConnectionOptions, folder: string): Promise<string | undefined> {
+/** Why etcd does not serve, or else the restrictions that it does not keep. */
+async function outcomeOf(
+  etcd: Program,
+  member: Member,
+  connection: ConnectionOptions,
+  folder: string,
+): Promise<string | readonly string[]> {
   const { start, service, config } = member;
   // etcd reads the list only when a peer calls. Before 3.6 it took every form that Synod takes.
   const callsPeerPort = service.peerCrl !== undefined && etcd.minor >= 6;
-  const settings = trialSettings(member, folder, callsPeerPort);
+  const authority = await trialAuthority();
+  const settings = trialSettings(member, { folder, callsPeerPort, authority: authority.cert });
   const log = openSync(join(folder, TRIAL_LOG), "a");
   const child = spawn("/bin/sh", ["-c", WATCHDOG, "sh", etcd.path, ...settings.words], {
     cwd: existsSync(`${start.workingDir}/.`) ? start.workingDir : folder,
@@ -72,7 +90,7 @@ async function problemOf(etcd: Program, member: Member, connection: ConnectionOp
         (callsPeerPort ? await callAsPeer(settings, member) : undefined));
     await Promise.race([exited, pause(LAST_WORDS_MS)]);
     if (failure === undefined && !hasExited()) {
-      return undefined;
+      return (await tryCallers(member, settings, { authority, timeoutMs })).map(settings.restored);
     }
     const words = complaintIn(readFileSync(join(folder, TRIAL_LOG), "utf8"));
     return settings.restored(

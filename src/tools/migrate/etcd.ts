@@ -41,8 +41,9 @@ export const ETCD: Store = {
       accessSync(place, constants.W_OK);
       checkSpace(place, 0);
     }
-    const ofTrial = etcd === undefined ? [] : await tryEtcd(etcd, member, connection);
-    return { differences: [...differences, ...ofTrial], lines, shared: String(hasPeerTls(config)) };
+    const ofTrial = await tryEtcd(etcd, member, connection);
+    const passed = etcd !== undefined && ofTrial.length === 0 ? ["That etcd has served with these settings in a trial."] : [];
+    return { differences: [...differences, ...ofTrial], lines: [...lines, ...passed], shared: String(hasPeerTls(config)) };
   },
 
   async build(member, { clusterId, own, peers }, { path, summary }, directory) {

@@ -22,7 +22,13 @@ const KEY = "synod migrate";
 const OF_STORE = "etcdserver:";
 
 type Protocol = "gRPC" | "JSON";
-type Target = { readonly address: string; readonly timeoutMs: number; readonly host: string | undefined };
+export type Target = {
+  readonly address: string;
+  readonly timeoutMs: number;
+  readonly host: string | undefined;
+  /** A stranger shows nothing. `maxVersion` holds only for HTTP. */
+  readonly shown?: { readonly cert?: string; readonly key?: string; readonly maxVersion?: "TLSv1.2" };
+};
 /** What an address asks of callers, and the protocols by which a stranger can then ask for a key. */
 type Access = { readonly demand: Demand; readonly open: readonly Protocol[] };
 
@@ -78,8 +84,7 @@ async function accessAt(target: Target): Promise<Access | undefined> {
     return undefined;
   }
   for (const isTls of [false, true]) {
-    const range = JSON.stringify({ key: btoa(KEY), serializable: true });
-    const [byGrpc, byJson] = await Promise.all([takesGrpc(target, isTls), takesHttp(target, isTls, "/v3/kv/range", range)]);
+    const [byGrpc, byJson] = await Promise.all([takesGrpc(target, isTls), takesJson(target, isTls)]);
     const open = (["gRPC", "JSON"] as const).filter((protocol) => (protocol === "gRPC" ? byGrpc : byJson));
     if (open.length > 0 || (await takesHttp(target, isTls, "/version"))) {
       return { demand: isTls ? "TLS" : "plain text", open };
@@ -88,11 +93,16 @@ async function accessAt(target: Target): Promise<Access | undefined> {
   return { demand: "a client certificate", open: [] };
 }
 
-function takesHttp({ address, timeoutMs, host }: Target, isTls: boolean, path: string, body?: string): Promise<boolean> {
+export function takesJson(target: Target, isTls: boolean): Promise<boolean> {
+  return takesHttp(target, isTls, "/v3/kv/range", JSON.stringify({ key: btoa(KEY), serializable: true }));
+}
+
+export function takesHttp({ address, timeoutMs, host, shown }: Target, isTls: boolean, path: string, body?: string): Promise<boolean> {
   const socketPath = socketPathOf(address);
   const options: RequestOptions = {
     ...(socketPath === undefined ? splitAddress(address) : { socketPath }),
     ...(host !== undefined && !isTls && { headers: { host } }),
+    ...shown,
     method: body === undefined ? "GET" : "POST",
     path,
     agent: false,
@@ -108,8 +118,8 @@ function takesHttp({ address, timeoutMs, host }: Target, isTls: boolean, path: s
   }).catch(() => false);
 }
 
-async function takesGrpc({ address, timeoutMs }: Target, isTls: boolean): Promise<boolean> {
-  const tls = isTls ? { insecureSkipVerify: true } : undefined;
+export async function takesGrpc({ address, timeoutMs, shown }: Target, isTls: boolean): Promise<boolean> {
+  const tls = isTls ? { cert: shown?.cert, key: shown?.key, insecureSkipVerify: true } : undefined;
   await using caller = new Caller([urlOf(address, isTls)], { tls, timeoutMs, failsFast: true, waitForStartMs: 0 });
   return await caller.read(KV.range, { key: Buffer.from(KEY), serializable: true }).then(
     () => true,

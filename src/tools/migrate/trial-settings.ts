@@ -2,11 +2,12 @@
  * The settings of etcd's service, changed so that it runs alone, on scratch files and free loopback ports. Each value stays in its flag,
  * variable or key, and keeps its form, so that etcd objects to whatever it would in the service. No written path and no address may be left.
  */
-import { writeFileSync } from "node:fs";
-import { type AddressInfo, createServer, isIP, type Server } from "node:net";
-import { join, resolve } from "node:path";
+import { accessSync, constants, existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { isIP } from "node:net";
+import { basename, dirname, join, resolve } from "node:path";
 import { parseAllDocuments, stringify } from "yaml";
 import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.js";
+import { FreePorts } from "../../main/settings/sources/etcd/free-ports.js";
 import { variableOf } from "../../main/settings/sources/etcd/given.js";
 import { readConfigFile } from "../../main/settings/sources/files.js";
 import { refusal } from "../../terminal/errors.js";
@@ -22,8 +23,9 @@ type Values = Readonly<Record<string, unknown>>;
 export type TrialSettings = {
   readonly words: readonly string[];
   readonly variables: Readonly<Record<string, string>>;
-  /** Where it listens for gRPC, and for peers. */
+  /** Where it listens for gRPC, for HTTP alone, and for peers. */
   readonly clientUrls: readonly string[];
+  readonly httpUrls: readonly string[];
   readonly peerUrls: readonly string[];
   /** Puts the service's addresses back into a message of etcd. */
   readonly restored: (message: string) => string;
@@ -36,21 +38,18 @@ const [USUAL_CLIENT, USUAL_PEER] = ["http://localhost:2379", "http://localhost:2
 const YAML = { version: "1.1", uniqueKeys: false, intAsBigInt: true } as const;
 /** What only leads to other members. A file can also give URLs by the names of Go's fields. */
 const LEFT_OUT = /^(discovery-(endpoints|token|config)|(listen|advertise)\w+urls)$/;
+const UNWRITABLE = "unwritable";
 const SKIP_SAN = "peer-skip-client-san-verification";
 
-/** With `callsPeerPort`, a peer may call from another address than its certificate names. */
-export function trialSettings({ start, given }: Pick<Member, "start" | "given">, folder: string, callsPeerPort: boolean): TrialSettings {
-  using ports = new Ports();
-  const changed = (values: Values): Values =>
-    Object.fromEntries(
-      Object.entries(values)
-        .filter(([name]) => !LEFT_OUT.test(name))
-        .map(([name, value]) => {
-          const change = (item: unknown): unknown => (typeof item === "string" && item !== "" ? standIn(name, item, folder, ports) : item);
-          // Traces would go to the operator's collector, also at its default address.
-          return [name, name.endsWith("enable-distributed-tracing") ? false : Array.isArray(value) ? value.map(change) : change(value)];
-        }),
-    );
+/** With `callsPeerPort`, a peer may call from another address than its certificate names. `authority` is trusted too, in PEM form. */
+type Changes = { readonly folder: string; readonly callsPeerPort: boolean; readonly authority: string };
+type Scratch = Changes & { readonly ports: Ports; readonly workingDir: string };
+
+export function trialSettings({ start, given }: Pick<Member, "start" | "given">, changes: Changes): TrialSettings {
+  const { folder, callsPeerPort } = changes;
+  using ports = new Ports([...given].flatMap(([name, { text }]) => (name.startsWith("listen-") ? text : [])).join());
+  const scratch = { ...changes, ports, workingDir: start.workingDir };
+  const changed = (values: Values): Values => withStandIns(values, scratch);
   const textOf = (name: string, usual: string): string => given.get(name)?.text ?? usual;
   const clientUrls = ports.urls(textOf("listen-client-urls", USUAL_CLIENT), true);
   const peerUrls = ports.urls(textOf("listen-peer-urls", USUAL_PEER), true);
@@ -66,7 +65,9 @@ export function trialSettings({ start, given }: Pick<Member, "start" | "given">,
     ...(!given.has("initial-advertise-peer-urls") && { "initial-advertise-peer-urls": advertised }),
     "initial-cluster": advertised.replace(/^|,/g, "$&trial="),
   };
-  const common = { clientUrls: clientUrls.split(","), peerUrls: peerUrls.split(","), restored: ports.restored };
+  const httpUrls = ports.urls(textOf("listen-client-http-urls", ""), true).match(/[^,]+/g) ?? [];
+  const restored = (message: string): string => ports.restored(message).replaceAll(join(folder, UNWRITABLE), "");
+  const common = { clientUrls: clientUrls.split(","), httpUrls, peerUrls: peerUrls.split(","), restored };
   const path = etcdFileOf(start);
   const flags = changed(valuesBy((name) => start.flags[camelCase(name)]));
   if (path !== undefined) {
@@ -84,7 +85,37 @@ export function trialSettings({ start, given }: Pick<Member, "start" | "given">,
   };
 }
 
-function standIn(name: string, text: string, folder: string, ports: Ports): string {
+function withStandIns(values: Values, scratch: Scratch): Values {
+  const entries = Object.entries(values).filter(([name]) => !LEFT_OUT.test(name));
+  return Object.fromEntries(
+    entries.map(([name, value]) => {
+      if (name.endsWith("-transport-security") && value instanceof Object) {
+        return [name, withStandIns({ ...value }, scratch)];
+      }
+      const change = (item: unknown): unknown =>
+        typeof item === "string" && item !== "" ? standIn(name.toLowerCase(), item, scratch) : item;
+      // Traces would go to the operator's collector, also at its default address.
+      return [name, name.endsWith("enable-distributed-tracing") ? false : Array.isArray(value) ? value.map(change) : change(value)];
+    }),
+  );
+}
+
+/** A file that the service could not write stands in a missing folder, so that etcd decides whether that stops it. */
+function logFileFor(path: string, folder: string): string {
+  try {
+    accessSync(existsSync(path) ? path : dirname(path), constants.W_OK);
+    return join(folder, TRIAL_LOG);
+  } catch {
+    return join(folder, UNWRITABLE, path);
+  }
+}
+
+function standIn(name: string, text: string, { folder, ports, workingDir, authority }: Scratch): string {
+  if (name.endsWith("trusted-ca-file") && existsSync(resolve(workingDir, text))) {
+    const copy = join(mkdtempSync(join(folder, "ca-")), basename(text));
+    writeFileSync(copy, Buffer.concat([readFileSync(resolve(workingDir, text)), Buffer.from(`\n${authority}`)]));
+    return copy;
+  }
   if (name.endsWith("-urls")) {
     return ports.urls(text, name.startsWith("listen-"));
   }
@@ -92,7 +123,7 @@ function standIn(name: string, text: string, folder: string, ports: Ports): stri
     case "log-output":
     case "log-outputs":
       return text.replace(/[^,]+/g, (one) =>
-        /^(default|stderr|stdout)$/.test(one) ? one : one === "systemd/journal" ? "stdout" : join(folder, TRIAL_LOG),
+        /^(default|stderr|stdout)$/.test(one) ? one : one === "systemd/journal" ? "stdout" : logFileFor(resolve(workingDir, one), folder),
       );
     case "initial-cluster-state":
       return "new";
@@ -124,20 +155,27 @@ function readFile(path: string): Values {
   return Object.fromEntries(Object.entries(document?.toJS() ?? {}).map(([key, value]) => [key.toLowerCase(), value]));
 }
 
-/** Gives each address a free port, the same one wherever it appears. It holds them all until it is disposed of. */
+/** Gives each address a free port. It holds them all until it is disposed of. */
 class Ports {
-  private readonly holders = new Map<string, Server>();
+  private readonly free = new FreePorts();
+  private readonly bound: string;
   private readonly originals = new Map<string, string>();
+
+  /** `bound`: all URLs on which the service listens. */
+  constructor(bound: string) {
+    this.bound = bound;
+  }
 
   /** etcd refuses an empty host, and to listen on a name. For a listener, either becomes a name that cannot exist. */
   urls(list: string, isBound: boolean): string {
     return list.replace(/unix(s?):\/\/([^,]*)|(?<=:\/\/)([^,/]*):\d+/gi, (whole, tls?: string, path?: string, host = "") => {
       const original = path ?? whole;
-      const holder = this.holders.get(original) ?? createServer().listen(0); // without a host, it is bound at once
-      this.holders.set(original, holder);
+      const port = this.free.portFor(isBound && path === undefined ? this.socketOf(original) : original);
+      // etcd binds each spelling of an address, and so fails at the second.
+      const loopback = isBound && (this.originals.get(`127.0.0.1:${port}`) ?? original) !== original ? "localhost" : "127.0.0.1";
       const isName = path === undefined && (host === "" || (isBound && !/^(localhost|\[.*)$/.test(host) && isIP(host) === 0));
-      const address = `${isName ? (isBound ? "name.invalid" : "") : "127.0.0.1"}:${(holder.address() as AddressInfo).port}`;
-      this.originals.set(address, original);
+      const address = `${isName ? (isBound ? "name.invalid" : "") : loopback}:${port}`;
+      this.originals.set(address, this.originals.get(address) ?? original);
       return path === undefined ? address : `http${tls}://${address}`;
     });
   }
@@ -145,8 +183,12 @@ class Ports {
   readonly restored = (message: string): string => message.replace(/[\w.]*:\d+/g, (address) => this.originals.get(address) ?? address);
 
   [Symbol.dispose](): void {
-    for (const holder of this.holders.values()) {
-      holder.close();
-    }
+    this.free[Symbol.dispose]();
+  }
+
+  /** The same for addresses that cannot be bound together. */
+  private socketOf(address: string): string {
+    const port = address.slice(address.lastIndexOf(":"));
+    return `bound ${new RegExp(String.raw`//(0\.0\.0\.0|\[::])${port}\b`).test(this.bound) ? port : address.replace(/^localhost:/, "127.0.0.1:")}`;
   }
 }

@@ -353,6 +353,11 @@ test("the way back starts etcd, and names each setting with which it does not se
     [{ flags: { ...flags, "listen-metrics-urls": "http://db.test:1" } }, "db.test:1"],
     [{ flags: { ...flags, "listen-metrics-urls": "http://:1" } }, "http://:1"],
     [{ flags: { ...flags, "advertise-client-urls": "https://db.test:1" } }, "no call to db.test"],
+    ...["localhost", "0.0.0.0"].map((host) => {
+      const urls = `https://${one.endpoint},https://${one.endpoint.replace("127.0.0.1", host)}`;
+      return [{ flags: { ...flags, "listen-client-urls": urls } }, "address already in use"] as const;
+    }),
+    [{ flags: { ...flags, "log-outputs": "/missing/etcd.log" } }, "open /missing/etcd.log"],
     [{ flags: { ...flags, "discovery-srv": "db.test" } }, "--discovery-srv"],
   ];
   for (const [layout, named, variables] of cases) {
@@ -366,5 +371,38 @@ test("the way back starts etcd, and names each setting with which it does not se
   ]) {
     install(one, layout);
     await one.run(`${commandOf("check", "etcd")}; test ! -e log; test ! -e etcd.log; test ! -e data/member.migrate/trial`);
+  }
+});
+
+test("the way back refuses an etcd that ignores a restriction, and warns of one that serves no JSON", { skip }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  const flags: Settings = { ...partsOf(one).tls, ...CA };
+  await serve(one, install(one, { flags })("Synod"), "good revoked");
+  assert.match(await one.run(`${commandOf("check", "etcd")} 2>&1`), /served no call by JSON.*--client-cert-file/);
+  const check = `${HIDDEN} ${commandOf("check", "etcd")}`;
+  const gateway = { "client-cert-file": file("user-good.crt"), "client-key-file": file("user-good.key") };
+  install(one, { flags: { ...flags, ...gateway } });
+  assert.doesNotMatch(await one.run(`${check} 2>&1`), /by JSON/);
+  // This etcd plays an older release: it loses the flag in IGNORED.
+  const older = 'for word do shift; case $word in --$IGNORED=*) ;; *) set -- "$@" "$word";; esac; done; exec "$REAL" "$@"';
+  await one.run(`mkdir older; printf '#!/bin/sh\\n%s' '${older}' >older/etcd; chmod +x older/etcd; ln -s "$(command -v etcdutl)" older`);
+  const peers = {
+    ...Object.fromEntries(Object.entries(flags).map(([name, value]) => [name, value.replace("http:", "https:")])),
+    "peer-cert-file": file("user-good.crt"),
+    "peer-key-file": file("user-good.key"),
+    "peer-trusted-ca-file": file("client-ca.crt"),
+  };
+  for (const [IGNORED, value, finding] of [
+    ["client-crl-file", file("crl"), "admits a client whose certificate is revoked"],
+    ["peer-crl-file", file("crl"), "admits a peer whose certificate is revoked"],
+    ["peer-cert-allowed-cn", "good", "admits a peer whose common name is not allowed"],
+    ["peer-cert-allowed-hostname", "db.test", "admits a peer whose host is not allowed"],
+    ["tls-min-version", "TLS1.3", "admits TLS 1.2"],
+    ["enable-grpc-gateway", "false", "serves keys by JSON"],
+  ] as const) {
+    install(one, { flags: { ...peers, ...gateway, [IGNORED]: value } });
+    await one.run(check);
+    await one.refuses(`REAL=$(command -v etcd) PATH=$PWD/older:$PATH ${check}`, new RegExp(`- etcd-access: .* ${finding} at`), { IGNORED });
   }
 });

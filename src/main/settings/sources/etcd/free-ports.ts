@@ -10,20 +10,29 @@ const GROUPS = [
   ["listen-metrics-urls"],
 ];
 
-export function withFreePorts(given: Given): Given {
-  const holders = new Map<string, ReturnType<typeof createServer>>();
-  const portFor = (key: string): number => {
-    const holder = holders.get(key) ?? createServer().listen(0); // without a host, it is bound at once
-    holders.set(key, holder);
+/** Gives each key a port, and holds them all until it is disposed of, so that they differ. */
+export class FreePorts {
+  private readonly holders = new Map<string, ReturnType<typeof createServer>>();
+
+  portFor(key: string): number {
+    const holder = this.holders.get(key) ?? createServer().listen(0); // without a host, it is bound at once
+    this.holders.set(key, holder);
     return (holder.address() as AddressInfo).port;
-  };
+  }
+
+  [Symbol.dispose](): void {
+    for (const holder of this.holders.values()) {
+      holder.close();
+    }
+  }
+}
+
+export function withFreePorts(given: Given): Given {
+  using ports = new FreePorts();
   const entries = [...given].map(([flag, value]) => {
     const group = GROUPS.findIndex((flags) => flags.includes(flag));
-    const withPort = (_: string, start: string, scheme: string): string => `${start}${portFor(group + scheme)}`;
+    const withPort = (_: string, start: string, scheme: string): string => `${start}${ports.portFor(group + scheme)}`;
     return [flag, group < 0 ? value : { ...value, text: value.text.replace(/((https?):\/\/[^,]*:)0(?=\/?(,|$))/g, withPort) }] as const;
   });
-  for (const holder of holders.values()) {
-    holder.close();
-  }
   return new Map(entries);
 }
