@@ -63,8 +63,12 @@ export function exposureOf(config: Config): string | null {
   const where = open.map(({ host, port }) =>
     isWildcard(host) ? `port ${port} on any interface of this machine` : joinAddress(host, port),
   );
-  const remedy = asksForCertificate
-    ? "To serve only health checks and metrics there, set gateway (--enable-grpc-gateway) to false."
-    : "To ask for certificates, set cert, key and client_ca.";
+  const remedy = [
+    open.some(({ traits }) => !traits.isExempt) && "To ask for certificates, set cert, key and client_ca.",
+    open.some(({ traits }) => traits.isExempt) &&
+      "To serve only health checks and metrics without TLS, set gateway (--enable-grpc-gateway) to false.",
+  ]
+    .filter(Boolean)
+    .join(" ");
   return `Everybody who reaches ${where.join(" or ")} can read and change all data${how}. ${remedy} To ask for passwords, run \`synod auth enable\`.`;
 }

@@ -12,3 +12,8 @@ export function webAddress(origin: string, secretText: string, clusterId: string
   const [secret] = typeof secrets === "string" ? [] : secrets;
   return secret === undefined ? `${origin}/` : `${origin}/#token=${makeToken(secret, clusterId, Date.now() + TOKEN_MS)}`;
 }
+
+/** The line that follows a link, by the `access` of its server; empty if a browser needs no certificate. */
+export function browserNeeds(access: Readonly<Record<string, string>>): string {
+  return "client_ca" in access ? 'The browser needs a certificate: see "With a client certificate" in docs/operate/console.md.\n' : "";
+}

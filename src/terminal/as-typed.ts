@@ -3,6 +3,7 @@
  * `npx synod get` or `synodctl get`. It must never be applied to data.
  */
 import { basename, delimiter, dirname, join, relative, sep } from "node:path";
+import { shellWord } from "../base/shell-word.js";
 
 /** How a process was started. */
 export type Start = {
@@ -43,10 +44,7 @@ export function commandName({ script, workingDir, path }: Start, program = "syno
   return shellWord(shown);
 }
 
-/** `text` as one word for a shell. */
-export function shellWord(text: string): string {
-  return /^[\w./@+,:%][\w./@+,:%-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
+export { shellWord };
 
 let typedName = "synod";
 

@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { counted } from "../base/quantities.js";
 import { AdminClient } from "../main/client-entry/admin-client.js";
 import type { BackupFacts } from "../main/files/last-resort.js";
+import { quoteText } from "../main/settings/sources/text-format.js";
 import { asTyped } from "../terminal/as-typed.js";
 import { EXIT } from "../terminal/errors.js";
 import { type Flags, isSet } from "../terminal/flags.js";
@@ -73,14 +74,16 @@ export async function runRestore(file: string, flags: Flags): Promise<number> {
   const path = inputPath(file);
   const { restore } = await import("../main/files/last-resort.js");
   const made = await told(restore(path, to, address, { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption }));
+  const inQuotes = quoteText(to).replace(/["$`\\]/g, "\\$&");
   process.stdout.write(
     asTyped(`${path}: ${verdict(made)}.
 ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
   1. Start it, with a my_addr of your choice, and itself alone as replica:
-     synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:'${to}' replica:'${address}' quorum:'majority'"
+     synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:${inQuotes} replica:'${address}' quorum:'majority'"
   2. Start other servers with empty data directories and --join ${address} --quorum majority: they join by themselves.
      Do not restore the file on them. With etcd's flags, use --initial-cluster-state existing instead of --join.
-  If the old cluster had another quorum setting, give each server that one.
+  A backup has no settings. Add the old cluster's settings for TLS to each command, or strangers get in.
+  If it had another quorum setting, give each server that one.
 `),
   );
   warn([...made.warnings, made.skip.warning]);

@@ -1,12 +1,11 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
 import { AdminClient } from "../main/client-entry/admin-client.js";
-import { webAddress } from "../main/web-address.js";
+import { MISDIRECTED, NOT_FOUND } from "../main/http/answers.js";
+import { browserNeeds, webAddress } from "../main/web-address.js";
 import { badInput, CliError, EXIT, refusal } from "../terminal/errors.js";
 import type { Flags } from "../terminal/flags.js";
 import { operatorOptions } from "./common/connect/client-options.js";
-
-const NOT_FOUND = 404;
 
 /** The address alone goes to stdout, so that other commands can take it. */
 export async function runConsole(flags: Flags): Promise<number> {
@@ -19,10 +18,11 @@ export async function runConsole(flags: Flags): Promise<number> {
     );
   }
   using client = new AdminClient({ ...options, login: undefined }); // the link needs only the secret, and a login needs a quorum
-  const { clientAddress, clusterId } = await client.status();
-  const scheme = await schemeOf(clientAddress, options.timeoutMs);
-  process.stdout.write(`${webAddress(`${scheme}://${clientAddress}`, secret, clusterId)}\n`);
+  const { clientAddress, clusterId, access } = await client.status();
+  const origin = await originOf(clientAddress, access["allowed_hosts"]?.split(",")[0], options.timeoutMs);
+  process.stdout.write(`${webAddress(origin, secret, clusterId)}\n`);
   process.stderr.write("Open it in a browser. For 12 hours, everybody who has this address can change the cluster.\n");
+  process.stderr.write(browserNeeds(access));
   if (clusterId === "") {
     process.stderr.write("This server belongs to no cluster yet. Once it does, the page needs a new address to change anything.\n");
   }
@@ -30,7 +30,7 @@ export async function runConsole(flags: Flags): Promise<number> {
 }
 
 /** Tries plain HTTP, which a TLS-only server refuses. Throws if the server's settings close the console there. */
-async function schemeOf(address: string, timeoutMs: number): Promise<"http" | "https"> {
+async function originOf(address: string, listedHost: string | undefined, timeoutMs: number): Promise<string> {
   const answer = await fetch(`http://${address}/`, { signal: AbortSignal.timeout(timeoutMs) }).catch((cause: unknown) => {
     throw new CliError(`the server gives its address as ${address}, which does not answer from here`, {
       exitCode: EXIT.badConnection,
@@ -39,8 +39,11 @@ async function schemeOf(address: string, timeoutMs: number): Promise<"http" | "h
     });
   });
   const text = await answer.text();
-  if (answer.status === NOT_FOUND) {
+  if (answer.status === MISDIRECTED && listedHost) {
+    return `http://${listedHost}${/:\d+$/.test(listedHost) ? "" : address.slice(address.lastIndexOf(":"))}`;
+  }
+  if (answer.status === NOT_FOUND || answer.status === MISDIRECTED) {
     throw refusal(`${address} serves no console: ${JSON.stringify(text.trim())}`, "synod status");
   }
-  return answer.ok ? "http" : "https";
+  return `${answer.ok ? "http" : "https"}://${address}`;
 }

@@ -103,6 +103,7 @@ function refusal(error: unknown): CliError | undefined {
 function nextSteps(replica: number, to: string, address: string): string {
   return `Made ${to}: replica ${replica}, the only voter. Now:
   1. Start it: synod server with data_dir:'${to}', my_paxos:'${address}', and the list of replicas as before (with ${address} in it).
+     Keep all its other settings, above all those for TLS.
   2. Set the data directories of all other servers aside, and start those servers with empty ones: they join by themselves.
 `;
 }

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { isLocal, joinCommand } from "../../../src/tools/common/operator/join-command.js";
+import { isLocal, joinCommand, joinNeeds } from "../../../src/tools/common/operator/join-command.js";
 import { promotesByItself } from "../../../src/tools/common/operator/members.js";
 
 export function Addition({ view }: { readonly view: StatusResponse }): JSX.Element {
@@ -25,7 +25,7 @@ export function Addition({ view }: { readonly view: StatusResponse }): JSX.Eleme
         </p>
       ) : (
         <p>
-          Copy <code>~/.synod_secret</code> to the new machine, and run this there with its address. It copies the data{votes}.
+          Run this on the new machine, with its address. It copies the data{votes}.
         </p>
       )}
       <div class="command">
@@ -34,6 +34,7 @@ export function Addition({ view }: { readonly view: StatusResponse }): JSX.Eleme
           {copied === command ? "Copied" : "Copy"}
         </button>
       </div>
+      <p>{joinNeeds(view)}</p>
       <p class="small soft">
         An odd number of voters is best. Four survive one failure, as three do, and each write needs one more of them.
       </p>

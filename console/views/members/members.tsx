@@ -13,13 +13,15 @@ import { Addition } from "./addition.js";
 import { Removal } from "./removal.js";
 import { Servers } from "./servers.js";
 import { useChanges } from "./use-changes.js";
+import { withAllRestrictions } from "../../../src/tools/common/operator/join-command.js";
 import "./members.css";
 
 export function MembersView(): JSX.Element {
   const cluster = useCluster();
   const rows = cluster?.rows ?? [];
   const coordinator = coordinatorOf(rows);
-  const view = coordinator?.status ?? newest(rows.flatMap(({ status }) => status ?? []));
+  const answers = rows.flatMap(({ status }) => status ?? []);
+  const view = coordinator?.status ?? newest(answers);
   const changes = useChanges(view);
   const [leaving, setLeaving] = useState<bigint>();
   const member = view === undefined ? undefined : membersOf(view).find(({ replicaId }) => replicaId === leaving);
@@ -50,7 +52,7 @@ export function MembersView(): JSX.Element {
           <p role="status" class={changes.outcome.isProblem ? "note hot" : ""}>
             {changes.outcome.text}
           </p>
-          <Addition view={view} />
+          <Addition view={withAllRestrictions(view, answers)} />
         </>
       )}
     </div>

@@ -26,6 +26,7 @@ export type ProcessFacts = {
 export type Proofs = {
   readonly secretFingerprints: () => readonly string[];
   readonly tokenKey: string;
+  readonly access: (isRoot: boolean) => Record<string, string>;
   readonly warnings: (isRoot: boolean) => readonly string[];
 };
 
@@ -83,6 +84,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
     blocked: status.blocked ?? "",
     warnings: [...status.warnings, ...(proofs?.warnings(isRoot) ?? [])],
     secretFingerprints: [...(proofs?.secretFingerprints() ?? [])],
+    access: proofs?.access(isRoot) ?? {},
     tokenKey: (isRoot && proofs?.tokenKey) || "",
     snapshotSlot: BigInt(replica.snapshotSlot),
     stateHash: status.stateHash ?? "",

@@ -8,6 +8,7 @@ import type { HttpResponse } from "./request.js";
 export const JSON_TYPE = "application/json";
 export const OK = 200;
 export const NOT_FOUND = 404;
+export const MISDIRECTED = 421;
 export const SERVICE_UNAVAILABLE = 503;
 const SERVER_ERROR = 500;
 

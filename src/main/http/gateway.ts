@@ -29,7 +29,7 @@ import type { GrpcServices } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Secret } from "../../grpc/tls/secret.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
-import { failure, NOT_FOUND, sendFailure, sendStatus, sendText } from "./answers.js";
+import { failure, MISDIRECTED, NOT_FOUND, sendFailure, sendStatus, sendText } from "./answers.js";
 import { HttpConnection } from "./http-connection.js";
 import { exchangeOf } from "./http2-exchange.js";
 import { callByJson, noMethod } from "./json-call.js";
@@ -56,7 +56,6 @@ const UNREADABLE_STATUS: ReadonlyMap<string | undefined, number> = new Map([
   ["HPE_HEADER_OVERFLOW", 431],
 ]);
 const METHOD_NOT_ALLOWED = 405;
-const MISDIRECTED = 421;
 /** The pages that say only whether a server works. */
 const PROBE = /^\/(health|livez|readyz|version)($|\/)/;
 const BEARER = /^Bearer (\S+)$/i;

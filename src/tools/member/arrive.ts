@@ -8,7 +8,7 @@ import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import { StoreError } from "../../client/error.js";
 import { badInput, refusal } from "../../terminal/errors.js";
-import { joinCommand } from "../common/operator/join-command.js";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
 import { membersOf, newestAt } from "../common/operator/members.js";
 import type { Operator } from "./operator.js";
 
@@ -46,15 +46,16 @@ export async function arrive(operator: Operator, arrival: Arrival): Promise<{ re
   const { address, waitMs, staysObserver } = arrival;
   const say = onceEach(arrival.say);
   let done: { readonly member: Member; readonly slot: number } | undefined;
+  let hasAdvised = false;
   let last = "it has not joined";
   const { isReached } = await operator.until(waitMs, async (view) => {
     const listed = newestAt(view, address);
     const member = listed?.kind === "unstarted" ? undefined : listed;
     if (member === undefined || (member.kind === "voter" && !member.live)) {
-      if (member === undefined) {
-        say(
-          `${address} is not a member yet. On its machine, with a copy of ~/.synod_secret from here, run:\n  ${joinCommand(view, address, staysObserver)}`,
-        );
+      if (member === undefined && !hasAdvised) {
+        hasAdvised = true;
+        const all = withAllRestrictions(view, await operator.answers());
+        say(`${address} is not a member yet. On its machine, run:\n  ${joinCommand(all, address, staysObserver)}\n${joinNeeds(all)}`);
       }
       last = member === undefined ? "it has not joined" : `it is server ${member.replicaId}, and does not answer`;
       return false;

@@ -10,7 +10,7 @@ import { badInput, EXIT } from "../../terminal/errors.js";
 import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { painter } from "../../terminal/output/table.js";
 import { operatorOptions } from "../common/connect/client-options.js";
-import { joinCommand } from "../common/operator/join-command.js";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../common/operator/members.js";
 import { arrive, newAddress } from "./arrive.js";
 import { findMember, idOf, isIdentity, isNobody, noMember } from "./names.js";
@@ -47,7 +47,9 @@ export async function runMemberAdd(text: string | undefined, flags: Flags): Prom
   const view = await operator.view();
   const staysObserver = isSet(flags, "observer");
   if (text === undefined) {
-    process.stdout.write(asTyped(`${joinCommand(view, undefined, staysObserver)}\n`));
+    const all = withAllRestrictions(view, await operator.answers());
+    process.stdout.write(asTyped(`${joinCommand(all, undefined, staysObserver)}\n`));
+    say(joinNeeds(all));
     return EXIT.ok;
   }
   const address = newAddress(view, text);

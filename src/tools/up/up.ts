@@ -5,7 +5,7 @@
 
 import { counted } from "../../base/quantities.js";
 import { AdminClient, type AdminOptions } from "../../main/client-entry/admin-client.js";
-import { webAddress } from "../../main/web-address.js";
+import { browserNeeds, webAddress } from "../../main/web-address.js";
 import { asTyped } from "../../terminal/as-typed.js";
 import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.js";
 import { type Flags, isSet } from "../../terminal/flags.js";
@@ -157,7 +157,9 @@ async function reportAgreement(cluster: Cluster, { web, access, trace, ...option
   if (coordinator !== undefined) {
     const clusterId = rows.map(({ status }) => status?.clusterId).find(Boolean) ?? "";
     const flags = clientFlags(cluster.plan, access, await hasUsers(options));
-    process.stdout.write(`${describeReady(coordinator, web(clusterId), cluster.plan, flags)}\n`);
+    process.stdout.write(
+      `${describeReady(coordinator, web(clusterId), cluster.plan, flags)}${browserNeeds(rows[0]?.status?.access ?? {})}\n`,
+    );
     return;
   }
   const health = judge(rows);

@@ -30,7 +30,28 @@ export function dataDifferences(rows: readonly ServerRow[]): readonly string[] {
 
 /** Warnings of settings that should be the same on all servers, and are not. */
 export function differingSettings(rows: readonly ServerRow[]): readonly string[] {
-  return [...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
+  return [...laxAccess(rows), ...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
+}
+
+/** A store is as open as the member that asks least of its clients. */
+export function laxAccess(rows: readonly ServerRow[]): readonly string[] {
+  const demandsOf = ({ status, error }: ServerRow): readonly string[] | undefined => {
+    const { plain_text: isPlain, ...others } = status?.access ?? {};
+    // A caller by TLS gets no status from a server that has none.
+    const unknown = /\bno TLS\b/.test(error ?? "") ? [] : undefined;
+    return isPlain === undefined
+      ? unknown
+      : isPlain === "true"
+        ? []
+        : ["TLS", ...Object.keys(others).filter((name) => /^client_/.test(name))];
+  };
+  const members = rows.filter(({ replicaId }) => replicaId !== 0);
+  const all = [...new Set(members.flatMap((row) => demandsOf(row) ?? []))];
+  const lax = groupsOf(members, (row) => [all.filter((name) => demandsOf(row)?.includes(name) === false).join(", ")].filter(Boolean));
+  return [...lax].map(
+    ([lacking, group]) =>
+      `Clients that other members refuse may get the same data at ${group.map(nameOf).join(", ")}, without ${lacking}. Give all members the same settings for TLS.`,
+  );
 }
 
 /** While the secret is being changed, servers have several. One that all know is enough. */

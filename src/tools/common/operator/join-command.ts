@@ -2,6 +2,7 @@
 
 import type { StatusResponse } from "../../../api/gen/admin_pb.js";
 import { isLoopback, splitAddress } from "../../../base/address.js";
+import { shellWord } from "../../../base/shell-word.js";
 import { membersOf } from "./members.js";
 
 /** The most addresses shown in the command. One is enough as long as it answers. */
@@ -22,7 +23,36 @@ export function joinCommand(view: StatusResponse, address: string | undefined, s
   const paxos = address ?? (isLocal(view) ? nextAddress(view, portsApart) : "THIS_MACHINE:9000");
   const quorum = view.quorum === "majority" ? " --quorum majority" : "";
   const observer = staysObserver ? " --electable false" : "";
-  return `synod server --join ${join.join(",")} --my-paxos ${paxos} --my-addr ${clientAddressBeside(paxos, portsApart)}${quorum}${observer}`;
+  // Members that serve only their own machines may have no other protection.
+  const isForOwnMachine = isLoopback(splitAddress(view.clientAddress).host) && !isLocal(view);
+  const client = clientAddressBeside(isForOwnMachine ? `127.0.0.1:${portOf(paxos)}` : paxos, portsApart);
+  return `synod server --join ${join.join(",")} --my-paxos ${paxos} --my-addr ${client}${quorum}${observer}${accessFlags(view)}`;
+}
+
+/** What the operator must add to `joinCommand`, in sentences. */
+export function joinNeeds({ access }: StatusResponse): string {
+  const secret = access["secret_file"] === undefined ? "~/.synod_secret or SYNOD_SECRET" : "the file of --secret-file";
+  return [
+    access["peer_ca"] === undefined
+      ? `The new server needs the members' secret, in ${secret}.`
+      : `If you run commands with the members' secret, the new server needs that too, in ${secret}.`,
+    Object.values(access).includes("") && "Put its own files and values in place of the words in capitals.",
+    access["plain_text"] === undefined && "Add the members' settings for TLS, if they have any: their release does not tell them.",
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+/** `view` with each restriction that one of the servers has, since its own server may be the one that lacks it. */
+export function withAllRestrictions(view: StatusResponse, answers: readonly StatusResponse[]): StatusResponse {
+  const all = [...answers.filter(({ clusterId }) => clusterId === view.clusterId), view].map(({ access }) => access);
+  return { ...view, access: Object.assign({}, ...all, all.some((access) => access["plain_text"] === "false") && { plain_text: "false" }) };
+}
+
+function accessFlags({ access: { plain_text, ...others } }: StatusResponse): string {
+  const hasBoth = plain_text === "true" && "cert" in others && !("client_ca" in others);
+  const settings = Object.entries({ ...others, ...(hasBoth && { plain_text }) }).filter(([name]) => /^\w+$/.test(name));
+  return settings.map(([name, value]) => ` --${name.replaceAll("_", "-")} ${shellWord(value || name.toUpperCase())}`).join("");
 }
 
 /** The next Paxos address on this machine for which neither port is a member's. */

@@ -6,7 +6,7 @@
 import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
 import { unreachable } from "../../../base/assert.js";
 import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Trouble } from "./diagnosis.js";
-import { differingSettings, groupsText } from "./differences.js";
+import { differingSettings, groupsText, laxAccess } from "./differences.js";
 import { isStarting, type Refusal, type ServerRow } from "./gather.js";
 import { isOneDiskEnough, listedElsewhere } from "./members.js";
 
@@ -205,6 +205,10 @@ function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: 
 
 /** `calm` is the headline if there is nothing to warn of. */
 function explainWarnings(rows: readonly ServerRow[], view: StatusResponse, calm: string): Part {
+  const [lax] = laxAccess(rows);
+  if (lax !== undefined) {
+    return { headline: "A member asks less of clients than the others.", remedy: lax, urgency: "now" };
+  }
   if (rows.some(({ refusal }) => refusal !== undefined)) {
     return { ...explainRefusal(rows), urgency: "later" };
   }
