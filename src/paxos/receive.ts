@@ -29,7 +29,7 @@ import { refuse } from "./safety/refusals.js";
 import { isHeard } from "./safety/suspicion.js";
 import { onAccepted } from "./safety/tally.js";
 import { equalBallots } from "./terms/ballot.js";
-import { type Address, SLOT_ZERO } from "./terms/ids.js";
+import { type Address, SLOT_ZERO, UNASSIGNED } from "./terms/ids.js";
 import type { Header, Message, Nack } from "./terms/message.js";
 import { notice, type Outbox } from "./terms/outbox.js";
 import type { Peer, ReplicaState } from "./terms/state.js";
@@ -73,7 +73,9 @@ function onUnknownSender(state: ReplicaState, out: Outbox, { address, header, me
     return message.kind === "hello" || message.kind === "joinReply";
   }
   // A joining server gets to know the members from the roster, and a lone one hears new servers once it has founded its cluster.
-  if (state.options.join.length === 0 && (hasIdentity(state) || state.options.list.length > 1)) {
+  // A sender without a list only joins too early.
+  const isJoiner = header.from === UNASSIGNED && (message.kind !== "hello" || message.list.length === 0);
+  if (!isJoiner && state.options.join.length === 0 && (hasIdentity(state) || state.options.list.length > 1)) {
     const alike = state.options.list.find((listed) => mayBeSameAddress(listed, address));
     const remedy = alike === undefined ? "check both lists" : `if it is ${alike}, spell it in the same way on every server`;
     notice(state, out, "warn", "unlisted-peer", `${address} speaks to this server, but is not in its list of replicas: ${remedy}.`);

@@ -2,7 +2,7 @@
  * Checks a server's addresses against each other and against the list of replicas. A mistake here founds the wrong cluster or none, so each
  * has its own message. It must never use the network.
  */
-import { type Address, isLoopback, isSameAddress, isWildcard, joinAddress, parseAddress } from "../../base/address.js";
+import { type Address, isLoopback, isSameAddress, isWildcard, joinAddress, parseAddress, splitAddress } from "../../base/address.js";
 import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../core/server/terms/config.js";
 import { type Origin, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { settingNamed } from "./settings.js";
@@ -290,9 +290,11 @@ function announced(client: Address, paxos: Address): string {
   return joinAddress(host, client.port);
 }
 
-function wildcardWarnings({ address, text }: Written): readonly string[] {
+function wildcardWarnings({ address }: Written): readonly string[] {
   return isWildcard(address.host)
-    ? [`my_paxos '${text}' stands for ${address.canonical} in the list of replicas: all servers must run on this machine`]
+    ? [
+        `${address.host} in my_paxos stands for ${splitAddress(address.canonical).host} in the list of replicas: all servers must run on this machine`,
+      ]
     : [];
 }
 

@@ -49,7 +49,7 @@ function wayOnBeforeGenesis(state: ReplicaState, awaited: readonly Address[]): s
   const how = fingerprintOf(state.durable) === undefined ? "restart" : "restore";
   const silent = awaited.filter((address) => state.peers.get(address)?.hello == null);
   const start = (which: string): string =>
-    `Founding needs every listed server: start ${which}, or ${how} the others with a list that leaves them out.`;
+    `Founding needs every listed server: start ${which}, or ${how} the others with a list that leaves them out, and add them later with --join.`;
   return [adviceFor(state, silent, start), ...differences].join(" ").trim();
 }
 

@@ -377,7 +377,10 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
   }
   const alone = stopped.filter((voter) => isEnough([voter]));
   if (stopped.length > 0) {
-    return `${head}: ${remedyText(state, `${serversToStart(stopped, alone)}.`, troubles)}${lost}`;
+    // The missing voters were a quorum, and may have shrunk to any one of them.
+    const mayBeOld = state.options.quorum !== "majority" && state.options.removeAfterMs > 0;
+    const start = mayBeOld ? `start ${addresses(stopped)}` : serversToStart(stopped, alone);
+    return `${head}: ${remedyText(state, `${start}.`, troubles)}${lost}`;
   }
   const reasons = remedyText(state, null, troubles);
   if (reasons !== "") {

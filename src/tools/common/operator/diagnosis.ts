@@ -31,7 +31,7 @@ export type Cause =
   | { readonly kind: "founding" | "election" | "stuck" | "no coordinator" };
 
 /** Too few voters answer. `start`: the stopped servers that would bring the quorum back; empty if a start does not help. */
-export type Shortage = { readonly start: readonly ServerRow[]; readonly isOneEnough: boolean };
+export type Shortage = { readonly start: readonly ServerRow[]; readonly isOneEnough?: boolean };
 
 /**
  * The worst problem of a cluster that works.
@@ -72,9 +72,27 @@ export function diagnose(rows: readonly ServerRow[]): Diagnosis {
   if (working === undefined) {
     return { kind: "blocked", state, view, cause: causeOf(answers, view), shortage: shortageOf(rows, view) };
   }
-  const trouble = troubleOf(rows, view);
+  const strays = straysOf(rows);
+  const trouble = troubleOf(
+    rows.filter((row) => !strays.includes(row)),
+    view,
+  );
   const stuck = rows.flatMap(({ status, replicaId }) => (status && obstacleAt(status) ? [replicaId] : []));
   return { kind: "working", state: trouble === undefined ? "healthy" : state, view, trouble, spare: spareOf(view, stuck) };
+}
+
+/** Silent endpoints that no member of a working cluster has, such as that of a removed one. They say nothing of its health. */
+export function straysOf(rows: readonly ServerRow[]): readonly ServerRow[] {
+  const view = workingView(rows.flatMap((row) => row.status ?? []));
+  return rows.filter((row) => view !== undefined && !runs(row) && row.endpoint !== "" && !isMember(view, row));
+}
+
+export function strayText({ endpoint }: ServerRow): string {
+  return `${endpoint} does not answer, and no member gives that as its address. If its member was removed, take it out of the endpoints.`;
+}
+
+function isMember(view: StatusResponse, { paxosAddress }: ServerRow): boolean {
+  return [...membersOf(view), ...view.voters].some((member) => member.paxosAddress === paxosAddress);
 }
 
 /** Why this server takes no write, in a sentence; empty if nothing shows that. A voter that has not probed is judged by its lag. */
@@ -143,6 +161,10 @@ function shortageOf(rows: readonly ServerRow[], view: StatusResponse): Shortage 
   }
   // A voter whose server runs cannot be started: it is cut off, refused or moved, or has lost its disk.
   const stopped = view.voters.filter((voter) => !voter.live && !isRunning(rows, view, voter)).map(({ replicaId }) => replicaId);
+  if (view.quorum !== "majority" && view.removeAfterMs > 0n && isEnough(stopped)) {
+    // The missing servers were a quorum, and may have changed the voters since.
+    return { start: rows.filter((row) => isMember(view, row) && !isRunning(rows, view, row) && !view.live.includes(row.paxosAddress)) };
+  }
   const alone = stopped.filter((id) => isEnough([id]));
   const ids = alone.length > 0 ? alone : isEnough(stopped) ? stopped : [];
   return { start: rows.filter(({ replicaId }) => ids.includes(BigInt(replicaId))), isOneEnough: alone.length > 0 };

@@ -2,7 +2,7 @@
 
 import type { StatusResponse } from "../../../api/gen/admin_pb.js";
 import { unreachable } from "../../../base/assert.js";
-import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State } from "./diagnosis.js";
+import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State, straysOf, strayText } from "./diagnosis.js";
 import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
 import type { ServerRow } from "./gather.js";
 import { rollbackLines, upgradeLine } from "./levels.js";
@@ -18,7 +18,9 @@ export type Health = {
   readonly notes: readonly string[];
 };
 
-export function judge(rows: readonly ServerRow[]): Health {
+export function judge(all: readonly ServerRow[]): Health {
+  const strays = straysOf(all);
+  const rows = all.filter((row) => !strays.includes(row));
   const diagnosis = diagnose(rows);
   const { state } = diagnosis;
   const answers = rows.flatMap((row) => row.status ?? []);
@@ -32,6 +34,7 @@ export function judge(rows: readonly ServerRow[]): Health {
     notes: [
       ...dataDifferences(rows),
       ...silentNotes(rows),
+      ...strays.map(strayText),
       ...[...blockedNotes(rows), ...warningNotes(rows)].flatMap((note) => withoutStartOf(connecting, note)),
       ...closingNotes(diagnosis),
     ],

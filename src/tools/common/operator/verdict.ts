@@ -5,7 +5,7 @@
 
 import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
 import { unreachable } from "../../../base/assert.js";
-import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Trouble } from "./diagnosis.js";
+import { type Diagnosis, diagnose, isConnecting, obstacleAt, straysOf, strayText, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText, laxAccess } from "./differences.js";
 import { isStarting, type Refusal, type ServerRow } from "./gather.js";
 import { isOneDiskEnough, listedElsewhere } from "./members.js";
@@ -120,10 +120,14 @@ function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: 
   const { start, isOneEnough } = shortage;
   const count = `${voters.filter(({ live }) => live).length} of ${voters.length} voters answer`;
   const needed = voters.length % 2 === 1 ? `${(voters.length + 1) / 2} are needed` : "too few for a quorum";
-  const enough = start.length === 1 ? "" : isOneEnough ? " One is enough." : " One alone is not enough.";
+  const ofSeveral = isOneEnough
+    ? " One is enough."
+    : isOneEnough === false
+      ? " One alone is not enough."
+      : " Begin with the one that stopped last.";
   return {
     headline: `Writes and reads wait. ${count}, ${needed}.`,
-    remedy: start.length > 0 ? `Start ${listed(start, "or")}.${enough}` : view.blocked,
+    remedy: start.length > 0 ? `Start ${listed(start, isOneEnough ? "or" : "and")}.${start.length === 1 ? "" : ofSeveral}` : view.blocked,
     otherwise: IF_LOST,
   };
 }
@@ -218,6 +222,10 @@ function explainWarnings(rows: readonly ServerRow[], view: StatusResponse, calm:
     return { headline: `The data fills ${percent(share)} of its quota.`, clients, remedy: MAKE_ROOM, urgency: "later" };
   }
   const [warning] = [...rows.flatMap(({ status }) => status?.warnings ?? []), ...differingSettings(rows)];
+  const [stray] = straysOf(rows);
+  if (warning === undefined && stray !== undefined) {
+    return { headline: "The cluster works, and an endpoint is no member.", remedy: strayText(stray), urgency: "later" };
+  }
   return warning === undefined
     ? { headline: calm, remedy: "", urgency: "none" }
     : { headline: "The cluster works, and a server warns.", remedy: warning, urgency: "later" };
