@@ -52,6 +52,8 @@ export class Interpreter {
   announce: (line: string) => void = () => undefined;
   /** As `announce`, for a line that is no result: a pipe gets it on stderr. */
   remark: (line: string) => void = (line) => this.announce(line);
+  /** Lets whoever adds commands name them in the hint of an error. */
+  advise: (error: CliError) => CliError = (error) => error;
   /** The prompt has one watch at a time. */
   watch: PromptWatch | undefined;
   private readonly client: StoreClient;
@@ -90,7 +92,7 @@ export class Interpreter {
     try {
       return { ...NOTHING, output: await command.run(words, signal) };
     } catch (error) {
-      return { ...NOTHING, error: error === signal.reason ? interrupted(command) : this.explain(error) };
+      return { ...NOTHING, error: error === signal.reason ? interrupted(command) : this.advise(this.explain(error)) };
     }
   }
 
@@ -265,7 +267,9 @@ const EXIT_COMMAND: ReplCommand = {
 
 /** Extra words are usually one value with spaces. */
 function quotesHint(command: ReplCommand, words: readonly string[]): string {
-  return words.length > command.wordsMax && command.wordsMax > 0 ? ". Put quotes around text with spaces: PUT city 'New York'" : "";
+  return words.length > command.wordsMax && /key|prefix/.test(command.usage)
+    ? ". Put quotes around text with spaces: PUT city 'New York'"
+    : "";
 }
 
 function interrupted({ name }: ReplCommand): CliError {

@@ -2,7 +2,7 @@
 
 import { insist } from "../../client/waiting.js";
 import type { AdminClient } from "../../main/client-entry/admin-client.js";
-import { refusal } from "../../terminal/errors.js";
+import { type CliError, refusal } from "../../terminal/errors.js";
 import type { Painted } from "../../terminal/output/print.js";
 import { painter } from "../../terminal/output/table.js";
 import { type Asker, gatherStatus, probing, type ServerRow } from "../common/operator/gather.js";
@@ -62,6 +62,14 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
       return server === undefined ? `server ${number} ended right after its start` : startedText(server, client, signal);
     }),
   ];
+}
+
+/** The prompt has its own words for what a shell's user does with `synod status`. */
+export function adviceAtPrompt({ plan, running }: Cluster, error: CliError): CliError {
+  const stopped = plan.servers.filter((server) => !running.some(({ planned }) => planned === server));
+  const starts = stopped.map(({ number }) => `START ${number}`).join(", ");
+  const hint = stopped.length === 0 ? "STATUS" : `${starts}\neach on a line of its own; STATUS shows every server`;
+  return /^synod (status|up)\b/.test(error.hint ?? "") ? error.with({ hint }) : error;
 }
 
 async function startedText(server: ServerProcess, client: AdminClient, signal: AbortSignal): Promise<string> {

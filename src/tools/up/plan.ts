@@ -93,6 +93,17 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
   return { dataDir, dataDirShown: shown, host, failRate, quorum, servers };
 }
 
+/** A line about what an earlier start has chosen in place of the defaults; empty if there is nothing. */
+export function keptText(plan: UpPlan, flags: Flags): string {
+  const { port, quorum } = clusterFileOf(plan);
+  const kept = [
+    ["port", port, DEFAULT_CLIENT_PORT],
+    ["quorum", quorum ?? "shrinking", "shrinking"],
+  ].filter(([name, value, usual]) => value !== usual && !isSet(flags, "etcd") && textFlag(flags, String(name)) === undefined);
+  const flagsAt = (column: number): string => kept.map((row) => `--${row[0]} ${row[column]}`).join(" ");
+  return kept.length === 0 ? "" : `Kept from an earlier start: ${flagsAt(1)}. For the defaults, add ${flagsAt(2)}.\n\n`;
+}
+
 /** The Paxos addresses by client address, including servers that never answered. */
 export function paxosOf(plan: UpPlan): ReadonlyMap<string, string> {
   return new Map(plan.servers.map(({ clientAddress, paxosAddress }) => [clientAddress, paxosAddress]));

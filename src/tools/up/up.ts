@@ -22,8 +22,8 @@ import { openStore } from "../prompt/store.js";
 import { type Access, clientFlags, hasUsers, prepareAccess } from "./access.js";
 import { waitForAgreement } from "./agreement.js";
 import { Cluster, describeReady, describeReturn, describeServerEnding } from "./cluster.js";
-import { clusterCommands } from "./commands.js";
-import { clusterFileOf, paxosOf, planUp, type UpPlan, upDataDir } from "./plan.js";
+import { adviceAtPrompt, clusterCommands } from "./commands.js";
+import { clusterFileOf, keptText, paxosOf, planUp, type UpPlan, upDataDir } from "./plan.js";
 import { checkPortsFree } from "./ports.js";
 import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "./state.js";
 import { Trace } from "./trace.js";
@@ -78,7 +78,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   let endedAlone = false;
   let exitCode: number = EXIT.ok;
   try {
-    process.stdout.write(`${intro(plan, isResumed)}\n`);
+    process.stdout.write(`${intro(plan, isResumed)}\n${keptText(plan, flags)}`);
     cluster.startAll(access.plainText ? "" : "https://");
     const web = (clusterId: string): string => webAddress(url, access.secret, clusterId);
     await reportAgreement(cluster, { ...options, web, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
@@ -114,6 +114,7 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
   using admin = new AdminClient(options);
   await using store = openStore(options);
   const interpreter = new Interpreter(store, clusterCommands(cluster, admin, context.trial));
+  interpreter.advise = (error) => adviceAtPrompt(cluster, error);
   if (!process.stdin.isTTY) {
     return await servePipe(interpreter, stop);
   }
