@@ -72,7 +72,7 @@ export function serverStatusOf(parts: Parts, chores: readonly Chore[], unreadabl
     stateHash: parts.applier.store.busy || parts.applier.isDropped ? null : parts.applier.store.stateHash(),
     diskBytes: storage.diskBytes(),
     uptimeMs: Math.floor((parts.clock.nowMicros() - parts.startedAt) / MICROS_A_MILLI),
-    blocked: unreadable ?? parts.knowledge.lackOf("own-log") ?? replica.blocked,
+    blocked: unreadable ?? parts.knowledge.lackOf("own-log") ?? (parts.storage.isGone() ? parts.disk.refusal : null) ?? replica.blocked,
     warnings: [config, storage, replica, ...chores].flatMap(({ warnings = [] }) => warnings),
   };
 }

@@ -45,7 +45,7 @@ export class DiskMonitor {
     }
     this.tell(driver.replica);
     const sentence = fullDisksSentence(driver.replica);
-    this.refusal = sentence === null ? null : `${sentence} ${this.problem ?? ""}`.trimEnd();
+    this.refusal = sentence === null ? null : `${storage.isGone() ? "No write can be stored." : sentence} ${this.problem ?? ""}`.trimEnd();
   }
 
   /** The disk's problem and its remedy; null if the disk is fine. */

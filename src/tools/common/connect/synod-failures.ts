@@ -14,7 +14,7 @@ const SYNOD_HINTS: Hints = {
   ],
   byServerCode: [
     ...HINTS.byServerCode,
-    ["disk-full", "synod status\nshows how much is free; free space on the disks that are named, then repeat the command"],
+    ["disk-full", "synod status\nshows the state of each disk"],
     ["quota-exceeded", "delete keys, or raise quota_bytes on every server"],
   ],
   byCode: {
