@@ -70,10 +70,12 @@ async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
 
 /** Resolves to the exit status. */
 export async function runRestore(file: string, flags: Flags): Promise<number> {
-  const { to, address } = target(flags);
+  const { to, address, bump } = target(flags);
   const path = inputPath(file);
   const { restore } = await import("../main/files/last-resort.js");
-  const made = await told(restore(path, to, address, { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption }));
+  const made = await told(
+    restore(path, to, address, { ...reading(), bump, onWritten: progressLine("Writing"), catchSignals: interruption }),
+  );
   const inQuotes = quoteText(to).replace(/["$`\\]/g, "\\$&");
   process.stdout.write(
     asTyped(`${path}: ${verdict(made)}.

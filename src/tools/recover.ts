@@ -5,9 +5,10 @@
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { parseAddress } from "../base/address.js";
+import { LIMITS } from "../core/server/terms/config.js";
 import { asTyped } from "../terminal/as-typed.js";
 import { badArgument, CliError, EXIT } from "../terminal/errors.js";
-import { type Flags, textFlag } from "../terminal/flags.js";
+import { type Flags, numberFlag, textFlag } from "../terminal/flags.js";
 import { progressLine } from "../terminal/output/progress.js";
 import { interruption } from "../terminal/signals.js";
 import { confirm } from "./common/confirm.js";
@@ -16,7 +17,7 @@ import { told } from "./common/file-work.js";
 /** Resolves to the exit status. */
 export async function runRecover(flags: Flags): Promise<number> {
   const from = directories(flags);
-  const { to: asked, address } = target(flags);
+  const { to: asked, address, bump } = target(flags);
   const to = realPath(asked);
   const above = from.find((path) => to === path || to.startsWith(`${path}${sep}`));
   if (above !== undefined) {
@@ -29,7 +30,7 @@ export async function runRecover(flags: Flags): Promise<number> {
   const { prepare } = await import("../main/files/last-resort.js");
   const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
   try {
-    const recovery = await told(prepare(from, to, address, watching));
+    const recovery = await told(prepare(from, to, address, { ...watching, bump }));
     try {
       process.stdout.write(`${recovery.report.join("\n")}\n`);
       await confirm(flags, { word: "recover", purpose: "make it", otherwise: "nothing was made" });
@@ -70,8 +71,16 @@ function realPath(text: string): string {
 }
 
 /** The data directory to make, and the Paxos address of the server that will run on it, as the configuration lists it. */
-export function target(flags: Flags): { readonly to: string; readonly address: string } {
+export function target(flags: Flags): { readonly to: string; readonly address: string; readonly bump: number } {
+  const bump = numberFlag(flags, "bumpRevision") ?? 0;
+  if (bump > LIMITS.bumpRevision.max) {
+    throw badArgument(
+      `--bump-revision is ${bump}; expected at most ${LIMITS.bumpRevision.max}`,
+      "leaving it out, so that the clock decides",
+    );
+  }
   return {
+    bump,
     to: resolve(required(flags, "to", "a directory that does not exist yet", "--to /var/lib/synod")),
     address: paxosAddress(required(flags, "address", "the my_paxos of the server that will run on it", "--address 10.0.0.1:9000")),
   };

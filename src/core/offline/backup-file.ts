@@ -147,7 +147,8 @@ export async function aboutBackup<T>(path: string, work: () => Promise<T>): Prom
   }
 }
 
-export type RestoreOptions = Tools & OpenOptions & { readonly path: string; readonly to: string; readonly address: Address };
+export type RestoreOptions = Tools &
+  OpenOptions & { readonly path: string; readonly to: string; readonly address: Address; readonly bump?: number };
 
 /** Creates the data directory `to` for the only voter of a new cluster with the backup's state. Rejects with a StorageFailure. */
 export async function restoreBackup(
@@ -157,7 +158,7 @@ export async function restoreBackup(
   await refuseOccupied(fileSystem, to);
   const backup = await openBackup(fileSystem, path, options);
   const { store } = backup;
-  const skip = revisionSkip(options.clock.wallMillis(), store.revision);
+  const skip = revisionSkip(options.clock.wallMillis(), store.revision, options.bump);
   const id = clusterId(draw64(random) | 1n);
   await createDirectory({ ...options, directory: to }, async (disk) => {
     const isEmpty = store.appliedSlot === SLOT_ZERO; // the backup of a store without writes needs no snapshot, only its origin

@@ -40,6 +40,8 @@ export type RecoveryOptions = Tools & {
   readonly address: Address;
   /** Whether the other members leave the roster, as with etcd's --force-new-cluster. By default they stay as observers. */
   readonly isAlone?: boolean;
+  /** See `revisionSkip`. */
+  readonly bump?: number;
 };
 
 /** The directories cannot be merged; the message says why, for people. */
@@ -103,7 +105,7 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
   const { merged, source, store, isTorn, warnings } = await mergeDirectories(read);
   refuseOneTooMany(merged, options.address);
   const own = merged.survivor.durable;
-  const skip = revisionSkip(options.clock.wallMillis(), store.revision);
+  const skip = revisionSkip(options.clock.wallMillis(), store.revision, options.bump);
   return {
     merged,
     skip,

@@ -18,11 +18,14 @@ export const CLOCK_REVISION_MAX = 2 ** 52;
 /** The step where the clock is wrong. */
 export const REVISIONS_SKIPPED = 1_000_000_000;
 
-/** `warning`: for the operator, if the clock was of no use. */
+/** `warning`: for the operator, if the clock was not used. */
 export type RevisionSkip = { readonly by: number; readonly warning: string | null };
 
-/** How far to move `revision`. A least step would put a cluster ahead of the clock, so there is none. */
-export function revisionSkip(wallMillis: number, revision: number): RevisionSkip {
+/** How far to move `revision`. A least step would put a cluster ahead of the clock, so there is none. `bump` is the operator's step, or 0. */
+export function revisionSkip(wallMillis: number, revision: number, bump = 0): RevisionSkip {
+  if (bump > 0) {
+    return { by: bump, warning: `If an earlier cluster has reached revision ${revision + bump}, revisions and fencing tokens repeat.` };
+  }
   const shown = (wallMillis - ORIGIN_MS) * REVISIONS_A_MILLI;
   const by = shown > 0 && shown <= CLOCK_REVISION_MAX ? shown - revision : 0;
   const warning =

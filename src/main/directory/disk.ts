@@ -67,7 +67,7 @@ async function openAsForced(config: ServerConfig, fileSystem: FileSystem, onProg
   const hasOthers = newestConfiguration(durable)?.roster.some(({ diskId }) => diskId !== durable.diskId) === true;
   if (isAsked && !wasUsed && hasOthers && durable.replica !== UNASSIGNED && disk.owner !== null) {
     await disk.storage.close();
-    note = await forceNewCluster(fileSystem, dataDir, disk.owner);
+    note = await forceNewCluster(fileSystem, dataDir, disk.owner, config.bumpRevision);
     disk = await open(config, fileSystem, onProgress);
   }
   if (isAsked !== wasUsed) {

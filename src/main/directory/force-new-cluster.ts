@@ -23,10 +23,10 @@ export const OLD = "before-force";
 const STORE_FILE = /^(synod-format(\.tmp)?|ballast|wal-\d+\.log|snapshot-(\d+\.snap|\w+\.tmp))$/;
 
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
-export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string): Promise<string> {
+export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string, bump = 0): Promise<string> {
   const { prepareRecovery, RecoveryRefused } = await import("../../core/offline/forced-recovery.js");
   const { merged, skip, warnings } = await replaceFiles(fileSystem, directory, async (to, held) => {
-    const tools = { fileSystem: held, clock: new NodeClock(), random: new NodeRandom() };
+    const tools = { bump, fileSystem: held, clock: new NodeClock(), random: new NodeRandom() };
     const recovery = await prepareRecovery({ ...tools, from: [directory], to, address: address(owner), isAlone: true }).catch((error) => {
       const remedy = "Nothing was changed. Force the new cluster on another member, or restore a backup.";
       throw error instanceof RecoveryRefused

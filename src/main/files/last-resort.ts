@@ -22,6 +22,7 @@ import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
 
 /** How a command shows its progress, and learns of Ctrl-C. */
 type Watching = Omit<CommandFilesOptions, "input">;
+type Bump = { readonly bump?: number };
 type Reading = Watching & OpenOptions;
 
 function toolsOf(options: CommandFilesOptions): Tools & { readonly fileSystem: CommandFiles } {
@@ -40,11 +41,16 @@ export type PreparedRecovery = Pick<Recovery, "carryOut" | "release"> & {
 };
 
 /** Paths are absolute. Rejects with a StorageFailure or RecoveryRefused. */
-export async function prepare(from: readonly string[], to: string, address: string, watching: Watching): Promise<PreparedRecovery> {
+export async function prepare(
+  from: readonly string[],
+  to: string,
+  address: string,
+  { bump = 0, ...watching }: Watching & Bump,
+): Promise<PreparedRecovery> {
   const tools = toolsOf(watching);
   const stores = await Promise.all(from.map((directory) => findStore(tools.fileSystem, directory, "flat")));
   const store = stores.every((one) => from.includes(one)) ? to : await memberOfNew(tools.fileSystem, to);
-  const recovery = await prepareRecovery({ ...tools, from: stores, to: store, address: addressOf(address) });
+  const recovery = await prepareRecovery({ ...tools, bump, from: stores, to: store, address: addressOf(address) });
   return {
     report: recoveryReport(recovery, to, address),
     replica: recovery.replica,
@@ -103,7 +109,7 @@ export async function restore(
   path: string,
   to: string,
   address: string,
-  options: Reading,
+  options: Reading & Bump,
 ): Promise<BackupFacts & { readonly clusterId: string; readonly skip: RevisionSkip }> {
   const given = { memoryBytesMax: machineMemoryBytes(), ...options, path, to, address: addressOf(address) };
   const restored = await withTools({ ...options, input: path }, (tools) => restoreBackup({ ...tools, ...given }));

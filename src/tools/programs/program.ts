@@ -285,6 +285,7 @@ const backup: Command = {
 const NEW_SERVER_FLAGS: Terms = {
   "--to <dir>": "new data directory for the first server",
   "--address <host:port>": "address of that server for other servers (my_paxos)",
+  "--bump-revision <n>": "move the revision forward by this, not by the clock; fencing tokens can then repeat",
 };
 
 const restore: Command = {

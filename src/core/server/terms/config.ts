@@ -101,6 +101,7 @@ export const SETTING_TABLE = {
     "marker file outside data_dir; once it exists, an empty server never bootstraps a cluster",
   ),
   forceNewCluster: choice(["true", "false"], "false", "after the quorum is lost for good: make this server the only member; acts once"),
+  bumpRevision: number("count", [0, 0, 10 ** 12], "with force_new_cluster: how far the revision moves forward; 0: by the clock"),
   name: text("name", "node1", "name of this server in lists of members; default: my_paxos"),
   clientListen: text("addresses", "127.0.0.1:8000", "addresses or unix://PATH to listen on for clients; my_addr is then only advertised"),
   paxosListen: text("addresses", "127.0.0.1:9000", "addresses to listen on for servers; my_paxos is then only advertised"),
