@@ -18,6 +18,7 @@ import { announceMemory, forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound
 import { askToJoin } from "./membership/joining.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
+import { noteRivals } from "./membership/rivals.js";
 import { persistDecided } from "./membership/settling.js";
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
@@ -122,6 +123,7 @@ function onStart(state: ReplicaState, out: Outbox, durable: ReplicaState["durabl
   assert(state.decided >= durableDecided(durable), "a restart knows at least what was durably decided");
   noteConfiguration(state, out);
   takeLeave(state, out, NEVER);
+  noteRivals(state, out);
   scheduleFirstNomination(state);
   const forged = forgedRoundText(state);
   if (forged !== null) {
@@ -143,6 +145,7 @@ function onTick(state: ReplicaState, out: Outbox): void {
     forgetStrangers(state, out);
     forgetCallers(state, out);
   }
+  noteRivals(state, out);
   if (!hasIdentity(state)) {
     forgetDeadFounders(state);
     tryFound(state, out);

@@ -430,7 +430,7 @@ export type ReplicaState = {
     /** Founders whose address has said Hello as a new server on another disk, since we have Genesis. */
     readonly replaced: Set<ReplicaId>;
     readonly callers: Map<Address, Caller>;
-    /** Callers whose cluster has a member at our address. While there is one, this founder takes no part in its own cluster. */
+    /** Callers whose cluster has a member at our address, and rivals. While there is one, this founder takes no part in its own cluster. */
     readonly claimants: Set<Address>;
     /** Addresses that `member add` has reserved, and that may be spellings of ours. */
     reserved: readonly Address[];

@@ -28,8 +28,15 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
 }
 
 /** Why this founder does not serve; null if no other cluster claims its address. */
-export function claimedText({ founding, options }: ReplicaState): string | null {
+export function claimedText({ founding, options, peers }: ReplicaState): string | null {
   const [claimant] = founding.claimants;
+  if (claimant !== undefined && options.join.includes(claimant)) {
+    const rival = [...founding.claimants].find((address) => peers.get(address)?.hello != null);
+    return rival === undefined
+      ? CONNECTING
+      : `This server and ${rival}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
+          "data may go, set its data directory aside, and start it with an empty one: it joins the other.";
+  }
   return claimant === undefined
     ? null
     : `${claimant} belongs to another cluster, which has a member at ${options.address}. This server does not serve while it is called from ` +

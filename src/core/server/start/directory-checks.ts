@@ -46,12 +46,18 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
     });
   }
   // etcd's operators restore a backup on every member. After `synod restore`, each copy would be a cluster of its own, and accept writes.
-  if (owner !== null && replicas.length + join.length > 1 && wasAlwaysAlone(durable)) {
+  if (owner !== null && replicas.length + join.length > 1 && wasAlwaysAlone(durable) && !awaitsMembers(durable, config)) {
     throw new StorageFailure("foreign", "this directory holds a cluster of one server, but the settings list other servers", {
       path: dataDir,
       remedy: `To keep its data, list only this server in replica (or --initial-cluster) until another has joined. Start the others empty, with join (or --initial-cluster-state existing). To restore a backup on every server, use \`synod snapshot restore\`. To start afresh without that data, delete ${dataDir}.`,
     });
   }
+}
+
+/** Whether a lone founder has the settings of a cluster that has grown, as from a template. A restore leaves no label. */
+export function awaitsMembers(durable: Durable, { join }: ServerConfig): boolean {
+  const first = newestConfiguration(durable)?.roster[0];
+  return join.length > 0 && first?.label !== undefined && first.diskId === durable.diskId && wasAlwaysAlone(durable);
 }
 
 /** A member that was down during its move does not know of it. But another member's address is a sign of a wrong directory. */

@@ -16,7 +16,7 @@ import { Server } from "../server.js";
 import type { ServerConfig } from "../terms/config.js";
 import type { Logger } from "../terms/logger.js";
 import type { ServerOptions } from "../terms/server-options.js";
-import { checkDirectory, withFounders, withSpellings } from "./directory-checks.js";
+import { awaitsMembers, checkDirectory, withFounders, withSpellings } from "./directory-checks.js";
 import type { EarlyReplay } from "./early-replay.js";
 import { replayStored } from "./replay.js";
 
@@ -47,6 +47,10 @@ export async function loadServer({
   const config = withFounders(withSpellings(options.config, durable), durable);
   checkDirectory(durable, config);
   logStart(config, storage, log);
+  if (awaitsMembers(durable, config)) {
+    const others = `${config.join.join(", ")}, which its settings list`;
+    log.log("warn", "configuration", `This server is the only member of its cluster, and serves without ${others}, until they join.`);
+  }
   const restore = Store.restore.bind(null, sessions); // a closure would share its scope with `store`, and keep it alive
   const store = replay?.take(durable) ?? (await loadState(options, onProgress));
   if (fingerprintOf(durable) !== undefined && (config.rootPassword ?? config.rootPasswordFile) !== null) {
