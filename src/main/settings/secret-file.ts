@@ -3,7 +3,7 @@
  * Must never write over a file, nor go on with the default one if other users may read it.
  */
 
-import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { asUtf8 } from "../../base/encoding.js";
 import { StorageFailure } from "../../core/storage/storage-failure.js";
@@ -57,6 +57,16 @@ export function exposureOfSecret(path: string): string | null {
     return "other users of this machine may read it";
   }
   return attempt(path, () => isOpenToOthers(path, OTHERS_WRITE)) ? "other users of this machine may change it" : null;
+}
+
+/** Whether `path` is the default file, and this user may not read it, as when a service has got a new user and kept its HOME. */
+export function isAnothers(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return false;
+  } catch (error) {
+    return path === usualSecretFile() && reasonOf(error) === "EACCES";
+  }
 }
 
 /** The text of a file with a secret or a certificate, however an editor has saved it. */

@@ -20,6 +20,7 @@ import { NodeClock } from "../adapters/node-clock.js";
 import {
   ExposedSecret,
   exposureOfSecret,
+  isAnothers,
   isOpenToOthers,
   opennessText,
   openSecretFile,
@@ -230,7 +231,7 @@ export class Credentials {
       }
     };
     const isLeftOut = (): boolean =>
-      !existsSync(secretFile) || (!needsSecret(this.options.config) && exposureOfSecret(secretFile) !== null);
+      !existsSync(secretFile) || (!needsSecret(this.options.config) && (isAnothers(secretFile) || exposureOfSecret(secretFile) !== null));
     const read = (): readonly Secret[] => (this.known === this.standIn && isLeftOut() ? this.standIn : readSecretFile(secretFile));
     return [this.follow("secret", { paths: [secretFile], read, first: this.known, onChange })];
   }
@@ -328,7 +329,7 @@ function secretsInFile({ config, random, log }: CredentialsOptions): readonly Se
     }
     return secrets;
   } catch (error) {
-    if (error instanceof ExposedSecret && !needsSecret(config)) {
+    if (error instanceof StorageFailure && (error instanceof ExposedSecret || isAnothers(secretFile)) && !needsSecret(config)) {
       log.log("warn", "no-secret", `This server runs without a secret. ${secretFile}: ${error.finding}. If it needs one: ${error.remedy}`);
       return null;
     }
