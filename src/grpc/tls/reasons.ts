@@ -17,7 +17,7 @@ const FLAWS: Readonly<Record<string, string>> = {
 
 const REJECTED = "it does not accept our certificate";
 export const OTHER_VERSION = "it allows no version of TLS that we do (tls_min_version, tls_max_version)";
-const NO_TLS = "it does not speak TLS";
+export const NO_TLS = "it does not speak TLS";
 /** By what OpenSSL says of the handshake: what the other side did or lacks. From version 3.2 on it says "ssl/tls" for "sslv3". */
 const REASONS: Readonly<Record<string, string>> = {
   "no shared cipher": "it knows no cipher that we use",

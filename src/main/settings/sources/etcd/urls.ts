@@ -175,6 +175,11 @@ export function translatePeerUrls(to: Translation, owner: Owner, alias?: string)
   }
   translateMembers(to, self, [...members.values()].map(lowest), owner === null);
   translatePeerTls(to);
+  if (to.given.has("peer-cert-file") && to.settings.has("peer_ca") && !listen.some(({ isTls }) => isTls)) {
+    to.notes.push(
+      "Unlike in etcd, peer certificates are checked although the peer URLs have http. If the servers refuse each other, drop --peer-cert-file, --peer-key-file and --peer-trusted-ca-file on all of them, and give them one secret.",
+    );
+  }
 }
 
 /** etcd takes a peer certificate without a CA, and a CA without a certificate. Neither can prove a server, so the secret does. */
