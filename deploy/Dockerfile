@@ -11,9 +11,10 @@ RUN npm pack --silent . ./packages/client \
 FROM ${BASE}
 COPY --from=build /opt/synod /usr/local
 COPY deploy/etcd /usr/local/bin/etcd
-# Group 0 may write too, for platforms that choose the uid.
+# Group 0 may write too, for platforms that choose the uid. A new volume gets the owner of its folder, so those of etcd's images are here.
 RUN ln -s etcd /usr/local/bin/etcdctl && ln -s etcd /usr/local/bin/etcdutl && chmod 755 /usr/local/bin/etcd \
- && mkdir -p -m 775 /var/lib/synod /etc/synod && chown 10001:0 /var/lib/synod /etc/synod
+ && set -- /var/lib/synod /etc/synod /var/lib/etcd /default.etcd /etcd-data /bitnami /bitnami/etcd /bitnami/etcd/data \
+ && mkdir -p -m 775 "$@" && chown 10001:0 "$@"
 USER 10001:10001
 ENV HOME=/var/lib/synod
 WORKDIR /var/lib/synod

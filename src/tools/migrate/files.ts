@@ -2,6 +2,7 @@
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
 import { formatBytes } from "../../base/quantities.js";
+import { procLines } from "../../main/directory/volumes.js";
 import { refusal } from "../../terminal/errors.js";
 import { syncPath } from "../../terminal/output/whole-file.js";
 
@@ -47,22 +48,11 @@ export function remove(path: string): void {
   syncPath(dirname(path));
 }
 
-/** The mount points at and below a folder. Only Linux tells them. */
-export function mountsIn(folder: string): readonly string[] {
-  return procLines("self/mountinfo")
-    .map((line) => (line.split(" ")[4] ?? "").replace(/\\(\d{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8))))
-    .filter((path) => `${path}/`.startsWith(`${folder}/`));
-}
-
 /** Whether a process that this one can see holds a lock on the file. Only Linux tells. */
 export function isLocked(path: string): boolean {
   const { dev, ino } = fs.statSync(path, { bigint: true });
   const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)].map((part) => part.toString(16).padStart(2, "0"));
   return procLines("locks").some((line) => line.includes(` ${device.join(":")}:${ino} `));
-}
-
-function procLines(name: string): readonly string[] {
-  return fs.existsSync(`/proc/${name}`) ? fs.readFileSync(`/proc/${name}`, "utf8").split("\n") : [];
 }
 
 /** Two files of etcd's log, and room for the running server. */

@@ -2,8 +2,9 @@
 import { accessSync, constants, existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { holdsStore, isOfFlatStore, MEMBER } from "../../main/directory/data-directory.js";
+import { mountsIn } from "../../main/directory/volumes.js";
 import { reasonOf, refusal } from "../../terminal/errors.js";
-import { mountsIn, namesIn } from "./files.js";
+import { namesIn } from "./files.js";
 
 export class Folders {
   readonly dataDir: string;
