@@ -48,6 +48,13 @@ const SECRET_INDEXES = new WeakMap<readonly Secret[], Map<string, number>>();
 /** Loaded on demand: Node's TLS takes longer to load than the whole npm client. */
 const tls = () => process.getBuiltinModule("node:tls");
 
+let usualAuthorities: (() => readonly string[]) | undefined;
+
+/** For a program that owns its process: the authorities of a connection without `ca`, in place of Node's. */
+export function trustByDefault(authorities: () => readonly string[]): void {
+  usualAuthorities = authorities;
+}
+
 /** How the host's addresses are found and tried. */
 export type Route = Pick<TcpNetConnectOpts, "lookup" | "autoSelectFamilyAttemptTimeout">;
 type Target = Route & { readonly host: string; readonly port: number; readonly path?: string };
@@ -71,7 +78,8 @@ function withCertificate(target: Target, security: Security & { readonly kind: "
   const servername = isIP(expected) === 0 ? expected : undefined;
   const { minVersion, maxVersion } = policy ?? USUAL_POLICY;
   const offer = { minVersion, maxVersion, ciphers: policy && ciphersOf(policy) };
-  const trust = { ca, allowPartialTrustChain: ca !== undefined }; // each certificate in `ca` is an anchor, as in Go
+  const usual = ca === undefined && !trustsAnyone ? usualAuthorities?.().slice() : undefined;
+  const trust = { ca: ca ?? usual, allowPartialTrustChain: ca !== undefined }; // each certificate in `ca` is an anchor, as in Go
   const options = { ...target, ...offer, ...trust, servername, ...own, ALPNProtocols: ["h2"] };
   const socket = explained(
     tls().connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined }),

@@ -3,6 +3,7 @@
 import { collectGarbage } from "../../../base/native.js";
 import { messageOf } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
+import { trustByDefault } from "../../../grpc/tls/client.js";
 import { asTyped, nameProgram } from "../../../terminal/as-typed.js";
 import { CliError, EXIT, refusal, renderError } from "../../../terminal/errors.js";
 import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "../../../terminal/flags.js";
@@ -11,6 +12,7 @@ import { readPath } from "../../../terminal/input/path.js";
 import { warn } from "../../../terminal/output/print.js";
 import { guardStdout, writeStdout } from "../../../terminal/output/stdout.js";
 import { closeLostTerminals, ignoreStraySignals } from "../../../terminal/signals.js";
+import { systemAuthorities } from "../connect/system-authorities.js";
 import { allFlags, type Program, type Terms } from "./command.js";
 import { renderHelp } from "./help.js";
 import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.js";
@@ -24,6 +26,7 @@ export async function runProgram(program: Program, argv: readonly string[]): Pro
   process.on("exit", makeRoomForCompiler).on("exit", closeLostTerminals);
   ignoreStraySignals();
   guardStdout();
+  trustByDefault(systemAuthorities);
   process.stderr.on("error", () => undefined);
   const given = withExactBytes(argv.slice(2));
   const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
