@@ -1,6 +1,9 @@
 /** What the commands share that read or write backups and data directories. */
+
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { badArgument, CliError, EXIT } from "../../terminal/errors.js";
+import { shellWord } from "../../base/shell-word.js";
+import { badArgument, CliError, EXIT, refusal } from "../../terminal/errors.js";
 import { clearProgress, progressLine } from "../../terminal/output/progress.js";
 import { storageError } from "./storage-error.js";
 
@@ -14,6 +17,13 @@ const OF_DISK = {
 
 /** The absolute path of a backup that is to be read, or "stdin". */
 export function inputPath(file: string): string {
+  const dataDir = /^(.*)\/member\/snap\/db$/.exec(resolve(file))?.[1];
+  if (dataDir && !existsSync(file) && ["", "member/"].some((folder) => existsSync(`${dataDir}/${folder}synod-format`))) {
+    throw refusal(
+      `${dataDir} is a data directory of Synod, which has its data in other files than member/snap/db`,
+      `synod recover --from ${shellWord(dataDir)} --to NEW_DIR --address PEER_URL\nif the quorum is lost for good; stop all servers first`,
+    );
+  }
   if (!STDIN.includes(file)) {
     return resolve(file);
   }

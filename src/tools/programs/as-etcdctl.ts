@@ -1,6 +1,6 @@
 /** The program under the name `etcdctl` (deploy/etcd). It has those habits of etcdctl that scripts count on and `synodctl` refuses. */
 import { asksForTls } from "../../base/address.js";
-import { EXIT } from "../../terminal/errors.js";
+import { CliError, EXIT } from "../../terminal/errors.js";
 import { print, warn } from "../../terminal/output/print.js";
 import { type ConnectionOptions, type Lookup, settingLookup, switchOf } from "../common/connect/options.js";
 import type { Command, Group, Program } from "../common/frame/command.js";
@@ -16,6 +16,11 @@ export function asEtcdctl(program: Program): Program {
     ...program,
     takesAbbreviations: true,
     sections: Object.fromEntries(Object.entries(program.sections).map(([title, commands]) => [title, commands.map(adapt)])),
+    explain(error) {
+      const failure = program.explain(error);
+      // Scripts look for "Error: etcdserver: ".
+      return failure && new CliError(failure.message.replace(/^\S+: (?=etcdserver: )/, ""), failure);
+    },
     async connection(flags) {
       if (process.env["ETCDCTL_API"] === "2") {
         warn("ETCDCTL_API=2 is ignored: this command uses the v3 API, which has other keys");
