@@ -16,7 +16,7 @@ import { createLogger } from "../logger.js";
 import { Credentials } from "../tls/credentials.js";
 import { provideSelfSigned } from "../tls/self-signed.js";
 import { addressesOf, configOf } from "./options.js";
-import { checkTimersRun } from "./real-timers.js";
+import { checkTimersRun, watchTimers } from "./real-timers.js";
 import type { EmbeddedServer, ServerOptions } from "./types.js";
 
 const HOST = "127.0.0.1";
@@ -107,6 +107,7 @@ async function start(prepared: Prepared, replica: readonly string[], undo: Undo)
   const credentials = new Credentials({ config, random: new NodeRandom(), log });
   undo.delete(disk); // the assembly closes it from here on
   const running = await assemble({ config, log, disk, credentials, isLocal: true, beforeListen: releasePorts });
+  watchTimers(running.closed);
   const server = handleOf(running, config);
   undo.set(server, server.stop);
   if (options.replica === undefined && options.join === undefined) {

@@ -190,3 +190,12 @@ test("under fake timers a start rejects, where it would hang", async (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   await (await startServer({ inMemory: true })).stop();
 });
+
+test("timers that are faked after the start bring a warning with the remedy", async (t) => {
+  await using _server = await startServer({ inMemory: true });
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const warning = await new Promise((resolve) => t.mock.method(process, "emitWarning", resolve));
+  t.mock.timers.runAll();
+  t.mock.timers.reset();
+  assert.match(String(warning), /useRealTimers/);
+});
