@@ -1,7 +1,7 @@
 /** The setting `founded_file`: a mark outside the data directory that outlives its loss, and keeps an empty server from founding a cluster. */
 import { statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { messageOf } from "../base/errors.js";
+import { codeOf, messageOf } from "../base/errors.js";
 import { until } from "../core/server/lifecycle/waiting.js";
 import type { Server } from "../core/server/server.js";
 import type { ServerConfig } from "../core/server/terms/config.js";
@@ -39,7 +39,8 @@ export async function writeFoundedFile({ foundedFile: path }: ServerConfig, serv
   await until(server.clock, () => server.isFounded || server.life.phase === "ended", Number.POSITIVE_INFINITY);
   if (server.isFounded) {
     await writeFile(path, TEXT, { flush: true }).catch((error: unknown) => {
-      log.log("warn", "configuration", `founded_file cannot be made: ${messageOf(error)}. ${RISK}.`);
+      // On a read-only mount, as under the Helm chart, somebody else makes it. The status warns until then.
+      log.log(codeOf(error) === "EROFS" ? "debug" : "warn", "configuration", `founded_file cannot be made: ${messageOf(error)}. ${RISK}.`);
     });
   }
 }

@@ -2,6 +2,8 @@
  * Names the clients that meet a limit, fail the TLS checks or make slow calls, so that an operator can find them afterwards. Each host is
  * logged once a minute for each kind of trouble. It must never log a value.
  */
+
+import type { LogCode } from "../../base/log-codes.js";
 import { formatBytes } from "../../base/quantities.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { RangeEnd } from "../../core/kv/model.js";
@@ -50,10 +52,10 @@ export class ClientLog {
   }
 
   /** See `GrpcServices.onLimit`. */
-  readonly onLimit = (address: string, text: string, trailers?: Metadata): void => {
+  readonly onLimit = (address: string, text: string, trailers?: Metadata, code: LogCode = "connections"): void => {
     const reason = trailers === undefined ? text : `A call was refused: ${metadataGet(trailers, "synod-detail") ?? text}`;
     if (this.limits.admits(`${hostOf(address)} ${withoutNumbers(reason)}`, this.clock.nowMicros())) {
-      this.log.log("warn", "connections", `The caller ${address} met a limit. ${reason}`, { caller: address });
+      this.log.log("warn", code, `The caller ${address} met a limit. ${reason}`, { caller: address });
     }
   };
 

@@ -3,6 +3,7 @@
  * A refusal comes back in etcd's words, and is in the audit log by then.
  */
 
+import type { LogCode } from "../../base/log-codes.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Auth } from "../../core/kv/auth/auth-table.js";
 import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../core/kv/auth/model.js";
@@ -185,8 +186,8 @@ export class Who {
   }
 
   /** Logs that a limit has acted on the call, where its status does not show that. */
-  logLimit(reason: string): void {
-    this.context.guard.clients?.onLimit(this.caller.address, reason);
+  logLimit(reason: string, code?: LogCode): void {
+    this.context.guard.clients?.onLimit(this.caller.address, reason, undefined, code);
   }
 
   private audited(command: Command, waiter: WriteWaiter, number?: WriteNumber): WriteWaiter {

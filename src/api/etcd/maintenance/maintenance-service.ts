@@ -63,10 +63,11 @@ async function setAlarm(server: MaintenanceBackend, { action, memberID, alarm }:
     action === Action.DEACTIVATE &&
     alarm === AlarmType.NOSPACE &&
     !stands &&
-    alarmsOf(server.status()).some((one) => one.alarm === alarm)
+    alarmsOf(server.status()).some((one) => one.alarm === alarm && !server.store.stats().alarms.includes(one.memberID))
   ) {
     client.who.logLimit(
       "Its alarm disarm left NOSPACE standing: the store or a disk is still full. The alarm ends by itself once there is room.",
+      server.store.stats().isFull ? "quota-full" : "disk",
     );
   }
   if (!(isFence || alarm === AlarmType.NOSPACE) || !(isRaised || (action === Action.DEACTIVATE && stands))) {

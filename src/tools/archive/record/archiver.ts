@@ -202,8 +202,11 @@ export class Archiver {
         source = await this.options.cluster.find(signal);
         await recording.followAt(source, signal);
       } catch (error) {
-        if (signal.aborted || !(error instanceof StoreError || error instanceof Compacted)) {
+        if (signal.aborted) {
           return;
+        }
+        if (!(error instanceof StoreError || error instanceof Compacted)) {
+          return this.options.warn(`No other server is followed until the archive can be written again: ${messageOf(error)}`);
         }
         source?.avoid();
         await this.shared.clock.pause(PAUSE_MS, signal);
