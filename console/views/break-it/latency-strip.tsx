@@ -18,6 +18,8 @@ const SPAN_MS = SHOWN_PIECES * PIECE_MS;
 const GAP_WIDTH_MIN = 3;
 /** Room for `waits for 1.2 s`. */
 const NAME_WIDTH = 100;
+/** Room for `100 ms`, left of the bars. */
+const LABEL_WIDTH = 48;
 
 type Props = { readonly latencies: Latencies; readonly costs: readonly Cost[] };
 
@@ -38,11 +40,11 @@ function yOf(us: number): number {
 function Marks({ latencies, costs, width }: Props & { readonly width: number }): JSX.Element {
   const { slowestUs } = latencies;
   const startMs = endMsOf(latencies) - SPAN_MS;
-  const xOf = (ms: number): number => Math.max(0, Math.min(width, ((ms - startMs) / SPAN_MS) * width));
-  const step = width / SHOWN_PIECES;
+  const xOf = (ms: number): number => LABEL_WIDTH + Math.max(0, Math.min(1, (ms - startMs) / SPAN_MS)) * (width - LABEL_WIDTH);
+  const step = (width - LABEL_WIDTH) / SHOWN_PIECES;
   const missing = SHOWN_PIECES - slowestUs.length;
   const marks = slowestUs.map((us, index) =>
-    us === 0 ? "" : `M${((missing + index + 0.5) * step).toFixed(1)} ${BOTTOM}V${yOf(us).toFixed(1)}`,
+    us === 0 ? "" : `M${(LABEL_WIDTH + (missing + index + 0.5) * step).toFixed(1)} ${BOTTOM}V${yOf(us).toFixed(1)}`,
   );
   const gaps = gapsOf(costs).filter(({ endMs }) => endMs > startMs);
   return (

@@ -24,12 +24,10 @@ export function Addition({ view }: { readonly view: StatusResponse }): JSX.Eleme
           <code>bin/synod</code>. The new server copies the data{votes}.
         </p>
       ) : (
-        <p>
-          Run this on the new machine, with its address. It copies the data{votes}.
-        </p>
+        <p>Run this on the new machine, with its address. It copies the data{votes}.</p>
       )}
       <div class="command">
-        <code>{command}</code>
+        <code>{command.split(/( )|(?<=,)/).map((word) => (word?.trim() ? <span>{word}</span> : word))}</code>
         <button type="button" onClick={copy}>
           {copied === command ? "Copied" : "Copy"}
         </button>

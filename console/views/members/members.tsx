@@ -5,6 +5,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { newest } from "../../../src/tools/common/operator/diagnosis.js";
+import { withAllRestrictions } from "../../../src/tools/common/operator/join-command.js";
 import { configurationLine, membersOf } from "../../../src/tools/common/operator/members.js";
 import { useCluster } from "../../members/context.js";
 import { NeedsRoot, ReadOnly } from "../../parts/read-only.js";
@@ -13,7 +14,6 @@ import { Addition } from "./addition.js";
 import { Removal } from "./removal.js";
 import { Servers } from "./servers.js";
 import { useChanges } from "./use-changes.js";
-import { withAllRestrictions } from "../../../src/tools/common/operator/join-command.js";
 import "./members.css";
 
 export function MembersView(): JSX.Element {

@@ -79,7 +79,7 @@ function Server({ member, rows, coordinator, view, changes, leaving, onLeave }: 
               Hand over
             </button>
           )}
-          {kind === "observer" && (
+          {kind === "observer" && member.live && (
             <button type="button" disabled={!changes.isOpen} onClick={() => changes.promote(member)}>
               Promote
             </button>

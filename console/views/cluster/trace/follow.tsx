@@ -76,7 +76,7 @@ export function Follow({ onElection }: { readonly onElection: (atMs: number) => 
         </div>
       </div>
       {picture === undefined ? (
-        <Nothing flaw={error instanceof Error ? error.message : ""} />
+        <Nothing flaw={error instanceof Error ? error.message : ""} meanwhile={kept?.election ?? kept?.slowest} />
       ) : (
         <Playing key={`${picture.kind} ${picture.atMs} ${picture.totalUs}`} picture={picture} onEnd={() => setPlayed(true)} />
       )}
@@ -88,11 +88,24 @@ function lengthOf(picture: Picture | undefined): string {
   return picture === undefined || picture.totalUs === 0 ? "" : duration(picture.totalUs);
 }
 
-/** `flaw`: why the record could not be read; empty where it could. */
-function Nothing({ flaw }: { readonly flaw: string }): JSX.Element {
+/** `flaw`: why the record could not be read; empty where it could. `meanwhile` is drawn until there is a write. */
+function Nothing({ flaw, meanwhile }: { readonly flaw: string; readonly meanwhile: Picture | undefined }): JSX.Element {
   const isWorking = coordinatorOf(useCluster()?.rows ?? []) !== undefined;
   const idle = "Servers record writes while this view is open. The next one is drawn here.";
   const unread = `The servers' record of the newest write could not be read: ${flaw}`;
+  if (isWorking && flaw === "" && meanwhile !== undefined) {
+    return (
+      <>
+        <Playing key={meanwhile.atMs} picture={meanwhile} onEnd={() => {}} />
+        <div class="meanwhile">
+          <p class="soft">
+            This is the {meanwhile.kind === "election" ? "last election" : "slowest write"}. {idle}
+          </p>
+          <TestWrite />
+        </div>
+      </>
+    );
+  }
   return (
     <div class="time">
       <Servers />
