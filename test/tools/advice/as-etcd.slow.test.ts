@@ -67,13 +67,11 @@ test("a lone member serves with a longer list, but not beside another store", { 
   );
   await desk.start(etcd(1, GROWN)).prints(/is the only member of its cluster/);
   await desk.shows("etcdctl get k", /^k\nv/);
-  for (const number of [2, 3]) {
-    // Without an advertised URL, the copy takes the address of its original for its own.
-    const rival = desk.start(etcd(number, GROWN));
-    await rival.prints(/each have a store of their own|Error/);
-    await desk.fails(`etcdctl put k lost --endpoints $C${number} --command-timeout 4s --dial-timeout 1s`);
-    await rival.status("SIGKILL");
-  }
+  match(await desk.fails(etcd(3, GROWN)), /holds a cluster of one server/);
+  const rival = desk.start(etcd(2, GROWN));
+  await desk.fails("etcdctl put k lost --endpoints $C2 --command-timeout 5s");
+  await rival.prints(/each have a store of their own/);
+  await rival.status("SIGKILL");
   await desk.run("rm -r m2.etcd m3.etcd");
   desk.start(etcd(2, GROWN));
   await desk.shows("etcdctl get k --endpoints $C2", /^k\nv/);

@@ -1,6 +1,6 @@
 /** Compares a data directory with the settings that a server is started with. */
 
-import { isSameAddress } from "../../../base/address.js";
+import { isSameAddress, lowestAddress } from "../../../base/address.js";
 import { MOVE_LEVEL } from "../../../base/levels.js";
 import { fingerprintOf } from "../../../paxos/membership/restored.js";
 import { type Configuration, levelOf } from "../../../paxos/terms/configuration.js";
@@ -55,9 +55,11 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
 }
 
 /** Whether a lone founder has the settings of a cluster that has grown, as from a template. A restore leaves no label. */
-export function awaitsMembers(durable: Durable, { join }: ServerConfig): boolean {
+export function awaitsMembers(durable: Durable, { join, peerUrls }: ServerConfig): boolean {
+  // A copy that advertises no URL takes the address of its original, and so finds its own among the others.
+  const isCopy = join.includes(lowestAddress(peerUrls.slice(0, 1)) ?? "");
   const first = newestConfiguration(durable)?.roster[0];
-  return join.length > 0 && first?.label !== undefined && first.diskId === durable.diskId && wasAlwaysAlone(durable);
+  return join.length > 0 && !isCopy && first?.label !== undefined && first.diskId === durable.diskId && wasAlwaysAlone(durable);
 }
 
 /** A member that was down during its move does not know of it. But another member's address is a sign of a wrong directory. */
