@@ -75,7 +75,12 @@ async function run(command: Command, variables: Environment, { passedOn, hasSess
     const status = await start(command, variables, hasSession, (pid) => {
       family = pid === undefined ? undefined : new Family(pid, hasSession ? undefined : marks);
     });
-    while (stop && received.size > 0 && !received.has("SIGKILL") && family?.isAlive()) {
+    // The program may have died of a Ctrl-C that is still on its way to us, so one wait needs no signal.
+    for (
+      let isFirst = !hasSession;
+      stop && (isFirst || received.size > 0) && !received.has("SIGKILL") && family?.isAlive();
+      isFirst = false
+    ) {
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     return { status, received };
