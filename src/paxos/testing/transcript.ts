@@ -124,6 +124,8 @@ export class Runner {
         return this.configure(names, { origin: ORIGIN });
       case "priority":
         return this.configure(names, { priority: numberOf(words, "is", 0) });
+      case "lists":
+        return this.configure(names, { join: limits.join.map(addressOf) });
       case "policy":
         return this.configure(names, { quorum: limits.quorum });
       case "restored":
