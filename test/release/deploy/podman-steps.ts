@@ -29,6 +29,7 @@ export async function podmanSteps(archive: string): Promise<void> {
   await step("the image alone", runAlone);
   await step("a limit of 256 MiB", fillMemory);
   await step("any uid", runAsStranger);
+  await step("the volumes of other images", runOnOtherVolumes);
   await step("compose up", composeUp);
   await step("what the kernel allows each server", checkConfinement);
   await step("kill each in turn, and then all", killServers);
@@ -114,6 +115,23 @@ async function runAsStranger(): Promise<string> {
   return "54321, in group 0";
 }
 
+async function runOnOtherVolumes(): Promise<string> {
+  for (const [at, place] of ["/var/lib/etcd", "/bitnami/etcd", "/default.etcd"].entries()) {
+    const volume = `-v other${at}:${place}`;
+    const { stderr } = await runProgram("podman", `run --rm --pull=never ${volume} ${IMAGE}`.split(" "));
+    assert.match(stderr, /is unused/);
+    for (const [line, printed] of [
+      ["put city Paris", "OK"],
+      ["get city", "city\nParis"],
+    ] as const) {
+      await startAlone(`${volume} -e ${/ETCD_DATA_DIR=\S+/.exec(stderr)}`);
+      assert.equal(await etcdctl(line), printed);
+      await stopAlone();
+    }
+  }
+  return "the first start names a setting, with which the next container has the data";
+}
+
 async function awaitHealth(): Promise<void> {
   for (const service of SERVICES) {
     await until(`${service} to answer`, () => etcdctl("endpoint health", service));
@@ -124,7 +142,7 @@ async function awaitHealth(): Promise<void> {
 async function composeUp(): Promise<string> {
   await compose("up --detach --no-build --pull=never");
   await awaitHealth();
-  assert.match(await until("a healthy cluster", () => compose("exec -T synod1 synod status")), /1 2 3 \(quorum majority\)/);
+  assert.match(await until("a healthy cluster", () => compose("exec -T synod1 synod status")), /1, 2, 3 \(quorum majority\)/);
   for (const service of SERVICES) {
     assert.equal(await inspect(containerOf(service), "RestartCount"), "0");
   }

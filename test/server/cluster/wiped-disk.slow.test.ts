@@ -136,6 +136,7 @@ test("a data directory that is deleted under a running server is noticed: no wri
     assert.match(status.stdout, said);
     const put = await synod(["put", "lost", "value", ...at]);
     assert.match(put.stderr, said);
+    assert.doesNotMatch(put.stderr, /full|free/);
     assert.match(put.stderr, /Nothing was written/);
     const file = join(cluster.folder, "saved");
     assert.match((await synod(["backup", file, ...at])).stdout, /read back and verified/);

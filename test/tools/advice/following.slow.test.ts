@@ -118,9 +118,9 @@ for (const [kind, tls] of Object.entries(SETTINGS)) {
     await desk.shows("synod status", /^healthy.*Voters: 1, 2, 3/ms);
 
     await site.servers.get(1)?.status("SIGKILL");
-    await desk.shows("synod status --endpoints $C3", /^Voters: 2, 3\./m);
+    await desk.shows("synod status --endpoints $C3", /^ +Voters: 2, 3\./m);
     await site.servers.get(2)?.status("SIGTERM");
-    await desk.shows("synod status --endpoints $C3", /^Voters: 3\./m);
+    await desk.shows("synod status --endpoints $C3", /^ +Voters: 3\./m);
     await site.servers.get(3)?.status("SIGTERM");
     site.start(1);
     await site.startAsTold();
@@ -146,7 +146,7 @@ for (const [kind, tls] of Object.entries(SETTINGS)) {
     site.start(1, `${/synod server .*/.exec(told)} --my-addr $C1 ${site.tls}`);
     await site.isWell(1);
     site.start(2, `synod server --my-addr $C2 --my-paxos $P2 --data-dir two ${/--join \S+ --quorum \w+/.exec(told)} ${site.tls}`);
-    await desk.shows("synod status", /^Voters: 1, 2/m);
+    await desk.shows("synod status", /^ +Voters: 1, 2/m);
     await site.isWell(2);
     equal(await revision(), 1002);
 
@@ -193,7 +193,7 @@ test("founders that leave a missing server out can add it with --join, and blame
   start(3, "--join $P1");
   await desk.shows("synod status --endpoints $C3", /only once their cluster is founded/);
   start(2, "--replica $P1,$P2");
-  await desk.shows("synod status", /^Voters: 1, 2, 3/m);
+  await desk.shows("synod status", /^ +Voters: 1, 2, 3/m);
   doesNotMatch(founder.output, /check both lists/);
 });
 
@@ -219,12 +219,4 @@ test("the link of console has a name that --host-whitelist lists", { skip: ONLY_
   desk.start("etcd --listen-client-urls http://$C1 --listen-peer-urls http://$P1 --host-whitelist db.example");
   const [, host = ""] = await desk.shows("synod console", /^http:\/\/(db\.example:\d+)\//);
   equal((await askHttp(desk.at("C1"), "/", "", { method: "GET", headers: { host } })).status, 200);
-});
-
-test("a server whose files were deleted names only that, and its backup has the key", { skip: ONLY_IN_FULL }, async () => {
-  await using desk = await Desk.create();
-  await new Site(desk, "").found();
-  const [told] = await desk.shows("rm -rf synod-data; synod put a 1", /.*were deleted.*/s);
-  doesNotMatch(told, /full|free/);
-  match(await desk.run("synod backup saved --secret-file secret; synod backup --verify saved"), /whole.* [12] keys?/s);
 });
