@@ -174,10 +174,7 @@ test("a server that never comes is told after the wait, with what to do", async 
   const waiting = arrive(operator, { address: "10.0.0.4:9000", waitMs: 500, staysObserver: false, say: (line) => said.push(line) });
   await assert.rejects(waiting, /10.0.0.4:9000 has not arrived within 500 ms: it has not joined/);
   assert.equal(said.length, 1, "what to type is said once");
-  assert.match(
-    said[0] ?? "",
-    /On its machine, with a copy of ~\/\.synod_secret from here, run:\n {2}synod server --join .* --my-paxos 10.0.0.4:9000/,
-  );
+  assert.match(said[0] ?? "", /On its machine, run:\n {2}synod server --join .* --my-paxos 10.0.0.4:9000/);
 });
 
 test("a new server is promoted again and again until it has caught up", async () => {

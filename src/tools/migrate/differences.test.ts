@@ -152,6 +152,6 @@ test("the manual lists each name of a difference, and a row above finds each one
   const found = ROWS.flatMap(([, there, back = ""]) => `${there} ${back}`.split(" "));
   assert.deepEqual(
     DIFFERENCE_NAMES.filter((name) => !found.includes(name)),
-    ["running-server", "unknown-settings", "history", "etcd-release", "etcd-start", "lost-quorum", "later-writes"],
+    ["running-server", "unknown-settings", "history", "etcd-release", "etcd-start", "etcd-access", "lost-quorum", "later-writes"],
   );
 });

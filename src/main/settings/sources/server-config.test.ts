@@ -80,6 +80,7 @@ test("defaults", () => {
     isMemorySet: false,
     peerAllowSecret: "false",
     forceNewCluster: "false",
+    bumpRevision: 0,
     adminFrom: "loopback",
     auditLog: null,
     auditWrites: "false",
@@ -269,7 +270,7 @@ test("spellings of loopback mean one server, and differing ones are warned of", 
     ["127.0.0.1:9000", "0.0.0.0", "127.0.0.1:8000"],
   );
   assert.deepEqual(config.warnings, [
-    "my_paxos '0.0.0.0:9000' stands for 127.0.0.1:9000 in the list of replicas: all servers must run on this machine",
+    "0.0.0.0 in my_paxos stands for 127.0.0.1 in the list of replicas: all servers must run on this machine",
     "my_paxos '0.0.0.0:9000' is taken to be replica 'localhost:9000': both are dialled as 127.0.0.1:9000; write one spelling in both places",
   ]);
 });

@@ -163,7 +163,9 @@ function shortageOf(rows: readonly ServerRow[], view: StatusResponse): Shortage 
   const stopped = view.voters.filter((voter) => !voter.live && !isRunning(rows, view, voter)).map(({ replicaId }) => replicaId);
   if (view.quorum !== "majority" && view.removeAfterMs > 0n && isEnough(stopped)) {
     // The missing servers were a quorum, and may have changed the voters since.
-    return { start: rows.filter((row) => isMember(view, row) && !isRunning(rows, view, row) && !view.live.includes(row.paxosAddress)) };
+    const isHeard = (row: ServerRow): boolean =>
+      [...view.voters, ...view.members].some((one) => one.live && one.paxosAddress === row.paxosAddress);
+    return { start: rows.filter((row) => isMember(view, row) && !isRunning(rows, view, row) && !isHeard(row)) };
   }
   const alone = stopped.filter((id) => isEnough([id]));
   const ids = alone.length > 0 ? alone : isEnough(stopped) ? stopped : [];

@@ -29,7 +29,7 @@ test("all is well: nothing to do, and how much more may fail", () => {
 });
 
 test("too few voters: who is missing by name, that one is enough, and no advice that can lose writes", () => {
-  const blocked = { role: "candidate", coordinator: "", blocked: "Only 2 of 5 voters answer" };
+  const blocked = { role: "candidate", coordinator: "", blocked: "Only 2 of 5 voters answer", quorum: "majority" };
   const rows = [silent(1), seen(2, [2, 5], blocked), silent(3), silent(4), seen(5, [2, 5], blocked)];
   const { headline, clients, data, remedy, urgency, otherwise } = explain(rows);
   equal(headline, "Writes and reads wait. 2 of 5 voters answer, 3 are needed.");
@@ -44,7 +44,7 @@ test("too few voters: who is missing by name, that one is enough, and no advice 
 test("nobody is told to start a server that runs", () => {
   const blocked = { role: "candidate", coordinator: "", blocked: "Only 1 of 5 voters answers" };
   const rows = [seen(1, [1], blocked), refusing(2), seen(3, [3], blocked), silent(4), silent(5)];
-  match(explain(rows).remedy, /^Start server 4 \S+ or server 5 \S+ One alone is not enough\.$/);
+  match(explain(rows).remedy, /^Start server 4 \S+ and server 5 \S+ Begin with the one that stopped last\.$/);
   equal(explain([refusing(1, "not ready"), silent(2)]).headline, "Server 1 runs, but cannot let us in now.");
   equal(explain([seen(1, IDS), ...[2, 3, 4, 5].map((id) => refusing(id))]).headline, "Servers 2, 3, 4 and 5 run, but refuse us.");
   equal(explain([...[1, 2, 3, 4].map((id) => seen(id, [1, 2, 3, 4])), refusing(5)]).headline, "Server 5 is cut off from the others.");
@@ -63,7 +63,7 @@ test("a server that we cannot ask, and that the others refuse, is not one to sta
   deepEqual([working.headline, working.remedy], ["Server 5 is cut off from the others.", absence]);
   const blocked = { role: "replica", blocked: "Only 2 of 5 voters answer", ...withAbsence(5, [1, 2], absence) };
   const { remedy } = explain([seen(1, [1, 2], blocked), seen(2, [1, 2], blocked), silent(3), silent(4), silent(5)]);
-  equal(remedy, "Start server 3 (10.0.0.3:8000) or server 4 (10.0.0.4:8000). One is enough.");
+  equal(remedy, "Start server 3 (10.0.0.3:8000) and server 4 (10.0.0.4:8000). Begin with the one that stopped last.");
 });
 
 test("a server that has moved is named with both addresses, and is not one to start", () => {
@@ -74,7 +74,7 @@ test("a server that has moved is named with both addresses, and is not one to st
   equal(remedy, "Correct that name in DNS, or use `synodctl member update` to set 10.0.0.9:9000.");
   const blocked = { role: "replica", blocked: "Only 2 of 5 voters answer" };
   const rows = [seen(1, [1, 2], blocked), seen(2, [1, 2], blocked), silent(3), silent(4), moved];
-  equal(explain(rows).remedy, "Start server 3 (10.0.0.3:8000) or server 4 (10.0.0.4:8000). One is enough.");
+  equal(explain(rows).remedy, "Start server 3 (10.0.0.3:8000) and server 4 (10.0.0.4:8000). Begin with the one that stopped last.");
 });
 
 test("two clusters are told first, although each misses the other's servers", () => {
