@@ -8,10 +8,11 @@ import { stepDown } from "../safety/proposer.js";
 import { UNASSIGNED } from "../terms/ids.js";
 import { notice, type Outbox } from "../terms/outbox.js";
 import { micros, type ReplicaState } from "../terms/state.js";
+import { refusalOf } from "../views/absence.js";
 import { claimedText } from "../views/founding.js";
 import { SILENT_MS } from "./founding.js";
 
-/** Counts those servers among the claimants, and also those that have had no time to answer yet. */
+/** Counts those servers among the claimants, and at the start also those that refuse us, or have had no time to answer. */
 export function noteRivals(state: ReplicaState, out: Outbox): void {
   const { founding, options, durable, now } = state;
   const known = options.join.length > 0 && hasIdentity(state) ? currentConfiguration(state) : undefined;
@@ -25,7 +26,7 @@ export function noteRivals(state: ReplicaState, out: Outbox): void {
       founding.claimants.add(peer.address);
       stepDown(state, out, "a listed server has a store of its own");
       notice(state, out, "error", "second-store", claimedText(state) ?? "");
-    } else if (isPresent && peer.hello === null && state.coordinator === null) {
+    } else if (state.coordinator === null && ((isPresent && peer.hello === null) || refusalOf(state, peer.address) !== null)) {
       founding.claimants.add(peer.address);
     } else {
       founding.claimants.delete(peer.address);

@@ -40,7 +40,7 @@ export function fullDisksSentence(state: ReplicaState): string | null {
   }
   const configuration = currentConfiguration(state);
   const full = answeringWith(state, configuration, "full");
-  return hasQuorum(state, (replica) => !full.includes(replica)) ? null : disksSentence(state);
+  return full.length === 0 || hasQuorum(state, (replica) => !full.includes(replica)) ? null : disksSentence(state);
 }
 
 /** Whether a slot was decided as recently as the known pace of the disks allows. They are then slow, and no obstacle. */

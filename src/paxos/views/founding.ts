@@ -28,12 +28,20 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
 }
 
 /** Why this founder does not serve; null if no other cluster claims its address. */
-export function claimedText({ founding, options, peers }: ReplicaState): string | null {
+export function claimedText(state: ReplicaState): string | null {
+  const { founding, options, peers } = state;
   const [claimant] = founding.claimants;
   if (claimant !== undefined && options.join.includes(claimant)) {
     const rival = [...founding.claimants].find((address) => peers.get(address)?.hello != null);
+    const refusals = remedyText(
+      state,
+      null,
+      options.join.map((address) => refusalOf(state, address)),
+    );
     return rival === undefined
-      ? CONNECTING
+      ? refusals === ""
+        ? CONNECTING
+        : `This server does not serve while a listed one may have a store of its own. ${refusals}`
       : `This server and ${rival}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
           "data may go, set its data directory aside, and start it with an empty one: it joins the other.";
   }

@@ -68,9 +68,11 @@ test("a lone member serves with a longer list, but not beside another store", { 
   await desk.start(etcd(1, GROWN)).prints(/is the only member of its cluster/);
   await desk.shows("etcdctl get k", /^k\nv/);
   match(await desk.fails(etcd(3, GROWN)), /holds a cluster of one server/);
-  const rival = desk.start(etcd(2, GROWN));
-  await desk.fails("etcdctl put k lost --endpoints $C2 --command-timeout 5s");
-  await rival.prints(/each have a store of their own/);
+  match(await desk.fails(etcd(2, GROWN)), /has a store of its own/);
+  const rival = desk.start(`env SYNOD_SECRET=${"1".repeat(64)} ${etcd(2, GROWN)}`);
+  await rival.prints(/may have a store of its own/);
+  doesNotMatch(await desk.fails("etcdctl put k lost --endpoints $C2 --command-timeout 5s"), /space/);
+  await desk.run("etcdctl get k");
   await rival.status("SIGKILL");
   await desk.run("rm -r m2.etcd m3.etcd");
   desk.start(etcd(2, GROWN));
