@@ -222,3 +222,15 @@ test("a server that other machines reach says what they can do there without a p
   assert.equal(told("0.0.0.0", null, true), `${open("port 1 on any interface of this machine")}, and the traffic is not encrypted`);
   assert.equal(told("10.0.0.1", own, false), open("10.0.0.1:1"));
 });
+
+test("exposureOf advises gateway: false for a plain address for HTTP, and that closes it", () => {
+  const config = {
+    clientListen: [{ host: "127.0.0.1", port: 1, only: "grpc" }],
+    plainListen: [{ host: "0.0.0.0", port: 2, only: "http" }],
+    clientCertificate: { cert: "c", key: "k", ca: null },
+    plainText: false,
+    strictHosts: "false",
+  } as const;
+  assert.match(exposureOf({ ...config, gateway: "true" }) ?? "", /all data\. To serve only .* set gateway/);
+  assert.equal(exposureOf({ ...config, gateway: "false" }), null);
+});

@@ -30,7 +30,7 @@ export function dataDifferences(rows: readonly ServerRow[]): readonly string[] {
 
 /** Warnings of settings that should be the same on all servers, and are not. */
 export function differingSettings(rows: readonly ServerRow[]): readonly string[] {
-  return [...laxAccess(rows), ...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
+  return [...laxAccess(rows), ...differentLists(rows), ...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
 }
 
 /** A store is as open as the member that asks least of its clients. */
@@ -43,7 +43,7 @@ export function laxAccess(rows: readonly ServerRow[]): readonly string[] {
       ? unknown
       : isPlain === "true"
         ? []
-        : ["TLS", ...Object.keys(others).filter((name) => /^client_/.test(name))];
+        : ["TLS", ...Object.keys(others).filter((name) => /^client_(?!listen)/.test(name))];
   };
   const members = rows.filter(({ replicaId }) => replicaId !== 0);
   const all = [...new Set(members.flatMap((row) => demandsOf(row) ?? []))];
@@ -52,6 +52,13 @@ export function laxAccess(rows: readonly ServerRow[]): readonly string[] {
     ([lacking, group]) =>
       `Clients that other members refuse may get the same data at ${group.map(nameOf).join(", ")}, without ${lacking}. Give all members the same settings for TLS.`,
   );
+}
+
+function differentLists(rows: readonly ServerRow[]): readonly string[] {
+  return ["client_names", "client_cert_hosts"].flatMap((name) => {
+    const groups = groupsOf(rows, ({ status }) => (status?.access[name] ? [status.access[name].split(",").sort().join()] : []));
+    return groups.size < 2 ? [] : `The servers admit different clients: ${name} is ${groupsText(groups)}. Give all the same list.`;
+  });
 }
 
 /** While the secret is being changed, servers have several. One that all know is enough. */

@@ -1,9 +1,10 @@
 /** The command for a further server fits the cluster that it joins. */
-import { equal } from "node:assert/strict";
+import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { StatusResponseSchema } from "../../../api/gen/admin_pb.js";
-import { joinCommand } from "./join-command.js";
+import { type StatusResponse, StatusResponseSchema } from "../../../api/gen/admin_pb.js";
+import { differingSettings } from "./differences.js";
+import { joinCommand, withAllRestrictions } from "./join-command.js";
 
 test("a cluster on one machine gets the next ports there, and its quorum policy", () => {
   const at = (index: number) => ({ paxosAddress: `127.0.0.1:${9000 + index}`, clientAddress: `127.0.0.1:${8000 + index}` });
@@ -12,4 +13,14 @@ test("a cluster on one machine gets the next ports there, and its quorum policy"
     joinCommand(create(StatusResponseSchema, { ...at(0), members, quorum: "majority" }), undefined, false),
     "synod server --join 127.0.0.1:9000 --my-paxos 127.0.0.1:9002 --my-addr 127.0.0.1:8002 --quorum majority",
   );
+});
+
+test("joinCommand keeps clients on loopback, quotes a list, and leaves lists that differ to the operator", () => {
+  const [view, wider] = ["Ann Lee", "Ann Lee,bob"].map((client_names) =>
+    create(StatusResponseSchema, { paxosAddress: "10.0.0.1:9000", clientAddress: "127.0.0.1:8000", access: { client_names } }),
+  ) as [StatusResponse, StatusResponse];
+  match(joinCommand(view, "10.0.0.4:9000", false), / --my-addr 127\.0\.0\.1:8000 --client-names 'Ann Lee'$/);
+  match(joinCommand(withAllRestrictions(wider, [view]), undefined, false), / --client-names CLIENT_NAMES$/);
+  const rows = [view, wider].map((status, at) => ({ endpoint: `s${at}`, paxosAddress: "", replicaId: at + 1, status, error: undefined }));
+  match(differingSettings(rows).join(), /client_names is Ann Lee at s0; Ann Lee,bob at s1/);
 });

@@ -46,7 +46,12 @@ export function joinNeeds({ access }: StatusResponse): string {
 /** `view` with each restriction that one of the servers has, since its own server may be the one that lacks it. */
 export function withAllRestrictions(view: StatusResponse, answers: readonly StatusResponse[]): StatusResponse {
   const all = [...answers.filter(({ clusterId }) => clusterId === view.clusterId), view].map(({ access }) => access);
-  return { ...view, access: Object.assign({}, ...all, all.some((access) => access["plain_text"] === "false") && { plain_text: "false" }) };
+  // Of lists that differ, the operator has to choose.
+  const doubtful = Object.keys(view.access).filter(
+    (name) => /_(names|hosts)$/.test(name) && all.some((one) => name in one && one[name] !== view.access[name]),
+  );
+  const forTls = all.some((access) => access["plain_text"] === "false") && { plain_text: "false" };
+  return { ...view, access: Object.assign({}, ...all, forTls, ...doubtful.map((name) => ({ [name]: "" }))) };
 }
 
 function accessFlags({ access: { plain_text, ...others } }: StatusResponse): string {
