@@ -20,7 +20,7 @@ export async function runChanges([url = "", prefix = ""]: readonly string[], fla
   if (sinceMs > untilMs) {
     throw badArgument(`--since is ${isoTime(sinceMs)}, which is after --until`, "the earlier time for --since");
   }
-  const keysMin = numberFlag(flags, "minKeys", 1) ?? 1;
+  const keysMin = numberFlag(flags, "min-keys", 1) ?? 1;
   const isJson = textFlag(flags, "writeOut") === "json";
   const archive = await openFor(url, flags);
   const timelines = timelinesNamed(archive, textFlag(flags, "timeline"));

@@ -14,7 +14,7 @@ import { inputPath, reading, told, warn } from "../common/file-work.js";
 
 /** Resolves to the exit status. */
 export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {
-  const bump = numberFlag(flags, "bumpRevision") ?? 0;
+  const bump = numberFlag(flags, "bump-revision") ?? 0;
   if (bump > 0 !== isSet(flags, "markCompacted")) {
     throw badArgument("--bump-revision and --mark-compacted are needed together", "--bump-revision 1000000000 --mark-compacted");
   }
