@@ -57,7 +57,7 @@ export function tlsSettings(merged: RawSettings, scalars: ScalarSettings, path: 
     const [crl, hosts] = [path(`${port}_crl`), listOf(merged, `${port}_cert_hosts`)];
     return merged.has(`${port}_ca`) ? { ...(crl && { crl }), ...(hosts && { hosts }) } : {};
   };
-  const { cipherSuites, warnings } = suitesOf(merged, scalars);
+  const { cipherSuites, warnings } = suitesOf(merged, scalars, (client ?? peer) !== null);
   const [names, gatewayCert] = [merged.has("client_ca") && listOf(merged, "client_names"), path("gateway_cert")];
   const idle = Object.entries(NEEDS).filter(([name, needed]) => merged.has(name) && !merged.has(needed));
   return {
@@ -113,7 +113,11 @@ function listOf(merged: RawSettings, name: string): readonly string[] | null {
 }
 
 /** A name that Synod lacks only narrows the list, so it is no reason to refuse the others. */
-function suitesOf(merged: RawSettings, { tlsMinVersion }: ScalarSettings): Pick<TlsSettings, "cipherSuites" | "warnings"> {
+function suitesOf(
+  merged: RawSettings,
+  { tlsMinVersion }: ScalarSettings,
+  hasCertificate: boolean,
+): Pick<TlsSettings, "cipherSuites" | "warnings"> {
   const text = merged.get("cipher_suites")?.[0]?.value;
   if (text === undefined) {
     return { cipherSuites: null, warnings: [] };
@@ -122,7 +126,7 @@ function suitesOf(merged: RawSettings, { tlsMinVersion }: ScalarSettings): Pick<
   // Go also takes the suites of ChaCha20 without their hash.
   const names = (String(text).match(/[\w-]+/g) ?? []).map((name) => name.replace(/_POLY1305$/, "$&_SHA256"));
   const lacking = names.filter((name) => !SUITES.has(name) && !SUITES_OF_TLS_13.includes(name));
-  if (lacking.length === names.length) {
+  if (hasCertificate && lacking.length === names.length) {
     const guess = [...SUITES].find(([, name]) => name === names[0])?.[0] ?? nearest(names[0] ?? "", [...SUITES.keys()]);
     throw new SettingError(`${setting} is '${text}', and has no suite that Synod offers`, guess ?? "the names in docs/reference/tls.md");
   }

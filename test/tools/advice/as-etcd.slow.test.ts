@@ -115,3 +115,14 @@ test("the log names a peer that answers in plain HTTP, and certificates beside h
     await desk.stopAll();
   }
 });
+
+test("a repeated URL in --initial-cluster stops only a new server, and unused cipher suites none", { skip: ONLY_IN_FULL }, async () => {
+  await using desk = await Desk.create();
+  const twice = "--initial-cluster m1=http://$P1,again=http://$P1";
+  match(await desk.fails(etcd(1, twice)), /^Error: .*(same server|twice)/m);
+  for (const more of ["--cipher-suites TLS_RSA_WITH_3DES_EDE_CBC_SHA", twice]) {
+    desk.start(etcd(1, more));
+    await desk.shows("etcdctl put k v; synod member list", /^OK.*voter/s);
+    await desk.stopAll();
+  }
+});

@@ -173,7 +173,9 @@ export function translatePeerUrls(to: Translation, owner: Owner, alias?: string)
   if (owner === null) {
     checkNames(to, members, [self, ...urlsOf(advertised)]);
   }
-  translateMembers(to, self, [...members.values()].map(lowest), owner === null);
+  const listed = [...members.values()].map(lowest);
+  const distinct = [...new Map(listed.map((url) => [url.text, url])).values()];
+  translateMembers(to, self, owner === null ? listed : distinct, owner === null);
   translatePeerTls(to);
   if (to.given.has("peer-cert-file") && to.settings.has("peer_ca") && !listen.some(({ isTls }) => isTls)) {
     to.notes.push(
