@@ -68,7 +68,7 @@ await networkTest(import.meta.url, "full disks: of all servers, then of one", 30
     const { error, outcome, ...rest } = JSON.parse(put.stderr) as Record<string, unknown>;
     assert.equal(outcome, "not-applied");
     assert.match(`${error}`, /The disks of .* are full: free space there\. The disk of \/.* has \d+ MiB free, .*Nothing was written\.$/);
-    assert.match(`${rest["try"]}`, /free space on the disks that are named/);
+    assert.match(`${rest["try"]}`, /shows the state of each disk/);
 
     disks[0]?.free();
     disks[1]?.free();
