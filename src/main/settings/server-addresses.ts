@@ -83,7 +83,7 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     paxosAddress: paxos.address.canonical,
     replicas: list.map((replica) => replica.address.canonical).sort(),
     join: join.map((member) => member.address.canonical),
-    warnings: [...wildcardWarnings(paxos), ...spellingWarnings(paxos, list), ...plainWarnings(raw)],
+    warnings: [...wildcardWarnings(paxos), ...spellingWarnings(paxos, list), ...plainWarnings(raw), ...familyWarnings(raw, client, paxos)],
   };
 }
 
@@ -288,6 +288,14 @@ function announced(client: Address, paxos: Address): string {
   }
   const host = paxos.canonical.slice(0, paxos.canonical.lastIndexOf(":")).replace(/^\[|\]$/g, "");
   return joinAddress(host, client.port);
+}
+
+/** Listening on IPv6 too would open the server to callers whom its operator has not named. */
+function familyWarnings(raw: RawAddresses, { address, text }: Written, paxos: Written): readonly string[] {
+  const isMissed = address.host === "0.0.0.0" && paxos.address.host.includes(":") && raw.listeners("client_listen").length === 0;
+  return isMissed
+    ? [`my_addr '${text}' listens only on IPv4, but is announced with the IPv6 host of my_paxos: write [::]:${address.port}`]
+    : [];
 }
 
 function wildcardWarnings({ address }: Written): readonly string[] {
