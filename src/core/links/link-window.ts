@@ -9,8 +9,11 @@ const KIB = 1024;
 export const WINDOW_BYTES_FIRST = 64 * KIB;
 const WINDOW_BYTES_MIN = 16 * KIB;
 const WINDOW_BYTES_MAX = 24 * KIB * KIB;
-/** The queue may take this long, or a round trip if that is longer. */
-const QUEUE_TIME: Micros = 100_000;
+/**
+ * The queue may take this long, or a round trip if that is longer. Under a CPU limit of Linux a peer may read only once in 100 ms, and the
+ * window can grow only if this is more.
+ */
+const QUEUE_TIME: Micros = 150_000;
 /** The window is at most this multiple of the bytes that were measured, because a traffic shaper lets a short burst pass at any speed. */
 const GROWTH_MAX = 8;
 /** A receipt that is late by less than this share of the round trip has met no queue, and the window grows twice as fast. */
