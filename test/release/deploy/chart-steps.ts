@@ -59,7 +59,7 @@ async function awaitVoters(count: number, release = "synod"): Promise<void> {
     const { metadata, status } = JSON.parse(await kubectl(`get statefulset ${release} -o json`));
     const { observedGeneration, replicas, updatedReplicas, readyReplicas } = status;
     assert.deepEqual([observedGeneration, replicas, updatedReplicas, readyReplicas], [metadata.generation, count, count, count]);
-    assert.match(await exec(`${release}-0`, "synod status"), new RegExp(`voters( \\d+){${count}} \\(quorum majority\\)`));
+    assert.match(await exec(`${release}-0`, "synod status"), new RegExp(`Voters:( \\d+,?){${count}} \\(quorum majority\\)`));
   });
 }
 
@@ -178,7 +178,7 @@ async function backUp(): Promise<string> {
   for (let round = 0; round < 3; round++) {
     made.push(/synod-\w+\.backup/.exec(await runJob("synod-backup"))?.[0] ?? "");
     if (round === 0) {
-      writeFileSync(join(folder, `${made[0]}.tmp`), "of a job that was killed");
+      writeFileSync(join(folder, `${made[0]}.0123456789ab.part`), "of a job that was killed");
     }
   }
   assert.deepEqual(readdirSync(folder).sort(), ["lost+found", ...made.slice(1)]);
