@@ -23,7 +23,7 @@ install_from_debian() {
   command -v chromium || missing+=(chromium)
   command -v zsh && command -v fish || missing+=(zsh fish)
   command -v etcd && command -v etcdctl || missing+=(etcd-server etcd-client)
-  /usr/bin/python3 -c "import etcd3, tooz, patroni.dcs.etcd3" 2>/dev/null || missing+=(python3-etcd3 python3-tooz patroni python3-etcd)
+  /usr/bin/python3 -c "import etcd3, etcd3gw, tooz, patroni.dcs.etcd3" 2>/dev/null || missing+=(python3-etcd3 python3-etcd3gw python3-tooz patroni python3-etcd)
   if ((${#missing[@]} > 0)); then
     apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" ||
       echo "Could not install ${missing[*]}: the tests that need them skip" >&2

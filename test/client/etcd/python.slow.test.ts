@@ -8,8 +8,10 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ROOT, runProgram } from "../../support/processes.js";
+import { ROOT, runProgram, spawnProgram } from "../../support/processes.js";
+import { Running } from "../../support/running.js";
 import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../../support/stores.js";
+import { pause, until } from "../../support/wait.js";
 
 /** Debian's own: another one first in the PATH would not have its packages. */
 const PYTHON = "/usr/bin/python3";
@@ -79,3 +81,16 @@ test("open_status answers Status without a login, as RabbitMQ needs it, and open
       await assert.rejects(servers.ask(0, path), /user name is empty/);
     }
   }));
+
+test("the watches of etcd3 and etcd3gw outlast a lost quorum", { skip: lacks("etcd3") || lacks("etcd3gw") }, () =>
+  withServers("Synod", { size: 3, byEtcdFlags: true }, async (servers) => {
+    const [, port = ""] = servers.endpoint(0).split(":");
+    using python = new Running(spawnProgram(PYTHON, ["-B", join(ROOT, "test/client/etcd/python-watches.py"), port], {}));
+    await python.prints(/watching/);
+    [1, 2].forEach(servers.pause, servers);
+    await pause(8000);
+    [1, 2].forEach(servers.resume, servers);
+    await until("a put", () => servers.ask(0, "kv/put", { key: btoa("k"), value: btoa("after") }));
+    await python.prints(/after after/);
+  }),
+);
