@@ -115,7 +115,7 @@ test("the console", { skip: LACKS_BROWSER }, async (t) => {
       cluster.start(1);
     });
 
-    await t.test("without a quorum the page says who is missing, and that one is enough", async () => {
+    await t.test("without a quorum the page says who is missing, and with whom to begin", async () => {
       const page = await open();
       await begins(page, /^All is well\.$/);
       const killed = [2, 3, 4];
@@ -125,7 +125,7 @@ test("the console", { skip: LACKS_BROWSER }, async (t) => {
       // One of them may have answered in the same round of statuses, just before its end.
       await until("the remedy to name all three", async () => {
         const remedy = present(await page.locator(".trouble dd").last().textContent(), "it is there");
-        equal(ids.every((id) => remedy.includes(`server ${id} (`)) && remedy.includes("One is enough."), true, remedy);
+        equal(ids.every((id) => remedy.includes(`server ${id} (`)) && remedy.includes("the one that stopped last"), true, remedy);
       });
       await page.context().close();
       cluster.start(...killed);
