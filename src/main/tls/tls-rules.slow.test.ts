@@ -351,7 +351,11 @@ test("a setting that cannot be obeyed is refused or warned of", () => {
     /not offer: TLS_RSA_WITH_RC4_128_SHA$/,
   );
   assert.match(warned({ cipher_suites: good, tls_min_version: "TLS1.3" }), /no effect/);
-  assert.throws(() => configOf({ cipher_suites: SUITES.get(good) ?? "" }), { message: /no suite that Synod offers/, hint: good });
+  const misspelled = { cipher_suites: SUITES.get(good) ?? "" };
+  for (const certificate of [CLIENTS, PEERS]) {
+    assert.throws(() => configOf({ ...certificate, ...misspelled }), { message: /no suite that Synod offers/, hint: good });
+  }
+  assert.match(warned(misspelled), /has suites that Synod does not offer/);
   assert.throws(() => configOf({ tls_min_version: "TLS1.3", tls_max_version: "TLS1.2" }), /is above/);
   assert.throws(() => configOf({ ...CLIENTS, peer_client_cert: "c" }), /peer_client_key is not/);
 });
