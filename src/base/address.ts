@@ -161,6 +161,11 @@ export function isLoopback(host: string): boolean {
   return canonical === "::1" || host.startsWith(SOCKET) || (canonical.startsWith("127.") && isIpv4(canonical));
 }
 
+/** Whether other machines can reach a listener on `host`. */
+export function isPublicHost(host: string): boolean {
+  return isWildcard(host) || !isLoopback(host);
+}
+
 /** `host:port`, IPv6 in brackets. */
 export function joinAddress(host: string, port: number): string {
   if (host.startsWith(SOCKET)) {

@@ -1,6 +1,6 @@
 /** The field `access` of the status: what a new member must be given too, so that it admits the same callers. */
-import { isLoopback, isWildcard, splitAddress } from "../base/address.js";
-import type { CertificateFiles, ListenAddress, ServerConfig } from "../core/server/terms/config.js";
+import { isLoopback, isPublicHost, splitAddress } from "../base/address.js";
+import type { CertificateFiles, ServerConfig } from "../core/server/terms/config.js";
 import { usualSecretFile } from "./settings/secret-file.js";
 
 export function accessSettings(config: ServerConfig, isRoot: boolean): Record<string, string> {
@@ -14,7 +14,7 @@ export function accessSettings(config: ServerConfig, isRoot: boolean): Record<st
     [`${port}_cert_hosts`]: list(files?.hosts),
   });
   const settings = {
-    plain_text: String(config.plainText || plainListen.some((one) => one.only !== "http" && isPublic(one))),
+    plain_text: String(config.plainText || plainListen.some((one) => one.only !== "http" && isPublicHost(one.host))),
     ...(config.selfSigned === "true" ? { self_signed: "true" } : { cert: file(client?.cert), key: file(client?.key) }),
     ...ofPort("client", client),
     client_names: list(client?.names),
@@ -28,7 +28,8 @@ export function accessSettings(config: ServerConfig, isRoot: boolean): Record<st
     tls_min_version: config.tlsMinVersion === "TLS1.3" && "TLS1.3",
     cipher_suites: list(config.cipherSuites),
     // A proxy at the advertised address may be what checks the callers.
-    client_listen: !isLoopback(splitAddress(config.clientAddress).host) && !config.clientListen.some(isPublic) && "",
+    client_listen:
+      !isLoopback(splitAddress(config.clientAddress).host) && !config.clientListen.some(({ host }) => isPublicHost(host)) && "",
     gateway: config.gateway === "false" && "false",
     ...(config.strictHosts === "true" && { strict_hosts: "true", allowed_hosts: list(config.allowedHosts) }),
     jwt_method: config.jwtMethod !== "none" && (isRoot ? config.jwtMethod : ""),
@@ -38,8 +39,4 @@ export function accessSettings(config: ServerConfig, isRoot: boolean): Record<st
     secret_file: config.secret === null && secretFile !== usualSecretFile() && (isRoot ? secretFile : ""),
   };
   return Object.fromEntries(Object.entries(settings).flatMap(([name, value]) => (typeof value === "string" ? [[name, value]] : [])));
-}
-
-function isPublic({ host }: ListenAddress): boolean {
-  return isWildcard(host) || !isLoopback(host);
 }

@@ -1,5 +1,5 @@
 /** What each address for clients serves, and to whom. The server, its startup port and `synod migrate` all go by this. */
-import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
+import { isPublicHost, isWildcard, joinAddress } from "../base/address.js";
 import type { CertificateFiles, ListenAddress, ServerConfig } from "../core/server/terms/config.js";
 import type { AddressTraits } from "../grpc/terms/caller.js";
 import { certificatesIn, hasChain } from "../grpc/tls/chain.js";
@@ -51,7 +51,7 @@ function admitsGateway(files: CertificateFiles): boolean {
 export function exposureOf(config: Config): string | null {
   const { clientCertificate, plainText } = config;
   const reachable = clientListeners(config).filter(
-    ({ host, traits }) => (!isLoopback(host) || isWildcard(host)) && (traits.only !== "http" || traits.lackOfGateway === undefined),
+    ({ host, traits }) => isPublicHost(host) && (traits.only !== "http" || traits.lackOfGateway === undefined),
   );
   const asksForCertificate = !plainText && clientCertificate?.ca !== null;
   // The other addresses of plain_listen get a warning among the settings.

@@ -2,7 +2,16 @@
  * Checks a server's addresses against each other and against the list of replicas. A mistake here founds the wrong cluster or none, so each
  * has its own message. It must never use the network.
  */
-import { type Address, isLoopback, isSameAddress, isWildcard, joinAddress, parseAddress, splitAddress } from "../../base/address.js";
+import {
+  type Address,
+  isLoopback,
+  isPublicHost,
+  isSameAddress,
+  isWildcard,
+  joinAddress,
+  parseAddress,
+  splitAddress,
+} from "../../base/address.js";
 import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../core/server/terms/config.js";
 import { type Origin, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { settingNamed } from "./settings.js";
@@ -164,7 +173,7 @@ function plainWarnings(raw: RawAddresses): readonly string[] {
     .listeners("plain_listen")
     .map((one) => written("plain_listen", one))
     .filter(({ address }) => !isAmong(address, listenAddresses(raw, "http_listen", [])))
-    .filter(({ address: { host } }) => !isLoopback(host) || isWildcard(host))
+    .filter(({ address: { host } }) => isPublicHost(host))
     .map(
       ({ text, where }) =>
         `http://${text} (${where}) lets other machines in without TLS or a certificate; remove it when all clients use TLS`,

@@ -1,6 +1,6 @@
 /** What stops a move until the operator accepts it by name: a wider access, a loss of data or history, or a refusal of today's use. */
 import { readFileSync } from "node:fs";
-import { isLoopback, isWildcard, splitAddress } from "../../base/address.js";
+import { isPublicHost, splitAddress } from "../../base/address.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { LIMITS } from "../../core/server/terms/config.js";
 import { refusal } from "../../terminal/errors.js";
@@ -47,8 +47,7 @@ function addressesFor({ clientListen }: Service, ...demands: readonly Demand[]):
 }
 
 function isPublic(address: string): boolean {
-  const { host } = splitAddress(address);
-  return isWildcard(host) || !isLoopback(host);
+  return isPublicHost(splitAddress(address).host);
 }
 
 function retentionOf({ historyAgeMs, historyRevisions, historyBytes }: Service): string {

@@ -2,6 +2,7 @@
 import {
   asksForTls,
   isLoopback,
+  isPublicHost,
   isSameAddress,
   isWildcard,
   joinAddress,
@@ -69,7 +70,7 @@ function demandsTls({ settings }: Translation): boolean {
 }
 
 function checkPlainAllowed({ settings }: Translation, plain: readonly Url[]): void {
-  const open = plain.find(({ text }) => isWildcard(splitAddress(text).host) || !isLoopback(splitAddress(text).host));
+  const open = plain.find(({ text }) => isPublicHost(splitAddress(text).host));
   if (open !== undefined && settings.get("plain_text")?.[0]?.value === "false") {
     throw new SettingError(`${describe(open)} would let other machines bypass TLS, but plain_text is false`, "leaving out one of them");
   }
