@@ -58,8 +58,11 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
 export function awaitsMembers(durable: Durable, { join, peerUrls }: ServerConfig): boolean {
   // A copy that advertises no URL takes the address of its original, and so finds its own among the others.
   const isCopy = join.includes(lowestAddress(peerUrls.slice(0, 1)) ?? "");
+  if (join.length === 0 || isCopy) {
+    return false;
+  }
   const first = newestConfiguration(durable)?.roster[0];
-  return join.length > 0 && !isCopy && first?.label !== undefined && first.diskId === durable.diskId && wasAlwaysAlone(durable);
+  return first?.label !== undefined && first.diskId === durable.diskId && wasAlwaysAlone(durable);
 }
 
 /** A member that was down during its move does not know of it. But another member's address is a sign of a wrong directory. */
