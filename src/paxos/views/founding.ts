@@ -29,27 +29,29 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
 
 /** Why this founder does not serve; null if no other cluster claims its address. */
 export function claimedText(state: ReplicaState): string | null {
-  const { founding, options, peers } = state;
+  const { founding, options } = state;
   const [claimant] = founding.claimants;
   if (claimant !== undefined && options.join.includes(claimant)) {
-    const rival = [...founding.claimants].find((address) => peers.get(address)?.hello != null);
-    const refusals = remedyText(
-      state,
-      null,
-      options.join.map((address) => refusalOf(state, address)),
-    );
-    return rival === undefined
-      ? refusals === ""
-        ? CONNECTING
-        : `This server does not serve while a listed one may have a store of its own. ${refusals}`
-      : `This server and ${rival}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
-          "data may go, set its data directory aside, and start it with an empty one: it joins the other.";
+    return rivalText(state);
   }
   return claimant === undefined
     ? null
     : `${claimant} belongs to another cluster, which has a member at ${options.address}. This server does not serve while it is called from ` +
         "there. If that cluster is obsolete, stop its servers. Otherwise this one was founded on disks that had lost their data: set the " +
         "data directory of each founder aside, and start it with an empty one. The writes that they acknowledged are only in those directories.";
+}
+
+function rivalText(state: ReplicaState): string {
+  const rival = [...state.founding.claimants].find((address) => state.peers.get(address)?.hello != null);
+  if (rival !== undefined) {
+    return (
+      `This server and ${rival}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
+      "data may go, set its data directory aside, and start it with an empty one: it joins the other."
+    );
+  }
+  const refusals = state.options.join.map((address) => refusalOf(state, address));
+  const reasons = remedyText(state, null, refusals);
+  return reasons === "" ? CONNECTING : `This server does not serve while a listed one may have a store of its own. ${reasons}`;
 }
 
 function callersText({ founding }: ReplicaState): string {

@@ -35,16 +35,6 @@ export function differingSettings(rows: readonly ServerRow[]): readonly string[]
 
 /** A store is as open as the member that asks least of its clients. */
 export function laxAccess(rows: readonly ServerRow[]): readonly string[] {
-  const demandsOf = ({ status, error }: ServerRow): readonly string[] | undefined => {
-    const { plain_text: isPlain, ...others } = status?.access ?? {};
-    // A caller by TLS gets no status from a server that has none.
-    const unknown = /\bno TLS\b/.test(error ?? "") ? [] : undefined;
-    return isPlain === undefined
-      ? unknown
-      : isPlain === "true"
-        ? []
-        : ["TLS", ...Object.keys(others).filter((name) => /^client_(?!listen)/.test(name))];
-  };
   const members = rows.filter(({ replicaId }) => replicaId !== 0);
   const all = [...new Set(members.flatMap((row) => demandsOf(row) ?? []))];
   const lax = groupsOf(members, (row) => [all.filter((name) => demandsOf(row)?.includes(name) === false).join(", ")].filter(Boolean));
@@ -52,6 +42,15 @@ export function laxAccess(rows: readonly ServerRow[]): readonly string[] {
     ([lacking, group]) =>
       `Clients that other members refuse may get the same data at ${group.map(nameOf).join(", ")}, without ${lacking}. Give all members the same settings for TLS.`,
   );
+}
+
+/** What a server asks of its clients; undefined if that is not known. */
+function demandsOf({ status, error }: ServerRow): readonly string[] | undefined {
+  const { plain_text: isPlain, ...others } = status?.access ?? {};
+  if (isPlain === undefined) {
+    return /\bno TLS\b/.test(error ?? "") ? [] : undefined; // a caller by TLS gets no status from a server that has none
+  }
+  return isPlain === "true" ? [] : ["TLS", ...Object.keys(others).filter((name) => /^client_(?!listen)/.test(name))];
 }
 
 function differentLists(rows: readonly ServerRow[]): readonly string[] {
