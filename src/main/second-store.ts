@@ -1,4 +1,4 @@
-/** A cluster that does not list a lone founder ignores its Hellos, so paxos/membership/rivals.ts cannot see it. It does name its coordinator. */
+/** Ends the start of a second store before its first Hello, on which a lone founder that serves would stop too (paxos/membership/rivals.ts). */
 import { MultiPaxos } from "../api/gen/keyvaluestore_pb.js";
 import type { ServicesOptions } from "../api/services.js";
 import { EMPTY_BYTES } from "../base/bytes.js";

@@ -18,7 +18,7 @@ import { announceMemory, forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound
 import { askToJoin } from "./membership/joining.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
-import { noteRivals } from "./membership/rivals.js";
+import { askRivals, noteRivals } from "./membership/rivals.js";
 import { persistDecided } from "./membership/settling.js";
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
@@ -141,6 +141,7 @@ function onTick(state: ReplicaState, out: Outbox): void {
     state.nextHelloAt = state.now + micros(HELLO_MS);
     sayHello(state, out, allPeers(state));
     askToJoin(state, out, allPeers(state));
+    askRivals(state, out, allPeers(state));
     tellFounding(state, out);
     forgetStrangers(state, out);
     forgetCallers(state, out);
@@ -208,6 +209,7 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
   if (peer !== undefined) {
     peer.gone = false;
     greet(state, out, address);
+    askRivals(state, out, [address]);
     hastenResend(state, peer); // requests sent while there was no stream are lost
     forgetQuestion(state, address);
     if (hasIdentity(state) && peer.replica === UNASSIGNED && peer.hello !== null) {

@@ -47,16 +47,17 @@ export function onCallerHello(state: ReplicaState, out: Outbox, address: Address
   }
 }
 
-/**
- * The question carries no identity, because only new servers get a JoinReply. No Join follows it, so it changes nothing in that cluster.
- * After the founding it has no list either: a mere reservation of this address must not stop a cluster that serves (welcome.ts).
- */
+/** After the founding the question has no list: a mere reservation of this address must not stop a cluster that serves (welcome.ts). */
 export function askCaller(state: ReplicaState, out: Outbox, address: Address): void {
   if (state.founding.callers.get(address)?.isCleared === false) {
-    const list = hasIdentity(state) ? [] : state.options.list;
-    const message: Hello = { ...plainHello(state), peerVersion: LEVEL_MIN, list, decided: SLOT_ZERO, highestRound: 0 };
-    out.push({ kind: "send", to: [address], header: NAMELESS, message });
+    askAsNewServer(state, out, address, hasIdentity(state) ? [] : state.options.list);
   }
+}
+
+/** Sends a Hello without our identity, because another cluster answers only new servers. No Join follows it, so it changes nothing there. */
+export function askAsNewServer(state: ReplicaState, out: Outbox, address: Address, list: readonly Address[]): void {
+  const message: Hello = { ...plainHello(state), peerVersion: LEVEL_MIN, list, decided: SLOT_ZERO, highestRound: 0 };
+  out.push({ kind: "send", to: [address], header: NAMELESS, message });
 }
 
 /**

@@ -2,34 +2,50 @@
  * A lone founder may be started with other servers in `join` (PROTOCOL §4.8). Clients will take all of them for one store, so it serves only
  * while none of them has a store of its own.
  */
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, sameCluster } from "../safety/peers.js";
+import { awaitedJoiners, sameCluster } from "../safety/peers.js";
 import { stepDown } from "../safety/proposer.js";
-import { UNASSIGNED } from "../terms/ids.js";
+import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { notice, type Outbox } from "../terms/outbox.js";
-import { micros, type ReplicaState } from "../terms/state.js";
+import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { refusalOf } from "../views/absence.js";
 import { claimedText } from "../views/founding.js";
+import { askAsNewServer } from "./callers.js";
 import { SILENT_MS } from "./founding.js";
 
-/** Counts those servers among the claimants, and at the start also those that refuse us, or have had no time to answer. */
-export function noteRivals(state: ReplicaState, out: Outbox): void {
-  const { founding, options, durable, now } = state;
-  const known = options.join.length > 0 && hasIdentity(state) ? currentConfiguration(state) : undefined;
-  if (known?.prevEpoch !== 0 || known.roster.length > 1 || known.roster[0]?.replica !== durable.replica) {
-    return;
+/**
+ * A cluster that does not list us ignores our Hello, but greets every new server. A peer that knows our identity drops the question as stale.
+ * The question lists only us, so that no founder counts it towards its own cluster.
+ */
+export function askRivals(state: ReplicaState, out: Outbox, among: readonly Address[]): void {
+  for (const address of awaitedJoiners(state).filter((joiner) => among.includes(joiner))) {
+    askAsNewServer(state, out, address, [state.options.address]);
   }
-  for (const peer of options.join.flatMap((address) => state.peers.get(address) ?? [])) {
-    const hasStore = peer.replica !== UNASSIGNED && (peer.replica === durable.replica || !sameCluster(state, peer));
-    const isPresent = !peer.gone && now - Math.max(peer.lastHeard, founding.startedAt) <= micros(SILENT_MS);
-    if (isPresent && hasStore) {
+}
+
+/**
+ * Counts the servers with a store among the claimants, also while they are down: they may only be restarting. At the start it also counts
+ * those that refuse us, or have had no time to answer.
+ */
+export function noteRivals(state: ReplicaState, out: Outbox): void {
+  const { founding, now } = state;
+  for (const peer of awaitedJoiners(state).flatMap((address) => state.peers.get(address) ?? [])) {
+    const mayAnswer = peer.hello === null && !peer.gone && now - founding.startedAt <= micros(SILENT_MS);
+    if (hasOwnStore(state, peer)) {
       founding.claimants.add(peer.address);
       stepDown(state, out, "a listed server has a store of its own");
       notice(state, out, "error", "second-store", claimedText(state) ?? "");
-    } else if (state.coordinator === null && ((isPresent && peer.hello === null) || refusalOf(state, peer.address) !== null)) {
+    } else if (state.coordinator === null && (mayAnswer || refusalOf(state, peer.address) !== null)) {
       founding.claimants.add(peer.address);
     } else {
       founding.claimants.delete(peer.address);
     }
   }
+}
+
+/** Judges by the peer's last Hello. One without an identity may be a founder's question, but a new disk has made no promise. */
+function hasOwnStore(state: ReplicaState, peer: Peer): boolean {
+  if (peer.replica === UNASSIGNED) {
+    return peer.hello !== null && peer.hello.beginning.promised.round > 0;
+  }
+  return peer.replica === state.durable.replica || !sameCluster(state, peer);
 }

@@ -172,3 +172,10 @@ export function isFounder(state: ReplicaState): boolean {
 export function isLoneFounder(state: ReplicaState): boolean {
   return isFounder(state) && currentConfiguration(state).roster.length === 1;
 }
+
+/** The servers in `join`, as long as this server is the only member that its cluster has ever had. */
+export function awaitedJoiners(state: ReplicaState): readonly Address[] {
+  const { options, durable } = state;
+  const known = options.join.length > 0 && hasIdentity(state) ? currentConfiguration(state) : undefined;
+  return known?.prevEpoch === 0 && known.roster.length === 1 && known.roster[0]?.replica === durable.replica ? options.join : [];
+}

@@ -46,7 +46,8 @@ function rivalText(state: ReplicaState): string {
   if (rival !== undefined) {
     return (
       `This server and ${rival}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
-      "data may go, set its data directory aside, and start it with an empty one: it joins the other."
+      "data may go, set its data directory aside, and start it with an empty one and with --join to the other. If they are meant to be two " +
+      "stores, restart this one without the other in its list."
     );
   }
   const refusals = state.options.join.map((address) => refusalOf(state, address));

@@ -54,6 +54,23 @@ test("a container starts without a volume, with ours, and with a store beside it
   }
 });
 
+test("a store beside the volume gets onto it by the steps of its warning", { skip: ONLY_IN_FULL || LACKS_ROOT }, async () => {
+  await using desk = await Desk.create();
+  const places = ["/var/lib/etcd"];
+  desk.start(contained(desk, "old", [], etcd(1)));
+  await desk.shows("etcdctl put k v", /^OK/);
+  await desk.stopAll();
+  const server = desk.start(contained(desk, "old", places, etcd(1)));
+  await desk.shows("etcdctl get k", /^k\nv/);
+  const [, path, setting] = /Save a snapshot, restore it to (\S+), and set (\S+)/.exec(server.output) ?? [];
+  await desk.run("etcdctl snapshot save old/saved.db");
+  await desk.run(contained(desk, "old", places, `etcdutl snapshot restore /saved.db --data-dir ${path}`));
+  await desk.stopAll();
+  const moved = desk.start(contained(desk, "new", places, `${setting} ${etcd(1)}`));
+  await desk.shows("etcdctl get k", /^k\nv/);
+  doesNotMatch(moved.output, /is unused/);
+});
+
 test("a lone member serves with a longer list, but not beside another store", { skip: ONLY_IN_FULL }, async () => {
   await using desk = await Desk.create();
   desk.start(etcd(1));
@@ -75,6 +92,25 @@ test("a lone member serves with a longer list, but not beside another store", { 
   await desk.run("etcdctl get k");
   await rival.status("SIGKILL");
   await desk.run("rm -r m2.etcd m3.etcd");
+  desk.start(etcd(2, GROWN));
+  await desk.shows("etcdctl get k --endpoints $C2", /^k\nv/);
+});
+
+test("a lone member stops when a listed server starts later with its own store, until that is emptied", {
+  skip: ONLY_IN_FULL,
+}, async () => {
+  await using desk = await Desk.create();
+  desk.start(etcd(1));
+  await desk.shows("etcdctl put k v", /^OK/);
+  await desk.stopAll();
+  const lone = desk.start(etcd(1, GROWN));
+  await desk.shows("etcdctl get k", /^k\nv/);
+  const rival = desk.start(etcd(2));
+  await lone.prints(/each have a store of their own/);
+  await desk.shows("etcdctl put k other --endpoints $C2", /^OK/);
+  await rival.status("SIGKILL");
+  await desk.fails("etcdctl put lost v --command-timeout 6s");
+  await desk.run("mv m2.etcd aside");
   desk.start(etcd(2, GROWN));
   await desk.shows("etcdctl get k --endpoints $C2", /^k\nv/);
 });

@@ -1,0 +1,49 @@
+/** Seeded schedules of crashes, cuts and waits, for a lone founder whose `join` names another cluster, or empty servers. */
+import { deepEqual, equal } from "node:assert/strict";
+import { test } from "node:test";
+import { nextU32, seedPrng } from "../../base/prng.js";
+import { Runner } from "../testing/transcript.js";
+
+const SETTINGS = "quorum=majority stable=100 tick=50";
+const founded = (names: string[]) => [
+  `new-servers ${names.join(" ")} ${SETTINGS}`,
+  `apart ${names.join(" ")}`,
+  ...names.map((name) => `start ${name}`),
+  "tick 2s",
+];
+const OTHERS = {
+  "two founders": [...founded(["n2", "n3"]), "crash n2", "crash n3"],
+  "two lone founders": [...founded(["n2"]), ...founded(["n3"]), "crash n2", "crash n3"],
+  "empty servers": ["joiner n2 join=n1", "joiner n3 join=n1"],
+};
+
+for (const [others, setup] of Object.entries(OTHERS)) {
+  const areRivals = others !== "empty servers";
+  test(`a lone founder that lists ${others} ${areRivals ? "stops for good, and they serve" : "admits them"}`, () => {
+    for (let seed = 1; seed <= 15; seed++) {
+      const prng = seedPrng(seed);
+      const pick = (from: string[]) => from[nextU32(prng) % from.length] ?? "";
+      const runner = new Runner();
+      const run = (...commands: string[]) => commands.map((command) => runner.run(`quietly ${command}`));
+      const stateOf = (name: string) => runner.cluster.server(name).state;
+      const disturb = (name: string) =>
+        run(pick([`${stateOf(name) ? "crash" : "start"} ${name}`, `cut ${name}`, "heal"]), `tick ${pick(["50ms", "900ms", "4s"])}`);
+      const all = ["n1", "n2", "n3"];
+      run(`new-servers n1 ${SETTINGS}`, "start n1", "tick 1s", "crash n1", ...setup, "lists n1 join=n2,n3", "start n1");
+      for (let step = 0; step < 8; step++) {
+        disturb(pick(all));
+      }
+      run("heal", ...all.filter((name) => !stateOf(name)).map((name) => `start ${name}`), "tick 10s");
+      if (!areRivals) {
+        deepEqual(all.map((name) => stateOf(name)?.durable.replica).sort(), [1, 2, 3], `seed ${seed}`);
+        continue;
+      }
+      equal(["n2", "n3"].filter((name) => stateOf(name)?.coordinator).length, others === "two founders" ? 1 : 2, `seed ${seed}`);
+      const promised = stateOf("n1")?.durable.promised;
+      for (let step = 0; step < 8; step++) {
+        deepEqual([stateOf("n1")?.coordinator === null, stateOf("n1")?.durable.promised], [true, promised], `seed ${seed}`);
+        disturb(pick(["n2", "n3"]));
+      }
+    }
+  });
+}
