@@ -1,4 +1,6 @@
 /** The authorities that Go, and so etcdctl, trusts on Linux. Node brings its own list, and reads none of these. */
+import { PEM_CERTIFICATE } from "../../../grpc/tls/chain.js";
+
 const { readdirSync, readFileSync } = process.getBuiltinModule("node:fs");
 
 const BUNDLES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"];
@@ -12,7 +14,7 @@ export function systemAuthorities(): readonly string[] {
   const filesIn = (folder: string): readonly string[] => orNone(() => readdirSync(folder)).map((name) => `${folder}/${name}`);
   const paths = (): readonly string[] =>
     [SSL_CERT_FILE || BUNDLES, (SSL_CERT_DIR || FOLDERS).split(":").flatMap(filesIn), NODE_EXTRA_CA_CERTS].flat();
-  const inFile = (path: string) => orNone(() => readFileSync(path, "latin1").match(/-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g) ?? []);
+  const inFile = (path: string) => orNone(() => readFileSync(path, "latin1").match(PEM_CERTIFICATE) ?? []);
   const tls: { readonly rootCertificates: readonly string[]; getCACertificates?(): readonly string[] } =
     process.getBuiltinModule("node:tls");
   found ??= [...new Set([...(tls.getCACertificates?.() ?? tls.rootCertificates), ...paths().flatMap(inFile)])];
