@@ -213,3 +213,17 @@ test("under load, a read at the coordinator takes little more than one round tri
   }
   ok(waitedMs / 200 < 115, `${waitedMs / 200} ms`);
 });
+
+test("a Propose that fail_rate has discarded is resent without a wait for its receipt", async () => {
+  const { cluster, leader } = await three({ failRate: 0.6 });
+  const from = cluster.engine.now;
+  for (let count = 0; count < 60; count++) {
+    const put = cluster.put(leader, "k", "v", 10_000);
+    while (put.outcome === null) {
+      await cluster.run(5);
+    }
+    equal(put.outcome.text, "ok");
+  }
+  const meanMs = (cluster.engine.now - from) / 1000 / 60;
+  ok(meanMs < 100, `a put took ${meanMs} ms`);
+});

@@ -91,6 +91,16 @@ test("a resend is dropped until its first copy has a receipt", () => {
   equal(take(message), false);
 });
 
+test("the resend of a Propose that did not wait is dropped too, and asks for the receipt", () => {
+  const { take, drain } = streamAt(12);
+  deepEqual(
+    [1, 1, 2, 1].map((at) => take(propose(at, SMALL))),
+    [false, true, false, true],
+  );
+  deepEqual(drain(), []);
+  equal(take(propose(1, SMALL)), false);
+});
+
 test("a full queue drops batches, but not the parts of a Promise", () => {
   const { take, drain, seen } = streamAt(12, 1000);
   const part = (part: number): Message => {

@@ -56,6 +56,8 @@ export class Pacer implements LinkFlow {
   private leaving: { readonly pieces: Pieces; from: number } | null = null;
   /** Messages that have left the queue and have no receipt yet, with their ends in the stream. */
   private readonly underWay = new Map<string, number>();
+  /** The same for the Proposes that did not have to wait. They are resent on a timer, which knows nothing of the link. */
+  private readonly passed = new Map<string, number>();
   private readonly congestion = new Congestion();
 
   constructor(options: PacerOptions) {
@@ -95,10 +97,16 @@ export class Pacer implements LinkFlow {
       return false;
     }
     const now = this.options.clock.nowMicros();
-    if (this.waiting.size + this.underWay.size > 0 && this.holds(nameOf(message))) {
+    const isPropose = message.kind === "propose";
+    const name = isPropose || this.waiting.size + this.underWay.size > 0 ? nameOf(message) : "";
+    if (this.holds(name)) {
+      this.askReceipt();
       return true;
     }
     if (this.waiting.size === 0 && bytes <= WHOLE_BYTES_MAX && (!this.hasReceipts || this.passes(message, bytes, now))) {
+      if (isPropose && this.hasReceipts) {
+        this.passed.set(name, this.window.sent);
+      }
       return false;
     }
     if (this.isFullFor(message, now)) {
@@ -111,15 +119,19 @@ export class Pacer implements LinkFlow {
     return true;
   }
 
+  /** Makes sure that a receipt will come for all data that has left. */
+  askReceipt(): void {
+    if (this.hasReceipts) {
+      this.window.flush(this.options.clock.nowMicros());
+    }
+  }
+
   onReceipt(): void {
     const wasBusy = this.waiting.size + this.underWay.size > 0;
     const before = this.carriedBytes;
     this.window.onReceipt(this.options.clock.nowMicros());
-    for (const [name, end] of this.underWay) {
-      if (end <= this.window.received) {
-        this.underWay.delete(name);
-      }
-    }
+    forgetReceived(this.underWay, this.window.received);
+    forgetReceived(this.passed, this.window.received);
     if (wasBusy) {
       this.pump(this.carriedBytes - before);
       this.options.onTransfer();
@@ -127,7 +139,7 @@ export class Pacer implements LinkFlow {
   }
 
   private holds(name: string): boolean {
-    return this.waiting.has(name) || this.underWay.has(name);
+    return this.waiting.has(name) || this.underWay.has(name) || this.passed.has(name);
   }
 
   /** Counts a message as sent if it fits the window, and is too small to need pieces. Padding needs a receipt for its last byte. */
@@ -185,6 +197,14 @@ export class Pacer implements LinkFlow {
       this.waiting.delete(name);
       this.waitingBytes -= bytes;
       this.underWay.set(name, this.window.sent);
+    }
+  }
+}
+
+function forgetReceived(ends: Map<string, number>, received: number): void {
+  for (const [name, end] of ends) {
+    if (end <= received) {
+      ends.delete(name);
     }
   }
 }

@@ -64,6 +64,8 @@ export class PeerLink {
   private stream: OutboundStream | null = null;
   private pacer: Pacer | null = null;
   private helloSent = false;
+  /** The peer has a `fail_rate`, and discards Proposes that have arrived. Each gets a receipt then, so that its resend is not dropped. */
+  private isFailing = false;
   private stopped = false;
   private wasConnected = false;
   private redialMs = REDIAL_MS_FIRST;
@@ -161,7 +163,8 @@ export class PeerLink {
   }
 
   /** A message of the peer came, on its own stream. */
-  heard(bytes: number): void {
+  heard(bytes: number, message?: Message): void {
+    this.isFailing ||= message?.kind === "nack" && message.reason === "failing";
     this.receivedBytes += bytes;
     this.silentChecks = 0;
   }
@@ -213,6 +216,9 @@ export class PeerLink {
     if (this.stream.queuedBytes <= PEER_QUEUE_BYTES_MAX) {
       this.stream.send(frame);
       this.sentBytes += frame[0].length + frame[1].length;
+      if (this.isFailing) {
+        this.pacer?.askReceipt();
+      }
     } else {
       this.dropped++;
     }
@@ -231,6 +237,7 @@ export class PeerLink {
     this.wasConnected = true;
     this.redialMs = REDIAL_MS_FIRST;
     this.helloSent = false;
+    this.isFailing = false;
     this.pacer = this.pacerFor(stream);
     this.age = 0;
     this.look(0);

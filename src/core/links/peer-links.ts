@@ -162,7 +162,7 @@ export class PeerLinks implements PeerNetwork {
       } else if (peer === null) {
         throw new MalformedBytes("a stream between servers begins with a Hello");
       } else {
-        this.links.get(peer)?.heard(frameBytes);
+        this.links.get(peer)?.heard(frameBytes, message);
         this.events?.onMessage(peer, header, message);
       }
     };
