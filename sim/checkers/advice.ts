@@ -58,8 +58,8 @@ export class AdviceChecker implements Observer {
         this.troubledAt.set(`${index}`, at);
       }
       for (const { index: to } of machines) {
-        const { trouble, delayMicros } = network.link(index, to);
-        if (!trouble.calm || trouble.isRefused || trouble.isSilent || delayMicros > STEP_MICROS_MAX || !network.names.areRight) {
+        const { trouble, lagMicros } = network.link(index, to);
+        if (!trouble.calm || trouble.isRefused || trouble.isSilent || lagMicros > STEP_MICROS_MAX || !network.names.areRight) {
           this.troubledAt.set(pairOf(index, to), at);
         }
       }

@@ -73,11 +73,6 @@ export class Link implements PipeEnd {
     return this.freeAt > this.fabric.engine.now || !this.trouble.calm;
   }
 
-  /** The extra time of a message that is sent now: the lag, and its wait behind earlier bytes. */
-  get delayMicros(): number {
-    return this.lagMicros + Math.max(0, this.freeAt - this.fabric.engine.now);
-  }
-
   /** Dials the peer. The stream learns the result unless the dial or its answer is lost. */
   dial(connection: Connection): void {
     this.fabric.engine.after(this.travel(), () => this.knock(connection));
