@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The programs that some tests need, for .ci/run, which sets `scratch`, `full` and `other_nodes`.
-# A test whose program is missing skips, and says so.
+# A test whose program is missing skips, which .ci/run counts as a failure.
 
 install_from_debian() {
   local missing=()
