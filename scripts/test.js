@@ -17,7 +17,7 @@ import { accessSync, constants, rmSync, statfsSync, writeFileSync } from "node:f
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { costOf, recordCosts } from "./test/costs.js";
-import { GROUPS, jobsOf, testFiles } from "./test/jobs.js";
+import { GROUPS, hasPatientServers, jobsOf, testFiles } from "./test/jobs.js";
 import { runJob } from "./test/run-job.js";
 import { runWeighted } from "./test/schedule.js";
 
@@ -26,6 +26,8 @@ const CORES = availableParallelism();
 const SERVERS_SHARE = 0.75;
 /** A file that mostly waits still needs a core for a moment whenever it starts a process. */
 const WEIGHT_MIN = 0.25;
+/** On two cores, two files of this weight run at once. Servers with the tests' long timeouts bear that. */
+const PATIENT_WEIGHT_MAX = SERVERS_SHARE;
 const MEMORY_FOLDER = "/dev/shm";
 const MEMORY_BYTES_MIN = 4 * 2 ** 30;
 
@@ -64,11 +66,15 @@ function setEnvironment(tier, isShort) {
   delete env.NODE_EXTRA_CA_CERTS;
 }
 
+function weightOf(job, usedCores) {
+  return Math.min(hasPatientServers(job) ? PATIENT_WEIGHT_MAX : 1, Math.max(WEIGHT_MIN, usedCores));
+}
+
 /** Runs the jobs, the longest first, while their use of the processor adds up to at most `cores`. */
 async function runPhase(title, jobs, cores, result) {
   const weighted = jobs
     .map((job) => ({ job, ...costOf(job.name, isShort) }))
-    .map(({ job, seconds, cpuSeconds }) => ({ job, seconds, weight: Math.min(1, Math.max(WEIGHT_MIN, cpuSeconds / seconds)) }))
+    .map(({ job, seconds, cpuSeconds }) => ({ job, seconds, weight: weightOf(job, cpuSeconds / seconds) }))
     .sort((a, b) => b.seconds - a.seconds);
   const startedAt = performance.now();
   await runWeighted(weighted, cores, ({ job }) => runJob(job, result));

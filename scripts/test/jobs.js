@@ -53,6 +53,10 @@ export function builtOf(source) {
 /** Whether short runs leave the file out, as its first line may ask. */
 export const isOnlyInFull = (file) => readFileSync(join(ROOT, file), "utf8").startsWith("// Only in a full run.\n");
 
+/** Whether the job starts servers, and leaves them the timeouts of test/support/timeouts.ts. */
+export const hasPatientServers = ({ name }) =>
+  WITH_SERVERS.test(name) && !readFileSync(join(ROOT, name), "utf8").includes("useDefaultTimeouts(");
+
 /** The sources of the tests to run, and how many more a full run would have. `tier` is "quick", "slow" or "all". */
 export function testFiles({ tier, patterns, isShort, group, part }) {
   const chosen = ["test", "src", "console-logic", "sim"]
