@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The demonstrations, whole: what is told under each rule is recorded in testdata/ and compared byte for byte, and what it must show is
  * asserted apart from its words. To record again: `node dist/sim/demos/demos.slow.test.js --rewrite`, then read the difference.

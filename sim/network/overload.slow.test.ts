@@ -1,3 +1,4 @@
+// Only in a full run.
 /** More writes than the coordinator's links carry, from clients that wait for no answer. Default settings, and virtual time. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";

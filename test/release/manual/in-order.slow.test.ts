@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A reader follows the README and then the tutorial in one folder, so each command meets what the earlier ones have left. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The package as users get it: installed into a project by the README's command, from a copy of the working tree, and followed by a cluster,
  * a put and a get. Also checks its contents, the embedded server, and the manual's first programs. ways.ts has the other ways to

@@ -44,7 +44,7 @@ function scratchFolder(t: TestContext): string {
   return scratch;
 }
 
-test("a short campaign comes to its end, loses nothing, and leaves nothing behind", async (t) => {
+test("a short campaign comes to its end, loses nothing, and leaves nothing behind", { skip: ONLY_IN_FULL }, async (t) => {
   const obstacle = whyNoNamespaces();
   if (obstacle !== null) {
     await t.test("faults of the network and of full disks", { skip: `no network namespaces here: ${obstacle}` });

@@ -1,17 +1,17 @@
+// Only in a full run.
 /** The fuzzer itself: a short round of each kind says something, gets answers, and finds nothing; what it would find is told. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sized } from "../../../src/base/testing/run-settings.js";
 import { withCluster } from "../../support/cluster.js";
 import { KINDS, kindOf, Rounds } from "./rounds.js";
 import { Watch } from "./watch.js";
 
 const ROUND_MS = 4000;
 
-test("short rounds are clean: in a full run, one of each kind", async (t) => {
+test("a short round of each kind is clean", async (t) => {
   const rounds = new Rounds();
   t.after(() => rounds.close());
-  for (const seed of sized({ short: [0], full: [...KINDS.keys()] })) {
+  for (const seed of KINDS.keys()) {
     const { kind, problems, answered } = await rounds.run(seed, ROUND_MS);
     assert.deepEqual(problems, [], `${kind}, seed ${seed}`);
     assert.ok(answered > 0, `${kind}: noise that gets no answer shows nothing`);

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The console in a real browser while users are on: the login, what each user sees and may change, and the end of a login. */
 import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { test } from "node:test";

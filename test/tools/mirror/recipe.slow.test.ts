@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Runs the commands of docs/etcd/mirror.md, as they stand there, on a real etcd and a real Synod. */
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from "node:assert/strict";
 import { once } from "node:events";
