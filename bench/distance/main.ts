@@ -26,7 +26,7 @@ const HELP = `Usage: npm run bench -- distance [options]
   --loss PERCENT   with --tcp, the packets lost in each direction; default 1
   --checkout DIR   measure the Synod that is built there; default this one
   --keep           keep the servers' logs and data
-  --write          replace bench/results/distance.md, or distance-tcp.md, by this run`;
+  --write          save this run as bench/results/distance.md, or distance-tcp.md`;
 
 const flag = { type: "boolean", default: false } as const;
 const text = { type: "string" } as const;
