@@ -15,7 +15,7 @@ import { ROOT } from "../test/support/processes.js";
 import { awaitCalm, CALM_WAIT_MS_MAX } from "./calm.js";
 import type { Pace } from "./contest.js";
 import { FULL, measureAll } from "./measure.js";
-import { ceilingText, headline, publishedTable, TABLES } from "./published.js";
+import { headline, publishedTable, TABLES } from "./published.js";
 import { fullName, type Run, remarksText, writeLatest } from "./report.js";
 import { API_SERVER, pickRows } from "./rows.js";
 import { type Played, scenarioTable } from "./scenarios.js";
@@ -111,7 +111,7 @@ async function measureRows(): Promise<void> {
   const publishRun = (soFar: Run): void => {
     publish("api-server", publishedTable(soFar, "api-server"));
     publish("production", publishedTable(soFar, "production"));
-    publish("benchmark", [publishedTable(soFar, "benchmark"), ...remarksText(soFar), ceilingText(soFar)].join("\n\n"));
+    publish("benchmark", [publishedTable(soFar, "benchmark"), ...remarksText(soFar)].join("\n\n"));
     publish("headline", headline(soFar, MACHINE.cores));
     if (flags.write) {
       writeLatest(soFar, RESULTS);

@@ -2,7 +2,6 @@
  * A run of Synod, under one or two versions of Node.js, and of etcd, as docs/internals/performance.md and the README show it. Pure. It must
  * never leave out a row that etcd wins.
  */
-import { MICROS_A_SECOND } from "../src/base/time.js";
 import { tableOf } from "../test/support/page.js";
 import { ratioText } from "./chart.js";
 import { cell, fullName, pairsOf, type RowResult, type Run, rangeText, ratioOf, ratiosOf } from "./report.js";
@@ -49,22 +48,6 @@ export function publishedTable(run: Run, table: Table): string {
     ["", `Synod on ${majorOf(main)} / etcd`, "median of ratios", "range", "better", ...others.map((other) => `ratio on ${majorOf(other)}`)],
     lines,
   );
-}
-
-/** The rates that would fill the coordinator's main thread, for the rows that keep many calls in flight. */
-export function ceilingText({ results }: Run): string {
-  const lines = results.flatMap(({ row, figures: [ours = []] }) => {
-    const micros = ours.flatMap(({ mainThreadMicros }) => mainThreadMicros || []);
-    if (row.judged.figure !== "perSecond" || row.load.streams === 1 || micros.length === 0) {
-      return [];
-    }
-    const { median } = spread(micros);
-    return [[row.title, ...[median, MICROS_A_SECOND / median].map((one) => one.toLocaleString("en", { maximumSignificantDigits: 2 }))]];
-  });
-  return `One thread of the coordinator handles every call. **This is an estimate** of the rates that would fill it on a core of
-its own, if batches stayed as large, and disks and network kept up. No such machine was measured.
-
-${tableOf(["", "main thread, µs a call", "estimated calls a second"], lines)}`;
 }
 
 /** For the README, in their units: the API server's rows, a few that Synod wins, and every row that etcd wins. The better figure is bold. */

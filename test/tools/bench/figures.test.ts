@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { drawChart } from "../../../bench/chart.js";
-import { ceilingText, headline, publishedTable } from "../../../bench/published.js";
+import { headline, publishedTable } from "../../../bench/published.js";
 import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/report.js";
 import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/rows.js";
 import { bothWays, pairRatios, spread, turns } from "../../../bench/statistics.js";
@@ -112,12 +112,6 @@ test("the manual has the first runtime in full, and the ratio of the second", ()
   assert.ok(text.includes("| Synod on Node 20 / etcd | median of ratios | range | better | ratio on Node 24 |"), text);
   assert.ok(text.includes("| 100 calls a second: p99 of updates | 20 / 10 ms | **2.0x** | 2.0x to 2.0x | etcd | 3.0x |"), text);
   assert.doesNotMatch(text, /small writes/);
-});
-
-test("a ceiling is estimated from the main thread's median time, and only where many calls are in flight", () => {
-  const figures = [[30, 8, 4].map((mainThreadMicros) => ({ mainThreadMicros })), [{ mainThreadMicros: 1 }]];
-  const results = ["put 1x1", "production at 100/s", "put 16x16"].map((name) => ({ row: rowNamed(name), figures }));
-  assert.match(ceilingText({ ...runOfThree(), results }), /--- \|\n\| rate of small writes, 256 at once \| 8 \| 130,000 \|$/);
 });
 
 test("the headline has its units, a few wins and every loss, and no row without a winner", () => {
