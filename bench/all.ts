@@ -53,7 +53,7 @@ function printedBy(name: string, script: string, words: () => readonly string[])
 
 const PARTS: readonly Part[] = [
   { name: "rows", marks: TABLES, measure: measureRows },
-  { name: "scenarios", marks: ["scenarios"], measure: playScenarios },
+  { name: "scenarios", marks: [], measure: playScenarios },
   printedBy("waits", "waits.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
   printedBy("command", "command.js", () => (flags.node === undefined ? [] : ["--node", process.execPath])),
   printedBy("large", "large/main.js", () => ["--rows=readers,writers,flood", `--size=${flags.trial ? 0.01 : 1}`]),
@@ -121,7 +121,7 @@ async function measureRows(): Promise<void> {
   publishRun(whole);
 }
 
-/** Patroni mostly waits, so it runs on both stores at the same time. */
+/** Each scenario saves its own output, which the page links. Patroni mostly waits, so it runs on both stores at the same time. */
 async function playScenarios(): Promise<void> {
   const all: Played[] = [];
   for (const name of ["Kubernetes", "Patroni"]) {
@@ -129,10 +129,9 @@ async function playScenarios(): Promise<void> {
     const on = (store: string): Promise<string> =>
       run(`test/tools/real/${script}.js`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
     const [ours, theirs] = name === "Patroni" ? await bothOf(on("synod"), on("etcd")) : [await on("synod"), await on("etcd")];
-    const files = [`${script}-synod-node${Number.parseInt(synod.node?.version ?? "", 10)}.txt`, `${script}-etcd.txt`] as const;
-    all.push({ name, synod: ours, etcd: theirs, files });
-    publish("scenarios", scenarioTable(all));
+    all.push({ name, synod: ours, etcd: theirs });
   }
+  console.log(`${scenarioTable(all)}\n`);
 }
 
 /** Waits for both even if one fails, so that the other does not run into the next part. */

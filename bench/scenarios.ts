@@ -2,15 +2,14 @@
 import { tableOf } from "../test/support/page.js";
 import { ratioText } from "./chart.js";
 
-/** The outputs of one scenario on both stores. `files` are their names in bench/results/. */
+/** The outputs of one scenario on both stores. */
 export type Played = {
   readonly name: string;
   readonly synod: string;
   readonly etcd: string;
-  readonly files: readonly [synod: string, etcd: string];
 };
 
-const HEADS = ["Synod / etcd", "CPU, s", "ratio", "duration, s", "memory, MiB", "disk, MiB", "output"];
+const HEADS = ["Synod / etcd", "CPU, s", "ratio", "duration, s", "memory, MiB", "disk, MiB"];
 
 function figure(output: string, title: string): number {
   const found = new RegExp(`^${title} +([\\d.]+)`, "m").exec(output)?.[1];
@@ -25,14 +24,7 @@ const cpuRatio = ({ synod, etcd }: Played): number => figure(synod, "CPU time") 
 export function scenarioTable(all: readonly Played[]): string {
   const lines = all.map((played) => {
     const both = (title: string): string => `${figure(played.synod, title)} / ${figure(played.etcd, title)}`;
-    const links = `[Synod](../../bench/results/${played.files[0]}), [etcd](../../bench/results/${played.files[1]})`;
-    return [
-      played.name,
-      both("CPU time"),
-      `**${ratioText(cpuRatio(played))}**`,
-      ...["duration", "resident memory", "disk"].map(both),
-      links,
-    ];
+    return [played.name, both("CPU time"), `**${ratioText(cpuRatio(played))}**`, ...["duration", "resident memory", "disk"].map(both)];
   });
   return tableOf(HEADS, lines);
 }
