@@ -18,6 +18,7 @@ import { runScenario } from "../sim/run.js";
 import { drawScenario } from "../sim/scenario/draw.js";
 import type { Scenario } from "../sim/scenario/scenario.js";
 import { flagsOf } from "../test/support/flags.js";
+import { tableOf } from "../test/support/page.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const SIMULATOR = join(root, "dist", "simulator", "main.js");
@@ -130,19 +131,29 @@ function linesOf(from: number, seeds: number): AsyncIterable<string> {
   return createInterface(spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] }).stdout);
 }
 
-/** The result as a page: what ran, what it saw, what it never saw. */
-function page(runs: readonly Run[], speed: Speed | null, facts: readonly string[]): string {
+function tallyOf(runs: readonly Run[]): Tally {
   const tally = new Tally();
-  const sum = (of: (run: Run) => number): number => runs.reduce((total, run) => total + of(run), 0);
   for (const { seen } of runs) {
     for (const [name, count] of Object.entries(seen)) {
       tally.add(name, count);
     }
   }
+  return tally;
+}
+
+/** How often each case was seen. It is printed, and left out of the page. */
+function countersTable(runs: readonly Run[]): string {
+  const lines = [...tallyOf(runs).counts].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, count]) => [name, `${count}`]);
+  return tableOf(["seen", "times"], lines);
+}
+
+/** The result as a page: what ran, the verdict, and the required cases that were never seen. */
+function page(runs: readonly Run[], speed: Speed | null, facts: readonly string[]): string {
+  const sum = (of: (run: Run) => number): number => runs.reduce((total, run) => total + of(run), 0);
   const broken = runs.flatMap(({ seed, violation }) => (violation === null ? [] : [{ seed, violation }]));
   const first = runs.reduce((least, { seed }) => Math.min(least, seed), Number.POSITIVE_INFINITY);
   const seeds = runs.length;
-  const missing = missingCoverage(tally, seeds);
+  const missing = missingCoverage(tallyOf(runs), seeds);
   const lines = ["# The simulator", "", ...facts.map((fact) => `- ${fact}`), ""];
   if (speed !== null) {
     lines.push(
@@ -155,10 +166,6 @@ function page(runs: readonly Run[], speed: Speed | null, facts: readonly string[
       `Seeds ${first} to ${first + seeds - 1}: ${broken.length === 0 ? "no violation" : `${broken.length} violations: ${JSON.stringify(broken)}`}.`,
       `${Math.round(sum(({ virtualMs }) => virtualMs) / 3_600_000)} hours of virtual time, ${sum(({ events }) => events)} events, ${sum(({ decided }) => decided)} decided slots, ${sum(({ operations }) => operations)} operations of clients.`,
       missing.length === 0 ? "Every required case was seen." : `Never seen: ${missing.join(", ")}.`,
-      "",
-      "| seen | times |",
-      "|---|---|",
-      ...[...tally.counts].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, count]) => `| ${name} | ${count} |`),
       "",
     );
   }
@@ -184,6 +191,9 @@ const facts = [
 ];
 const text = page(runs, speed, facts);
 console.log(text);
+if (runs.length > 0) {
+  console.log(countersTable(runs));
+}
 if (values.write) {
   writeFileSync(join(root, "bench", "results", "simulator.md"), text);
 }
