@@ -18,7 +18,8 @@ export async function refuseSecondStore(config: ServerConfig, { storage }: Disk,
   if (rival !== undefined) {
     throw new StorageFailure("foreign", `this directory holds a cluster of one server, but the listed ${rival} has a store of its own`, {
       path: config.dataDir,
-      remedy: "To join that store, set this directory aside, and start with an empty one. To keep this one, list only this server.",
+      remedy:
+        "To join that store, set this directory aside, and start with an empty one. To keep this one instead, stop that store's servers, and list only this one.",
     });
   }
 }

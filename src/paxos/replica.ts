@@ -15,6 +15,7 @@ import { resendDue } from "./liveness/resend.js";
 import { restartWatching } from "./membership/autopilot.js";
 import { returnChanges } from "./membership/change-requests.js";
 import { noteConfiguration } from "./membership/reconfiguration.js";
+import { checkForgottenJoin } from "./membership/rivals.js";
 import { beginSettling } from "./membership/settling.js";
 import { onReceive } from "./receive.js";
 import { concludePhase1 } from "./safety/candidate.js";
@@ -67,6 +68,7 @@ export function step(state: ReplicaState, event: Event): readonly Effect[] {
   } else if (!onReceive(state, out, event)) {
     return out; // a refused message has no effect (invariant 28); work that is due waits for the next event
   }
+  checkForgottenJoin(state, out); // before anything more is decided
   if (isQuarantined(state)) {
     announceCoordination(state, out); // quarantined in this step: tell our own server, and nobody else
     return out;

@@ -36,6 +36,7 @@ for (const [others, setup] of Object.entries(OTHERS)) {
       run("heal", ...all.filter((name) => !stateOf(name)).map((name) => `start ${name}`), "tick 10s");
       if (!areRivals) {
         deepEqual(all.map((name) => stateOf(name)?.durable.replica).sort(), [1, 2, 3], `seed ${seed}`);
+        equal(stateOf("n1")?.durable.quarantinedAt, 0, `seed ${seed}`);
         continue;
       }
       equal(["n2", "n3"].filter((name) => stateOf(name)?.coordinator).length, others === "two founders" ? 1 : 2, `seed ${seed}`);
@@ -45,5 +46,24 @@ for (const [others, setup] of Object.entries(OTHERS)) {
         disturb(pick(["n2", "n3"]));
       }
     }
+  });
+}
+
+for (const hasServed of [true, false]) {
+  test(`a copy of the founder's disk from before the joins stops if it coordinates ${hasServed ? "before" : "after"} the members start`, () => {
+    const runner = new Runner();
+    runner.cluster.checksInvariants = !hasServed; // it decides other values until it meets the members
+    const script = `new-servers n1 ${SETTINGS}; start n1; tick 1s; crash n1; copy n1; lists n1 join=n2,n3
+      joiner n2 join=n1; joiner n3 join=n1; start n1; start n2; start n3; tick 5s; crash n1; crash n2; crash n3; put-back n1
+      ${hasServed ? 'start n1; tick 6s; propose n1 "x"; start n2; start n3' : `start n2; start n3; hold catchUpReply; start n1; elect n1; propose n1 "x"`}; tick 5s`;
+    for (const command of script.split(/[;\n] */)) {
+      runner.run(`quietly ${command}`);
+    }
+    const states = ["n1", "n2", "n3"].map((name) => runner.cluster.server(name).state);
+    deepEqual(
+      states.map((state) => state?.durable.quarantinedAt !== 0),
+      [true, false, false],
+    );
+    equal(states.filter((state) => state?.coordinator).length, 1);
   });
 }

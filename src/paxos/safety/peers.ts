@@ -173,9 +173,21 @@ export function isLoneFounder(state: ReplicaState): boolean {
   return isFounder(state) && currentConfiguration(state).roster.length === 1;
 }
 
-/** The servers in `join`, as long as this server is the only member that its cluster has ever had. */
+/** The servers in `join`, if this server has founded its cluster alone, and each change since has only reserved an id. */
 export function awaitedJoiners(state: ReplicaState): readonly Address[] {
   const { options, durable } = state;
-  const known = options.join.length > 0 && hasIdentity(state) ? currentConfiguration(state) : undefined;
-  return known?.prevEpoch === 0 && known.roster.length === 1 && known.roster[0]?.replica === durable.replica ? options.join : [];
+  if (options.join.length === 0 || !hasIdentity(state) || durable.lineage.number > 1) {
+    return [];
+  }
+  const { epoch, roster } = currentConfiguration(state);
+  const isAlone = roster.every(({ replica, diskId }) => replica === durable.replica || diskId === null);
+  return isAlone && epoch === FOUNDING_EPOCH + roster.length - 1 ? options.join : [];
+}
+
+/** Judges by the peer's last Hello. One without an identity may be a founder's question, but a new disk has made no promise. */
+export function hasOwnStore(state: ReplicaState, peer: Peer): boolean {
+  if (peer.replica === UNASSIGNED) {
+    return peer.hello !== null && peer.hello.beginning.promised.round > 0;
+  }
+  return peer.replica === state.durable.replica || !sameCluster(state, peer);
 }

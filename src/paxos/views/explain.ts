@@ -5,7 +5,7 @@
 import { ORIGIN_LEVEL, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
-import { allPeers, hasIdentity } from "../safety/peers.js";
+import { allPeers, hasIdentity, hasOwnStore } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
 import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, kinshipText } from "../terms/kinship.js";
@@ -50,7 +50,8 @@ function diskDifference(state: ReplicaState, { address, replica, hello }: Peer):
 
 /** How a peer's list and disk differ from ours, in sentences. */
 export function differencesOf(state: ReplicaState, peer: Peer): string[] {
-  const list = peer.hello === null ? null : listDifference(state, peer.hello);
+  const isQuestion = peer.replica === UNASSIGNED && hasOwnStore(state, peer); // its list is not that of its settings (rivals.ts)
+  const list = peer.hello === null || isQuestion ? null : listDifference(state, peer.hello);
   const texts = [list && `The list of replicas of ${peer.address} differs from this server's: ${list}.`, diskDifference(state, peer)];
   return texts.filter((text) => text !== null);
 }

@@ -2,7 +2,7 @@
 import { CONNECTING } from "../../base/connecting.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
+import { hasIdentity, hasOwnStore } from "../safety/peers.js";
 import { FOUNDING_EPOCH } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { ReplicaState } from "../terms/state.js";
@@ -42,10 +42,10 @@ export function claimedText(state: ReplicaState): string | null {
 }
 
 function rivalText(state: ReplicaState): string {
-  const rival = [...state.founding.claimants].find((address) => state.peers.get(address)?.hello != null);
+  const rival = [...state.peers.values()].find((peer) => state.founding.claimants.has(peer.address) && hasOwnStore(state, peer));
   if (rival !== undefined) {
     return (
-      `This server and ${rival}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
+      `This server and ${rival.address}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
       "data may go, set its data directory aside, and start it with an empty one and with --join to the other. If they are meant to be two " +
       "stores, restart this one without the other in its list."
     );
