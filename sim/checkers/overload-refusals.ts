@@ -16,8 +16,8 @@ const STRAINED_MICROS = 2_300_000;
 
 export class OverloadRefusalChecker implements Observer {
   private readonly cluster: () => Cluster;
-  /** The recent samples, oldest first: the links that were strained, and the time that each sample stands for. */
-  private samples: { readonly at: number; readonly micros: number; readonly links: readonly Link[] }[] = [];
+  /** For each link, its recent samples of strain: how old each is, and the time that it stands for. */
+  private readonly strains = new Map<Link, readonly { readonly age: number; readonly micros: number }[]>();
   private sampledAt = 0;
   private refusals = 0;
 
@@ -29,11 +29,15 @@ export class OverloadRefusalChecker implements Observer {
     if (at - this.sampledAt < SAMPLE_MICROS) {
       return;
     }
-    const { network, tally } = this.cluster();
-    const links = network.allLinks.filter(({ isStrained }) => isStrained);
-    this.samples = this.samples.filter((sample) => at - sample.at < RECENT_MICROS);
-    if (links.length > 0) {
-      this.samples.push({ at, micros: at - this.sampledAt, links });
+    const { network, machines, tally } = this.cluster();
+    for (const from of machines) {
+      for (const to of machines) {
+        const link = network.link(from.index, to.index);
+        // Data that waits for a link still waits after a pause of either end. So a pause is no strain, and no relief.
+        if (link.isStrained || (this.strains.has(link) && from.host?.isPaused !== true && to.host?.isPaused !== true)) {
+          this.sample(link, at - this.sampledAt);
+        }
+      }
     }
     this.sampledAt = at;
     if (tally.of(REFUSED_FOR_LINK) > this.refusals && this.longestStrain() < STRAINED_MICROS) {
@@ -43,13 +47,13 @@ export class OverloadRefusalChecker implements Observer {
     this.refusals = tally.of(REFUSED_FOR_LINK);
   }
 
+  private sample(link: Link, passed: number): void {
+    const aged = (this.strains.get(link) ?? []).map(({ age, micros }) => ({ age: age + passed, micros }));
+    const recent = aged.filter(({ age }) => age < RECENT_MICROS);
+    this.strains.set(link, link.isStrained ? [...recent, { age: 0, micros: passed }] : recent);
+  }
+
   private longestStrain(): number {
-    const byLink = new Map<Link, number>();
-    for (const { micros, links } of this.samples) {
-      for (const link of links) {
-        byLink.set(link, (byLink.get(link) ?? 0) + micros);
-      }
-    }
-    return Math.max(0, ...byLink.values());
+    return Math.max(0, ...[...this.strains.values()].map((samples) => samples.reduce((sum, { micros }) => sum + micros, 0)));
   }
 }
