@@ -8,6 +8,7 @@ import { request as requestByTls } from "node:https";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import * as x509 from "@peculiar/x509";
+import { present } from "../../../../src/base/assert.js";
 import { temporaryFolder } from "../../../../src/base/testing/temporary-folder.js";
 import { finishCall, openCall } from "../../../support/http2-call.js";
 import { ca, hosts, leaf, pairOf, uses } from "../certificate-table.js";
@@ -48,6 +49,7 @@ const CALLERS: Readonly<Record<string, Caller>> = {
   tls12: { tls: { ...pairOf([MADE.good]), maxVersion: "TLSv1.2", ciphers: "ECDHE-ECDSA-AES128-GCM-SHA256" } },
   tls13: { tls: { ...pairOf([MADE.good]), minVersion: "TLSv1.3" } },
 };
+const callerNamed = (who: string): Caller => present(CALLERS[who], "the caller is listed");
 const UPGRADE = {
   connection: "Upgrade",
   upgrade: "websocket",
@@ -94,6 +96,10 @@ const WAYS: Readonly<Record<string, (port: number, caller: Caller) => Promise<bo
   metrics: (port, caller) => succeeds(port, caller, "/metrics"),
 };
 
+export function getsIn(port: number, who: string, way: string): Promise<boolean> {
+  return present(WAYS[way], "the way is listed")(port, callerNamed(who));
+}
+
 /** Each caller and way that gets in, such as `good grpc`. */
 export async function admittedAt(port: number): Promise<readonly string[]> {
   const admitted: string[] = [];
@@ -105,3 +111,4 @@ export async function admittedAt(port: number): Promise<readonly string[]> {
 }
 
 export const showsConsole = (port: number): Promise<boolean> => succeeds(port, {}, "/");
+export const isAlive = (port: number, who: string): Promise<boolean> => succeeds(port, callerNamed(who), "/livez");

@@ -2,7 +2,7 @@
 /** Starts both stores with each row of table.ts, and lets the same callers try every address. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ETCD_FLAGS } from "../../../../src/main/settings/sources/etcd/flags.js";
@@ -12,19 +12,13 @@ import { ROOT } from "../../../support/processes.js";
 import { until } from "../../../support/wait.js";
 import { LACKS_ETCD_35, play, type StoreName } from "../runbooks/play.js";
 import { admittedAt, showsConsole } from "./callers.js";
-import { OTHER_FLAGS, ROWS, type Row } from "./table.js";
+import { argumentsOf, OTHER_FLAGS, ROWS, type Row } from "./table.js";
 
 const skip = LACKS_ETCD_35;
-const portOf = ({ env }: Host, name: string): number => Number(env[`C${"ABC".indexOf(name)}`]);
+const portOf = ({ env }: Host, name: string): number => Number(env[name === "P" ? "P0" : `C${"ABC".indexOf(name)}`]);
 
-function commandOf(host: Host, { settings }: Row): string {
-  const peer = `http://127.0.0.1:${host.env["P0"]}`;
-  const usual = { "listen-peer-urls": peer, "initial-advertise-peer-urls": peer, "initial-cluster": `default=${peer}` };
-  const all = { ...usual, "advertise-client-urls": settings["listen-client-urls"], ...settings };
-  const text = JSON.stringify(all).replace(/(?<=\/\/)[ABC]\b/g, (name) => `127.0.0.1:${portOf(host, name)}`);
-  writeFileSync(host.path("etcd.json"), text);
-  const flags = Object.entries(JSON.parse(text)).map(([name, value]) => `'--${name}=${value}'`);
-  return `etcd ${"client-transport-security" in settings ? "--config-file etcd.json" : flags.join(" ")}`;
+function commandOf(host: Host, row: Row): string {
+  return `etcd '${argumentsOf(row, (name) => portOf(host, name), host.path("etcd.json")).join("' '")}'`;
 }
 
 async function admittedBy(store: StoreName, row: Row): Promise<readonly string[]> {
@@ -49,7 +43,7 @@ for (const [title, row] of Object.entries(ROWS)) {
   test(`both stores admit the same callers: ${title}`, { skip }, async () => {
     const [ours, theirs] = await Promise.all([admittedBy("Synod", row), admittedBy("etcd", row)]);
     assert.deepEqual(ours, theirs);
-    assert.deepEqual([ours.includes(row.admits), ours.includes(row.refuses)], [true, false]);
+    assert.deepEqual([ours.includes(row.admits), row.refuses.filter((one) => ours.includes(one))], [true, []]);
   });
 }
 

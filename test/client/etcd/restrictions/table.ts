@@ -1,12 +1,13 @@
 /** Every flag of etcd, classed by whether it limits which clients may call, or what an address serves. */
+import { writeFileSync } from "node:fs";
 import { file } from "./callers.js";
 
 export type Row = {
   /** A, B and C in a URL stand for addresses. A row with a nested key goes into a file. */
   readonly settings: Readonly<Record<string, unknown>>;
-  /** One who gets in, and one who does not, as `ADDRESS CALLER WAY`. All others are compared between the stores. */
+  /** One who gets in, and some who do not, as `ADDRESS CALLER WAY`. All others are compared between the stores. */
   readonly admits: string;
-  readonly refuses: string;
+  readonly refuses: readonly string[];
 };
 
 const pair = (name: string, prefix = "") => ({ [`${prefix}cert-file`]: file(`${name}.crt`), [`${prefix}key-file`]: file(`${name}.key`) });
@@ -18,13 +19,19 @@ const MUTUAL = { ...TLS, ...CA, "client-cert-auth": true };
 const PROBES = { "listen-client-http-urls": "http://B" };
 const NO_GATEWAY = { "enable-grpc-gateway": false };
 const section = (more: object) => ({ ...HTTPS, "client-transport-security": { ...pair("server"), ...CA, ...more } });
-const row = (settings: Row["settings"], admits: string, refuses: string): Row => ({ settings, admits, refuses });
+const row = (settings: Row["settings"], admits: string, ...refuses: string[]): Row => ({ settings, admits, refuses });
 
 export const ROWS: Readonly<Record<string, Row>> = {
   TLS: row(TLS, "A anonymous json", "A plain grpc"),
   "--auto-tls": row({ ...HTTPS, "auto-tls": true }, "A anonymous grpc", "A plain json"),
-  "a CA alone": row({ ...TLS, ...CA }, "A good websocket", "A foreign grpc"),
-  "addresses for metrics": row({ ...MUTUAL, "listen-metrics-urls": "http://B,https://C" }, "B plain metrics", "C anonymous metrics"),
+  "a CA alone": row({ ...TLS, ...CA }, "A good websocket", "A foreign grpc", "A anonymous json", "A anonymous websocket"),
+  "addresses for metrics": row(
+    { ...MUTUAL, "listen-metrics-urls": "http://B,https://C" },
+    "B plain metrics",
+    "C anonymous metrics",
+    "B plain grpc",
+    "B plain json",
+  ),
   "a CRL": row({ ...MUTUAL, "client-crl-file": file("doe.crl") }, "A good grpc", "A doe grpc"),
   "a CRL in the file": row({ ...section({}), ClientTLSInfo: { CRLFile: file("doe.crl") } }, "A good grpc", "A doe grpc"),
   "allowed hosts": row({ ...MUTUAL, ...PROBES, "client-cert-allowed-hostname": "good.test,db.etcd" }, "A good grpc", "B plain json"),
@@ -43,7 +50,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     "A tls13 grpc",
     "A tls12 grpc",
   ),
-  "no gateway": row({ ...PLAIN, ...NO_GATEWAY }, "A plain health", "A plain websocket"),
+  "no gateway": row({ ...PLAIN, ...NO_GATEWAY }, "A plain health", "A plain websocket", "A plain json"),
   "an address for HTTP": row({ ...PLAIN, ...PROBES }, "B plain json", "A plain health"),
   "an address for HTTPS": row({ ...MUTUAL, "listen-client-http-urls": "https://B" }, "B good json", "B good grpc"),
   "a plain address for health checks": row({ ...MUTUAL, ...PROBES, ...NO_GATEWAY }, "B plain health", "B plain grpc"),
@@ -88,3 +95,13 @@ export const OTHER_FLAGS: Readonly<Record<string, string>> = {
     snapshot-count socket-reuse-address socket-reuse-port stop-grpc-service-on-defrag txn-mode-write-with-shared-buffer unsafe-no-fsync
     v2-deprecation version wal-dir warning-apply-duration warning-unary-request-duration watch-progress-notify-interval`,
 };
+
+/** The arguments of a lone server with the row's settings. It writes `configFile`, which they may name. P is the address for peers. */
+export function argumentsOf({ settings }: Row, portOf: (name: string) => number, configFile: string): readonly string[] {
+  const usual = { "listen-peer-urls": "http://P", "initial-advertise-peer-urls": "http://P", "initial-cluster": "default=http://P" };
+  const all = { ...usual, "advertise-client-urls": settings["listen-client-urls"], ...settings };
+  const text = JSON.stringify(all).replace(/(?<=\/\/)[ABCP]\b/g, (name) => `127.0.0.1:${portOf(name)}`);
+  writeFileSync(configFile, text);
+  const flags = "client-transport-security" in settings ? { "config-file": configFile } : JSON.parse(text);
+  return Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+}
