@@ -82,6 +82,7 @@ if (process.send !== undefined) {
       failure(() => readSecretFile(path)),
       /may change it.* chmod 600/,
     );
+    chmodSync(path, 0o644);
     process.env["HOME"] = join(path, "..");
     assert.match(
       failure(() => openSecretFile(path, filled(1))),

@@ -130,7 +130,9 @@ function nameOf(port: number): Promise<string | undefined> {
   });
 }
 
-test("new files hold for new connections; a wrong one changes nothing; an authority that is gone ends its callers", async (context) => {
+test("new files hold for new connections; a wrong one changes nothing; an authority that is gone ends its callers", {
+  timeout: 20_000,
+}, async (context) => {
   const files = new Files(context);
   const { credentials, port, log } = await guard(context, files);
   const own = readCertificates(

@@ -159,6 +159,8 @@ async function agreed(port: number, options: ConnectionOptions): Promise<string>
 }
 
 const UNTRUSTED = "was signed by an authority that is not trusted here";
+/** For a test that waits for the end of a connection. */
+const ENDS_SOON = { timeout: 20_000 };
 
 test("an issuing authority is trusted without its root, on both sides, and admits nobody else", async (t) => {
   const { client } = await serve(t, CLIENTS);
@@ -181,27 +183,69 @@ test("a certificate in the file of authorities gains no right that it lacks", as
   assert.notEqual(await ask(client, as(await make("eve", { by: ofServers }))), "eve");
 });
 
-test("a list revokes the certificates of its own authority only, also when it has expired, and ends their connections", async (t) => {
-  const client_crl = saved(asPem(await listOf(issuing)));
-  const { client, metrics, credentials, log } = await serve(t, { ...CLIENTS, client_ca: saved(issuing.cert + sibling.cert), client_crl });
-  const ended: string[] = [];
-  assert.equal(await ask(client, as(carol), () => ended.push("carol")), "carol");
+test("a signature that is known to be good does not count for another authority of the same name", async (t) => {
+  const namesake = await make(issuing.name, { isCa: true });
+  const [first, second] = [await serve(t, CLIENTS), await serve(t, { ...CLIENTS, client_ca: saved(namesake.cert) })];
+  assert.equal(await ask(first.client, as(alice)), "alice");
+  assert.equal(await ask(second.client, as(alice)), UNTRUSTED);
+});
+
+test("each port has its own authority and its own allowed names", async (t) => {
+  const named = await serve(t, { ...CLIENTS, ...PEERS, client_names: alice.name, peer_names: bob.name });
+  assert.deepEqual([await ask(named.client, as(alice)), await ask(named.paxos, as(bob))], [alice.name, bob.name]);
+  assert.match(await ask(named.client, as(bob)), /not among those allowed/);
+  assert.match(await ask(named.paxos, as(alice)), /not among those allowed/);
+  const { client, paxos } = await serve(t, { ...CLIENTS, ...PEERS, client_ca: saved(sibling.cert) });
+  assert.deepEqual([await ask(client, as(carol)), await ask(paxos, as(carol))], ["carol", UNTRUSTED]);
+});
+
+test("beside peer certificates, the secret proves a server only with peer_allow_secret", async (t) => {
+  const [strict, changing] = [await serve(t, PEERS), await serve(t, { ...PEERS, peer_allow_secret: "true" })];
+  assert.match(await ask(strict.paxos, knowing(SECRET)), /^EPROOF/);
+  assert.equal(await ask(changing.paxos, knowing(SECRET)), "secret");
+});
+
+test("a secret that is removed loses its connections on every port, and opens no new one", ENDS_SOON, async (t) => {
+  const secret_file = saved(`${SECRET}\n${OTHER_SECRET}`);
+  const { client, paxos, metrics, credentials } = await serve(t, { secret_file });
   const ends: Promise<unknown>[] = [];
-  for (const port of [client, metrics]) {
+  for (const port of [client, paxos, metrics]) {
     const end = new AbortController();
     ends.push(once(end.signal, "abort"));
-    assert.equal(await ask(port, as(alice), () => end.abort()), "alice");
+    assert.equal(await ask(port, knowing(OTHER_SECRET), () => end.abort()), "secret");
   }
-  writeFileSync(client_crl, asPem(await listOf(root)) + asPem(await listOf(issuing, alice)));
+  writeFileSync(secret_file, SECRET);
   credentials.reload();
   await Promise.all(ends);
-  writeFileSync(client_crl, readFileSync(client_crl).subarray(0, -40)); // half written: the previous list stays
-  log.length = 0;
-  credentials.reload();
-  assert.deepEqual(log, ["certificate"]);
-  assert.deepEqual(await Promise.all([alice, bob, carol].map((one) => ask(client, as(one)))), ["has been revoked", bob.name, "carol"]);
-  assert.deepEqual(ended, []);
+  assert.match(await ask(paxos, knowing(OTHER_SECRET)), /^EPROOF/);
+  assert.equal(await ask(paxos, knowing(SECRET)), "secret");
 });
+
+test(
+  "a list revokes the certificates of its own authority only, also when it has expired, and ends their connections",
+  ENDS_SOON,
+  async (t) => {
+    const client_crl = saved(asPem(await listOf(issuing)));
+    const { client, metrics, credentials, log } = await serve(t, { ...CLIENTS, client_ca: saved(issuing.cert + sibling.cert), client_crl });
+    const ended: string[] = [];
+    assert.equal(await ask(client, as(carol), () => ended.push("carol")), "carol");
+    const ends: Promise<unknown>[] = [];
+    for (const port of [client, metrics]) {
+      const end = new AbortController();
+      ends.push(once(end.signal, "abort"));
+      assert.equal(await ask(port, as(alice), () => end.abort()), "alice");
+    }
+    writeFileSync(client_crl, asPem(await listOf(root)) + asPem(await listOf(issuing, alice)));
+    credentials.reload();
+    await Promise.all(ends);
+    writeFileSync(client_crl, readFileSync(client_crl).subarray(0, -40)); // half written: the previous list stays
+    log.length = 0;
+    credentials.reload();
+    assert.deepEqual(log, ["certificate"]);
+    assert.deepEqual(await Promise.all([alice, bob, carol].map((one) => ask(client, as(one)))), ["has been revoked", bob.name, "carol"]);
+    assert.deepEqual(ended, []);
+  },
+);
 
 test("a revoked authority takes its certificates with it, and cannot hide behind a forged one or a resumed session", async (t) => {
   const { client } = await serve(t, { ...CLIENTS, client_ca: saved(root.cert), client_crl: saved(await listOf(root, sibling)) });
@@ -358,4 +402,9 @@ test("a setting that cannot be obeyed is refused or warned of", () => {
   assert.match(warned(misspelled), /has suites that Synod does not offer/);
   assert.throws(() => configOf({ tls_min_version: "TLS1.3", tls_max_version: "TLS1.2" }), /is above/);
   assert.throws(() => configOf({ ...CLIENTS, peer_client_cert: "c" }), /peer_client_key is not/);
+});
+
+test("a SYNOD_SECRET that is too short stops the start", () => {
+  const config = { ...configOf({}), secret: "short" };
+  assert.throws(() => new Credentials({ config, random: new NodeRandom(), log: { log: () => {} } }), /SYNOD_SECRET cannot be used/);
 });

@@ -41,7 +41,7 @@ const [LONG_AGO, PAST, FUTURE] = [new Date("2019-01-01"), new Date("2020-01-01")
 const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
 const { keyEncipherment, digitalSignature, keyCertSign } = x509.KeyUsageFlags;
 
-const raw = (id: string, hex: string, isCritical = true) => new x509.Extension(id, isCritical, Buffer.from(hex, "hex"));
+export const raw = (id: string, hex: string, isCritical = true) => new x509.Extension(id, isCritical, Buffer.from(hex, "hex"));
 export const uses = (...ids: string[]) => new x509.ExtendedKeyUsageExtension(ids);
 const bits = (flags: number) => new x509.KeyUsagesExtension(flags, true);
 const isCa = (pathLength?: number) => new x509.BasicConstraintsExtension(true, pathLength, true);
@@ -213,6 +213,16 @@ const REFUSED = [
 ];
 
 const DIFFERING = [
+  row(
+    "a CA with a short RSA key, and only dataEncipherment",
+    await leaf({
+      ...(await under("short", { keys: await keysOf(rsa(1024)) })),
+      keys: RSA,
+      with: [bits(x509.KeyUsageFlags.dataEncipherment)],
+    }),
+    /less than 2048 bits in its chain, so OpenSSL must accept it/,
+    { etcd: { asCaller: true, asServer: true } },
+  ),
   row(
     "name constraints, and only dataEncipherment",
     await leaf({ by: constrained, keys: RSA, with: [bits(x509.KeyUsageFlags.dataEncipherment)] }),
