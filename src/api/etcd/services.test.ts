@@ -8,6 +8,9 @@ import { create, createFileRegistry, fromBinary, type MessageInitShape, toBinary
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
+import { LEVEL_MAX } from "../../base/levels.js";
+import { Store } from "../../core/kv/store.js";
+import { addUser, manage } from "../../core/kv/testing/users.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import { buffersWithin } from "../../core/server/terms/memory.js";
 import { randomOf } from "../../core/server/testing/random-of.js";
@@ -207,16 +210,17 @@ test("a snapshot has Synod's format at level 9, so that a rollback can restore i
   }
 });
 
-test("at level 9 a snapshot holds the secrets of sessions, so etcd's flags do not open it to other hosts", async () => {
+/** How the call of another host for a snapshot ends, under etcd's flags. */
+async function endOfRemoteSnapshot(level: number, store: Store): Promise<string> {
   const cluster = new TestCluster(1);
   await cluster.start(0);
   const server = cluster.server(0);
   await cluster.until(() => server.coordinator !== null);
-  const status = { ...server.replicaStatus(), level: 9 };
+  const status = { ...server.replicaStatus(), level };
   const atLevel = {
     identity: server.identity,
     withoutCoordinatorMs: 0,
-    store: server.store,
+    store,
     replicaStatus: () => status,
     nowMicros: () => server.nowMicros(),
   };
@@ -236,7 +240,17 @@ test("at level 9 a snapshot holds the secrets of sessions, so etcd's flags do no
   };
   handlersOf(snapshotService(options)).streaming.get("/etcdserverpb.Maintenance/Snapshot")?.(stream as unknown as ServerStream);
   await cluster.until(() => ending !== "");
-  match(ending, /^7 .*secrets of its sessions.*--secret-file/);
+  return ending;
+}
+
+test("at level 9 a snapshot holds the secrets of sessions, so etcd's flags do not open it to other hosts", async () => {
+  match(await endOfRemoteSnapshot(9, Store.empty()), /^7 .*secrets of its sessions.*--secret-file/);
+});
+
+test("a snapshot with password hashes is closed to other hosts, also while users are off", async () => {
+  const store = Store.empty();
+  manage(store, addUser("ann"));
+  match(await endOfRemoteSnapshot(LEVEL_MAX, store), /^7 .*password hashes/);
 });
 
 test("health: of the process without a service, of what it can do with one", async (t) => {

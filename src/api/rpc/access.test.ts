@@ -163,3 +163,8 @@ test("a port that wants TLS or a proof is closed to callers without it, whatever
   assert.deepEqual(lacks("encrypted"), [byTls, byTls, "", "", "", ""]);
   assert.deepEqual(lacks("proved"), [byTls, byTls, "You showed no certificate", "Your certificate has expired", "", ""]);
 });
+
+test("a connection beyond max_connections may ask for the status and log in, but not read keys", () => {
+  const statusOf = (call: string) => bar(`/etcdserverpb.${call}`, { ...nobody, isGuest: true })?.status;
+  assert.deepEqual(["Maintenance/Status", "Auth/Authenticate", "KV/Range"].map(statusOf), [undefined, undefined, GRPC_STATUS.UNAVAILABLE]);
+});

@@ -141,3 +141,33 @@ test("for the audit log, only a small request of a caller without a login is rea
     [3, undefined],
   );
 });
+
+test("while users are off, the gate itself refuses an operator's call without the secret", () => {
+  const { open, heard, lines } = gated(Store.empty()); // a connection that passed the bar while they were on is not barred again
+  open("Backup");
+  open("Backup", { kind: "secret" });
+  deepEqual([heard, lines.length], [[`ended ${GRPC_STATUS.UNAUTHENTICATED}`, "served"], 1]);
+});
+
+test("a refusal stands if no quorum confirms it", () => {
+  const { open, rounds, heard } = gated(storeWith({}));
+  open("LeaseKeepAlive");
+  rounds.pop()?.fail(NO_QUORUM);
+  deepEqual(heard, [`ended ${GRPC_STATUS.INVALID_ARGUMENT}`]);
+});
+
+test("the requests that wait at the gate are bounded", async () => {
+  const { put, knowledge, waits } = gated(Store.empty());
+  knowledge.has = () => false;
+  void callBytes(
+    put,
+    new Uint8Array(
+      buffersWithin(2 ** 40)
+        .open("client_calls", () => 0)
+        .limitBytes(),
+    ),
+  );
+  const ended = callBytes(put, new Uint8Array(1));
+  equal(waits.length, 1);
+  equal(((await ended) as { text: string }).text, "etcdserver: too many requests");
+});

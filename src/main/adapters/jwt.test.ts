@@ -52,3 +52,8 @@ test("a token is refused if it has expired, lacks a claim, or has another method
     equal(await jwt.verify(await token), undefined);
   }
 });
+
+test("a token that another key has signed is refused", async () => {
+  const [ours, theirs] = [await Jwt.open({ method: "ES256", ...KEYS.ES256 }), await Jwt.open({ method: "ES256", ...curve("P-256") })];
+  equal(await ours.verify(await theirs.sign(CLAIMS)), undefined);
+});

@@ -172,3 +172,10 @@ test("noise is answered with 400, but not behind a write that runs: its client w
   busy.write("POST noise\r\n\r\n");
   equal(await heard(busy), "");
 });
+
+test("a caller whose proof no longer holds loses its watch by HTTP/1", { timeout: 20_000 }, async (t) => {
+  const serving = await serve(t);
+  const { socket } = await watch(t, serving);
+  serving.server.end(() => true);
+  await once(socket.resume(), "close");
+});

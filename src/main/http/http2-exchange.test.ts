@@ -115,7 +115,7 @@ test("a watch that is not read holds up no other request, goes on when it is, an
   equal(await gone, "disconnected");
 });
 
-test("a token that expires ends its stream, and no other of a proxy's connection", async (t) => {
+test("a token that expires ends its stream, and no other of a proxy's connection", { timeout: 20_000 }, async (t) => {
   const { port, watches, clusterId } = await serve(t);
   const session = await connectHttp2(t, port);
   t.mock.timers.enable({ apis: ["Date"], now: 1_000_990 });

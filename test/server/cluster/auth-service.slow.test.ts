@@ -4,10 +4,16 @@ import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
+import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
+import { Passwords } from "../../../src/api/rpc/auth/passwords.js";
 import { connect } from "../../../src/client/index.js";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
+import { NodeClock } from "../../../src/main/adapters/node-clock.js";
 import { startServer } from "../../../src/main/embedded/index.js";
 import { until } from "../../support/wait.js";
+import { under } from "../rights/people.js";
+import { Visitor } from "../rights/visitor.js";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-auth-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -182,6 +188,60 @@ test("with JWTs, the npm client logs in again when its token is refused", async 
   await store.put("k", "3");
   equal((await changes.next()).value.value, "3");
   await changes.return?.();
+});
+
+/** A server with JWTs, at which root has logged in. */
+async function withJwts(t: TestContext) {
+  const jwtKey = join(folder, "shared-key");
+  writeFileSync(jwtKey, "a secret of thirty-two letters..");
+  const server = await startServer({ ...QUICK, rootPassword: "first", jwtMethod: "HS256", jwtKey });
+  t.after(() => server.stop());
+  const ask = askerOf(server.endpoint);
+  const { token } = await ask("authenticate", { name: "root", password: "first" });
+  /** Gives root a new password while the next call of `step` waits. */
+  const overtake = (step: "check" | "hash"): void => {
+    const { mock } = t.mock.method(Passwords.prototype, step, async function (this: Passwords, ...given: unknown[]) {
+      mock.restore();
+      await ask("user/changepw", { name: "root", password: "second" }, token);
+      return Reflect.apply(this[step], this, given);
+    });
+  };
+  return { endpoint: server.endpoint, ask, token, overtake };
+}
+
+test("a login gets no JWT if the password is changed while it is checked", async (t) => {
+  const { ask, overtake } = await withJwts(t);
+  overtake("check");
+  equal(await ask("authenticate", { name: "root", password: "first" }), "3 authentication failed, invalid user ID or password");
+});
+
+test("no user is added if root's token ends while the new password is hashed", async (t) => {
+  const { ask, token, overtake } = await withJwts(t);
+  overtake("hash");
+  equal(await ask("user/add", { name: "eve", password: "eve" }, token), "3 revision of auth store is old");
+});
+
+test("a stream that was opened in time starts no read and no renewal after its JWT has expired", async (t) => {
+  const { endpoint, token } = await withJwts(t);
+  const root = new Visitor(endpoint, { token });
+  t.after(() => root.close());
+  const read = root.open("gRPC", KV.method.rangeStream, undefined, "");
+  const renewal = root.open("gRPC", Lease.method.leaseKeepAlive, undefined, "");
+  const { ID } = await root.call(Lease.method.leaseGrant, { TTL: 600n }); // by its answer, both streams have passed the gate
+  t.mock.method(NodeClock.prototype, "wallMillis", () => Date.now() + 86_400_000);
+  read.send(under("a"));
+  renewal.send({ ID });
+  for (const { heard } of [read, renewal]) {
+    deepEqual(await until("an answer", () => heard[0] ?? null), { code: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: invalid auth token" });
+  }
+});
+
+test("a server that has only the public key for JWTs refuses logins", async (t) => {
+  const jwtPublicKey = join(folder, "public.pem");
+  writeFileSync(jwtPublicKey, generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({ type: "spki", format: "pem" }));
+  const server = await startServer({ ...QUICK, rootPassword: "first", jwtMethod: "ES256", jwtPublicKey });
+  t.after(() => server.stop());
+  match(await askerOf(server.endpoint)("authenticate", { name: "root", password: "first" }), /^2 .*verify-only key$/);
 });
 
 test("a file that cannot be used stops the start, and the error does not quote it", async () => {

@@ -30,6 +30,7 @@ const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
 const secretFile = join(folder, "secret");
 writeFileSync(secretFile, SECRET, { mode: 0o600 });
 const plain = `127.0.0.1:${(await freePorts(1))[0]}`;
+const TRUSTED_ORIGIN = "https://app.example.org";
 const server = await startServer({
   inMemory: true,
   secretFile,
@@ -38,6 +39,7 @@ const server = await startServer({
   key: file("server-key"),
   clientCa: file("ca"),
   plainListen: [plain],
+  allowedOrigins: [TRUSTED_ORIGIN],
 });
 const { endpoint } = server;
 const certified = (name: string) => ({ kind: "certificate", ca: pem("ca"), own: { cert: pem(name), key: pem(`${name}-key`) } }) as const;
@@ -231,6 +233,11 @@ for (const [name, [visitor, rank, refusal]] of Object.entries(CALLERS)) {
 
 test("a certificate that names no user may list the alarms, as `etcdctl endpoint health` does", async () => {
   deepEqual((await CALLERS[STRANGER]?.[0].call(Maintenance.method.alarm, {}))?.alarms, []);
+});
+
+test("a page of allowed_origins is not logged in by the certificate of its visitor's browser", async () => {
+  const trusted = new Visitor(endpoint, { ...page, origin: TRUSTED_ORIGIN });
+  equal((await trusted.json(KV.method.range, under("k/"), "/v3/kv/range")).text, NO_NAME);
 });
 
 test("on my_paxos a user's token opens nothing, and a server is root", async () => {

@@ -12,6 +12,7 @@ import { bytes } from "../../../core/kv/testing/kit.js";
 import { outcomeOf } from "../../../core/kv/testing/users.js";
 import type { Caller } from "../../../grpc/terms/caller.js";
 import type { Metadata } from "../../../grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { type Secret, secretOf } from "../../../grpc/tls/secret.js";
 import { Jwt } from "../../../main/adapters/jwt.js";
 import { nodePorts } from "../../testing/users-of.js";
@@ -251,4 +252,24 @@ test("a spare token ends with its secret, and cannot claim a revision that is ye
   deepEqual([await who(leader, token), at(leader).lapseOf(identity)], ["ada by jwt", undefined]);
   secrets = [next];
   deepEqual([await who(leader, token), at(leader).lapseOf(identity)?.text], [INVALID, INVALID]);
+});
+
+test("a server that is cut off calls a newer token unavailable, not invalid", async () => {
+  const { cluster, one, at, login } = await started();
+  cluster.lose = (_, to) => to === cluster.addresses[one];
+  const verdict = at(one).identify([["token", await login("ada")]], PLAIN);
+  await cluster.run(6000);
+  equal(((await verdict) as Failure).status, GRPC_STATUS.UNAVAILABLE);
+});
+
+test("a JWT from before a forced recovery is refused", async () => {
+  const jwt = await Jwt.open({ method: "HS256", privateKey: Buffer.from("secret"), publicKey: null });
+  const { cluster, leader, at } = await started(jwt);
+  const before = cluster.server(leader);
+  const token = await jwt.sign({ name: "ada", revision: before.store.auth.revision, endsAtMs: 4e12, issuer: at(leader).issuer });
+  const server = Object.create(before, { identity: { value: { ...before.identity, lineage: { number: 2, random: 7n } } } });
+  const config = { certUsers: "true", tokenTtlMs: TTL_MS, requestTimeoutMs: 5000 } as const;
+  const recovered = new Logins({ ...nodePorts(), server, jwt, secrets: () => [], config });
+  equal(shown(await at(leader).identify([["token", token]], PLAIN)), "ada by jwt");
+  equal(shown(await recovered.identify([["token", token]], PLAIN)), INVALID);
 });

@@ -143,6 +143,8 @@ test("users and roles are bounded, and a record larger than a chunk goes through
   const outcomes = ["1", "2", "3", "4", "5"].map((end) => manage(store, { kind: "addRole", role: long + end }));
   deepEqual(outcomes, ["ok", "ok", "ok", "ok", "too-many-users"]);
   equal(manage(store, grant("ann", "read", "a")), "too-many-users");
+  equal(manage(store, addUser("bob")), "too-many-users");
+  equal(manage(store, { kind: "changePassword", name: "ann", passwordHash: new Uint8Array(100) }), "too-many-users");
   equal(manage(store, { kind: "changePassword", name: "ann", passwordHash: bytes("new") }), "ok");
   equal(restoreFrom(chunksOf(store.openReadView())).auth.roles.size, 6);
   equal(manage(store, { kind: "deleteRole", role: `${long}1` }), "ok");
