@@ -377,6 +377,37 @@ test("answers that are not gRPC become a status that says so", async (context) =
   channel.close();
 });
 
+test("an answer that breaks off, or breaks the protocol, ends its call with the reason", async (context) => {
+  const encoder = new HpackEncoder();
+  const headers = (stream: number, flags: number, ...fields: string[]) =>
+    encodeFrame(FRAME.HEADERS, FLAG.END_HEADERS | flags, stream, encoder.encode(fields));
+  const message = grpcMessage(Buffer.from("hello"));
+  const answers: ReadonlyArray<readonly [reason: RegExp, frames: (stream: number) => readonly Uint8Array[]]> = [
+    [/without a status/, (stream) => [dataFrame(stream, message, true)]],
+    [/in the middle/, (stream) => [headers(stream, 0, "x-a", "1")]],
+    [/cut short/, (stream) => [dataFrame(stream, message.subarray(0, -1), false), headers(stream, FLAG.END_STREAM, "grpc-status", "0")]],
+    [/window/i, (stream) => [encodeFrame(FRAME.WINDOW_UPDATE, 0, stream, u32(0))]],
+  ];
+  let stream = -1;
+  const port = await byHand(context, (socket) => {
+    socket.write(SETTINGS);
+    socket.on("data", (chunk: Buffer) => {
+      if (chunk.includes("answer me")) {
+        stream += 2;
+        const [, frames] = present(answers[(stream - 1) / 2], "each call has an answer");
+        socket.write(Buffer.concat([headers(stream, 0, ":status", "200", "content-type", "application/grpc"), ...frames(stream)]));
+      }
+    });
+  });
+  const { channel } = dial(port);
+  context.after(() => channel.close());
+  for (const [reason] of answers) {
+    const { status, statusMessage } = await channel.unary("/test.Service/Echo", Buffer.from("answer me"));
+    assert.equal(status, GRPC_STATUS.INTERNAL);
+    assert.match(statusMessage, reason);
+  }
+});
+
 test("a refusal or a goodbye proves that a call was not looked at, but not once the server has begun to answer it", async (context) => {
   const encoder = new HpackEncoder();
   const begun = (stream: number) =>

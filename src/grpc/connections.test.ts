@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { Client, credentials } from "@grpc/grpc-js";
+import { SLOW } from "../base/testing/run-settings.js";
 import type { Channel } from "./channel.js";
 import { connect } from "./client.js";
 import { RESET_BUDGET } from "./http2/flood-guard.js";
@@ -292,4 +293,11 @@ test("a burst of large requests above heldBytesMax costs some of them, and not t
   failures.delete("8 RESOURCE_EXHAUSTED: too many requests are arriving at once");
   assert.deepEqual([[...failures], met.filter((line) => line.includes("connection")), server.connections], [[], [], 1]);
   assert.ok(answers.includes(value));
+});
+
+test("a client that answers no keep-alive ping loses its connection", { ...SLOW, timeout: 60_000 }, async (t) => {
+  const { port } = await start(t, { keepAliveIntervalMs: 1, keepAliveTimeoutMs: 1 });
+  const socket = createConnection({ port, host: "127.0.0.1" });
+  socket.write(Buffer.concat([PREFACE, encodeFrame(FRAME.SETTINGS, 0, 0, encodeSettings([])), ...calls("Hold", Buffer.of(1))]));
+  assert.match(Buffer.concat(await socket.toArray()).toString("latin1"), /no answer to a keep-alive ping/);
 });

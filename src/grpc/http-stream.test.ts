@@ -128,3 +128,15 @@ test("compressed bodies take their turns by their decompressed size", () => {
   client.port.runDeferred();
   equal(seen.length, 2);
 });
+
+test("data or trailers after the end of a request reset its stream", () => {
+  const { client, seen, ends } = connect();
+  client.send(client.headers(1, HTTP_FIELDS, WHOLE), dataFrame(1, new Uint8Array(1), false));
+  client.send(client.headers(3, HTTP_FIELDS, WHOLE), client.headers(3, ["x-a", "1"], WHOLE));
+  client.port.runDeferred();
+  deepEqual(ends(), [
+    [1, ERROR.STREAM_CLOSED],
+    [3, ERROR.STREAM_CLOSED],
+  ]);
+  equal(seen.length, 0);
+});

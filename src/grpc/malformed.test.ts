@@ -15,6 +15,7 @@ import { dataFrame, grpcMessage, messagesOf, REQUEST_FIELDS, requestFields, u32,
 
 const HELLO = Buffer.from("hello");
 const HOLD = requestFields("/test.Service/Hold");
+const RAW = requestFields("/test.Service/Raw");
 /** A header list above `headerListBytesMax`. */
 const LARGE_LIST = [...REQUEST_FIELDS, "x-large", "v".repeat(DEFAULT_LIMITS.headerListBytesMax)];
 const END = FLAG.END_HEADERS | FLAG.END_STREAM;
@@ -294,6 +295,8 @@ const STREAM_ERRORS: ReadonlyArray<readonly [what: string, code: number, bytes: 
     ERROR.STREAM_CLOSED,
     (c) => [c.headers(9, HOLD), dataFrame(9, grpcMessage(HELLO), true), dataFrame(9, HELLO, false)],
   ],
+  ["DATA after the end of a stream", ERROR.STREAM_CLOSED, (c) => [c.headers(9, RAW, END), dataFrame(9, HELLO, false)]],
+  ["trailers after the end of a stream", ERROR.STREAM_CLOSED, (c) => [c.headers(9, RAW, END), c.headers(9, ["x-a", "1"], END)]],
   [
     "DATA after a whole call",
     ERROR.STREAM_CLOSED,

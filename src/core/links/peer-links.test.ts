@@ -135,3 +135,17 @@ test("a server takes streams for each address that it has gone by", async () => 
   stream({ to: "127.0.0.1:9000" })(HELLO);
   deepEqual(seen, [`hello of ${PEER}`, `hello of ${PEER}`]);
 });
+
+test("a second server under a peer's address is turned away while the first is heard", async () => {
+  const { clock, seen, stream } = await harness();
+  const say = stream();
+  say(HELLO);
+  for (let checks = 0; checks <= SILENCE_CHECKS; checks++) {
+    clock.advance(SILENCE_MS_MIN / SILENCE_CHECKS);
+    say(PING);
+  }
+  seen.length = 0;
+  stream()({ ...HELLO, boot: 2 });
+  equal(seen[0], "end turned-away");
+  equal(seen.includes(`hello of ${PEER}`), false);
+});

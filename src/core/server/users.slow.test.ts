@@ -207,3 +207,9 @@ test("a restart with a root password, or without one, changes nothing", async ()
     deepEqual([await begin(cluster, i, NOBODY, PUT)(), hashAt(cluster, i)], ["ok", bytes("second")]);
   }
 });
+
+test("a write that lacks its right fails as unavailable if no quorum can confirm the lack", async () => {
+  const { cluster, follower, ann } = await withAnn();
+  cluster.lose = () => true;
+  equal(await begin(cluster, follower, ann, { ...PUT, key: bytes("b") })(), "unavailable");
+});
