@@ -9,6 +9,7 @@ import { type AddressInfo, createServer, type Server } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { type ConnectionOptions, connect, createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { certificatesIn, hasChain } from "../../../src/grpc/tls/chain.js";
 import { openSocket } from "../../../src/grpc/tls/client.js";
 import { idOf, type Revoked } from "../../../src/grpc/tls/revocation.js";
@@ -59,7 +60,8 @@ function check(outcome: string, verdict: Verdict): void {
 }
 
 for (const { title, shown, synod, asServer } of ROWS) {
-  test(`${title}: ${synod === true ? "admitted" : "refused"} as a caller`, async () => {
+  const skip = synod === true && !title.startsWith("an ordinary") && ONLY_IN_FULL; // the gate needs only the refusals, and a control
+  test(`${title}: ${synod === true ? "admitted" : "refused"} as a caller`, { skip }, async () => {
     const socket = call(pairOf(shown));
     const [[session], outcome] = await Promise.all([once(socket, "session"), text(socket)]);
     check(outcome, synod);
