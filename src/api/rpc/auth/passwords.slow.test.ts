@@ -175,3 +175,14 @@ test("a new connection cannot take all places before its first failure", async (
   isGone = true;
   await flood;
 });
+
+test("an address gets at most 20 guesses a second for a name, even if it waits for no answer", async () => {
+  const guess = (i: number) => {
+    let asked = 0;
+    const leaving = from("impatient", () => asked++ > 0);
+    return rejects(passwords.check({ name: "n", password: `guess ${i}`, hash: undefined }, leaving));
+  };
+  const start = performance.now();
+  await Promise.all([1, 2, 3, 4, 5].map(guess));
+  ok(performance.now() - start >= 200);
+});

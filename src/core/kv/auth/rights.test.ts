@@ -46,6 +46,7 @@ const NEEDS: readonly (readonly [string, Command, string])[] = [
   ["prev_kv with the read right", put("a", { prevKv: true }), OK],
   ["prev_kv without it", put("w", { prevKv: true }), DENIED],
   ["a put whose refusal would reveal that the key is absent", put("x", { value: bytes(""), ignoreValue: true }), DENIED],
+  ["a delete of a key that is only readable", del("r"), DENIED],
   ["a delete over adjacent ranges", del("a", "c"), OK],
   ["a delete beyond them, where no key is", del("a", "c\0"), DENIED],
   ["a delete without an end", del("w", "\0"), DENIED],
