@@ -10,7 +10,7 @@ import { answers } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { Hello, Pin, PinAck } from "../terms/message.js";
-import { type Outbox, persist, send } from "../terms/outbox.js";
+import { type Outbox, persist } from "../terms/outbox.js";
 import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
 import { diskOf } from "../views/disks.js";
 
@@ -71,7 +71,8 @@ export function gatherPins(state: ReplicaState, out: Outbox, level: number): boo
   if (state.now - pinning.askedAt >= micros(options.pingMs)) {
     pinning.askedAt = state.now;
     const to = awaited.flatMap(({ replica }) => peerOf(state, replica)?.address ?? []);
-    send(state, out, to, { kind: "pin", level });
+    // Behind our own pin: without it we could be rolled back to a build that cannot read the answer.
+    persist(state, out, [], to.length === 0 ? [] : [{ to, message: { kind: "pin", level } }]);
   }
   return awaited.length === 0 && pinning.lsn <= state.persistedLsn;
 }

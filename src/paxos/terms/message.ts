@@ -329,7 +329,7 @@ export type Pin = { readonly kind: "pin"; readonly level: number };
 export type PinAck = { readonly kind: "pinAck"; readonly level: number };
 
 /** Statements about our own disk: they leave only once it has them (PROTOCOL §1.1, §1.8). The whole list is here. */
-export type Pledge = Hello | Prepare | PromiseReply | Accepted | GenesisAck | SettleAck | SnapshotAck | PinAck;
+export type Pledge = Hello | Prepare | PromiseReply | Accepted | GenesisAck | SettleAck | SnapshotAck | Pin | PinAck;
 
 /** Statements that hold whatever our disk says. */
 export type Notice =
@@ -360,7 +360,6 @@ export type Notice =
   | Change
   | ChangeReply
   | Reminder
-  | Pin
   /** Once our identity is synced, and only then: `send` drops everything before that. */
   | Hello;
 export type Message = Pledge | Notice;
