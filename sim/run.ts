@@ -139,7 +139,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
 function resizeMemory(cluster: Cluster, { limits, seed, durationMs }: Scenario): void {
   const prng = seedPrng(seed ^ 0x3e3);
   const sizes = limits?.memoryBytes ?? [];
-  for (const index of sizes.keys()) {
+  for (const index of sizes.slice(0, cluster.machines.length).keys()) {
     cluster.engine.after(nextInt(prng, 0, durationMs) * MICROS_A_MILLI, () => {
       cluster.machine(index).resizedBytes = sizes[(index + 1) % sizes.length];
       cluster.engine.stir();
