@@ -120,10 +120,12 @@ test("status names a full link, and a healed link refuses nothing", async () => 
 });
 
 test("a member whose link stays full goes on refusing its excess, although the quorum has recovered", async () => {
-  const { cluster, shape } = await started();
+  const { cluster, shape, warnings } = await started();
   const offer = client(cluster, [2]);
   shape(THIN);
+  cluster.link(2, 0).bytesASecond = 2 * THIN;
   await offer(10, 20);
+  equal(warnings(0).length, 1, "the links to the quorum are full");
   cluster.link(0, 1).bytesASecond = FAST;
   cluster.link(1, 0).bytesASecond = FAST;
   cluster.link(2, 0).bytesASecond = FAST;
