@@ -88,24 +88,30 @@ for (const at of [[0], [1], [1, 2]]) {
   });
 }
 
-test("a coordinator that runs for 20 of every 100 ms refuses no large put, and blames no link", async () => {
-  const { cluster } = await started();
-  const { host } = cluster.machine(0);
-  const puts = [];
-  for (let period = 0; period < 50; period++) {
-    puts.push(...[1, 2, 1].map((at) => cluster.put(at, "k", VALUE.repeat(10))));
-    host?.pause();
-    await cluster.run(80);
-    host?.resume();
-    await cluster.run(20);
-  }
-  await cluster.run(5000);
-  deepEqual([...new Set(puts.map(({ outcome }) => outcome?.text))], ["ok"]);
-  deepEqual(
-    cluster.logged.filter(({ text }) => text.includes("replicat")),
-    [],
-  );
-});
+// The second is a process whose event loop needs several periods of its CPU limit for one turn.
+for (const { runMs, periodMs } of [
+  { runMs: 20, periodMs: 100 },
+  { runMs: 12, periodMs: 300 },
+]) {
+  test(`a coordinator that runs for ${runMs} of every ${periodMs} ms refuses no large put, and blames no link`, async () => {
+    const { cluster } = await started();
+    const { host } = cluster.machine(0);
+    const puts = [];
+    for (let period = 0; period < 50; period++) {
+      puts.push(...[1, 2, 1].map((at) => cluster.put(at, "k", VALUE.repeat(10))));
+      host?.pause();
+      await cluster.run(periodMs - runMs);
+      host?.resume();
+      await cluster.run(runMs);
+    }
+    await cluster.run(5000);
+    deepEqual([...new Set(puts.map(({ outcome }) => outcome?.text))], ["ok"]);
+    deepEqual(
+      cluster.logged.filter(({ text }) => text.includes("replicat")),
+      [],
+    );
+  });
+}
 
 test("status names a full link, and a healed link refuses nothing", async () => {
   const { cluster, shape, warnings } = await started();

@@ -9,10 +9,7 @@ const KIB = 1024;
 export const WINDOW_BYTES_FIRST = 64 * KIB;
 const WINDOW_BYTES_MIN = 16 * KIB;
 const WINDOW_BYTES_MAX = 24 * KIB * KIB;
-/**
- * The queue may take this long, or a round trip if that is longer. Under a CPU limit of Linux a peer may read only once in 100 ms, and the
- * window can grow only if this is more.
- */
+/** The queue may take this long, or a round trip if that is longer. It exceeds the period of a CPU limit on Linux, which is 100 ms. */
 const QUEUE_TIME: Micros = 150_000;
 /** The window is at most this multiple of the bytes that were measured, because a traffic shaper lets a short burst pass at any speed. */
 const GROWTH_MAX = 8;
@@ -43,6 +40,13 @@ export class LinkWindow {
   private roundTrip: Micros = 0;
   private probedAt: Micros = Number.NEGATIVE_INFINITY;
   private neededAt: Micros = 0;
+  /** The last receipt that came within a round trip and the queue's time. */
+  private timelyAt: Micros = 0;
+  /**
+   * Bytes that were confirmed faster than the window expects (ACK aggregation). They had crossed the link and waited for a busy process,
+   * which a smaller window would not make any quicker. So the window has room for them beside its queue.
+   */
+  private aggregated = 0;
 
   constructor(askReceipt: () => void) {
     this.askReceipt = askReceipt;
@@ -61,9 +65,13 @@ export class LinkWindow {
     return this.sent - (lastOf(this.marks)?.end ?? this.received);
   }
 
-  /** Whether to let the link run empty. A route that has become longer looks like a queue, and drives the window to its minimum. */
+  /**
+   * Whether to let the link run empty. A route that has become longer looks like a queue. It drives the window to its minimum, unless
+   * the late receipts come together.
+   */
   mustDrain(now: Micros): boolean {
-    return this.marks.length > 0 && now - this.probedAt > (this.bytes === WINDOW_BYTES_MIN ? FRESH_TIME : STALE_TIME);
+    const mayBeLonger = this.bytes === WINDOW_BYTES_MIN || (this.aggregated > 0 && now - this.timelyAt > FRESH_TIME);
+    return this.marks.length > 0 && now - this.probedAt > (mayBeLonger ? FRESH_TIME : STALE_TIME);
   }
 
   /** To be called before bytes are sent. */
@@ -101,12 +109,18 @@ export class LinkWindow {
       return;
     }
     this.roundTrip = Math.min(this.roundTrip, now - mark.at);
+    const horizon = this.roundTrip + Math.max(QUEUE_TIME, this.roundTrip);
+    const measured = mark.end - mark.from;
+    const expected = (this.bytes * (now - this.start.since)) / horizon;
+    this.aggregated = Math.min(measured, Math.max(0, this.aggregated + mark.end - this.received - expected));
     this.received = mark.end;
     this.start = { from: mark.end, since: now };
-    const horizon = this.roundTrip + Math.max(QUEUE_TIME, this.roundTrip);
-    const haste = now - mark.at < this.roundTrip * (1 + NO_QUEUE_SHARE) ? 2 : 1;
-    const fitting = (mark.end - mark.from) * Math.min(GROWTH_MAX, (haste * horizon) / Math.max(1, now - mark.since));
-    const kept = now - mark.at > horizon ? this.bytes / 2 : this.bytes;
+    const carried = (measured * horizon) / Math.max(1, now - mark.since);
+    const headroom = now - mark.at < this.roundTrip * (1 + NO_QUEUE_SHARE) ? carried : this.aggregated;
+    const fitting = Math.min(carried + headroom, GROWTH_MAX * measured);
+    const isLate = now - mark.at > horizon;
+    const kept = isLate ? this.bytes / 2 : this.bytes;
+    this.timelyAt = isLate ? this.timelyAt : now;
     this.bytes = Math.min(Math.max(fitting, kept, WINDOW_BYTES_MIN), WINDOW_BYTES_MAX);
     this.neededAt = 2 * fitting >= this.bytes ? now : this.neededAt;
   }
