@@ -60,7 +60,10 @@ export class AdviceChecker implements Observer {
       for (const { index: to } of machines) {
         const { trouble, lagMicros } = network.link(index, to);
         if (!trouble.calm || trouble.isRefused || trouble.isSilent || lagMicros > STEP_MICROS_MAX || !network.names.areRight) {
-          this.troubledAt.set(pairOf(index, to), at);
+          // A `delay` fault holds up its last message or dial for that long after its own end.
+          const until = trouble.delays.reduce((sum, micros) => sum + micros, at);
+          const pair = pairOf(index, to);
+          this.troubledAt.set(pair, Math.max(until, this.troubledAt.get(pair) ?? 0));
         }
       }
     }
