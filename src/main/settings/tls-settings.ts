@@ -1,5 +1,6 @@
 /** Checks the settings for TLS, and puts them together. One that has no effect must never pass without a warning. */
 import { join } from "node:path";
+import { hidePasswords } from "../../base/passwords.js";
 import { nearest } from "../../base/suggest.js";
 import type { CertificateFiles, ScalarSettings, ServerConfig } from "../../core/server/terms/config.js";
 import { SUITES, SUITES_OF_TLS_13 } from "../../grpc/tls/policy.js";
@@ -124,7 +125,7 @@ function suitesOf(
   }
   const setting = described(merged, "cipher_suites");
   // Go also takes the suites of ChaCha20 without their hash.
-  const names = (String(text).match(/[\w-]+/g) ?? []).map((name) => name.replace(/_POLY1305$/, "$&_SHA256"));
+  const names = (hidePasswords(String(text)).match(/[\w-]+/g) ?? []).map((name) => name.replace(/_POLY1305$/, "$&_SHA256"));
   const lacking = names.filter((name) => !SUITES.has(name) && !SUITES_OF_TLS_13.includes(name));
   if (hasCertificate && lacking.length === names.length) {
     const guess = [...SUITES].find(([, name]) => name === names[0])?.[0] ?? nearest(names[0] ?? "", [...SUITES.keys()]);
