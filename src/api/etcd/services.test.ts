@@ -193,7 +193,7 @@ test("a snapshot has Synod's format at level 9, so that a rollback can restore i
   ] as const) {
     const atLevel = {
       identity: server.identity,
-      withoutCoordinatorMs: 0,
+      knowledge: server.knowledge,
       store: server.store,
       replicaStatus: () => ({ ...status, level }),
       nowMicros: () => server.nowMicros(),
@@ -219,7 +219,7 @@ async function endOfRemoteSnapshot(level: number, store: Store): Promise<string>
   const status = { ...server.replicaStatus(), level };
   const atLevel = {
     identity: server.identity,
-    withoutCoordinatorMs: 0,
+    knowledge: server.knowledge,
     store,
     replicaStatus: () => status,
     nowMicros: () => server.nowMicros(),

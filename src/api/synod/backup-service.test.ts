@@ -267,12 +267,16 @@ test("a backup waits for a short one that is under way, unless its client has le
   const server = new FakeServer(3);
   const streams = [new FakeStream(), new FakeStream(), new FakeStream()];
   streams.forEach(handlerOf(server));
-  streams[1]?.cancel();
-  for (const turn of [0, 1]) {
-    assert.deepEqual([server.reads.length, server.closed], [turn + 1, turn]);
-    server.reads[turn]?.answer();
-    pass(200);
+  pass(600); // the wait for a quorum holds up no other backup, and does not count as a wait for the turn
+  for (const read of server.reads.splice(0)) {
+    read.answer();
   }
+  assert.equal(server.opened, 1);
+  streams[1]?.cancel();
+  pass(200);
+  assert.deepEqual([server.reads.length, server.closed], [1, 1]);
+  server.reads[0]?.answer();
+  pass(200);
   assert.deepEqual([streams[0]?.status, streams[2]?.status, server.opened], [GRPC_STATUS.OK, GRPC_STATUS.OK, 2]);
 });
 

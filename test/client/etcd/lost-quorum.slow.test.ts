@@ -41,9 +41,9 @@ const REQUESTS: Readonly<Record<string, JsonObject>> = {
   MemberUpdate: { ID: 1, peerURLs: ["http://127.0.0.1:1"] },
 };
 const LASTING = /^(Watch|Observe) |^LeaseKeepAlive by gRPC/;
-const OF_OUTAGE = /timed out|no leader|leader changed|deadline|unhealthy|not enough|status (4|14)\b/;
-/** Synod tries a quorum for these before it answers from its own state. */
-const CONFIRMED = /^(LeaseLeases|Snapshot) /;
+const OF_OUTAGE = /timed out|no leader|leader changed|deadline|unhealthy|not enough|status (4|8|14)\b/;
+/** Synod tries a quorum for this before it answers from its own state. */
+const CONFIRMED = /^LeaseLeases /;
 /** Both stores refuse these requests. etcd does so at once, or after a wait without any limit. */
 const REFUSED = /^(MoveLeader|Member(Update|Remove)) /;
 /** From the worst to the best. */

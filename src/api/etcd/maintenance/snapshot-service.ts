@@ -11,6 +11,7 @@ import type { HistoryImage } from "../../../core/kv/kv-store.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../../../core/kv/limits.js";
 import type { Revision } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
+import { lacksLeader } from "../../../core/server/terms/wait-policy.js";
 import { Maintenance, SnapshotResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.js";
 import { deadlineOf } from "../../rpc/calls.js";
@@ -29,7 +30,7 @@ const SECTOR_BYTES = 512;
 /** While the file is measured, an empty blob after this many slices tells the client that the server is alive. */
 const SILENT_STEPS_MAX = 64;
 
-type SnapshotBackend = Pick<Server, "identity" | "replicaStatus" | "store">;
+type SnapshotBackend = Pick<Server, "identity" | "knowledge" | "replicaStatus" | "store">;
 
 /** A server without a coordinator sends its own state, as etcd's do: operators take snapshots to rescue a cluster that lost its quorum. */
 export function snapshotService(
@@ -51,8 +52,8 @@ export function snapshotService(
     backups.begin(stream, {
       who: { check: () => refusalOf(who, server, config.adminFrom), record: who.record.bind(who), logLimit: who.logLimit.bind(who) },
       deadline: deadlineOf(server, stream.deadlineMs(), config.requestTimeoutMs),
-      policy: who.policy,
-      mayBeStale: () => server.replicaStatus().coordinator === null,
+      policy: "needs-leader", // a read that has lost its coordinator ends soon, and the copy is made without it
+      mayBeStale: () => server.replicaStatus().coordinator === null && !lacksLeader(who.policy, server.knowledge.outage),
       open,
       ofFailure: ofStoreError,
     });

@@ -58,7 +58,8 @@ export function* chunksOf<T>(backup: BackupSource, messageOf: (chunk: Uint8Array
 export class BackupStreams {
   readonly server: BackupServer;
   readonly stallMs: number;
-  private newest: BackupCall | undefined;
+  /** The last call that began to send. One that still waits for a quorum holds up no other. */
+  newest: BackupCall | undefined;
 
   /** `stallMs` is shorter in tests only. */
   constructor(server: BackupServer, stallMs: number = STALL_MS) {
@@ -72,20 +73,13 @@ export class BackupStreams {
     return { view, messages: messagesOf(view) };
   }
 
-  /** Sends a backup on `stream` and ends it. It waits for its turn for half of its time, which leaves the rest for its read. */
+  /** Sends a backup on `stream` and ends it. */
   begin(stream: ServerStream, order: BackupOrder): void {
-    const waitUntil = (this.server.nowMicros() + order.deadline) / 2;
-    const attempt = (): void => {
-      if (this.newest?.isGone() !== false) {
-        this.newest = new BackupCall(this, stream, order);
-        this.newest.read();
-      } else if (this.server.nowMicros() < waitUntil) {
-        this.server.clock.after(TURN_POLL_MS, () => stream.closed || attempt());
-      } else {
-        stream.end(GRPC_STATUS.RESOURCE_EXHAUSTED, "Another backup of this server is under way: wait for it, or ask another server.");
-      }
-    };
-    attempt();
+    new BackupCall(this, stream, order).read();
+  }
+
+  get isSending(): boolean {
+    return this.newest?.isGone() === false;
   }
 }
 
@@ -101,6 +95,7 @@ class BackupCall implements ReadWaiter {
   private timer: TimerHandle | undefined;
   private ended = false;
   private isStale = false;
+  private turnDeadline: Micros | undefined;
 
   constructor(streams: BackupStreams, stream: ServerStream, order: BackupOrder) {
     this.streams = streams;
@@ -115,7 +110,9 @@ class BackupCall implements ReadWaiter {
   read(): void {
     const { server } = this.streams;
     this.isStale = this.order.mayBeStale();
-    if (this.isStale) {
+    if (this.streams.isSending) {
+      this.awaitTurn();
+    } else if (this.isStale) {
       this.after(PAUSE_MS, () => server.readStale(this)); // it answers at once, so a busy store needs the pause
     } else {
       server.read(this);
@@ -127,7 +124,7 @@ class BackupCall implements ReadWaiter {
   }
 
   fail(error: StoreError): void {
-    if (!this.ended && !this.isStale && error.code === "unavailable" && this.order.mayBeStale()) {
+    if (!this.ended && !this.isStale && (error.code === "unavailable" || error.code === "no-leader") && this.order.mayBeStale()) {
       this.read(); // the quorum was lost during the read
       return;
     }
@@ -145,12 +142,25 @@ class BackupCall implements ReadWaiter {
     if (refused !== undefined) {
       this.stream.end(refused.status, refused.text, refused.trailers);
       this.finish();
-    } else if (server.store.busy) {
+    } else if (server.store.busy || this.streams.isSending) {
       this.read(); // in the middle of a large batch there is no state to copy
     } else {
+      this.streams.newest = this;
       this.open = this.order.open();
       this.order.who.record("ok", { revision: this.open.view.revision });
       this.step();
+    }
+  }
+
+  /** Waits for half of the remaining time, which leaves the rest for the read. */
+  private awaitTurn(): void {
+    const now = this.streams.server.nowMicros();
+    this.turnDeadline ??= (now + this.deadline) / 2;
+    if (now < this.turnDeadline) {
+      this.after(TURN_POLL_MS, () => this.read());
+    } else {
+      this.stream.end(GRPC_STATUS.RESOURCE_EXHAUSTED, "Another backup of this server is under way: wait for it, or ask another server.");
+      this.finish();
     }
   }
 
