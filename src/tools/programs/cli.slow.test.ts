@@ -300,24 +300,23 @@ test("client ADDR true: the tour, then the commands of stdin", async () => {
   assert.match(stdout, /the city of light\n$/);
 });
 
-test("status: a healthy server is 0, a missing one 5", async () => {
+test("status: a healthy server is 0, also beside a silent endpoint of no member; a missing voter is 5", async () => {
   const paxosAddress = "127.0.0.1:9000";
-  const healthy = await fake({
-    status: () => ({
-      role: "coordinator",
-      paxosAddress,
-      coordinator: paxosAddress,
-      replicaId: 1n,
-      voters: [{ replicaId: 1n, paxosAddress, live: true }],
-    }),
-  });
+  const voters = [{ replicaId: 1n, paxosAddress, clientAddress: "", live: true }];
+  const healthy = await fake({ status: () => ({ role: "coordinator", paxosAddress, coordinator: paxosAddress, replicaId: 1n, voters }) });
   const well = await synod(["status", "--endpoints", healthy.endpoint]);
   assert.equal(well.code, 0);
   assert.match(
     well.stdout,
     /^ID {2}ENDPOINT[\s\S]*coordinator[\s\S]*\nhealthy: 1 of 1 server answers, server 1 coordinates; no further server may fail; one disk is a quorum\n$/,
   );
-  const missing = await synod(["status", "--endpoints", `${healthy.endpoint},127.0.0.1:${await freePort()}`]);
+  const silent = `127.0.0.1:${await freePort()}`;
+  const ofBoth = ["status", "--endpoints", `${healthy.endpoint},${silent}`];
+  const stray = await synod(ofBoth);
+  assert.equal(stray.code, 0);
+  assert.match(stray.stdout, /does not answer, and no member gives that as its address/);
+  voters.push({ replicaId: 2n, paxosAddress: "127.0.0.1:9001", clientAddress: silent, live: false });
+  const missing = await synod(ofBoth);
   assert.equal(missing.code, 5);
   assert.match(missing.stdout, /no answer[\s\S]*\ndegraded: 1 of 2 servers answer/);
 });
