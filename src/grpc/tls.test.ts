@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { connect as connectTls } from "node:tls";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { fileURLToPath } from "node:url";
 import type { UnaryReply } from "./channel.js";
 import { connect } from "./client.js";
@@ -216,27 +216,27 @@ test("the name of the secret, which is public, proves nothing where TLS 1.3 goes
   assert.deepEqual(admitted, [{ proof: null, isResumed: false }]);
 });
 
-test("a caller without a good certificate gains none by resuming its session", async (context) => {
-  const { port, admitted } = await watchDoor(context, {});
-  for (const own of [{}, pairOf("other")]) {
+test("a session is resumed only at a port that neither verifies certificates nor takes the secret by TLS 1.3", async (context) => {
+  const secondOf = async (options: Partial<TlsServerOptions>, own: ConnectionOptions) => {
+    const { port, admitted } = await watchDoor(context, options);
     let session: Buffer | undefined;
     for (let i = 0; i < 2; i++) {
-      const socket = connectTls({ host: "127.0.0.1", port, ca: pem("ca"), ...own, ...(session === undefined ? {} : { session }) });
+      const socket = connectTls({ host: "127.0.0.1", port, ca: pem("ca"), ...own, session });
       socket.on("session", (ticket) => {
         session = ticket;
       });
       await once(socket.resume(), "close");
     }
+    return [admitted[1]?.proof?.kind, admitted[1]?.isResumed];
+  };
+  for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
+    assert.deepEqual(await secondOf({}, { maxVersion, ...pairOf("client") }), ["certificate", false]);
+    assert.deepEqual(await secondOf({}, { maxVersion, ...pairOf("other") }), [undefined, false]);
+    assert.deepEqual(await secondOf({}, { maxVersion }), [undefined, false]);
+    assert.deepEqual(await secondOf({ callerCa: undefined }, { maxVersion }), [undefined, true]);
   }
-  assert.deepEqual(
-    admitted.map(({ proof, isResumed }) => [proof, isResumed]),
-    [
-      [null, false],
-      [null, true],
-      [null, false],
-      [null, true],
-    ],
-  );
+  const policy = { minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;
+  assert.deepEqual(await secondOf({ callerCa: undefined, secrets: [OURS], policy }, {}), [undefined, false]);
 });
 
 const linuxOnly = process.platform === "linux" ? {} : { skip: "needs a second loopback address" };
@@ -276,6 +276,25 @@ test("a caller that proved itself to a TLS server that was replaced before it sp
   socket.on("error", () => {}).write(PREFACE);
   const outcome = (event: string): Promise<string> => once(socket, event).then(() => event);
   assert.equal(await Promise.race([outcome("data"), outcome("close")]), "close");
+});
+
+test("a caller whose handshake was held while the TLS server was replaced is sent away", async (context) => {
+  const newTls = () => new TlsServer({ secrets: [], certificate: pairOf("server"), handshakeMsMax: 10_000 });
+  for (const isReplaced of [false, true]) {
+    let tls = newTls();
+    let asked = 0;
+    const isReady = () => {
+      tls = isReplaced ? newTls() : tls;
+      return asked++ > 0;
+    };
+    const server = new GrpcServer({ ...testServices().services, tls: () => tls, isReady });
+    context.after(() => server.close());
+    const socket = connectTls({ host: "127.0.0.1", port: (await server.listen("127.0.0.1", 0)).port, ca: pem("ca") });
+    socket.on("error", () => {}).write(PREFACE);
+    const isServed = await new Promise((resolve) => socket.once("data", () => resolve(true)).once("close", () => resolve(false)));
+    socket.destroy();
+    assert.equal(isServed, !isReplaced);
+  }
 });
 
 test("one side with a secret and one with certificates are told so", async (context) => {

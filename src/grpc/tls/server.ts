@@ -8,7 +8,7 @@ import { createServer, type Server, type TLSSocket, type TlsOptions } from "node
 import { type Caller, callerOf } from "../terms/caller.js";
 import { anchorsOf } from "./anchors.js";
 import { commonNameOf, namesHost } from "./certificate.js";
-import { type Chain, certificatesIn, shownOn, verify } from "./chain.js";
+import { certificatesIn, shownOn, verify } from "./chain.js";
 import type { KeyPair } from "./client.js";
 import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
 import { handshakeProblem } from "./reasons.js";
@@ -40,9 +40,6 @@ export type TlsServerOptions = {
 type Finding = Pick<Caller, "proof" | "flaw" | "offersHttp1">;
 type Admit = (socket: TLSSocket, finding: Finding) => void;
 
-/** How many callers' chains are remembered. One that is forgotten and resumes its session is judged by OpenSSL alone. */
-const CHAINS_MAX = 1000;
-
 const offeredHttp1 = new WeakSet<TLSSocket>();
 
 export class TlsServer {
@@ -57,19 +54,17 @@ export class TlsServer {
   private readonly unknown = new WeakMap<TLSSocket, string>();
   /** The certificates in `callerCa`. */
   private readonly anchors: readonly X509Certificate[];
-  /** What callers showed, by the fingerprints of their certificates: a resumed session has no issuers. Strangers get no entry. */
-  private readonly chains = new Map<string, Chain>();
   /**
-   * Whether callers get tickets to resume a session. Not where the secret is used in TLS 1.3, which looks the same. Nor with a revocation
-   * list: a ticket omits the issuers of a certificate.
+   * Whether callers get tickets to resume a session. Not where the secret is used in TLS 1.3, which looks the same. Nor where callers
+   * show certificates: a ticket omits their issuers, so the chain could not be verified again.
    */
   private readonly resumes: boolean;
 
   constructor(options: TlsServerOptions) {
     this.options = options;
-    const { secrets, certificate, callerCa, revoked, policy = USUAL_POLICY, handshakeMsMax } = options;
+    const { secrets, certificate, callerCa, policy = USUAL_POLICY, handshakeMsMax } = options;
     this.anchors = certificatesIn(callerCa);
-    this.resumes = certificate !== undefined && policy.minVersion === "TLSv1.2" && revoked === undefined;
+    this.resumes = certificate !== undefined && policy.minVersion === "TLSv1.2" && callerCa === undefined;
     const settings: TlsOptions = {
       ciphers: `${SECRET_CIPHER}:${ciphersOf(policy)}`,
       honorCipherOrder: true,
@@ -148,11 +143,7 @@ export class TlsServer {
       return { proof: null };
     }
     const [certificate] = shown;
-    const known = (socket.isSessionReused() && this.chains.get(certificate.fingerprint256)) || shown;
-    const chain = verify(socket, known, { anchors: this.anchors, use: "clientAuth", revoked });
-    if (socket.authorized || typeof chain !== "string") {
-      this.remember(known);
-    }
+    const chain = verify(socket, shown, { anchors: this.anchors, use: "clientAuth", revoked });
     if (typeof chain === "string") {
       return this.refuse(address, chain);
     }
@@ -168,16 +159,6 @@ export class TlsServer {
   private refuse(address: string, flaw: string): Finding {
     this.options.onRefused?.(address, `its certificate ${flaw}`);
     return { proof: null, flaw };
-  }
-
-  private remember(chain: Chain): void {
-    if (this.resumes && chain.slice(1).some((issuer) => !this.anchors.includes(issuer))) {
-      this.chains.delete(chain[0].fingerprint256);
-      this.chains.set(chain[0].fingerprint256, chain);
-    }
-    if (this.chains.size > CHAINS_MAX) {
-      this.chains.delete(this.chains.keys().next().value ?? "");
-    }
   }
 
   /** In TLS 1.3 a pre-shared key shows only as a resumed session. That proves the secret if there is no other way to resume one. */

@@ -361,7 +361,6 @@ test("with TLS 1.3, the fingerprint of the secret proves nothing without its key
   const policy = { minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;
   assert.match(await ask(client, { kind: "secret", secrets, policy }), /^E[A-Z_]+: /);
   assert.equal(await resumes(client, {}), false, "a resumed session would look like the secret");
-  assert.equal(await resumes((await serve(t, CLIENTS)).client, {}), true);
 });
 
 test("a self-signed certificate is made once, and anew for another host or before it expires", async (t) => {

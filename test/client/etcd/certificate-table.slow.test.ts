@@ -62,13 +62,7 @@ function check(outcome: string, verdict: Verdict): void {
 for (const { title, shown, synod, asServer } of ROWS) {
   const skip = synod === true && !title.startsWith("an ordinary") && ONLY_IN_FULL; // the gate needs only the refusals, and a control
   test(`${title}: ${synod === true ? "admitted" : "refused"} as a caller`, { skip }, async () => {
-    const socket = call(pairOf(shown));
-    const [[session], outcome] = await Promise.all([once(socket, "session"), text(socket)]);
-    check(outcome, synod);
-    if (shown.length > 1) {
-      // A resumed session has lost the issuers that were sent along.
-      check(await text(call({ session })), synod === true || /^its certificate/);
-    }
+    check(await text(call(pairOf(shown))), synod);
   });
   if (asServer !== undefined) {
     test(`${title}: ${asServer === true ? "admitted" : "refused"} as a server`, async () => check(await dial(shown), asServer));

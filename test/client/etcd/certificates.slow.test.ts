@@ -160,12 +160,12 @@ function differs(kind: Kind, outcome: Outcome, verdict: Verdict, ofEtcd: boolean
   return verdict === true ? outcome !== true : outcome === true || !verdict.test(outcome);
 }
 
-/** A call on a session that was resumed. */
+/** A call by a client that offers to resume its last session. */
 async function callResumed(port: number, options: ConnectionOptions): Promise<Outcome> {
   const first = connectTls({ host: "127.0.0.1", port, ...LAX, ...options, ALPNProtocols: ["h2"] }).resume();
   const [session] = await once(first, "session").catch(() => []);
   first.destroy();
-  return session === undefined ? "no session" : call(port, RANGE, { session });
+  return session === undefined ? "no session" : call(port, RANGE, { ...options, session });
 }
 
 for (const kind of KINDS) {
@@ -187,7 +187,7 @@ for (const kind of KINDS) {
         check(`server by ${maxVersion}`, await beDialled(kind, shown, maxVersion), asServer, ofEtcd?.asServer);
       }
       if (kind === "Synod") {
-        check("resumed", await callResumed(client, pairOf(shown)), asCaller === true || /^Your certificate/);
+        check("resumed", await callResumed(client, pairOf(shown)));
       }
     }
     assert.deepEqual(wrong, []);
