@@ -13,6 +13,7 @@ import type { CallStatus, Channel, ClientStreamEvents, ConnectOptions } from "./
 import { connect } from "./client.js";
 import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, SETTING, WINDOW_MAX } from "./http2/frames.js";
 import { HpackEncoder } from "./http2/hpack-encoder.js";
+import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
 import { GrpcServer } from "./server.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { type ServiceLog, testServices } from "./testing/services.js";
@@ -510,4 +511,34 @@ test("an aborted connection ends at once although its queue is full and nobody r
   early.channel.abort();
   await new Promise(setImmediate);
   assert.deepEqual([events, early.events], [["connected"], []]);
+});
+
+test("a server that breaks flow control, or sends DATA before headers, ends the call with the reason", async (context) => {
+  const head = encodeFrame(
+    FRAME.HEADERS,
+    FLAG.END_HEADERS,
+    1,
+    new HpackEncoder().encode([":status", "200", "content-type", "application/grpc"]),
+  );
+  const data = dataFrame(1, grpcMessage(new Uint8Array(RECEIVE_STREAM_WINDOW / 4)), false);
+  const credit = (bytes: number) => encodeFrame(FRAME.WINDOW_UPDATE, 0, 1, u32(bytes));
+  const widest = encodeFrame(FRAME.SETTINGS, 0, 0, encodeSettings([[SETTING.INITIAL_WINDOW_SIZE, WINDOW_MAX]]));
+  for (const [reason, ...frames] of [
+    [/DATA before headers/, data],
+    [/beyond the window/, head, data, data, data, data],
+    [/wrong WINDOW_UPDATE/, credit(WINDOW_MAX)],
+    [/window would exceed/, credit(1000), widest],
+  ] as const) {
+    const port = await byHand(context, (socket) => {
+      socket.write(SETTINGS);
+      socket.on("data", (chunk: Buffer) => chunk.includes("answer me") && socket.write(Buffer.concat(frames)));
+    });
+    const { channel } = dial(port);
+    context.after(() => channel.close());
+    const seen = collect();
+    const stream = channel.open("/test.Service/Raw", seen.events);
+    stream.pause();
+    stream.send(Buffer.from("answer me"));
+    assert.match((await seen.end).statusMessage, reason);
+  }
 });

@@ -11,10 +11,12 @@ import { Client, credentials } from "@grpc/grpc-js";
 import { SLOW } from "../base/testing/run-settings.js";
 import type { Channel } from "./channel.js";
 import { connect } from "./client.js";
+import { Connections, type Conversation } from "./connections.js";
 import { RESET_BUDGET } from "./http2/flood-guard.js";
 import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, readU32, SETTING } from "./http2/frames.js";
 import { HpackDecoder } from "./http2/hpack-decoder.js";
 import { HpackEncoder } from "./http2/hpack-encoder.js";
+import { DEFAULT_LIMITS } from "./limits.js";
 import { GrpcServer, type GrpcServerOptions } from "./server.js";
 import type { Caller } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
@@ -136,6 +138,23 @@ test("connections whose calls wait for the server are not ended for a newcomer",
   assert.equal(log.held.length, 1);
 });
 
+test("if all connections are busy, a newcomer takes one from another address that has two more", linuxOnly, async (t) => {
+  const { port, met } = await start(t, { connectionsMax: 2, guestsMax: 1 });
+  const enter = (localAddress: string) => {
+    const socket = createConnection({ port, host: "127.0.0.1", localAddress }).on("error", () => {});
+    t.after(() => socket.destroy());
+    socket.write(Buffer.concat([PREFACE, encodeFrame(FRAME.SETTINGS, 0, 0, new Uint8Array(0)), ...calls("Hold", u32(1))]));
+    return once(socket, "data");
+  };
+  for (const host of [1, 1, 2, 3]) {
+    await enter(`127.0.0.${host}`);
+  }
+  assert.deepEqual(met, [
+    "127.0.0.1 Its connection was ended: max_connections is reached, and this address has the most.",
+    "127.0.0.3 Its new connection serves only probes and operators: max_connections is reached, and all others are busy.",
+  ]);
+});
+
 test("guests make room for each other, and are asked to leave", async (t) => {
   const { port, server } = await start(t, { connectionsMax: 1, guestsMax: 1 });
   await Raw.open(t, port, ...calls("Hold", u32(1)));
@@ -239,6 +258,21 @@ test("a flooder that dials again gets no new budget, and a client beside it is s
   assert.equal(await client(t, port).echo("served"), "served");
   assert.equal(patient.socket.destroyed, false);
   assert.equal(met[0], "127.0.0.1 Its connection was ended as a flood: too many calls cancelled, broken or above the limit.");
+});
+
+test("an address is distrusted for a minute after its flood, and no longer", (t) => {
+  t.mock.timers.enable({ apis: ["setInterval", "Date"] });
+  t.mock.method(performance, "now", () => Date.now());
+  const connections = new Connections({ limits: DEFAULT_LIMITS, isPeer: () => false, onLimit: () => {} });
+  const socket = { remoteAddress: "127.0.0.1", remotePort: 1 } as Socket;
+  connections.watch(socket).flooded("too many pings");
+  const distrusted = [59_000, 1000].map((ms) => {
+    const distrust = t.mock.fn();
+    t.mock.timers.tick(ms);
+    connections.attach(socket, socket, { distrust } as unknown as Conversation);
+    return distrust.mock.callCount();
+  });
+  assert.deepEqual(distrusted, [1, 0]);
 });
 
 test("clients that never read are bounded together: those that hold most are ended, and one that reads is served", async (t) => {

@@ -140,3 +140,12 @@ test("data or trailers after the end of a request reset its stream", () => {
   ]);
   equal(seen.length, 0);
 });
+
+test("DATA beyond a request's window resets its stream with FLOW_CONTROL_ERROR", () => {
+  const { client, seen, ends } = connect({ intakeBytesMax: 2 ** 20 });
+  const { streamWindow } = client.connection;
+  client.send(client.headers(1, HTTP_FIELDS), dataFrame(1, new Uint8Array(streamWindow + 1), true));
+  client.send(client.headers(3, HTTP_FIELDS), dataFrame(3, new Uint8Array(streamWindow), true));
+  client.port.runDeferred();
+  deepEqual([ends(), seen.map(({ stream }) => stream)], [[[1, ERROR.FLOW_CONTROL_ERROR]], [3]]);
+});

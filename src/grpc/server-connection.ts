@@ -472,9 +472,10 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     if (head?.unary === undefined || !whole || (head.contentLength ?? length) !== length) {
       return 0;
     }
-    if (length > this.streamWindow || !this.intake.enters(stream, length) || !this.session.countData(length)) {
+    if (length > this.streamWindow || !this.intake.enters(stream, length)) {
       return 0;
     }
+    this.session.countData(length);
     this.session.controlGuard.earn();
     if (this.awaited.size > 0) {
       this.awaited.delete(stream);

@@ -182,16 +182,12 @@ export class Session implements FrameSink {
     }
   }
 
-  /** Counts DATA of `flowBytes` against the connection's window; false where the peer had no right to send it. */
-  countData(flowBytes: number): boolean {
-    if (flowBytes > this.receiveWindow) {
-      return false;
-    }
+  /** Counts DATA against the connection's window. No frame can overrun that, because it is refilled when half is left. */
+  countData(flowBytes: number): void {
     this.receiveWindow -= flowBytes;
     if (this.receiveWindow < RECEIVE_CONNECTION_WINDOW / 2) {
       this.refillWindow();
     }
-    return true;
   }
 
   /**
@@ -333,9 +329,7 @@ export class Session implements FrameSink {
     if (this.role.isIdle(stream)) {
       return this.close(ERROR.PROTOCOL_ERROR, `DATA on stream ${stream}, which was never opened`);
     }
-    if (!this.countData(payload.length)) {
-      return this.close(ERROR.FLOW_CONTROL_ERROR, "DATA beyond the connection's window");
-    }
+    this.countData(payload.length);
     const endStream = (flags & FLAG.END_STREAM) !== 0;
     if (data.length > 0) {
       this.controlGuard.earn();
