@@ -138,10 +138,10 @@ async function huntBySeeds(bug, record) {
   });
 }
 
-/** The name of the first test that fails in the file that `test` names; null if none does. */
+/** The name of the first test that fails in the file that `test` names; null if none does. A bug of access must fail a short run. */
 async function huntByTest(bug, test) {
   const child = spawn(process.execPath, ["--test", "--test-reporter=tap", await bundle(bug, testFileOf(test))], {
-    env: { ...process.env, NODE_TEST_CONTEXT: undefined },
+    env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...(bug?.file.endsWith("/access.txt") && { TEST_SHORT: "1" }) },
     stdio: ["ignore", "pipe", "ignore"],
     timeout: HUNT_MS_MAX,
   });

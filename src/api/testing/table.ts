@@ -6,9 +6,11 @@ import type { Rpc } from "../rpc/rpc.js";
 import { clientRpcs, paxosRpcs, type ServicesOptions } from "../services.js";
 import { usersOf } from "./users-of.js";
 
-export async function declaredCalls(): Promise<{ readonly client: readonly Rpc[]; readonly paxos: readonly Rpc[] }> {
+export async function declaredCalls(
+  settings: Partial<ServerConfig> = {},
+): Promise<{ readonly client: readonly Rpc[]; readonly paxos: readonly Rpc[] }> {
   const server = (await TestCluster.started(1)).server(0);
-  const config = { paxosAddress: "127.0.0.1:9000", grantMs: 600 } as ServerConfig;
+  const config = { paxosAddress: "127.0.0.1:9000", grantMs: 600, ...settings } as ServerConfig;
   const options: ServicesOptions = {
     server,
     config,

@@ -261,3 +261,17 @@ test("probes, the version and metrics need no login, whatever token comes with t
     }
   }
 });
+
+test("Status shows the key of tokens and the secret's path only to root", async () => {
+  for (const [name, [visitor, rank]] of Object.entries(CALLERS).filter(([, [one, rank]]) => rank !== "nobody" && !one.credentials.origin)) {
+    const { tokenKey, access } = await visitor.call(Admin.method.status, {});
+    deepEqual([tokenKey, access["secret_file"]], rank === "root" || rank === "secret" ? ["simple tokens", secretFile] : ["", ""], name);
+  }
+});
+
+test("open_status and open_member_list each open one call", async () => {
+  const opened = async (settings: Parameters<typeof declaredCalls>[0]) =>
+    (await declaredCalls(settings)).client.filter(({ access }, i) => access !== rpcs[i]?.access).map(({ path }) => path);
+  deepEqual(await opened({ openStatus: "true" }), ["/etcdserverpb.Maintenance/Status"]);
+  deepEqual(await opened({ openMemberList: "true" }), ["/etcdserverpb.Cluster/MemberList"]);
+});

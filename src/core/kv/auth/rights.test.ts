@@ -54,6 +54,7 @@ const NEEDS: readonly (readonly [string, Command, string])[] = [
   ["a transaction within the rights", txn([put("w"), get("r")], [del("a", "b")], [exists("a", "c")]), OK],
   ["a compare of a key that is only writable", txn([put("a")], [], [exists("w")]), DENIED],
   ["a compare of a range", txn([put("a")], [], [exists("r", "s")]), DENIED],
+  ["a read of a range", txn([put("a"), { ...get("r"), rangeEnd: bytes("s") }]), DENIED],
   ["the branch that does not run", txn([put("a")], [put("x")]), DENIED],
   ["a nested read", txn([put("a"), txn([txn([], [get("w")])])]), DENIED],
   ["a nested compare", txn([txn([put("a")], [], [exists("x")])]), DENIED],
