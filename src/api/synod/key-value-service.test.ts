@@ -21,7 +21,7 @@ import { clusterId, replicaId } from "../../paxos/terms/ids.js";
 import { CompareAndSetRequestSchema, CompareAndSetResponseSchema, PutRequestSchema } from "../gen/keyvaluestore_pb.js";
 import { REQUEST_MS_MAX } from "../rpc/calls.js";
 import { unaryStarter } from "../rpc/handlers.js";
-import { SessionTokens } from "../rpc/session-token.js";
+import { readWriteNumber, SessionTokens } from "../rpc/session-token.js";
 import { anybody } from "../testing/handlers.js";
 import { type KeyValueBackend, type KeyValueLimits, keyValueHandlers } from "./key-value-service.js";
 
@@ -231,6 +231,14 @@ test("a number in bad order is refused before anything is written, with what is 
     equal(outcome, "not-applied", name);
     deepEqual(seen, [], name);
   }
+});
+
+test("a server that belongs to no cluster yet answers a session with UNAVAILABLE, and does not call it expired", () => {
+  const tokens = new SessionTokens({ identity: null, store: Store.empty() });
+  deepEqual(readWriteNumber({ session: token(1), seq: 1, firstUnacked: 1 }, tokens), {
+    status: 14,
+    text: "This server belongs to no cluster yet. Nothing was written.",
+  });
 });
 
 test("a refusal by the session says whether the write may have been applied", () => {

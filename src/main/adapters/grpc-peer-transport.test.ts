@@ -8,7 +8,7 @@ import { TOO_SLOW, UNREACHED } from "../../grpc/client.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import { NOT_PROVED } from "../../grpc/tls/client.js";
 import { address } from "../../paxos/terms/ids.js";
-import { grpcPeerTransport, STRAY_END_MS } from "./grpc-peer-transport.js";
+import { exchangeHandler, grpcPeerTransport, STRAY_END_MS } from "./grpc-peer-transport.js";
 
 function dial() {
   const clock = new TestClock();
@@ -71,4 +71,22 @@ test("a peer that ends the stream with an error says why", () => {
     return seen;
   });
   deepEqual(ends, ["close", "turned-away: why", "close", "misdirected: why"]);
+});
+
+test("exchangeHandler ends a stream that has no room for a receipt", () => {
+  const ends = [true, false].map((hasRoom) => {
+    let end: GrpcStatus | undefined;
+    exchangeHandler({ accept: () => ({ isNamed: true }) as never })({
+      caller: { address: "127.0.0.1:1" },
+      metadata: [],
+      onMessage: (take: (bytes: Uint8Array) => void) => take(new Uint8Array(0)),
+      onHalfClose: () => {},
+      send: () => hasRoom,
+      end: (status: GrpcStatus) => {
+        end = status;
+      },
+    } as never);
+    return end;
+  });
+  deepEqual(ends, [undefined, GRPC_STATUS.UNAVAILABLE]);
 });

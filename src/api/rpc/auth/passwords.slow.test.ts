@@ -186,3 +186,9 @@ test("an address gets at most 20 guesses a second for a name, even if it waits f
   await Promise.all([1, 2, 3, 4, 5].map(guess));
   ok(performance.now() - start >= 200);
 });
+
+test("a check whose bcrypt thread fails admits nobody, and the next one gets a new thread", async () => {
+  const hash = await passwords.hash("right", from("z"));
+  await rejects(passwords.check({ name: "z", password: "right", hash: "no hash" }, from("z")), /Invalid salt/);
+  equal(await passwords.check({ name: "z", password: "right", hash }, from("z")), true);
+});

@@ -1,8 +1,10 @@
 /** Whole servers in virtual time, one of which finds a changed byte in its files while it serves a peer. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
+import { SnapshotNewer } from "../../kv/snapshot/snapshot-format.js";
+import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
 
 const MARK = "the marked value";
 
@@ -45,4 +47,17 @@ test("a damaged snapshot is replaced by a new one", async () => {
   equal(await cluster.outcomeOf(cluster.get(behind, "k5", 30_000)), MARK);
   ok(cluster.server(at).replicaStatus().snapshotSlot > snapshotSlot);
   deepEqual(cluster.exits, []);
+});
+
+test("a start refuses a snapshot of a newer format with its own remedy", async (t) => {
+  const cluster = await TestCluster.started(1, { snapshotEverySlots: 20 });
+  while (cluster.server(0).replicaStatus().snapshotSlot === 0) {
+    equal(await cluster.outcomeOf(cluster.put(0, "k", MARK)), "ok");
+  }
+  await cluster.run(200);
+  cluster.kill(0);
+  t.mock.method(SnapshotRestore.prototype, "write", () => {
+    throw new SnapshotNewer("the snapshot has format 99");
+  });
+  await rejects(cluster.start(0), /format 99.*Start the version of Synod that wrote it/s);
 });

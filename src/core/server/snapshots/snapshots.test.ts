@@ -35,7 +35,7 @@ const META: SnapshotMeta = {
 };
 
 /** Loads a snapshot that is announced as `meta`, but holds the empty state of slot 3. */
-async function load(meta: SnapshotMeta): Promise<readonly string[]> {
+async function load(meta: SnapshotMeta, stopsAfterTicks?: number): Promise<readonly string[]> {
   const seen: string[] = [];
   const clock = new TestClock();
   const received = Store.empty();
@@ -88,12 +88,24 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
   });
   snapshots.onEffect({ kind: "receiveSnapshot", meta });
   snapshots.onEffect({ kind: "loadSnapshot", meta });
+  if (stopsAfterTicks !== undefined) {
+    for (let tick = 0; tick < stopsAfterTicks; tick++) {
+      await null;
+    }
+    snapshots.stop();
+  }
   await clock.run(0);
   return seen;
 }
 
 test("the gap is told before anything behind a received snapshot is applied", async () => {
   deepEqual(await load(META), ["gap", "applied 3", "snapshotLoaded true"]);
+});
+
+test("a stop while the file of a transfer is opened loads nothing, and is no failure", async () => {
+  for (let ticks = 0; ticks < 4; ticks++) {
+    deepEqual(await load(META, ticks), []);
+  }
 });
 
 test("a snapshot that holds another state than its sender named is refused, and ends nobody", async () => {

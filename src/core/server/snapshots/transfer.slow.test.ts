@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
 import { crc32 } from "../../../base/native.js";
+import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
 import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
 import { MemoryMonitor } from "../monitors/memory-monitor.js";
 import type { ServerConfig } from "../terms/config.js";
@@ -111,6 +112,16 @@ test("after a failure that passes, the verified file is loaded, and the old stat
   t.mock.method(SnapshotRestore.prototype, "write").mock.mockImplementationOnce(() => fail("only once"));
   await catchUp(scene);
   deepEqual([scene.cluster.events.of("chunkStored"), linesOf(scene.cluster, scene.away, "no memory to keep")], [4, 0]);
+});
+
+test("a verified file that does not load is refused, and the snapshot is fetched again", async (t) => {
+  const scene = await transfer();
+  const { mock } = t.mock.method(SnapshotRestore.prototype, "write", () => {
+    throw new SnapshotFailure("not a state");
+  });
+  await scene.cluster.until(() => linesOf(scene.cluster, scene.away, "is not taken: SnapshotFailure: not a state") === 1);
+  mock.restore();
+  await catchUp(scene);
 });
 
 test("a wrong chunk with a good checksum ends only the transfer, whatever the loader makes of it", async (t) => {
