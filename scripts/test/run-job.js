@@ -54,12 +54,16 @@ function withSources(text) {
 }
 
 /** Runs the program at `path`, and adds its tests to `result`. */
-async function runProgram(path, name, result) {
+export async function runProgram(path, name, result) {
   const startedAt = performance.now();
   let output = "";
   let hasFailed = false;
+  const events = { "test:enqueue": 0, "test:pass": 0 };
   for await (const { type, data } of run({ files: [path], timeout: JOB_MS_MAX })) {
     const place = () => placeInSource(data.file ?? path, data.line, data.column) ?? name;
+    if (type in events && resolve(data.name) !== path) {
+      events[type]++;
+    }
     if (type === "test:pass" && data.skip === LEFT_OUT) {
       result.leftOut++;
     } else if (type === "test:pass" && data.skip !== undefined) {
@@ -74,6 +78,11 @@ async function runProgram(path, name, result) {
     } else if (type === "test:stdout" || type === "test:stderr" || type === "test:diagnostic") {
       output += `${data.message.trimEnd()}\n`;
     }
+  }
+  // To node:test, a process that exits with 0 has passed, however few of its tests have run.
+  if (!hasFailed && events["test:pass"] < Math.max(1, events["test:enqueue"])) {
+    hasFailed = true;
+    result.failed.push(`FAILED ${name}: its process ended after ${events["test:pass"]} of ${events["test:enqueue"]} tests\n`);
   }
   if (hasFailed) {
     result.printed.push(`Printed by ${name}:\n${withSources(output)}`);

@@ -1,6 +1,8 @@
 /** The runner of the tests: what it runs where, and that a run repeats. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
@@ -73,4 +75,23 @@ test("jobs start in order as they fit the budget, and one that never fits runs a
   }
   assert.deepEqual(seen, ["a,c", "c,b", "b,d", "d", "huge", ""]);
   await done;
+});
+
+test("a file fails if it has no test, or exits with 0 before its last one", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const first = 'test("first", (t) => t.test("inner", () => new Promise(setImmediate)));';
+  const files = { whole: first, empty: "", early: `${first} test("exits", () => process.exit(0));` };
+  for (const [name, tests] of Object.entries(files)) {
+    writeFileSync(join(folder, `${name}.mjs`), `import { test } from "node:test"; ${tests}`);
+  }
+  writeFileSync(
+    join(folder, "run.mjs"),
+    `import { runProgram } from ${JSON.stringify(pathToFileURL(join(ROOT, "scripts/test/run-job.js")))};
+    for (const name of ${JSON.stringify(Object.keys(files))}) {
+      await runProgram(process.cwd() + "/" + name + ".mjs", name, { failed: [], printed: [], costs: {} });
+    }`,
+  );
+  const printed = execFileSync(process.execPath, ["run.mjs"], { cwd: folder, env: {}, encoding: "utf8" });
+  assert.equal(printed.replace(/ .* /g, " "), "ok whole\nFAILED empty\nFAILED early\n");
 });
