@@ -1,4 +1,3 @@
-// Only in a full run.
 /**
  * Each family at its small bounds: every schedule is clean, the family meets its cases, and it has about as many schedules as the manual says.
  * With a planted bug it fails, by the check that the bug is aimed at.

@@ -1,4 +1,3 @@
-// Only in a full run.
 /**
  * Each cell of the table "Expiry and revocation" in docs/reference/access.md, which is read from that page. For each row, every proof
  * starts calls of all kinds over all its transports (`probes.ts`); then the event happens, and what became of the calls must be what the
