@@ -1,4 +1,4 @@
-import { ok } from "node:assert/strict";
+import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { LinkWindow } from "./link-window.js";
 
@@ -48,4 +48,18 @@ for (const period of [100, 200, 300]) {
 test("a thin link is full and has a short queue once its peer is no longer busy", () => {
   const { received, queueSteps } = run(250, (step) => step > 1500 || step % 300 === 0);
   ok(received > 1_100_000 && queueSteps <= 160, `${received} bytes, and a queue of ${queueSteps} ms`);
+});
+
+test("a probe behind unconfirmed data does not take their queue for the round trip", () => {
+  const window = new LinkWindow(() => {});
+  window.prepare(0);
+  window.onReceipt(200);
+  window.sent += 800_000;
+  window.flush(900_000);
+  window.onReceipt(901_000);
+  const wide = window.bytes;
+  window.sent += 800_000; // less than a quarter, so no receipt is asked for
+  window.prepare(1_100_000);
+  window.onReceipt(3_100_000);
+  equal(window.bytes, wide / 2);
 });

@@ -36,7 +36,7 @@ export class LinkWindow {
   /** Where the next measurement of the speed begins: at the last receipt, or after the last pause. */
   private start = { from: 0, since: 0 };
   private sentAt: Micros = 0;
-  /** The shortest since `probedAt`. */
+  /** The shortest since the last probe of an empty link. */
   private roundTrip: Micros = 0;
   private probedAt: Micros = Number.NEGATIVE_INFINITY;
   private neededAt: Micros = 0;
@@ -84,7 +84,8 @@ export class LinkWindow {
     }
     if (this.marks.length === 0 && now - this.probedAt > FRESH_TIME) {
       this.probedAt = now;
-      this.roundTrip = Number.POSITIVE_INFINITY;
+      // Unconfirmed data may still be queued. Its wait must not pass for a longer route, which would widen the window.
+      this.roundTrip = this.unmarked < WINDOW_BYTES_MIN ? Number.POSITIVE_INFINITY : this.roundTrip;
       this.received = this.sent;
       this.mark(now);
     } else if (this.unmarked >= this.quarter) {
