@@ -54,12 +54,13 @@ test("a probe behind unconfirmed data does not take their queue for the round tr
   const window = new LinkWindow(() => {});
   window.prepare(0);
   window.onReceipt(200);
+  window.prepare(900_000);
   window.sent += 800_000;
   window.flush(900_000);
   window.onReceipt(901_000);
-  const wide = window.bytes;
+  equal(window.bytes, 6_400_000);
   window.sent += 800_000; // less than a quarter, so no receipt is asked for
   window.prepare(1_100_000);
   window.onReceipt(3_100_000);
-  equal(window.bytes, wide / 2);
+  equal(window.bytes, 3_200_000);
 });
