@@ -227,3 +227,15 @@ test("a Propose that fail_rate has discarded is resent without a wait for its re
   const meanMs = (cluster.engine.now - from) / 1000 / 60;
   ok(meanMs < 100, `a put took ${meanMs} ms`);
 });
+
+test("the waits for resends do not lengthen each other when fail_rate hits a voter that every write needs", async () => {
+  const { cluster, leader } = await three({ failRate: 0.3 });
+  cluster.kill((leader + 1) % 3);
+  for (let count = 0; count < 500; count++) {
+    const put = cluster.put(leader, "k", "v", 1000);
+    while (put.outcome === null) {
+      await cluster.run(5);
+    }
+    equal(put.outcome.text, "ok");
+  }
+});

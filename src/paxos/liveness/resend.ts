@@ -5,7 +5,7 @@
  */
 
 import { currentConfiguration, informPart } from "../safety/log.js";
-import { transferTime } from "../safety/patience.js";
+import { baseWait, RESEND_MS_MAX, RESEND_MS_MIN, transferTime } from "../safety/patience.js";
 import { otherAcceptors, otherVoters, peerOf } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
 import { equalBallots } from "../terms/ballot.js";
@@ -14,17 +14,8 @@ import type { Accepted } from "../terms/message.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
 
-export const RESEND_MS_MIN = 20;
-const RESEND_MS_MAX = 1000;
-const RESEND_ROUND_TRIPS = 4;
 const FAILING_MS_MIN = 2;
 const FAILING_MS_MAX = 50;
-
-/** The first wait before a resend. It is capped, because a reply delayed by an outage says nothing about the next one. */
-function baseWait(peer: Peer): Micros {
-  const trips = RESEND_ROUND_TRIPS * Math.max(peer.acceptTime, peer.roundTrip);
-  return Math.min(Math.max(micros(RESEND_MS_MIN), trips), micros(RESEND_MS_MAX));
-}
 
 /** Starts the resend timer for a voter that was just sent a request. */
 export function expectAnswer(state: ReplicaState, peer: Peer): void {

@@ -2,11 +2,12 @@
  * When a replica needs its next tick (PROTOCOL §2.1). In a quiet cluster a wake-up costs more than all that is done in it, so a replica at
  * rest sleeps until its next Ping. A wrong answer here delays a retry until then, and no longer.
  */
+
+import { RESEND_MS_MIN } from "../safety/patience.js";
 import { peerOf } from "../safety/peers.js";
 import { micros, type ReplicaState } from "../terms/state.js";
 import { highestKnownDecided } from "./catch-up.js";
 import { currentGrant } from "./grant.js";
-import { RESEND_MS_MIN } from "./resend.js";
 
 /** A coordinator that was not heard for this many Ping intervals may be lost. */
 const SILENT_PINGS = 2;

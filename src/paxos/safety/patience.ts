@@ -3,7 +3,7 @@
  * again. They run on a clock that leaves out this server's own stalls. No rule of Paxos may depend on either.
  */
 import type { Address, Micros } from "../terms/ids.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import { micros, type Peer, type ReplicaState, smoothed } from "../terms/state.js";
 import { otherVoters } from "./peers.js";
 
 /** In each Ping interval, a peer's delay shrinks by this share of itself: it halves in 14 s. */
@@ -19,6 +19,9 @@ const TRANSFERS = 10;
 /** A transfer counts as running for this long after its last piece, and prolongs a wait up to the second time. */
 const TRANSFER_GAP_MS = 300;
 const TRANSFER_MS_MAX = 30_000;
+export const RESEND_MS_MIN = 20;
+export const RESEND_MS_MAX = 1000;
+const RESEND_ROUND_TRIPS = 4;
 
 /**
  * Advances the replica's clock to the machine's time `now`. A tick comes for each of our Pings at the least, so a longer gap between two
@@ -50,6 +53,17 @@ export function noteRoundTrip(state: ReplicaState, peer: Peer, sentAt: Micros): 
     peer.overdueAt = roundTrip === patience ? state.now : peer.overdueAt;
   }
   return roundTrip;
+}
+
+/** The first wait before a resend. It is capped, because a reply delayed by an outage says nothing about the next one. */
+export function baseWait(peer: Peer): Micros {
+  const trips = RESEND_ROUND_TRIPS * Math.max(peer.acceptTime, peer.roundTrip);
+  return Math.min(Math.max(micros(RESEND_MS_MIN), trips), micros(RESEND_MS_MAX));
+}
+
+/** A sample counts for `baseWait` at most. A longer one may include the wait for a resend, so each loss would lengthen the next wait. */
+export function noteAcceptTime(peer: Peer, sinceFirstPropose: Micros): void {
+  peer.acceptTime = smoothed(peer.acceptTime, Math.min(sinceFirstPropose, baseWait(peer)));
 }
 
 /** The time for `bytes` of batches to reach a peer and its disk, beyond its round trip. That covers batches of the usual size. */

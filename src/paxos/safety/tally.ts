@@ -9,10 +9,10 @@ import { isMajority, isQuorum } from "../terms/configuration.js";
 import { type ReplicaId, slotAfter } from "../terms/ids.js";
 import type { Accepted } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
-import { type Coordinator, type Peer, type Proposal, type ReplicaState, smoothed } from "../terms/state.js";
+import type { Coordinator, Peer, Proposal, ReplicaState } from "../terms/state.js";
 import { remember } from "./disk-memory.js";
 import { advance, decidedDigest } from "./log.js";
-import { recentLongest } from "./patience.js";
+import { noteAcceptTime, recentLongest } from "./patience.js";
 import { hasQuorum, isAcceptor } from "./peers.js";
 import { pumpAdopted, stepDown } from "./proposer.js";
 import { isUnresponsive } from "./suspicion.js";
@@ -34,7 +34,7 @@ export function onAccepted(state: ReplicaState, peer: Peer, accepted: Accepted):
     const proposal = slot === coordinator.newest?.slot ? coordinator.newest : coordinator.proposals.get(slot);
     if (proposal !== undefined && !proposal.acks.has(peer.replica)) {
       proposal.acks.add(peer.replica);
-      peer.acceptTime = smoothed(peer.acceptTime, state.now - proposal.sentAt);
+      noteAcceptTime(peer, state.now - proposal.sentAt);
       peer.diskTime = recentLongest(peer.diskTime, state.now - proposal.sentAt);
     }
   }
