@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The planted bugs: each compiles, a copy without any runs like the program, and ten of them, drawn by the run's seed, are caught again by the
  * seed or test that caught them last.
@@ -5,7 +6,7 @@
 import { deepEqual, equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";
-import { ONLY_IN_FULL, SEED } from "../../src/base/testing/run-settings.js";
+import { SEED } from "../../src/base/testing/run-settings.js";
 import { runScenario } from "../run.js";
 import { drawScenario } from "../scenario/draw.js";
 import { drain } from "../testing/drain.js";
@@ -31,7 +32,7 @@ test("the compiler accepts the sources with each bug, and names a patch that is 
   deepEqual(typeErrors([...bugs, wrong as Bug]), ["wrong: Cannot find name 'nowhere'."]);
 });
 
-test("a copy without a bug does what the program does", { skip: ONLY_IN_FULL }, async () => {
+test("a copy without a bug does what the program does", async () => {
   const copy = await plantedSimulator(null);
   for (const seed of [1, 2]) {
     const scenario = drawScenario(seed, { minutes: 0.2 });
@@ -41,7 +42,7 @@ test("a copy without a bug does what the program does", { skip: ONLY_IN_FULL }, 
 
 // Each hunt is a test of its own, because a few long ones together would exceed the time that the runner gives to a test.
 for (const bug of SAMPLE) {
-  test(`the planted bug ${bug.name} is caught again`, { skip: ONLY_IN_FULL }, async () => {
+  test(`the planted bug ${bug.name} is caught again`, async () => {
     const { readRecord, hunt } = (await import(new URL("scripts/mutants.js", REPOSITORY).href)) as Hunter;
     notEqual(await hunt(bug, readRecord().get(bug.name)), null, `npm run mutants -- ${bug.name}`);
   });

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Clients that know all members pass by one that cannot serve yet, while probes and rescue reads still reach it. */
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Prometheus' own tool evaluates the alerts on series that are written here, one value a minute unless a test says otherwise. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";

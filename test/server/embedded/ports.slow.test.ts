@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The ports that embedded servers choose, on a network with so few free ports that an unchecked choice would soon be one that is needed. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

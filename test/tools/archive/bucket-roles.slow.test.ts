@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Roles, from a stand-in for AWS. Each source is tried with the built command, whose libraries are bundled; renewals in this process.
  * The metadata service is turned on only together with the stand-in's address.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The soak's load on real servers for a few seconds, and its table and chart on made-up samples. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synod lease` as a user runs it, step by step: the sentences are those of etcdctl. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** `synodctl` in a real terminal: its output for people, its password prompt, and the Tab key in bash, zsh and fish. */
 import { doesNotMatch, equal } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
