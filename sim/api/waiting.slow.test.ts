@@ -2,7 +2,7 @@
  * What becomes of a call that cannot be served now, for each state of the server, kind of call and kind of client. Production servers
  * answer in virtual time, and waiting.txt has their answers. To record them anew, run this file with `--rewrite`, and read the changes.
  */
-import { equal } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import type { DescMessage, DescMethod, MessageInitShape } from "@bufbuild/protobuf";
@@ -12,6 +12,8 @@ import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
 import { encode } from "../../src/api/rpc/messages.js";
 import { present } from "../../src/base/assert.js";
 import { utf8Encode } from "../../src/base/utf8.js";
+import { OPERATOR } from "../../src/core/kv/auth/model.js";
+import { settingUp } from "../../src/core/kv/testing/users.js";
 import { callerOf } from "../../src/grpc/terms/caller.js";
 import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../src/grpc/terms/metadata.js";
 import { pathOf } from "../../src/grpc/terms/path.js";
@@ -135,4 +137,31 @@ test("calls at a server without a quorum end as waiting.txt says", async () => {
     writeFileSync(TABLE, table);
   }
   equal(table, readFileSync(TABLE, "utf8"));
+});
+
+test("root gets a snapshot that it asks for just before the server misses its coordinator, whatever its client", async () => {
+  const answers: Record<string, string> = {};
+  const patient = Object.entries(CLIENTS).filter(([name]) => !name.endsWith("hasleader"));
+  for (const [name, { metadata }] of patient) {
+    const cluster = await TestCluster.started(3, { ...SETTINGS, certUsers: "true" });
+    const at = (present(cluster.coordinator(), "there is a coordinator") + 1) % 3;
+    const server = cluster.server(at);
+    for (const change of settingUp({})) {
+      server.submit({ kind: "auth", change }, { deadline: server.nowMicros() + 5e6, done() {}, fail() {} }, undefined, OPERATOR);
+      await cluster.run(500);
+    }
+    equal(server.store.auth.isEnabled, true);
+    cluster.kill((at + 1) % 3);
+    cluster.kill((at + 2) % 3);
+    const proof = { kind: "certificate", commonName: "root", authority: "" } as const;
+    const caller = { ...callerOf({ remoteAddress: "127.0.0.1", remotePort: 1 }), proof };
+    const { path, message } = present(CALLS["Snapshot"], "it is in the table");
+    const onEnd = (ending: Ending) => Object.assign(answers, { [name]: describe(ending) });
+    const port = present(cluster.machine(at).port, "the server listens");
+    port
+      .begin(path, { metadata, deadlineMs: undefined, caller, windowBytes: 2 ** 20, onMessage: () => {}, onEnd })
+      .request(message.slice());
+    await cluster.run(DEADLINE_MS);
+  }
+  deepEqual(answers, Object.fromEntries(patient.map(([name]) => [name, "OK"])));
 });

@@ -125,7 +125,7 @@ export class Gate {
           }
         };
         this.waitingBytes += kept.length + CALL_BYTES;
-        const deadline = deadlineOf(this.guard.server, responder.deadlineMs(stream), this.requestTimeoutMs);
+        const deadline = this.deadlineAt(door, responder.deadlineMs(stream));
         const call = { door, caller, metadata, message: kept, deadline, isGone, then };
         redirect ? this.redirect(call, redirect) : this.decide(call, found);
       }
@@ -161,7 +161,7 @@ export class Gate {
         }
       };
       stream.pause();
-      const deadline = deadlineOf(this.guard.server, stream.deadlineMs(), this.requestTimeoutMs);
+      const deadline = this.deadlineAt(door, stream.deadlineMs());
       const call = { door, caller, metadata, deadline, isGone: () => stream.closed, then };
       redirect ? this.redirect(call, redirect) : this.decide(call, found);
     };
@@ -198,6 +198,16 @@ export class Gate {
   /** Whether the call only reads, and no quorum can be asked who is root: operators take snapshots to rescue such a cluster. */
   private goesOnCutOff({ needs }: GatedMethod): boolean {
     return needs === "data" && this.guard.server.knowledge.isCutOff;
+  }
+
+  /**
+   * A call of root that goes on at the cut-off must last until then. The cut-off counts from when the server misses its coordinator,
+   * which can be after the call came.
+   */
+  private deadlineAt({ access, needs }: GatedMethod, givenMs: number | undefined): number {
+    const { server } = this.guard;
+    const awaitsCutOff = needs === "data" && needsRoot(access) && server.store.auth.isEnabled;
+    return deadlineOf(server, givenMs, this.requestTimeoutMs * (awaitsCutOff ? 2 : 1));
   }
 
   /** Refuses the call so that its client repeats it elsewhere, unless the server catches up in time. */
