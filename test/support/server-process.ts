@@ -53,6 +53,11 @@ export class ServerProcess {
     return this.child !== null && this.child.exitCode === null && this.child.signalCode === null;
   }
 
+  /** Whether it runs, and the test has not told it to end. */
+  get isMeantToRun(): boolean {
+    return this.running && !this.expected;
+  }
+
   /** The id of the process, while it runs. */
   get pid(): number | undefined {
     return this.running ? this.child?.pid : undefined;

@@ -33,25 +33,28 @@ export class AdviceWatch {
   private async watch(servers: readonly ServerProcess[]): Promise<void> {
     const endpoints = servers.map(({ clientAddress }) => clientAddress);
     let logs = servers.map(() => "");
-    let before: readonly ServerProcess[] = [];
+    const answered = new Set<number | undefined>();
+    const isUp = (server: ServerProcess): boolean => server.isMeantToRun && answered.has(server.pid);
     while (!this.isOver) {
       using client = new StatusClient({ endpoints, waitForStartMs: 0 }, () => undefined);
       const lengths = logs.map(({ length }) => length);
       logs = servers.map(({ log }) => log);
+      const pids = servers.map(({ pid }) => pid);
       const rows = await gatherStatus(client, endpoints);
-      const now = servers.filter(({ clientAddress }) => rows.some((row) => row.endpoint === clientAddress && runs(row)));
       const { summary, members, notes } = judge(rows);
       const lines = logs.flatMap((log, at) => log.slice(lengths[at]).split("\n"));
-      const running = now.filter((server) => before.includes(server));
+      const running = servers.filter(isUp);
       for (const text of [summary, ...members, ...notes, explain(rows).remedy, ...lines].filter((one) => this.isFalse(one, running))) {
         this.found.add(text.replace(/^.*"msg":"([^"]*)".*$/, "$1"));
       }
-      before = now;
+      for (const row of rows.filter(runs)) {
+        answered.add(pids[endpoints.indexOf(row.endpoint)]);
+      }
       await pause(ASK_EVERY_MS);
     }
   }
 
-  /** `running` has the servers that answered both before and after the text was made. */
+  /** `running` has the servers that answered before the text was made, and were not stopped since. Their silence is no excuse. */
   private isFalse(text: string, running: readonly ServerProcess[]): boolean {
     const [, named = ""] = /\bstart (.*?)(\. |\.?"|$)/i.exec(text) ?? [];
     const subject = /^(it|them)\b/.test(named) ? text : named;
