@@ -151,8 +151,7 @@ test("root gets a snapshot that it asks for just before the server misses its co
       await cluster.run(500);
     }
     equal(server.store.auth.isEnabled, true);
-    cluster.kill((at + 1) % 3);
-    cluster.kill((at + 2) % 3);
+    cluster.lose = () => true; // unlike a kill, this is not noticed at once
     const proof = { kind: "certificate", commonName: "root", authority: "" } as const;
     const caller = { ...callerOf({ remoteAddress: "127.0.0.1", remotePort: 1 }), proof };
     const { path, message } = present(CALLS["Snapshot"], "it is in the table");
