@@ -384,9 +384,18 @@ test("the way back refuses an etcd that ignores a restriction, and warns of one 
   const gateway = { "client-cert-file": file("user-good.crt"), "client-key-file": file("user-good.key") };
   install(one, { flags: { ...flags, ...gateway } });
   assert.doesNotMatch(await one.run(`${check} 2>&1`), /by JSON/);
-  // This etcd plays an older release: it loses the flag in IGNORED.
-  const older = 'for word do shift; case $word in --$IGNORED=*) ;; *) set -- "$@" "$word";; esac; done; exec "$REAL" "$@"';
-  await one.run(`mkdir older; printf '#!/bin/sh\\n%s' '${older}' >older/etcd; chmod +x older/etcd; ln -s "$(command -v etcdutl)" older`);
+  // This etcd plays an older release: it loses the flag in IGNORED, and does not know that key of a file.
+  const older = [
+    "#!/bin/sh",
+    "for word do shift; case $word in",
+    "  --$IGNORED=*) continue;;",
+    '  --config-file=*) sed -i "s/$IGNORED/unknown/" "$(echo "$word" | cut -d= -f2-)";;',
+    'esac; set -- "$@" "$word"; done',
+    'exec "$REAL" "$@"',
+  ];
+  await one.run('mkdir older; ln -s "$(command -v etcdutl)" older');
+  writeFileSync(join(one.folder, "older/etcd"), older.join("\n"), { mode: 0o755 });
+  const withOlder = `REAL=$(command -v etcd) PATH=$PWD/older:$PATH ${check}`;
   const peers = {
     ...Object.fromEntries(Object.entries(flags).map(([name, value]) => [name, value.replace("http:", "https:")])),
     "peer-cert-file": file("user-good.crt"),
@@ -403,6 +412,9 @@ test("the way back refuses an etcd that ignores a restriction, and warns of one 
   ] as const) {
     install(one, { flags: { ...peers, ...gateway, [IGNORED]: value } });
     await one.run(check);
-    await one.refuses(`REAL=$(command -v etcd) PATH=$PWD/older:$PATH ${check}`, new RegExp(`- etcd-access: .* ${finding} at`), { IGNORED });
+    await one.refuses(withOlder, new RegExp(`- etcd-access: .* ${finding} at`), { IGNORED });
   }
+  install(one, { file: { ...flags, ...NAMES } });
+  await one.run(check);
+  await one.refuses(withOlder, /- etcd-access: .* admits a client whose common name is not allowed at/, { IGNORED: "allowed-cn" });
 });
