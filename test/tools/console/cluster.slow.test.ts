@@ -4,6 +4,7 @@ import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { present } from "../../../src/base/assert.js";
+import { WATCHED_MICROS } from "../../../src/core/server/recording/recorder.js";
 import { PATIENCE_MS, pause, until } from "../../support/wait.js";
 import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.js";
 
@@ -22,6 +23,13 @@ function begins(page: Page, sentence: RegExp): Promise<void> {
 
 test("the console", { skip: LACKS_BROWSER }, async (t) => {
   await withConsole({ size: SIZE }, async ({ cluster, open }) => {
+    await t.test("the first view of an idle cluster draws its last election", async () => {
+      await pause((1.5 * WATCHED_MICROS) / 1000); // servers record writes after an election, and a question would prolong that
+      const page = await open();
+      await page.getByText("This is the last election.").waitFor({ timeout: PATIENCE_MS });
+      await page.context().close();
+    });
+
     await t.test("every view fits a wide screen and a phone, and shuts nobody out, light or dark", async () => {
       for (const look of [{ scheme: "light" }, { scheme: "dark", width: 390 }] as const) {
         const page = await open(look);

@@ -64,3 +64,19 @@ test("the members of a cluster", { skip: LACKS_BROWSER }, async (t) => {
     });
   });
 });
+
+test("Promote is offered for a member without a vote only while it answers", { skip: LACKS_BROWSER }, async () => {
+  await withConsole({ size: 3, founders: 2, settings: { remove_after_ms: 0 } }, async ({ cluster, open }) => {
+    cluster.start(2);
+    const { clientAddress, paxosAddress } = cluster.server(2);
+    await cluster.awaitStatus(0, "the new member", ({ members }) => members.some((one) => one.clientAddress === clientAddress));
+    const page = await open({ view: "members" });
+    page.setDefaultTimeout(PATIENCE_MS);
+    const row = rowOf(page, paxosAddress);
+    const promote = row.getByRole("button", { name: "Promote" });
+    await promote.waitFor();
+    await cluster.server(2).kill();
+    await promote.waitFor({ state: "detached" });
+    await row.getByText("no answer").waitFor();
+  });
+});
