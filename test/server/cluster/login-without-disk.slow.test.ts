@@ -33,8 +33,8 @@ test("servers that cannot write let users log in, read at any of them, and save 
     }
     // A server refuses writes from the tick after it has learned of the disks. An earlier write would wait for its deadline.
     for (const { index } of cluster.servers) {
-      const { uptimeMs: learnedAt } = await cluster.awaitStatus(index, "full disks", ({ blocked }) =>
-        /^No write can be stored/.test(blocked),
+      const { uptimeMs: learnedAt } = await cluster.awaitStatus(index, "the true cause alone", ({ blocked }) =>
+        /^No write can be stored\.(?!.*full).*were deleted/.test(blocked),
       );
       await cluster.awaitStatus(index, "its next ticks", ({ uptimeMs }) => uptimeMs > learnedAt + 300n);
     }

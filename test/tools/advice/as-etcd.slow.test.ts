@@ -146,6 +146,7 @@ test("etcdctl trusts the system's authorities and no others, and its errors begi
   desk.env["ETCDCTL_ENDPOINTS"] = `https://${desk.at("C1")}`;
   await desk.shows("SSL_CERT_DIR=system etcdctl role add app", /created/);
   match(await desk.fails("NODE_EXTRA_CA_CERTS=c/ca.crt etcdctl role add app"), /^Error: etcdserver: role name already exists/);
+  match(await desk.fails("SSL_CERT_DIR=system etcdctl member add again --peer-urls http://$P1"), /^Error: etcdserver: Peer URLs already/);
   match(await desk.fails("etcdctl get k"), /not trusted here/);
   match(await desk.fails("SSL_CERT_DIR=system etcdctl get k --cacert c/client-ca.crt"), /not trusted here/);
 });

@@ -204,7 +204,7 @@ test("up names what it has kept, and its prompt advises in its own words", { ski
   const prompt = desk.start(up);
   const type = (...lines: readonly string[]) => prompt.child.stdin.write(`${lines.join("\n")}\n`);
   try {
-    type("KILL 1 2", "KILL 2", "KILL 3", "PUT a 1");
+    type("START all", "KILL 1 2", "KILL 2", "KILL 3", "PUT a 1");
     await prompt.prints(/--quorum majority\. For the defaults, add --port 8000 --quorum shrinking/);
     type(...String((await prompt.prints(/try: (START .*)\n/))[1]).split(", "), "PUT a 2");
     await prompt.prints(/^OK$/m);
