@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- archive-memory`: the peak memory of `synod archive` where the data is small and its history is not. 500 values of
- * 4 KB are updated `--gigabytes` long, and the archive is then given `--days` of earlier parts. `--write` puts the result into the docs.
+ * 4 KB are updated `--gigabytes` long, and the archive is then given `--days` of earlier parts.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ import { ApiClient } from "../test/support/api-client.js";
 import { ArchiverProcess } from "../test/support/archiver.js";
 import { flagsOf, numberOf } from "../test/support/flags.js";
 import { measuredSynod } from "../test/support/measured.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../test/support/page.js";
+import { MACHINE_TEXT, tableOf } from "../test/support/page.js";
 import { ROOT, spawnSynod } from "../test/support/processes.js";
 import { type Servers, withServers } from "../test/support/stores.js";
 import { eachOf, pause, until } from "../test/support/wait.js";
@@ -36,7 +36,6 @@ const REPORT_PEAK = `--import=data:text/javascript,${encodeURIComponent('process
 const options = {
   gigabytes: { type: "string", default: "1,10" },
   days: { type: "string", default: "365" },
-  write: { type: "boolean" },
 } as const;
 const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- archive-memory --gigabytes 1 --days 30");
 const sizes = flags.gigabytes.split(",").map((text) => numberOf("gigabytes", text, { min: 0.02, max: 100, isWhole: false }));
@@ -141,8 +140,4 @@ await withServers("Synod", { size: 1, settings: { history_max_bytes: 8 * ROUND_B
   client.close();
   await measureAge(servers, join(servers.cluster.folder, "old"));
 });
-const text = `${tableOf(["", "peak memory, MB"], rows)}\n\nSynod ${measuredSynod(ROOT).commit}. ${MACHINE_TEXT}`;
-console.log(text);
-if (flags.write) {
-  writeFigures("../bench/results/archiver", "archive-memory", text);
-}
+console.log(`${tableOf(["", "peak memory, MB"], rows)}\n\nSynod ${measuredSynod(ROOT).commit}. ${MACHINE_TEXT}`);
