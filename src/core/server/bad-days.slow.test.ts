@@ -17,7 +17,7 @@ async function withoutOneFollower(quorum: "majority" | "shrinking") {
 test("shrinking: the status warns from the moment that one disk is a quorum, and until it is not", async () => {
   const { cluster, dead, other, status } = await withoutOneFollower("shrinking");
   equal(status().replica.quorumDisks, 1);
-  match(status().warnings.join(), /^Two voters are left, and 127\.0\.0\.1:900\d is a quorum alone/);
+  match(status().warnings.join(), /^Two voters are left, and 127\.0\.0\.1:900\d is a quorum alone: [^.]*\.$/);
   cluster.kill(other);
   await cluster.run(5000);
   match(status().warnings.join(), /^One voter is left/);

@@ -3,7 +3,7 @@ import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import { isVoter, rosterEntry } from "../terms/configuration.js";
 import type { ReplicaState } from "../terms/state.js";
-import { seemsDown, sentencesOf, troubleOf } from "./absence.js";
+import { sentencesOf, troubleOf } from "./absence.js";
 
 /** The size of the smallest quorum under this server's policy; 0 without a configuration. */
 export function quorumDisks(state: ReplicaState): number {
@@ -34,13 +34,11 @@ function oneDiskSentence(state: ReplicaState): string | null {
   return `${risk} ${trouble ?? wayToMoreVoters(state, isAlone)}`.trim();
 }
 
-/** Empty while a member that may vote runs, or may be connecting: it needs no operator. */
+/** Empty if a member may get a vote. It may be starting just now, so only `synod status`, which asks it, advises to start it. */
 function wayToMoreVoters(state: ReplicaState, isAlone: boolean): string {
   const configuration = currentConfiguration(state);
-  const waiting = configuration.roster.filter(({ replica, electable }) => electable && !isVoter(configuration, replica));
-  const stopped = waiting.map(({ address }) => address).filter((address) => seemsDown(state, address));
-  if (waiting.length > 0) {
-    return stopped.length === 0 ? "" : `Start ${stopped.join(", ")}.`;
+  if (configuration.roster.some(({ replica, electable }) => electable && !isVoter(configuration, replica))) {
+    return "";
   }
   return isAlone ? "Add servers with `synod server --join`." : "Add a third server, or set quorum to majority.";
 }
