@@ -60,6 +60,9 @@ async function play(row: BadDay, contender: Contender, run: number): Promise<Out
   try {
     const outcome = await runTrial(row, contender, files);
     console.error(`${row.name} on ${contender.name}, run ${run}: ${outcomeText(outcome)}`);
+    if ((outcome.falseAdvice ?? 0) > 0) {
+      process.exitCode = 1; // under either policy; this also keeps trial.log, which has the sentences
+    }
     if (!values.keep && outcome.lost === 0) {
       removeData(files);
     }
