@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Tests the commands that start servers, with real ones: `synod server` with its signals and its refusals, `synod up` without
  * a terminal, `synod down`. One-server clusters wherever one is enough; every wait is for an output or an exit.

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Kubernetes' API server runs on Synod: what it relies on in the answers to its calls, one by one. The same holds for a real etcd. */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The commands of docs/start/paxos-tutorial.md, from its text: a traced election and PUT at fail_rate 0.3, a kill and a recovery. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A real server's statistics, compared with a client's counts. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";

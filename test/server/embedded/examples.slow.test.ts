@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Runs each program of docs/develop/embedding.md against the built package in an empty folder. Its closing
  * comments are its expected output.

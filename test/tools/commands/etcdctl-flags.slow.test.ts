@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The flags that etcdctl got in 3.6 and 3.7 have their effect, against a real server. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";

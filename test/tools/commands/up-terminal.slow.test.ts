@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * `synod up` and `synod server` in a terminal that is closed: the servers stop, and none is left behind. The terminal is that of `script` from util-linux.
  */

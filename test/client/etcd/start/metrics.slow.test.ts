@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The same calls by gRPC, JSON and WebSocket move the metrics of Synod and of etcd by the same amounts. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
