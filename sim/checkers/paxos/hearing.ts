@@ -75,10 +75,13 @@ export class Hearing {
     }
   }
 
-  /** A stop waives the autopilot's wait (PROTOCOL §2.5). A voter that is not stopping must still keep its vote while a supporter hears it. */
+  /**
+   * A stop waives the autopilot's wait (PROTOCOL §2.5). A voter that is not stopping must still keep its vote while only a supporter hears
+   * it. One that reaches the coordinator but answers no Ping may receive nothing from anybody, and then cannot keep the quorum.
+   */
   private goesOn(voter: ReplicaId, { options }: Readonly<ReplicaState>): boolean {
     const since = this.timings.now - options.pingMs * MICROS_A_MILLI;
     const isHeard = [...this.latest].some(([witness, { at, hears }]) => !this.stopping.has(witness) && at > since && hears.includes(voter));
-    return isHeard && !this.stopping.has(voter);
+    return isHeard && !this.stopping.has(voter) && this.timings.isUnheard(voter);
   }
 }

@@ -21,6 +21,8 @@ export class Timings {
   private running = 0;
   private readonly pingsAt = new Map<number, number>();
   private readonly answers = new Map<ReplicaId, Answers>();
+  /** The value of `running` at each replica's last message of any kind. */
+  private readonly heardAt = new Map<ReplicaId, number>();
   private readonly unsynced: { readonly lsn: number; readonly at: number }[] = [];
   private syncsSinceSlow = SYNCS_REMEMBERED;
 
@@ -32,6 +34,9 @@ export class Timings {
   note(event: Event, effects: readonly Effect[]): void {
     this.running += Math.min(event.now - this.now, this.pingMicros);
     this.now = event.now;
+    if (event.kind === "receive") {
+      this.heardAt.set(event.header.from, this.running);
+    }
     if (event.kind === "persisted") {
       this.syncsSinceSlow = this.isSyncLate ? 0 : this.syncsSinceSlow + 1;
       this.unsynced.splice(0, this.unsynced.findIndex(({ lsn }) => lsn === event.lsn) + 1);
@@ -67,8 +72,17 @@ export class Timings {
 
   /** Whether the server must take it for silent: no round trip so far justifies a longer wait (PROTOCOL §2.4). */
   mustSuspect(replica: ReplicaId): boolean {
-    const last = this.answers.get(replica);
-    return last === undefined || this.running - last.runningAt > Math.max(this.suspectMicros, 2 * last.roundTripMax + this.pingMicros);
+    return this.isOverdue(replica, this.answers.get(replica)?.runningAt);
+  }
+
+  /** Whether no message at all has come for that long. A replica that receives nothing sends no Pongs, but still Pings. */
+  isUnheard(replica: ReplicaId): boolean {
+    return this.isOverdue(replica, this.heardAt.get(replica));
+  }
+
+  private isOverdue(replica: ReplicaId, runningAt = Number.NEGATIVE_INFINITY): boolean {
+    const roundTripMax = this.answers.get(replica)?.roundTripMax ?? 0;
+    return this.running - runningAt > Math.max(this.suspectMicros, 2 * roundTripMax + this.pingMicros);
   }
 
   private get isSyncLate(): boolean {
