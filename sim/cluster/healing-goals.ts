@@ -2,6 +2,7 @@
  * The goals of the healing: which servers must become healthy, and when the membership is final. Returned servers must be members and vote,
  * and under `shrinking` lost servers must not vote.
  */
+import { BLOCK_BYTES } from "../../src/core/storage/limits.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { ReplicaId } from "../../src/paxos/terms/ids.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
@@ -30,6 +31,10 @@ export const SPREAD_MS = 350;
 
 /** Operations of the disk for each segment of a log at a start. */
 const SEGMENT_OPERATIONS = 30;
+/** The same for a segment that is only read: four operations, which a rewind repeats. */
+const READ_OPERATIONS = 8;
+/** A slot that comes alone takes a block each for its accept, its decision and a seal. */
+const BLOCKS_A_SLOT = 3;
 
 /** Under lasting slowness: the steps of a start, of some failed elections and of catching up. */
 const SLOW_STEPS = 40;
@@ -65,10 +70,12 @@ export function slowMs(scenario: Scenario): number {
   return SLOW_STEPS * stepMs(scenario);
 }
 
-/** The longest time that a start takes to read and copy the log's segments. */
-function startMs({ scenario: { settings, speeds } }: HealingContext): number {
-  const segments = SEGMENTS_KEPT + settings.snapshotEveryBytes / settings.segmentBytes;
-  return Math.ceil((segments * SEGMENT_OPERATIONS * speeds.diskMax) / MICROS_A_MILLI);
+/** The longest time that a start takes to read and copy the log. `keepBytes` counts only values, so small ones fill more segments. */
+function startMs({ cluster, scenario: { settings, speeds } }: HealingContext): number {
+  const full = SEGMENTS_KEPT + settings.snapshotEveryBytes / settings.segmentBytes;
+  const slots = Math.min(cluster.protocol.decided, settings.keepSlots + settings.snapshotEverySlots);
+  const sparse = (slots * BLOCKS_A_SLOT * BLOCK_BYTES) / settings.segmentBytes;
+  return Math.ceil((Math.max(full * SEGMENT_OPERATIONS, sparse * READ_OPERATIONS) * speeds.diskMax) / MICROS_A_MILLI);
 }
 
 /** The longest time needed to decide abandoned writes, which come before new ones. */
