@@ -45,6 +45,21 @@ test("a cluster that does not follow the servers that are taken away is a violat
   match(violation?.message ?? "", /one by one stands still at 3 voters/);
 });
 
+test("a stop leaves the vote of a voter that only a supporter of the coordinator hears", async () => {
+  const window = { at: 5000, forMs: 10_000 };
+  const faults: Fault[] = [
+    { kind: "handover", at: 3000, forMs: 0, successor: 0 },
+    // Only server 1 hears server 3.
+    { kind: "cut", ...window, links: { from: [0, 2, 4], to: [3] } },
+    { kind: "cut", ...window, links: { from: [3], to: [0, 2, 4] } },
+    ...[2, 4].map((server): Fault => ({ kind: "stop", at: 8000, forMs: 7000, server })),
+  ];
+  const settings = { ...PLAIN_SETTINGS, removeAfterMs: 30_000 };
+  const { violation, tally } = await runScenario(scenarioWith(faults, { servers: 5, core: [0, 1, 2, 3, 4], settings }), { drain });
+  equal(violation, null, violation?.message);
+  equal(tally.of("death: stops"), 2);
+});
+
 test("of three disks the second is not lost before the first one's server votes again", async () => {
   const lost = (server: number, at: number): Fault[] => [
     { kind: "wipe", at, forMs: 0, server },

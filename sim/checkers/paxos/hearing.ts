@@ -7,7 +7,7 @@ import { currentConfiguration } from "../../../src/paxos/safety/log.js";
 import { equalBallots } from "../../../src/paxos/terms/ballot.js";
 import { type Configuration, isVoter } from "../../../src/paxos/terms/configuration.js";
 import type { Event } from "../../../src/paxos/terms/effect.js";
-import type { ReplicaId } from "../../../src/paxos/terms/ids.js";
+import type { Address, ReplicaId } from "../../../src/paxos/terms/ids.js";
 import { MICROS_A_MILLI } from "../../engine/engine.js";
 import { Violation } from "../../observer.js";
 import type { Timings } from "./timings.js";
@@ -33,6 +33,13 @@ export class Hearing {
       this.stopping.set(from, message.boot);
     } else if (message.kind === "hello" && message.boot > (this.stopping.get(from) ?? 0)) {
       this.stopping.delete(from);
+    }
+  }
+
+  /** A supporter whose process has ended hears nobody any more. */
+  noteGone(address: Address, state: Readonly<ReplicaState>): void {
+    for (const { replica } of currentConfiguration(state).roster.filter((entry) => entry.address === address)) {
+      this.latest.delete(replica);
     }
   }
 
@@ -79,9 +86,13 @@ export class Hearing {
    * A stop waives the autopilot's wait (PROTOCOL §2.5). A voter that is not stopping must still keep its vote while only a supporter hears
    * it. One that reaches the coordinator but answers no Ping may receive nothing from anybody, and then cannot keep the quorum.
    */
-  private goesOn(voter: ReplicaId, { options }: Readonly<ReplicaState>): boolean {
-    const since = this.timings.now - options.pingMs * MICROS_A_MILLI;
-    const isHeard = [...this.latest].some(([witness, { at, hears }]) => !this.stopping.has(witness) && at > since && hears.includes(voter));
+  private goesOn(voter: ReplicaId, state: Readonly<ReplicaState>): boolean {
+    // The autopilot acts at a tick, when the newest Pong may already be more than one interval old.
+    const since = this.timings.now - 2 * state.options.pingMs * MICROS_A_MILLI;
+    const isHeard = currentConfiguration(state).voters.some((witness) => {
+      const pong = this.latest.get(witness);
+      return !this.stopping.has(witness) && pong !== undefined && pong.at > since && pong.hears.includes(voter);
+    });
     return isHeard && !this.stopping.has(voter) && this.timings.isUnheard(voter);
   }
 }

@@ -311,6 +311,7 @@ export class ProtocolChecker implements Observer {
       this.tally.add("snapshot taken");
     } else if (event.kind === "peerGone") {
       checkGone(state, event.address);
+      life.hearing.noteGone(event.address, state);
     } else if (event.kind === "change" && event.change.kind === "remove") {
       this.removals.add(event.change.replica);
     }
