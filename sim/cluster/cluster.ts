@@ -25,7 +25,7 @@ import { Census, NOT_THERE } from "./census.js";
 import { Machine } from "./machine.js";
 import { Monitor } from "./monitor.js";
 
-/** Segments kept for lagging peers. Few, because each start copies them, which takes the slowest disks half a second each. */
+/** Segments kept for lagging peers. Few, because a start may copy them, which takes the slowest disks half a second each. */
 export const SEGMENTS_KEPT = 8;
 
 /** The part of a scenario that describes the machines. */
