@@ -38,8 +38,9 @@ export class Hearing {
 
   /** A supporter whose process has ended hears nobody any more. */
   noteGone(address: Address, state: Readonly<ReplicaState>): void {
-    for (const { replica } of currentConfiguration(state).roster.filter((entry) => entry.address === address)) {
-      this.latest.delete(replica);
+    const peer = state.peers.get(address);
+    if (peer !== undefined) {
+      this.latest.delete(peer.replica);
     }
   }
 
