@@ -87,7 +87,12 @@ function stepsOf(cluster: Cluster, shape: Shape, kind: string): Readonly<Record<
     replay: () => restart(cluster, SERVERS),
     async compact() {
       await ask(cluster, KV.method.put, { key: btoa("later") });
-      await ask(cluster, KV.method.compact, { revision: String((await cluster.statusOf(0)).revision) });
+      await ask(cluster, KV.method.compact, { revision: String((await cluster.statusOf(0)).revision) }).catch((error: unknown) => {
+        // A large delete exceeds history_max_bytes, so the servers may have compacted it themselves.
+        if (!messageOf(error).includes("has been compacted")) {
+          throw error;
+        }
+      });
     },
     "fill with large values": () => fill(address, LARGE, {}),
   };
