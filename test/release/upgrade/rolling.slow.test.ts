@@ -30,6 +30,7 @@ const THIRD = { version: "0.3.0", level: 11, format: "9", ...(await buildOf(RELE
 const FOURTH = { version: "0.4.0", level: 12, format: "10", ...(await buildOf(RELEASES[4])) };
 const FIFTH = { version: "0.5.0", level: 13, format: "11", ...(await buildOf(RELEASES[5])) };
 const SIXTH = { version: "0.6.0", level: 13, format: "11", ...(await buildOf(RELEASES[6])) };
+const SEVENTH = { version: "0.7.0", level: 13, format: "11", ...(await buildOf(RELEASES[7])) };
 const OURS = { version: readVersion(), level: 13, format: "11" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
@@ -186,7 +187,7 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   });
 }
 
-for (const release of [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH]) {
+for (const release of [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH]) {
   test(`from ${release.version}: one server at a time, back, and on to level ${OURS.level}`, needing(release), (t) =>
     upgradeFrom(release, t),
   );
@@ -219,7 +220,7 @@ test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgr
   });
 });
 
-test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[6]));
+test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[7]));
 
 for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
   test(`kill -9 while the upgrade is finished, round ${round + 1}`, needing(SECOND), async (t) => {
