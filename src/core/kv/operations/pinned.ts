@@ -6,15 +6,12 @@
 import { assert } from "../../../base/assert.js";
 import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
 import type { KvError } from "../error.js";
-import type { EventsWanted, PinnedPairs, PinnedRange } from "../kv-store.js";
+import type { PinnedRange } from "../kv-store.js";
 import type { PairList, Pin, RangeRequest, RangeResult } from "../model.js";
-import { HistoryWalk } from "../versions/history.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { Rows } from "../versions/rows.js";
 import { RangeWork, sorts } from "./range.js";
 
-/** The events that take as long as a short slice. */
-const SLICE_EVENTS = 1000;
 const FEW_UNITS = 25;
 /** A range of at most this many pairs is remembered, so that it is read only once. */
 const REMEMBERED_MAX = 16_384;
@@ -78,25 +75,4 @@ export class PinnedRangeRead implements PinnedRange {
     this.rows.clear();
     return this.work;
   }
-}
-
-/** See `KvStore.pinEvents`. */
-export function pinEvents(mvcc: Mvcc, { from, last, wants, withPrevious, isFollowed }: EventsWanted): PinnedPairs {
-  const oldestRevision = isFollowed === true ? 0 : mvcc.oldestRevision;
-  const rows = new Rows(mvcc);
-  function* slices(): Generator<PairList, undefined> {
-    const walk = new HistoryWalk(mvcc, from, false, oldestRevision);
-    rows.clear();
-    for (let read = 1; walk.next() && walk.revision <= last; read++) {
-      if (wants(walk)) {
-        walk.addTo(rows, withPrevious);
-      }
-      if (read % SLICE_EVENTS === 0) {
-        yield rows;
-        rows.clear();
-      }
-    }
-    yield rows;
-  }
-  return { pin: mvcc.pin(from), memoryBytes: 8 * SLICE_EVENTS, slices };
 }

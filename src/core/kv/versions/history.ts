@@ -3,11 +3,14 @@
  * It never changes the state; a following reader only delays the reclaiming of unread events.
  */
 import { assert } from "../../../base/assert.js";
-import type { HistoryReader } from "../kv-store.js";
-import { type HistoryEvent, type Pair, revision } from "../model.js";
+import type { EventsWanted, HistoryReader, PinnedPairs } from "../kv-store.js";
+import { type HistoryEvent, type Pair, type PairList, revision } from "../model.js";
 import type { Mvcc } from "./mvcc.js";
-import type { Rows } from "./rows.js";
+import { Rows } from "./rows.js";
 import { NO_BYTES, NO_ROW, type Row } from "./versions.js";
+
+/** The events that take as long as a short slice. */
+const SLICE_EVENTS = 1000;
 
 export class HistoryWalk implements HistoryReader {
   revision = 0;
@@ -90,4 +93,25 @@ export class HistoryWalk implements HistoryReader {
     const last = this.revision > this.oldestRevision ? mvcc.versions.previousOf(row) : NO_ROW;
     return last === NO_ROW ? NO_ROW : mvcc.existingAt(last, this.revision - 1);
   }
+}
+
+/** See `KvStore.pinEvents`. */
+export function pinEvents(mvcc: Mvcc, { from, last, wants, withPrevious, isFollowed }: EventsWanted): PinnedPairs {
+  const oldestRevision = isFollowed === true ? 0 : mvcc.oldestRevision;
+  const rows = new Rows(mvcc);
+  function* slices(): Generator<PairList, undefined> {
+    const walk = new HistoryWalk(mvcc, from, false, oldestRevision);
+    rows.clear();
+    for (let read = 1; walk.next() && walk.revision <= last; read++) {
+      if (wants(walk)) {
+        walk.addTo(rows, withPrevious);
+      }
+      if (read % SLICE_EVENTS === 0) {
+        yield rows;
+        rows.clear();
+      }
+    }
+    yield rows;
+  }
+  return { pin: mvcc.pin(from), memoryBytes: 8 * SLICE_EVENTS, slices };
 }
