@@ -81,9 +81,14 @@ export class LeaseImage {
     return this.beats - (this.stamps.get(lease) ?? lease.stamp);
   }
 
+  /** Whether `lease`, which lives or has just ended, was granted before the image was opened. */
+  includes(lease: Lease): boolean {
+    return lease.born <= this.moment;
+  }
+
   /** The stamp of `lease` is about to change. */
   keepStamp(lease: Lease): void {
-    if (lease.born <= this.moment && !this.stamps.has(lease)) {
+    if (this.includes(lease) && !this.stamps.has(lease)) {
       this.stamps.set(lease, lease.stamp);
     }
   }
@@ -156,7 +161,7 @@ export class LeaseTable {
     this.hash(lease);
     this.sum.subtract(this.hasher.high, this.hasher.low, LEASE_OVERHEAD_BYTES);
     this.setStamp(lease, 0);
-    if (this.images.size > 0) {
+    if (this.images.size > 0 && [...this.images].some((image) => image.includes(lease))) {
       this.buried.push(lease);
     } else {
       this.order.remove(lease);
