@@ -8,6 +8,7 @@ import { startUsers, type Users } from "../api/rpc/auth/users.js";
 import { trafficOf } from "../api/rpc/traffic/traffic.js";
 import { clientServices, paxosServices, type ServicesOptions } from "../api/services.js";
 import { splitAddress } from "../base/address.js";
+import type { Build } from "../base/levels.js";
 import { MICROS_A_MILLI } from "../base/time.js";
 import { PeerLinks } from "../core/links/peer-links.js";
 import { EXIT_STATUS } from "../core/server/lifecycle/exit-status.js";
@@ -98,9 +99,11 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   });
   const clock = new NodeClock();
   const security = (refusals: number) => credentials.securityAfter(refusals);
-  const build = () => ({ ...buildOf(given.config), memoryBytes: disk.memoryLimit.bytes });
-  const buffers = buffersWithin(given.config.maxMemoryBytes);
-  const network = new PeerLinks({
+  const { maxMemoryBytes } = given.config;
+  const build = (): Build => ({ ...buildOf(given.config), memoryBytes: network.memoryBytes ?? maxMemoryBytes });
+  const buffers = buffersWithin(maxMemoryBytes);
+  const network: PeerLinks = new PeerLinks({
+    memoryBytes: maxMemoryBytes,
     buffers,
     transport: grpcPeerTransport({ connect, lookUp, build, security, clock }),
     clock,

@@ -21,6 +21,8 @@ const NO_FLOW: LinkFlow = { waitingBytes: 0, pendingBytes: 0, carriedBytes: 0, i
 export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "suspectMs" | "log" | "run"> & {
   /** The address that this server was started with. */
   readonly self: Address;
+  /** The memory that streams announce until a Hello names another. */
+  readonly memoryBytes?: number;
   readonly buffers?: Pick<Budgets<"peer_queues">, "open"> | undefined;
 };
 
@@ -60,12 +62,13 @@ export class PeerLinks implements PeerNetwork {
   private readonly budget: Budget | undefined;
   private clusterId: ClusterId | null = null;
   private events: PeerEvents | null = null;
-  /** As our last Hello has announced it. */
-  private memoryBytes: number | undefined;
+  /** As our last Hello has announced it. New streams name it in their headers. */
+  memoryBytes: number | undefined;
 
   constructor(options: PeerLinksOptions) {
     this.options = options;
     this.spellings = new Set([options.self]);
+    this.memoryBytes = options.memoryBytes;
     this.budget = options.buffers?.open("peer_queues", () =>
       [...this.links.keys()].reduce((sum, to) => sum + this.flow(to).waitingBytes, 0),
     );
