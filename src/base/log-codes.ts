@@ -47,7 +47,7 @@ export const LOG_CODES = {
   members: "The members or their votes have changed.",
   "memory-high": "The data nears what the memory holds. Delete keys, or add memory.",
   "memory-history": "`history_max_bytes` does not fit the memory. Lower it, or add memory.",
-  "memory-idle": "Deleted keys have left memory behind that large values cannot use. Pause the writes, and restart all servers.",
+  "memory-idle": "Deleted keys have left memory behind that large values cannot use. Restart the servers, one at a time.",
   "memory-limit": "The memory limit of the container or machine has changed, and the server follows it.",
   "memory-quota": "The quota does not fit the memory. Lower it, or add memory.",
   moved: "This server's address is not the listed one. If it does not vote, correct DNS or run `synodctl member update`.",

@@ -78,6 +78,7 @@ class FakeServer implements BackupServer {
       revision: revision(9),
       clusterId: CLUSTER,
       levelMin: 9,
+      pin: { reader: undefined, release: () => {} },
       lineage: { number: 2, random: 3n },
       get done() {
         return turns === 2 * fake.chunks;

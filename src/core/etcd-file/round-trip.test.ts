@@ -87,7 +87,7 @@ test("a store comes back as it was when its export began", async () => {
     assert.deepEqual(contentOf(back.store, compactedRevision + 1), before, `seed ${seed}`);
     assertUsable(back.store);
     store.maintain(1e9);
-    assert.ok(!store.hasCompacted, "a closed image keeps nothing");
+    assert.deepEqual(store.pins, [], "a closed image keeps nothing");
   }
 });
 

@@ -111,7 +111,7 @@ test("a large delete gives up its size at once and its memory soon; later compac
     compact(store);
     assert.equal(store.stats().dataBytes, before.dataBytes / 2 - 1500 * 10_000, "only the deletions are left");
     store.maintain(units);
-    assert.equal(store.hasCompacted, units < 1e9);
+    assert.equal(store.isReclaiming, units < 1e9);
     assert.ok(units < 1e9 || store.stats().memoryBytes < before.memoryBytes / 2);
     const restored = restoreFrom(chunksOf(store.openReadView()));
     assert.equal(eventsOf(restored.history(store.revision)).length, 3000);

@@ -57,8 +57,9 @@ export interface PinnedRange extends PinnedPairs {
   result(): RangeResult;
 }
 
-/** The state as it was when the view was opened, as a stream of bytes. While one is open, history is not reclaimed: close it. */
+/** The state as it was when the view was opened, as a stream of bytes. It holds a pin: close it. */
 export interface ReadView {
+  readonly pin: Pin;
   /** The last slot that was applied. */
   readonly slot: number;
   readonly revision: Revision;
@@ -77,6 +78,7 @@ export interface ReadView {
  * Walks can be repeated, one at a time. They yield undefined where they have worked for about a millisecond without a result.
  */
 export interface HistoryImage {
+  readonly pin: Pin;
   readonly revision: Revision;
   readonly compactedRevision: Revision;
   readonly users: UserListing;
@@ -93,6 +95,8 @@ export interface Restore {
   write(chunk: Uint8Array): void;
   /** Works for about `units` microseconds; true when the chunk was consumed. */
   step(units: number): boolean;
+  /** The memory of what is loaded so far. */
+  readonly memoryBytes: number;
   /** As `KvStore.fitTo`. */
   fitTo(memoryBytes: number): void;
   /** After the last chunk: verifies counts and state hash and hands out the store. */
@@ -197,6 +201,8 @@ export interface KvStore {
   readonly compactedRevision: Revision;
   /** As in `stats`, without the cost of the rest. */
   readonly liveBytes: number;
+  readonly memoryBytes: number;
+  readonly idleBytes: number;
   readonly isFenced: boolean;
   /** The keys that a command has changed which is not finished yet. */
   readonly changesUnderWay: number;
@@ -277,12 +283,16 @@ export interface KvStore {
 
   /** The lowest revision to compact to so that at most `historyBytes` remain. */
   revisionLeaving(historyBytes: number): number;
-  /** Whether compacted history still takes memory. */
-  readonly hasCompacted: boolean;
-  /** Whether compacted history is being freed. A read view would halt that. */
+  /** Whether compacted history can be freed now. */
   readonly isReclaiming: boolean;
-  /** Reclaims history that was compacted and memory that lies idle, for about `units` microseconds; true when nothing is left to do. */
-  maintain(units: number): boolean;
+  readonly pins: readonly Pin[];
+  /** The pins that keep the oldest compacted history: nothing more is freed until all of them are released. */
+  readonly oldestPins: readonly Pin[];
+  /**
+   * Reclaims compacted history and closes gaps between values, for about `units` microseconds; true when nothing is left to do.
+   * It leaves no more gaps than `roomBytes`, the memory that is still free.
+   */
+  maintain(units: number, roomBytes?: number): boolean;
   /** While the store is filled as fast as possible, another thread prepares its memory. */
   expectGrowth(isExpected: boolean): void;
   /** From now on, takes and frees memory in steps that are small beside `memoryBytes`, and drops replies that do not fit. */

@@ -66,10 +66,13 @@ export function newFound(): Found {
 
 /** Keeps versions in this server's memory, though they are compacted. Release it. */
 export interface Pin {
-  /** The bytes of history that were both written and compacted since it was taken: it keeps them too. */
-  costBytes(): number;
+  /** Set by a reader whose pace a client decides. Without it the pin serves work of the server, which ends by itself. */
+  reader: PinReader | undefined;
   release(): void;
 }
+
+/** How a server that is short of memory takes a pin back. `end` releases it, and tells the client why. */
+export type PinReader = { readonly kind: "answer" | "backup"; end(why: string): void };
 
 /** Pairs that lie in the store, without copies. They stay there until the next command is applied, or as long as a pin lasts. */
 export interface PairList {

@@ -54,7 +54,7 @@ for (const [keys, request] of [
     compact(filled(keys, "new", store));
     filled(keys, "newer", store);
     deepEqual(textsOf(range.slices()), before);
-    ok(range.pin.costBytes() > 0);
+    deepEqual(store.oldestPins, [range.pin]);
     equal(store.isReclaiming, false);
     range.pin.release();
     equal(store.isReclaiming, true);

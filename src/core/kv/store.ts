@@ -52,6 +52,7 @@ import {
   type Found,
   NO_SESSION,
   type Pair,
+  type Pin,
   type RangeRequest,
   type RangeResult,
   type Revision,
@@ -177,6 +178,14 @@ export class Store implements KvStore {
     return this.mvcc.liveBytes;
   }
 
+  get memoryBytes(): number {
+    return this.mvcc.memoryBytes;
+  }
+
+  get idleBytes(): number {
+    return this.mvcc.idleBytes;
+  }
+
   get isFenced(): boolean {
     return this.context.quota.isFenced;
   }
@@ -186,7 +195,7 @@ export class Store implements KvStore {
   }
 
   inUse(): Readonly<Record<string, number>> {
-    return { pinnedRevisions: this.mvcc.pins.revisions, rowHolds: this.mvcc.holds };
+    return { pins: this.mvcc.pins.size, runningCommands: Number(this.mvcc.isCommandRunning) };
   }
 
   get busy(): boolean {
@@ -337,16 +346,20 @@ export class Store implements KvStore {
     return this.mvcc.revisionLeaving(historyBytes);
   }
 
-  get hasCompacted(): boolean {
+  get isReclaiming(): boolean {
     return this.mvcc.hasCompacted;
   }
 
-  get isReclaiming(): boolean {
-    return this.mvcc.holds === 0 && this.mvcc.hasCompacted;
+  get pins(): readonly Pin[] {
+    return this.mvcc.pins.all;
   }
 
-  maintain(units: number): boolean {
-    return this.reclaimer.step(units);
+  get oldestPins(): readonly Pin[] {
+    return this.mvcc.oldestPins;
+  }
+
+  maintain(units: number, roomBytes?: number): boolean {
+    return this.reclaimer.step(units, roomBytes);
   }
 
   expectGrowth(isExpected: boolean): void {
@@ -407,8 +420,8 @@ export class Store implements KvStore {
       alarms: quota.alarms,
       isFenced: quota.isFenced,
       sessions: this.sessions.size,
-      memoryBytes: mvcc.memoryBytes,
-      idleBytes: mvcc.idleBytes,
+      memoryBytes: this.memoryBytes,
+      idleBytes: this.idleBytes,
     };
   }
 
@@ -465,8 +478,7 @@ export class Store implements KvStore {
     }
     if (payload[tagAt] !== COMMAND_TAG.plainPut || !this.plainPut(batch, tagAt + 1)) {
       this.work = applyCommand(context, decodeCommand(payload.subarray(commandFrom, commandEnd)), session?.owner ?? NOBODY);
-      // Hold the rows: one freed now could be reused at this command's revision, and stale links to it would look valid.
-      this.mvcc.holds++;
+      this.mvcc.isCommandRunning = true;
       this.workFrom = this.mvcc.log.end;
     }
   }
@@ -491,7 +503,7 @@ export class Store implements KvStore {
       return false;
     }
     this.work = undefined;
-    this.mvcc.holds--;
+    this.mvcc.isCommandRunning = false;
     const reply = turn.value;
     const { session } = this;
     if (session !== undefined && this.sessions.holds(session)) {

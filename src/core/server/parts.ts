@@ -37,6 +37,7 @@ import { Snapshots } from "./snapshots/snapshots.js";
 import { drawSeed } from "./terms/draws.js";
 import type { ServerOptions } from "./terms/server-options.js";
 import { Housekeeping } from "./upkeep/housekeeping.js";
+import { MemoryGuard } from "./upkeep/memory-guard.js";
 import { Reclaimer } from "./upkeep/reclaimer.js";
 import { Retention } from "./upkeep/retention.js";
 import { WatchHub } from "./watch/watch-hub.js";
@@ -59,18 +60,18 @@ type Loop = ReturnType<typeof createLoop>;
 /** The parts, and the server's options. */
 export type Parts = Readonly<ReturnType<typeof createParts>>;
 
-/** Only the applier may keep `store`, so that its memory is freed when a snapshot replaces it. */
+/** Only the applier, and readers with a pin, may keep `store`, so that its memory is freed when a snapshot replaces it. */
 export function createParts({ store, ...options }: ServerOptions, server: Owner, callbacks: Callbacks) {
   const { config, random } = options;
   const loop = createLoop(options, callbacks, (): void => pulse.stir());
   const parts = { ...loop, ...createRequestPath(loop, store, server, callbacks) };
-  const { life, writes, reads, applier, knowledge } = parts;
+  const { life, writes, reads, applier, knowledge, memoryGuard } = parts;
   const leases = new Leases({ ...parts, pingMs: config.pingMs });
   const failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
   const backlog = new Backlog(parts);
   const linkHandover = new LinkHandover(parts, backlog);
   const memory: MemoryMonitor = new MemoryMonitor({ ...parts, takeSnapshot: () => life.serves && snapshots.takeNow() });
-  const snapshots = new Snapshots({ ...parts, memory, failAll: callbacks.failAll });
+  const snapshots = new Snapshots({ ...parts, failAll: callbacks.failAll });
   const retention = new Retention({ ...parts, memory });
   const disk = new DiskMonitor(parts);
   const pulse: Pulse = new Pulse({
@@ -87,7 +88,7 @@ export function createParts({ store, ...options }: ServerOptions, server: Owner,
     admission: new Admission({ ...parts, disk, memory, server }),
     logSender: new LogSender(parts),
     housekeeping: new Housekeeping({ ...parts, memory, retention, isNew: options.durable.clusterId === NO_CLUSTER }),
-    reclaimer: new Reclaimer(life, applier, options.sliceUnits),
+    reclaimer: new Reclaimer(life, applier, memoryGuard, options.sliceUnits),
     quota: new QuotaMonitor(parts),
     largeCommand: new LargeCommandMonitor(parts),
     memberNews: new MemberNews(parts),
@@ -146,9 +147,11 @@ function createRequestPath(loop: Loop, store: KvStore, server: Owner, { onApplie
     onChanged: ({ auth }) => rights.tell(auth),
     onUnreadable,
     isHeld: () => watches.isBehind,
+    isPaused: () => memoryGuard.isFull,
   });
+  const memoryGuard = new MemoryGuard({ ...loop, applier });
   const watches = new WatchHub({ ...loop, applier });
   const reads = new Reads(driver, applier, loop.meter);
   const knowledge = new Knowledge({ server, log, replica, applier, cutOffMs: config.requestTimeoutMs, obstacle });
-  return { proposals, writes, rights, applier, watches, reads, knowledge, changes: new Changes(loop) };
+  return { proposals, writes, rights, applier, memoryGuard, watches, reads, knowledge, changes: new Changes(loop) };
 }

@@ -118,11 +118,11 @@ export class Server {
 
   /** The event loop's turn ends: its writes become one batch, or go to the coordinator; its reads share one round. */
   private onTurnEnd(mayCut: boolean): boolean {
-    const { memoryLimit, applier, backlog, proposals, memory, linkHandover, reads, meter, writes } = this.parts;
+    const { memoryLimit, applier, backlog, proposals, memoryGuard, linkHandover, reads, meter, writes } = this.parts;
     memoryLimit?.watch();
     applier.endTurn();
     backlog.beforeForward();
-    proposals.cut(mayCut && !memory.holdsWrites);
+    proposals.cut(mayCut, memoryGuard.holdsWrites);
     linkHandover.feedProbe();
     this.leases.flush();
     const hasAnswered = reads.flush();
@@ -183,7 +183,7 @@ export class Server {
 
   /** `slot` is applied and its writes are answered; the state machine is between two batches. */
   private onApplied(slot: Slot): number {
-    const { meter, writes, reads, driver, snapshots } = this.parts;
+    const { meter, writes, reads, driver, snapshots, reclaimer } = this.parts;
     meter.mark(writes.waiting);
     this.recorder.applied(slot);
     const units = this.watches.onApplied();
@@ -194,6 +194,7 @@ export class Server {
       driver.deliver({ kind: "checkpoint", slot, stateHash: this.store.stateHash() });
     }
     snapshots.onApplied();
+    reclaimer.onApplied();
     return units;
   }
 

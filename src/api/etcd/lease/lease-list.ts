@@ -56,7 +56,7 @@ export function withLeases(server: Pick<Server, "store" | "clock">, head: Uint8A
   const release = (): void => {
     isWanted = false;
   };
-  return new LongAnswer(server, { pin: { costBytes: () => 0, release }, memoryBytes: ids.byteLength }, message([fixed(head), all]));
+  return new LongAnswer(server, { pin: { reader: undefined, release }, memoryBytes: ids.byteLength }, message([fixed(head), all]));
 }
 
 /** `head`, and `keys`. */

@@ -1,6 +1,7 @@
 /**
  * Streams the whole state, in slices between the requests, as fast as its client takes it. Each API gives it the form of its messages.
- * A server runs one backup at a time, since each delays the reclaiming of memory. A backup whose client stops reading is ended.
+ * A server runs one backup at a time, since each delays the reclaiming of memory. A backup is ended if its client stops
+ * reading, or as the last resort of a server that is short of memory.
  */
 
 import { LONG_SLICE_UNITS } from "../../../base/slices.js";
@@ -23,6 +24,8 @@ const PAUSE_MS = 1;
 const TURN_POLL_MS = 50;
 /** A backup is ended if its client reads nothing for this long, ms. */
 const STALL_MS = 30_000;
+const STALLED = "The backup was aborted: its client stopped reading.";
+const ABORTED = "The backup was aborted.";
 
 /** The public part of a Backup. */
 export type BackupSource = Pick<Backup, keyof Backup>;
@@ -34,7 +37,7 @@ export type BackupServer = Pick<Server, "read" | "readStale" | "clock" | "nowMic
 /** Each step is one slice of work, and yields a message if one is ready. */
 export type Messages = Generator<Uint8Array | undefined, void>;
 
-export type OpenBackup = { readonly view: Pick<Backup, "revision" | "close">; readonly messages: Messages };
+export type OpenBackup = { readonly view: Pick<Backup, "revision" | "pin" | "close">; readonly messages: Messages };
 
 /** One client's request, and how its API answers. The wait is that of the read that precedes the backup. */
 export type BackupOrder = Wait & {
@@ -147,6 +150,7 @@ class BackupCall implements ReadWaiter {
     } else {
       this.streams.newest = this;
       this.open = this.order.open();
+      this.open.view.pin.reader = { kind: "backup", end: (why) => this.giveUp(`${ABORTED} ${why}`) };
       this.order.who.record("ok", { revision: this.open.view.revision });
       this.step();
     }
@@ -179,7 +183,7 @@ class BackupCall implements ReadWaiter {
       this.after(PAUSE_MS, () => this.step());
     } else {
       this.held = next.value;
-      this.after(this.streams.stallMs, () => this.giveUp());
+      this.after(this.streams.stallMs, () => this.giveUp(STALLED));
     }
   }
 
@@ -188,8 +192,7 @@ class BackupCall implements ReadWaiter {
     this.timer = this.streams.server.clock.after(ms, work);
   }
 
-  private giveUp(): void {
-    const text = "The backup was aborted: its client stopped reading.";
+  private giveUp(text: string): void {
     this.order.who.logLimit(text);
     this.stream.end(GRPC_STATUS.ABORTED, text);
     this.finish();

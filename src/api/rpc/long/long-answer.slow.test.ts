@@ -22,7 +22,7 @@ import { StoreBackend } from "../../etcd/testing/store-backend.js";
 import { KV } from "../../gen/etcd/rpc_pb.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { encode } from "../messages.js";
-import { fitLongAnswers, STALL_SECONDS_MAX } from "./long-answer.js";
+import { STALL_SECONDS_MAX } from "./long-answer.js";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 const LEASES = [NO_LEASE, leaseId(5n), leaseId(-5n), leaseId(2n ** 56n - 1n), leaseId(2n ** 56n)];
@@ -186,12 +186,7 @@ test("a reader that stops is cut off with an unknown outcome, and history is fre
   match(await cutOff(t, STALL_SECONDS_MAX, () => {}), /stopped reading/);
 });
 
-test("so is one whose answer keeps too much history", async (t) => {
-  const overwrite = (backend: StoreBackend) => {
-    fitLongAnswers(backend, () => 8 * MIB);
-    for (const size of many(3, MIB)) {
-      backend.apply({ kind: "put", key: key(0), value: new Uint8Array(size) });
-    }
-  };
-  match(await cutOff(t, 1, overwrite), /cannot keep its revision/);
+test("so is one whose pin the server takes back", async (t) => {
+  const takeBack = ({ store }: StoreBackend) => setImmediate(() => store.oldestPins[0]?.reader?.end("Short of memory."));
+  equal(await cutOff(t, 0, takeBack), "Short of memory.");
 });

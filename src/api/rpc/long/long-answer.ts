@@ -1,10 +1,10 @@
 /**
  * An answer that is encoded from pinned versions as its client reads: the one way in which many or large pairs leave, by gRPC and by JSON.
  * It is never refused. A connection asks for one piece at a time, so connections take turns, and so do the answers of each.
- * Only a client that has stopped reading, or that keeps too much history from being freed, is cut off.
+ * Only a client that has stopped reading, or that keeps history for which the server has no memory, is cut off.
  */
 
-import { assert } from "../../../base/assert.js";
+import { assert, present } from "../../../base/assert.js";
 import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.js";
 import { uncleared } from "../../../base/native.js";
 import type { Pin } from "../../../core/kv/model.js";
@@ -22,6 +22,8 @@ import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
 export const SHORT_BYTES_MAX = 32 * 1024;
 /** The pieces of all answers together have at most about this many bytes: the more answers, the smaller each piece. */
 const PIECES_BYTES_MAX = 32 * 1024 * 1024;
+/** They also take no more than this share of the server's memory. */
+const PIECES_SHARE_MAX = 1 / 64;
 const PIECE_BYTES_MIN = 16 * 1024;
 /** The memory of an answer besides what it pins. */
 const ANSWER_BYTES = 2048;
@@ -30,10 +32,8 @@ const SLICE_MICROS = 500;
 /** An answer ends once its client has not taken a piece for this long, or it has waited that long behind others of its stream. */
 export const STALL_SECONDS_MAX = 60;
 const BEHIND_SECONDS_MAX = 600;
-const PIN_SHARE = 1 / 8;
 const CHECK_MS = 1000;
 const STALLED = "The client has stopped reading this answer.";
-const OVERTAKEN = "The client reads this answer so slowly that the server cannot keep its revision any longer.";
 
 /** The call that an answer belongs to. */
 type Begun = { readonly who: Who; readonly begunAt: number };
@@ -41,19 +41,19 @@ type Begun = { readonly who: Who; readonly begunAt: number };
 /** What an answer is made from. */
 export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
 
-/** The open answers of a server. One ends once its pin costs `pinBytesMax`. */
-const answersOf = perServer((clock) => ({ open: new Poller(clock, CHECK_MS), pinBytesMax: (): number => 256 * 1024 * 1024 }));
+/** The open answers of a server. */
+const answersOf = perServer((clock) => ({ open: new Poller(clock, CHECK_MS), piecesBytesMax: (): number => PIECES_BYTES_MAX }));
 
 /** Fits the answers of `server` to the memory that it may use. */
 export function fitLongAnswers(server: Clocked, memoryBytes: () => number): void {
-  answersOf(server).pinBytesMax = () => memoryBytes() * PIN_SHARE;
+  answersOf(server).piecesBytesMax = () => Math.min(PIECES_BYTES_MAX, memoryBytes() * PIECES_SHARE_MAX);
 }
 
 export class LongAnswer implements Outflow {
   private readonly server: Clocked;
   private readonly answers: ReturnType<typeof answersOf>;
-  private readonly pinned: Pinned;
-  private readonly writing: Writing;
+  /** Undefined once the answer is over. It may then still wait in a queue, where it must not keep the store. */
+  private source: { readonly pinned: Pinned; readonly writing: Writing } | undefined;
   private sink: OutflowSink | undefined;
   /** What was written before the first pull. */
   private first: Uint8Array | undefined;
@@ -61,7 +61,6 @@ export class LongAnswer implements Outflow {
   private idleSeconds: number | undefined = 0;
   /** Why it was cut off before it had a sink. */
   private lateFailure: string | undefined;
-  private isOver = false;
   /** Set if the log is to name the call when it is slow or cut off. */
   private logged: (Begun & { readonly asked: Asked }) | undefined;
   private sentBytes = 0;
@@ -70,13 +69,13 @@ export class LongAnswer implements Outflow {
   constructor(server: Clocked, pinned: Pinned, writing: Writing) {
     this.server = server;
     this.answers = answersOf(server);
-    this.pinned = pinned;
-    this.writing = writing;
+    this.source = { pinned, writing };
     this.answers.open.add(this.check);
+    pinned.pin.reader = { kind: "answer", end: (why) => this.cutOff(why) };
   }
 
   get heldBytes(): number {
-    return ANSWER_BYTES + this.pinned.memoryBytes;
+    return ANSWER_BYTES + (this.source?.pinned.memoryBytes ?? 0);
   }
 
   loggedFor({ who, begunAt }: Begun, asked: Asked): this {
@@ -109,10 +108,10 @@ export class LongAnswer implements Outflow {
   }
 
   close(): void {
-    this.isOver = true;
     this.lateFailure = undefined;
     this.answers.open.checks.delete(this.check);
-    this.pinned.pin.release();
+    this.source?.pinned.pin.release();
+    this.source = undefined;
   }
 
   /** Once a second. */
@@ -120,11 +119,10 @@ export class LongAnswer implements Outflow {
     if (this.idleSeconds !== undefined) {
       this.idleSeconds++;
     }
-    const isStalled = (this.idleSeconds ?? 0) > (this.sink === undefined ? BEHIND_SECONDS_MAX : STALL_SECONDS_MAX);
-    if (isStalled || this.pinned.pin.costBytes() > this.answers.pinBytesMax()) {
-      this.cutOff(isStalled ? STALLED : OVERTAKEN);
+    if ((this.idleSeconds ?? 0) > (this.sink === undefined ? BEHIND_SECONDS_MAX : STALL_SECONDS_MAX)) {
+      this.cutOff(STALLED);
     }
-    return this.isOver;
+    return this.source === undefined;
   };
 
   /** It may be the answer of a write, so the status is not one that stands for a refusal. */
@@ -138,11 +136,11 @@ export class LongAnswer implements Outflow {
   private readonly slice = (): true => {
     if (this.lateFailure !== undefined) {
       this.cutOff(this.lateFailure);
-    } else if (!this.isOver) {
+    } else if (this.source !== undefined) {
       assert(this.sink !== undefined, "an outflow begins before it is pulled");
       const { writer } = piece;
-      const { open, pinBytesMax } = this.answers;
-      const share = Math.floor(Math.min(PIECES_BYTES_MAX, pinBytesMax() / 8) / open.checks.size);
+      const { open, piecesBytesMax } = this.answers;
+      const share = Math.floor(piecesBytesMax() / open.checks.size);
       piece.begin(Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, share)));
       if (this.first !== undefined) {
         writer.copy(this.first);
@@ -170,7 +168,7 @@ export class LongAnswer implements Outflow {
     const { clock } = this.server;
     const endsAt = clock.nowMicros() + SLICE_MICROS;
     while (piece.room > 0 && piece.messageBytes <= messageBytesMax && clock.nowMicros() < endsAt) {
-      if (this.writing.next().done === true) {
+      if (present(this.source, "an answer that is over is not written").writing.next().done === true) {
         this.close();
         return true;
       }

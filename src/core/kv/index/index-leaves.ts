@@ -43,8 +43,9 @@ export class IndexLeaves {
     this.versions = versions;
   }
 
+  /** A leaf that was never used takes none. */
   get memoryBytes(): number {
-    return this.words.length * CHUNK_LEAVES * LEAF_WORDS * 4;
+    return this.nextLeaf * LEAF_WORDS * 4;
   }
 
   create(): Leaf {

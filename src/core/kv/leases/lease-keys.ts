@@ -13,7 +13,7 @@ export class LeaseKeyScan implements LeaseKeys {
 
   constructor(mvcc: Mvcc, lease: Lease, most: number) {
     this.list = visibleRows(mvcc, lease, most);
-    this.pin = mvcc.pin();
+    this.pin = mvcc.pin(mvcc.visibleRevision);
   }
 
   next(): Uint8Array | undefined {

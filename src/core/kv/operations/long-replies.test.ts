@@ -109,11 +109,11 @@ test("compacted versions leave idle memory, which new ones use up", () => {
   const { store } = filled("v");
   run(store, { kind: "deleteRange", ...ALL });
   run(store, { kind: "compact", revision: store.revision });
-  const { idleBytes } = store.stats();
-  ok(idleBytes >= 64 * KEYS);
+  ok(store.idleBytes >= 64 * KEYS);
   store.maintain(Number.MAX_SAFE_INTEGER);
-  for (let i = 0; i < KEYS / 2; i++) {
+  ok(store.idleBytes >= 64 * KEYS && store.idleBytes < store.memoryBytes);
+  for (let i = 0; i < KEYS; i++) {
     put(store, `new ${i}`, "v");
   }
-  equal(store.stats().idleBytes, idleBytes / 2);
+  equal(store.idleBytes, 0);
 });

@@ -10,7 +10,7 @@ import type { PinnedRange } from "../kv-store.js";
 import type { PairList, Pin, RangeRequest, RangeResult } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { Rows } from "../versions/rows.js";
-import { RangeWork, sorts } from "./range.js";
+import { RangeWork, revisionReadBy, sorts } from "./range.js";
 
 const FEW_UNITS = 25;
 /** A range of at most this many pairs is remembered, so that it is read only once. */
@@ -31,7 +31,7 @@ export class PinnedRangeRead implements PinnedRange {
     this.request = request;
     this.now = mvcc.visibleRevision;
     this.rows = new Rows(mvcc, request.keysOnly !== true);
-    this.pin = mvcc.pin();
+    this.pin = mvcc.pin(revisionReadBy(request, this.now));
   }
 
   get memoryBytes(): number {

@@ -1,13 +1,13 @@
 /**
  * Range reads, in slices and at one revision. Order of work as in etcd: read at the revision, filter, sort, cut by the limit;
- * the count is of all keys in the range. Never changes anything; holds rows only while it sorts.
+ * the count is of all keys in the range. Never changes anything; holds a pin only while it sorts.
  */
 import { compareBytes } from "../../../base/bytes.js";
 import { type KvError, kvError } from "../error.js";
 import { IndexCursor } from "../index/index-cursor.js";
 import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
 import type { RangeScan } from "../kv-store.js";
-import { type Found, newFound, type Pair, type RangeRequest, type RangeResult, revision, type SortTarget } from "../model.js";
+import { type Found, newFound, type Pair, type Pin, type RangeRequest, type RangeResult, revision, type SortTarget } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import type { CountedRange } from "../versions/range-counts.js";
 import type { Rows } from "../versions/rows.js";
@@ -26,6 +26,11 @@ export function checkRange(mvcc: Mvcc, request: RangeRequest, now: number): KvEr
   // The state at the compacted revision is complete, but etcd serves only later ones. It is served only while it is the newest.
   const lowest = Math.min(mvcc.compactedRevision + 1, mvcc.visibleRevision);
   return at > 0 && at < lowest ? kvError("compacted") : undefined;
+}
+
+/** The revision whose state `request` reads while the newest is `now`. */
+export function revisionReadBy({ revision: asked = 0 }: RangeRequest, now: number): number {
+  return asked > 0 ? asked : now;
 }
 
 /** True where pairs must be gathered before the first can be given out. */
@@ -98,7 +103,7 @@ export class RangeWork implements RangeScan {
   private rest: { readonly key: Uint8Array; readonly before: number } | undefined;
   private error: KvError | undefined;
   private finished = false;
-  private holding = false;
+  private pin: Pin | undefined;
   /** Gets the pairs in place of `result`. */
   onPair: ((pair: Found) => void) | undefined;
   /** The same without copies. The caller has checked the request, and sees to it that the versions stay: compaction does not end the read. */
@@ -110,7 +115,7 @@ export class RangeWork implements RangeScan {
     this.budget = budget;
     this.request = request;
     this.now = now;
-    this.at = (request.revision ?? 0) > 0 ? (request.revision as number) : now;
+    this.at = revisionReadBy(request, now);
     this.work = this.run();
   }
 
@@ -139,10 +144,7 @@ export class RangeWork implements RangeScan {
   }
 
   close(): void {
-    if (this.holding) {
-      this.holding = false;
-      this.mvcc.holds--;
-    }
+    this.pin?.release();
     this.finished = true;
   }
 
@@ -215,8 +217,7 @@ export class RangeWork implements RangeScan {
   }
 
   private startSorting(): SortedRows {
-    this.holding = this.rows === undefined;
-    this.mvcc.holds += this.holding ? 1 : 0;
+    this.pin = this.rows === undefined ? this.mvcc.pin(this.at) : undefined;
     return new SortedRows(orderOf(this.mvcc, this.request));
   }
 

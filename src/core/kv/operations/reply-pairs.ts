@@ -5,8 +5,6 @@ import { type Found, type Listed, leaseId, newFound, type Pair, type Pin, type R
 /** The most pairs that are copied for one reply, beside the first of each operation. */
 export const COPIES_MAX = 1024;
 
-const NO_PIN: Pin = { costBytes: () => 0, release: () => {} };
-
 /** Filled anew for each pair. */
 const found = newFound();
 
@@ -94,6 +92,6 @@ class EncodedPairs implements ReplyList {
   }
 
   pin(): Pin {
-    return NO_PIN;
+    return { reader: undefined, release: () => {} };
   }
 }

@@ -17,7 +17,7 @@ type Paced<T> = Generator<T | undefined, void>;
 /** The leases of a fenced store get their full time, because their holders go on renewing them there until they move. */
 export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): HistoryImage {
   const { versions, log, compactedRevision, oldestRevision } = mvcc;
-  const pin = mvcc.pin(compactedRevision + 1);
+  const pin = mvcc.pin(compactedRevision);
   const leaseImage = mvcc.leases.openImage();
   const eventFrom = log.after(compactedRevision);
   const eventEnd = log.end;
@@ -26,6 +26,7 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
   const leases: Lease[] = [];
   const idOf = (at: number): bigint => BigInt.asUintN(64, (leases[at] as Lease).id);
   return {
+    pin,
     revision: revision(mvcc.visibleRevision),
     compactedRevision: revision(compactedRevision),
     users: listUsers(auth),

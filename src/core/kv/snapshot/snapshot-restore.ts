@@ -178,6 +178,10 @@ export class SnapshotRestore implements Restore {
     }
   }
 
+  get memoryBytes(): number {
+    return this.mvcc.memoryBytes;
+  }
+
   fitTo(memoryBytes: number): void {
     this.mvcc.fitTo(memoryBytes);
     this.mvcc.versions.slab.expectGrowth(Number.isFinite(memoryBytes)); // pages are prepared ahead only where they are known to fit

@@ -1,6 +1,6 @@
 /**
  * A read view of the whole state: the snapshot of the moment at which it was opened, streamed while writes go on. Versions are
- * never changed, so holding back reclamation keeps them; sessions are copied before they change. Never changes the state.
+ * never changed, so a pin keeps them; sessions are copied before they change. Never changes the state.
  */
 
 import { assert } from "../../../base/assert.js";
@@ -13,7 +13,7 @@ import { IndexCursor } from "../index/index-cursor.js";
 import type { ReadView } from "../kv-store.js";
 import type { LeaseImage } from "../leases/lease-table.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../limits.js";
-import { FIRST_KEY, OPEN_END, type Revision, revision, type SessionId } from "../model.js";
+import { FIRST_KEY, OPEN_END, type Pin, type Revision, revision, type SessionId } from "../model.js";
 import type { Budget } from "../operations/budget.js";
 import type { Quota } from "../operations/quota.js";
 import { REPLY_STATE } from "../sessions/session.js";
@@ -70,6 +70,7 @@ export class SnapshotView implements ReadView {
   readonly slot: number;
   readonly revision: Revision;
   readonly stateHash: Hash64;
+  readonly pin: Pin;
   private readonly source: ViewSource;
   private readonly compactedRevision: number;
   private readonly oldestRevision: number;
@@ -113,7 +114,7 @@ export class SnapshotView implements ReadView {
           (rules.hasFence || !source.quota.isFenced),
       ) ?? LEVEL_MAX;
     this.authItems = source.auth.items();
-    mvcc.holds++;
+    this.pin = mvcc.pin(mvcc.compactedRevision);
     this.writer.u8(CHUNK_KIND.records);
     this.writeHeader();
     this.chunks = this.run();
@@ -141,7 +142,7 @@ export class SnapshotView implements ReadView {
   close(): void {
     if (!this.closed) {
       this.closed = true;
-      this.source.mvcc.holds--;
+      this.pin.release();
       this.source.sessions.closeImage(this.image);
       this.leases.close();
     }

@@ -113,5 +113,5 @@ export function pinEvents(mvcc: Mvcc, { from, last, wants, withPrevious, isFollo
     }
     yield rows;
   }
-  return { pin: mvcc.pin(from), memoryBytes: 8 * SLICE_EVENTS, slices };
+  return { pin: mvcc.pin(from - 1), memoryBytes: 8 * SLICE_EVENTS, slices };
 }

@@ -18,8 +18,10 @@ import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
 const EVENT_UNITS = 0.2;
 /** A reply names each pair in four bytes, and so takes a sixteenth of the memory at most. */
 const MEMORY_BYTES_PER_LISTED = 64;
-/** A free row with its tombstone, and the places that it had in the index, the event log and a lease. */
-const IDLE_ROW_BYTES = 140;
+/** What a version may take of the tables: its overhead in the quota and the third that is planned for gaps, less its record's header. */
+const VERSION_TABLE_BYTES = 108;
+/** The first chunks of the tables, which even the smallest store has. */
+export const FIRST_TABLE_BYTES = 64 * 1024;
 
 export class Mvcc {
   readonly versions = new Versions();
@@ -41,22 +43,22 @@ export class Mvcc {
   private dropped = { revision: 0, from: 0, end: 0 };
   /** Keys that exist, the changes of a command under way included. */
   keys = 0;
-  /** While above zero somebody holds row numbers, and no version may be freed. */
-  holds = 0;
+  /** While a command runs no version is freed: its row could be reused at the command's revision, and stale links to it would look valid. */
+  isCommandRunning = false;
   /** The most pairs that one reply may name. It follows this server's memory, so it must never change what a command does. */
   listedMax = Number.POSITIVE_INFINITY;
   /** For monitoring only: no part of the replicated state. */
   readonly done = { puts: 0, deletes: 0, txns: 0, leasesGranted: 0, leasesEnded: 0 };
-  readonly pins = new Pins(this.freed, this.freedCompacted);
+  readonly pins = new Pins();
 
   fitTo(memoryBytes: number): void {
     this.listedMax = Math.floor(memoryBytes / MEMORY_BYTES_PER_LISTED);
     this.versions.slab.fitPagesTo(memoryBytes);
   }
 
-  /** Keeps all that can be read now, and the events from revision `from` on, which must still be in memory. */
-  pin(from = Number.POSITIVE_INFINITY): Pin {
-    return this.pins.add(Math.min(this.oldestRevision, from - 1));
+  /** Keeps the state at revision `at` and every later event, as far as they are still in memory. */
+  pin(at: number): Pin {
+    return this.pins.add(at);
   }
 
   /** The oldest revision whose state is whole: the compacted one, or the next. Versions that had ended by it are gone, but for its events. */
@@ -80,12 +82,17 @@ export class Mvcc {
   }
 
   get memoryBytes(): number {
-    return this.versions.memoryBytes + this.index.memoryBytes + this.log.memoryBytes + this.leases.memoryBytes;
+    return this.tableBytes + this.versions.slab.memoryBytes;
   }
 
-  /** What compacted versions leave behind for new ones, whether or not they are reclaimed yet. Only the slab gives memory back. */
+  /** The memory beside the slab. Nearly none of it is given back, and only new versions can reuse it. */
+  private get tableBytes(): number {
+    return this.versions.tableBytes + this.index.memoryBytes + this.log.memoryBytes + this.leases.memoryBytes;
+  }
+
+  /** The part of the tables that the retained versions do not pay for. Compacted ones have left it, whether or not they are reclaimed yet. */
   get idleBytes(): number {
-    return Math.max(0, this.versions.rowCount - this.retained.count) * IDLE_ROW_BYTES;
+    return Math.max(0, this.tableBytes - FIRST_TABLE_BYTES - this.retained.count * VERSION_TABLE_BYTES);
   }
 
   /** Sets key and value of the next `putDraft`: both lie in `source`, the value ends it at `end`. No copy. */
@@ -287,9 +294,23 @@ export class Mvcc {
 
   /** Whether compaction has accounted for versions whose memory can be reclaimed now. */
   get hasCompacted(): boolean {
+    const next = this.nextToReclaim;
+    return next !== undefined && !this.pins.keeps(next);
+  }
+
+  /** The pins that must all be released before more can be reclaimed. */
+  get oldestPins(): readonly Pin[] {
+    const next = this.nextToReclaim;
+    return next === undefined ? [] : this.pins.keeping(next);
+  }
+
+  /** The revision whose replaced versions are reclaimed next, unless a pin keeps them. */
+  private get nextToReclaim(): number | undefined {
     const { log, dropped } = this;
-    const hasDropped = Math.max(dropped.from, log.first) < Math.min(dropped.end, log.keptFrom) && dropped.revision <= this.pins.lowest;
-    return hasDropped || this.hasCompactedEvents;
+    if (this.hasCompactedEvents) {
+      return this.versions.revisionOf(log.at(log.first));
+    }
+    return Math.max(dropped.from, log.first) < Math.min(dropped.end, log.keptFrom) ? dropped.revision : undefined;
   }
 
   /** Reclaims one version or two, while `hasCompacted`. Events go first, because the log names the versions that were dropped. */
@@ -308,8 +329,7 @@ export class Mvcc {
 
   private get hasCompactedEvents(): boolean {
     const { log, versions } = this;
-    const last = Math.min(this.compactedRevision, this.pins.lowest);
-    return log.first < Math.min(log.end, log.keptFrom) && versions.revisionOf(log.at(log.first)) <= last;
+    return log.first < Math.min(log.end, log.keptFrom) && versions.revisionOf(log.at(log.first)) <= this.compactedRevision;
   }
 
   /** Reclaims the oldest compacted event: frees the version it replaced, and itself with its key where it is a tombstone. */

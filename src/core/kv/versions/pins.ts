@@ -1,52 +1,53 @@
 /**
- * Pins keep compacted versions in memory for answers that are still being sent. They belong to one server, and delay only the reclaiming:
+ * Pins keep compacted versions in memory for those who still read them. They belong to one server, and delay only the reclaiming:
  * no reply, hash or snapshot depends on them.
  */
 import type { Pin } from "../model.js";
-import type { HashSum } from "./state-hash.js";
 
 export class Pins {
-  /** No event above this revision may be reclaimed. */
-  lowest = Number.POSITIVE_INFINITY;
-  /** The number of pins at each revision. Nearly all are at a compacted one, so there are few. */
-  private readonly counts = new Map<number, number>();
-  private readonly freed: HashSum;
-  private readonly freedCompacted: HashSum;
+  /** Each pin, with its revision. */
+  private readonly revisions = new Map<Pin, number>();
+  /** No pin is below it. It is raised only when it stands in the way, because that takes a look at every pin. */
+  private lowest = Number.POSITIVE_INFINITY;
+  private isLowestHeld = true;
 
-  /** The totals are those of `Mvcc`. */
-  constructor(freed: HashSum, freedCompacted: HashSum) {
-    this.freed = freed;
-    this.freedCompacted = freedCompacted;
+  get all(): readonly Pin[] {
+    return [...this.revisions.keys()];
   }
 
-  get revisions(): number {
-    return this.counts.size;
+  get size(): number {
+    return this.revisions.size;
   }
 
   /** Keeps the state at `revision`, and every later event. */
   add(revision: number): Pin {
-    const freedBytes = this.freed.bytes;
-    let isHeld = true;
-    this.counts.set(revision, (this.counts.get(revision) ?? 0) + 1);
-    this.lowest = Math.min(this.lowest, revision);
-    return {
-      costBytes: () => Math.max(0, this.freedCompacted.bytes - freedBytes),
+    const pin: Pin = {
+      reader: undefined,
       release: () => {
-        if (isHeld) {
-          isHeld = false;
-          this.remove(revision);
+        if (this.revisions.delete(pin) && revision === this.lowest) {
+          this.isLowestHeld = false;
         }
       },
     };
+    this.revisions.set(pin, revision);
+    this.lowest = Math.min(this.lowest, revision);
+    return pin;
   }
 
-  private remove(revision: number): void {
-    const left = (this.counts.get(revision) ?? 0) - 1;
-    if (left > 0) {
-      this.counts.set(revision, left);
-    } else {
-      this.counts.delete(revision);
-      this.lowest = this.counts.size === 0 ? Number.POSITIVE_INFINITY : Math.min(...this.counts.keys());
+  /** Whether a pin keeps the events of `revision`, and the versions that they have replaced. */
+  keeps(revision: number): boolean {
+    if (this.lowest < revision && !this.isLowestHeld) {
+      this.lowest = Number.POSITIVE_INFINITY;
+      for (const pinned of this.revisions.values()) {
+        this.lowest = Math.min(this.lowest, pinned);
+      }
+      this.isLowestHeld = true;
     }
+    return this.lowest < revision;
+  }
+
+  /** The pins of which `keeps` says so. */
+  keeping(revision: number): readonly Pin[] {
+    return this.keeps(revision) ? [...this.revisions].filter(([, pinned]) => pinned < revision).map(([pin]) => pin) : [];
   }
 }

@@ -3,13 +3,14 @@
  * Its timing affects only the memory layout, never a reply, a hash or a snapshot.
  */
 import type { Mvcc } from "./mvcc.js";
-import { PAGE_BYTES, type Page, recordBytes } from "./slab.js";
+import { type Page, recordBytes } from "./slab.js";
 
-/** Pages are emptied while more than this share of their bytes is free, and more than FREE_BYTES_MIN in all. */
+/** Pages are emptied while more than this share of their bytes is free, or more than the server has left. */
 const FREE_SHARE_MAX = 0.25;
-const FREE_BYTES_MIN = 8 * PAGE_BYTES;
-/** A page with a larger share of living bytes is not worth moving. */
-const VICTIM_LIVE_MAX = 0.75;
+/** Gaps that add up to fewer small pages are not worth closing. */
+export const FREE_PAGES_MIN = 8;
+/** A page is not worth moving if a larger share of its records' bytes lives. */
+const VICTIM_LIVE_MAX = 15 / 16;
 
 /** The page being emptied; `epoch` tells whether the page was given up and reused since. */
 type Victim = { readonly index: number; readonly page: Page; readonly epoch: number; offset: number };
@@ -22,11 +23,11 @@ export class Reclaimer {
     this.mvcc = mvcc;
   }
 
-  /** Works for about `units` microseconds; true when nothing is left to do now. */
-  step(units: number): boolean {
+  /** See `KvStore.maintain`. */
+  step(units: number, roomBytes = Number.POSITIVE_INFINITY): boolean {
     const { mvcc } = this;
     let left = units;
-    while (left > 0 && mvcc.holds === 0 && mvcc.hasCompacted) {
+    while (left > 0 && !mvcc.isCommandRunning && mvcc.hasCompacted) {
       mvcc.reclaim();
       left -= 2;
     }
@@ -35,11 +36,11 @@ export class Reclaimer {
     }
     while (left > 0) {
       if (this.victim === undefined) {
-        this.victim = this.chooseVictim();
+        this.victim = this.chooseVictim(roomBytes);
         left--;
       }
       if (this.victim === undefined) {
-        return mvcc.holds > 0 || !mvcc.hasCompacted;
+        return mvcc.isCommandRunning || !mvcc.hasCompacted;
       }
       left -= this.moveRecord(this.victim);
     }
@@ -66,19 +67,19 @@ export class Reclaimer {
   }
 
   /** The page with the smallest share of living bytes, if enough is free for the work to pay. */
-  private chooseVictim(): Victim | undefined {
+  private chooseVictim(roomBytes: number): Victim | undefined {
     const { slab } = this.mvcc.versions;
     const free = slab.wastedBytes;
-    if (free < FREE_BYTES_MIN || free < (free + slab.liveBytes) * FREE_SHARE_MAX) {
+    if (free < FREE_PAGES_MIN * slab.smallPageBytes || free < Math.min((free + slab.liveBytes) * FREE_SHARE_MAX, roomBytes)) {
       return undefined;
     }
     let best: Victim | undefined;
     let bestShare = VICTIM_LIVE_MAX;
     for (let index = 0; index < slab.pageCount; index++) {
       const page = slab.pageAt(index);
-      if (page.live < page.bytes.length * bestShare && !slab.isCurrent(index)) {
+      if (page.live < page.used * bestShare && !slab.isCurrent(index)) {
         best = { index, page, epoch: page.epoch, offset: 0 };
-        bestShare = page.live / page.bytes.length;
+        bestShare = page.live / page.used;
       }
     }
     return best;

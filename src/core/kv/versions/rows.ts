@@ -53,6 +53,6 @@ export class Rows implements PairList {
   }
 
   pin(): Pin {
-    return this.mvcc.pin();
+    return this.mvcc.pin(this.mvcc.oldestRevision);
   }
 }

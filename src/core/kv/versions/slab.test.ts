@@ -3,7 +3,9 @@ import { equal } from "node:assert/strict";
 import crypto from "node:crypto";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { LARGE_PAGE_BYTES, OWN_PAGE_BYTES, Slab } from "./slab.js";
+import { LARGE_PAGE_BYTES, OWN_PAGE_SHARE, PAGE_BYTES, Slab } from "./slab.js";
+
+const OWN_PAGE_BYTES = PAGE_BYTES * OWN_PAGE_SHARE;
 
 test("a load that never yields has one page prepared, not a second one for each that it fills", async (t) => {
   const { mock } = t.mock.method(crypto, "randomFill");

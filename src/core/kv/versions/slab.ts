@@ -18,17 +18,28 @@ export type Page = {
   epoch: number;
 };
 
+/** A small page, where the memory allows it. */
 export const PAGE_BYTES = 1 << 20;
-/** A record above this has a page of its own, so that at most a quarter of a page is lost at its end. */
-export const OWN_PAGE_BYTES = PAGE_BYTES / 4;
+/** A record above this share of a small page has a page of its own, so that no more is lost at the end of a page. */
+export const OWN_PAGE_SHARE = 1 / 4;
 /** The first page of a slab: a small store needs no more. */
 export const FIRST_PAGE_BYTES = PAGE_BYTES / 16;
 /** The pages of a slab that holds this much already. They go back to the system when they are freed. */
 export const LARGE_PAGE_BYTES = MAPPED_BYTES;
 /** The largest share of a server's memory that one page takes. */
 const PAGE_SHARE_MAX = 1 / 64;
-/** Empty pages kept for reuse; more go back to the runtime. */
-const SPARE_PAGES_MAX = 4;
+/** Empty small pages kept for reuse; more go back to the runtime. */
+export const SPARE_PAGES_MAX = 4;
+/** The unit in which the system hands out memory. */
+const SYSTEM_PAGE_BYTES = 4096;
+
+function pageBytesWithin(memoryBytes: number): number {
+  return Math.max(1, Math.floor((memoryBytes * PAGE_SHARE_MAX) / SYSTEM_PAGE_BYTES)) * SYSTEM_PAGE_BYTES;
+}
+
+export function smallPageBytesWithin(memoryBytes: number): number {
+  return Math.min(PAGE_BYTES, pageBytesWithin(memoryBytes));
+}
 
 /** Words before the bytes of a record: its owner's row, key length, value length. */
 export const RECORD_HEADER_WORDS = 3;
@@ -66,6 +77,7 @@ export class Slab {
   offset = 0;
   /** An array that becomes the next large page, instead of a new one. */
   donated: Uint8Array | undefined;
+  smallPageBytes = PAGE_BYTES;
   private readonly pages: Page[] = [];
   private readonly freeIndexes: number[] = [];
   private readonly spares: Page[] = [];
@@ -80,7 +92,7 @@ export class Slab {
   /** Bytes of all pages, spares included. The unused rest of the current page does not count: it takes no memory until it is written. */
   get memoryBytes(): number {
     const { bytes, used } = this.currentPage;
-    return this.allocated + this.spares.length * PAGE_BYTES - (bytes.length - used);
+    return this.allocated + this.spares.length * this.smallPageBytes - (bytes.length - used);
   }
 
   /** Bytes that moving records can win: the free ones of all pages but the current one. */
@@ -110,7 +122,7 @@ export class Slab {
 
   /** Room for a record of `size` bytes (a multiple of 4), at `page` and `offset`. The memory is not cleared, so write all of it. */
   allocate(size: number): void {
-    if (size > OWN_PAGE_BYTES) {
+    if (size > this.smallPageBytes * OWN_PAGE_SHARE) {
       this.page = this.addPage(pageOf(uncleared(size)));
       this.offset = 0;
     } else {
@@ -165,7 +177,12 @@ export class Slab {
    * Such a page is the start of a large array, so that it still goes back to the system. The untouched rest takes no memory.
    */
   fitPagesTo(memoryBytes: number): void {
-    this.pageBytesMax = Math.max(2, Math.floor((memoryBytes * PAGE_SHARE_MAX) / PAGE_BYTES)) * PAGE_BYTES;
+    const smallPageBytes = smallPageBytesWithin(memoryBytes);
+    if (smallPageBytes !== this.smallPageBytes) {
+      this.smallPageBytes = smallPageBytes;
+      this.spares.length = 0;
+    }
+    this.pageBytesMax = pageBytesWithin(memoryBytes);
   }
 
   private get currentPage(): Page {
@@ -173,6 +190,9 @@ export class Slab {
   }
 
   private nextPageBytes(size: number): number {
+    if (this.pageBytesMax <= PAGE_BYTES) {
+      return this.smallPageBytes;
+    }
     if (this.pages.length === 0 && size <= FIRST_PAGE_BYTES) {
       return FIRST_PAGE_BYTES;
     }
@@ -215,7 +235,7 @@ export class Slab {
     this.pages[index] = NO_PAGE;
     this.freeIndexes.push(index);
     this.allocated -= page.bytes.length;
-    if (page.bytes.length === PAGE_BYTES && this.spares.length < SPARE_PAGES_MAX) {
+    if (page.bytes.length === this.smallPageBytes && this.spares.length < SPARE_PAGES_MAX) {
       page.used = 0;
       page.epoch++;
       this.spares.push(page);

@@ -22,7 +22,8 @@ const CHUNK_ROWS = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_ROWS - 1;
 const ROW_WORDS = 16;
 const ROW_FLOATS = ROW_WORDS / 2;
-const CHUNK_BYTES = CHUNK_ROWS * ROW_WORDS * 4;
+const ROW_BYTES = ROW_WORDS * 4;
+const CHUNK_BYTES = CHUNK_ROWS * ROW_BYTES;
 
 /** Positions in a row, of floats. A free row has revision 0. One that has only a tombstone has its revision, and version 0. */
 const REVISION = 0;
@@ -90,13 +91,9 @@ export class Versions {
   private nextRow: Row = 1;
   private freeRow: Row = NO_ROW;
 
-  get memoryBytes(): number {
-    return this.words.length * CHUNK_BYTES + this.tombstones.memoryBytes + this.slab.memoryBytes;
-  }
-
-  /** The most rows that were ever in use. */
-  get rowCount(): number {
-    return this.nextRow - 1;
+  /** The memory of rows and tombstones. A row that was never used takes none. */
+  get tableBytes(): number {
+    return this.nextRow * ROW_BYTES + this.tombstones.memoryBytes;
   }
 
   /** Stores the version in `draft` and returns its row. */

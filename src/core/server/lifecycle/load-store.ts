@@ -10,16 +10,22 @@ import type { SnapshotStore } from "../../ports/snapshot-store.js";
 /** Lets requests in between two slices of work. A server that is starting has none, and needs no slices. */
 type Pause = () => Promise<void>;
 
-type LoadOptions = { readonly pause?: Pause; readonly memoryLimit?: MemoryLimit | undefined };
+type LoadOptions = {
+  readonly pause?: Pause;
+  readonly memoryLimit?: MemoryLimit | undefined;
+  /** Called at the start, and after each chunk. */
+  readonly checkRoom?: () => void;
+};
 
 /** Fills `restore` with all chunks of the snapshot. Throws what the storage or the state machine finds wrong. */
 export async function loadStore(
   snapshots: Pick<SnapshotStore, "chunks">,
   meta: SnapshotMeta,
   restore: Restore,
-  { pause, memoryLimit = NO_MEMORY_LIMIT }: LoadOptions = {},
+  { pause, memoryLimit = NO_MEMORY_LIMIT, checkRoom }: LoadOptions = {},
 ): Promise<KvStore> {
   restore.fitTo(memoryLimit.bytes);
+  checkRoom?.();
   // The disk fills one array while the other is consumed, so a load leaves no garbage.
   let [filling, other]: [Uint8Array, Uint8Array] = [EMPTY_BYTES, EMPTY_BYTES];
   const roomFor = (bytes: number): Uint8Array => {
@@ -32,6 +38,7 @@ export async function loadStore(
     let next = await chunks.next();
     while (next.done !== true) {
       [next] = await Promise.all([chunks.next(), consume(restore, next.value, pause)]);
+      checkRoom?.();
     }
   } finally {
     await chunks.return?.();

@@ -31,6 +31,8 @@ export type ApplierOptions = {
   readonly onChanged?: (store: KvStore) => void;
   /** Whether the next batch must wait for a later turn, because watchers have not received the previous one. */
   readonly isHeld: () => boolean;
+  /** Whether the next batch must wait until `resume`, because the memory is full. */
+  readonly isPaused?: () => boolean;
   /** A batch cannot be read, and its level does not allow to skip it. Nothing is applied any more. */
   readonly onUnreadable: (text: string) => void;
   readonly log: Logger;
@@ -121,21 +123,30 @@ export class Applier {
     this.run();
   }
 
+  /** `isPaused` has ended. */
+  resume(): void {
+    this.options.life.endOfTurn(() => this.run());
+  }
+
+  private get isHalted(): boolean {
+    return this.stopped || this.options.isPaused?.() === true;
+  }
+
   private run(): void {
-    if (this.running || this.resumeScheduled || this.stopped || this.isDropped) {
+    if (this.running || this.resumeScheduled || this.isHalted || this.isDropped) {
       return;
     }
     this.running = true;
-    while (this.from < this.queue.length && this.units > 0 && !this.stopped && !this.options.isHeld()) {
+    while (this.from < this.queue.length && this.units > 0 && !this.isHalted && !this.options.isHeld()) {
       this.units -= this.applyNext(this.units);
     }
     this.running = false;
-    if (this.stopped) {
-      return;
-    }
-    if (this.from === this.queue.length) {
-      this.queue = [];
+    // A backlog may last for long, and must not keep the batches that are applied.
+    if (this.from >= this.backlog) {
+      this.queue = this.queue.slice(this.from);
       this.from = 0;
+    }
+    if (this.isHalted || this.backlog === 0) {
       return;
     }
     this.resumeScheduled = true;

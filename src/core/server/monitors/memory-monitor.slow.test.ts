@@ -184,13 +184,12 @@ test("leases are refused before they fill the heap", async () => {
 test("memory that deleted keys left behind counts against large values, until a restart", async () => {
   const cluster = await TestCluster.started(1, { maxMemoryBytes: TINY });
   const { store } = cluster.server(0);
-  const stats = store.stats.bind(store);
-  store.stats = () => ({ ...stats(), idleBytes: TINY / 2 });
+  Object.defineProperty(store, "idleBytes", { value: (TINY * 7) / 16 });
   for (const key of ["a", "b", "c"]) {
-    equal(await cluster.outcomeOf(cluster.put(0, key, VALUE)), "ok");
+    equal(await cluster.outcomeOf(cluster.put(0, key, VALUE.slice(1000))), "ok");
   }
   await cluster.run(1500);
-  const remedy = /Deleted keys have left 512 KiB .* may not grow beyond 29.8 KiB. Pause the writes, and restart all servers/;
+  const remedy = /Deleted keys have left 448 KiB .* may not grow beyond 28 KiB. Restart the servers/;
   match(cluster.put(0, "d", VALUE).outcome?.error?.message ?? "", remedy);
   match(warningsOf(cluster), remedy);
   ok(cluster.server(0).replicaState.durable.snapshot !== null, "the restart will not replay the deleted keys");
@@ -249,26 +248,6 @@ test("history is cut to history_max_revisions every five minutes, as etcd does",
   await cluster.run(REVISIONS_INTERVAL_MS);
   const { revision, compactedRevision } = statsOf(cluster);
   deepEqual([revision, compactedRevision + 1, warningsOf(cluster)], [21, 16, ""], "revision 16 can still be read");
-});
-
-test("while a backup keeps compacted history in memory, writes wait, then puts are refused, and deletes go on", async () => {
-  const cluster = await TestCluster.started(1, { maxMemoryBytes: 16 * MIB });
-  const value = "v".repeat(500_000);
-  await cluster.outcomeOf(cluster.put(0, "other", "1"));
-  const backup = cluster.server(0).openBackup();
-  let box = cluster.put(0, "k", value);
-  for (let i = 0; i < 40; i++) {
-    await cluster.run(100);
-    box = box.outcome === null ? box : cluster.put(0, "k", value);
-  }
-  equal(box.outcome, null, "a write waits");
-  ok(statsOf(cluster).memoryBytes < 16 * MIB);
-  equal(await cluster.outcomeOf(box), "ok");
-  match(await cluster.outcomeOf(cluster.put(0, "k", value)), /full until compacted history is freed/);
-  equal(await submit(cluster, 0, { kind: "deleteRange", key: utf8Encode("other") }), "deleteRange");
-  backup.close();
-  await cluster.run(500);
-  equal(await cluster.outcomeOf(cluster.put(0, "k", value)), "ok");
 });
 
 test("a server without room for two states drops its own to load a snapshot, and serves nobody meanwhile", async () => {

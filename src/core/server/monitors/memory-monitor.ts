@@ -17,24 +17,17 @@ import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { ServerConfig } from "../terms/config.js";
 import type { Logger } from "../terms/logger.js";
-import {
-  type Buffers,
-  buffersBytesWithin,
-  dataBytesWithin,
-  leasesWithin,
-  pageBytesFor,
-  storeBytesWithin,
-  usableBytesOf,
-} from "../terms/memory.js";
+import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin, usableBytesOf } from "../terms/memory.js";
 import { StoreError } from "../terms/store-error.js";
+import type { MemoryGuard } from "../upkeep/memory-guard.js";
 
 const CHECK_INTERVAL_MS = 1000;
 /** Decided bytes that bring the next tick forward. */
 const FILLING_BYTES = 256 * 1024;
-/** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
-export const WAIT_MS_MAX = 3000;
+/** Smaller changes of the usable memory are not announced, because each announcement reopens the streams to the peers. */
+const ANNOUNCED_SHARE_MIN = 1 / 32;
 const REMEDY = "give it more memory (max_memory_bytes)";
-const IDLE_REMEDY = "Pause the writes, and restart all servers, one at a time.";
+const IDLE_REMEDY = "Restart the servers, one at a time.";
 
 export type MemoryMonitorOptions = {
   readonly config: Pick<ServerConfig, "maxMemoryBytes" | "quotaBytes" | "historyMaxBytes" | "isSet">;
@@ -44,6 +37,7 @@ export type MemoryMonitorOptions = {
   readonly applier: Pick<Applier, "store">;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
   readonly buffers: Buffers;
+  readonly memoryGuard: Pick<MemoryGuard, "holdsWrites" | "refusesPuts">;
   readonly memoryLimit?: MemoryLimit | undefined;
 };
 
@@ -55,10 +49,8 @@ export class MemoryMonitor {
   /** A start from an older snapshot would replay the deleted keys, and leave their memory idle again. */
   private wantsSnapshot = false;
   private nextCheck: Micros = 0;
-  /** Since when compacted history fills this server's memory. It cannot be freed while a snapshot, a backup or a long read uses it. */
-  private cloggedSince: Micros | null = null;
-  /** Whether no batch may be proposed now. */
-  holdsWrites = false;
+  /** The memory that the peers were told of. */
+  private announcedBytes: number;
   /** The bytes that the last refused write would have added; 0 once there was room for them. */
   private wantedBytes = 0;
   /** The bytes that were decided at the last tick. */
@@ -78,6 +70,7 @@ export class MemoryMonitor {
     this.options = options;
     this.ownBytes = options.config.maxMemoryBytes;
     this.bytes = this.ownBytes;
+    this.announcedBytes = this.ownBytes;
     this.dataBytesMax = dataBytesWithin(this.bytes);
   }
 
@@ -88,12 +81,7 @@ export class MemoryMonitor {
   /** Whether the last refused write would be refused again. As for the quota, one huge write does not make a store full. */
   get isFull(): boolean {
     const { liveBytes } = this.options.applier.store;
-    return this.isClogged || isFullFor(this.wantedBytes, { usedBytes: liveBytes, bytes: this.dataBytesMax });
-  }
-
-  /** Whether writes have waited long enough for compacted history to be freed. */
-  private get isClogged(): boolean {
-    return this.cloggedSince !== null && !this.holdsWrites;
+    return this.options.memoryGuard.refusesPuts || isFullFor(this.wantedBytes, { usedBytes: liveBytes, bytes: this.dataBytesMax });
   }
 
   /** Why there is no memory for `command`; null if there is. This is the hot path. */
@@ -108,17 +96,11 @@ export class MemoryMonitor {
       this.wantedBytes = growth;
       return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
     }
-    if (this.isClogged && growth > 0) {
-      const text = "The memory of this server is full until compacted history is freed, which a snapshot, backup or long read puts off.";
+    if (this.options.memoryGuard.refusesPuts && growth > 0) {
+      const text = "The memory of this server is full until compacted history is freed, which a snapshot or a backup puts off.";
       return new StoreError("overloaded", "not-applied", `${text} Try again, or ${REMEDY}. Nothing was written.`);
     }
     return null;
-  }
-
-  /** Whether a snapshot of `bytes` can be loaded beside the state that it replaces. */
-  hasRoomBeside(bytes: number): boolean {
-    const { dataBytes } = this.options.applier.store.stats();
-    return dataBytes + Math.max(bytes, dataBytes) <= storeBytesWithin(this.ownBytes);
   }
 
   private lackOfRoom(command: Command, growth: number): string | null {
@@ -143,19 +125,20 @@ export class MemoryMonitor {
 
   /** Whether so much was written since the last tick that the next one should come soon. */
   get isFilling(): boolean {
-    return this.holdsWrites || this.options.driver.replica.decidedBytes - this.tickedAt >= FILLING_BYTES;
+    const { memoryGuard, driver } = this.options;
+    return memoryGuard.holdsWrites || driver.replica.decidedBytes - this.tickedAt >= FILLING_BYTES;
   }
 
   tick(now: Micros): void {
     const { driver, log, applier } = this.options;
-    this.followLimit();
+    const isResized = this.followLimit();
     this.tickedAt = driver.replica.decidedBytes;
     applier.store.fitTo(this.forHeap(this.ownBytes)); // each time, because a snapshot replaces the store
-    const { memoryBytes, dataBytes, idleBytes } = applier.store.stats();
-    const isClogged = applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(this.ownBytes)));
-    this.cloggedSince = isClogged ? (this.cloggedSince ?? now) : null;
-    this.holdsWrites = this.cloggedSince !== null && now - this.cloggedSince < WAIT_MS_MAX * MICROS_A_MILLI;
-    const usableBytes = usableBytesOf(this.ownBytes, idleBytes);
+    const usableBytes = usableBytesOf(this.ownBytes, applier.store.idleBytes);
+    if (isResized || Math.abs(usableBytes - this.announcedBytes) >= this.ownBytes * ANNOUNCED_SHARE_MIN) {
+      this.announcedBytes = usableBytes;
+      driver.deliver({ kind: "memory", bytes: usableBytes });
+    }
     const smallest = smallestMemory(driver.replica);
     const isOther = smallest !== null && smallest.bytes < usableBytes;
     this.who = isOther ? smallest.address : "this server";
@@ -175,15 +158,17 @@ export class MemoryMonitor {
     }
   }
 
-  private followLimit(): void {
-    const { memoryLimit, config, buffers, driver, log } = this.options;
+  /** Returns whether the limit has changed. */
+  private followLimit(): boolean {
+    const { memoryLimit, config, buffers, log } = this.options;
     const bytes = memoryLimit?.bytes ?? this.ownBytes;
-    if (bytes !== this.ownBytes) {
+    const isResized = bytes !== this.ownBytes;
+    if (isResized) {
       log.log("info", "memory-limit", `The memory of this server has changed from ${formatBytes(this.ownBytes)} to ${formatBytes(bytes)}.`);
       this.ownBytes = bytes;
       buffers.scale = buffersBytesWithin(this.forHeap(bytes)) / buffersBytesWithin(config.maxMemoryBytes);
-      driver.deliver({ kind: "memory", bytes });
     }
+    return isResized;
   }
 
   /** V8 sizes its heap once, so what lives there gets no share of memory that was added after the start. */

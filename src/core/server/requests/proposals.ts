@@ -96,13 +96,13 @@ export class Proposals {
     return this.active;
   }
 
-  /** The end of a turn, or of a commit. `mayCut`: the writes need not wait for a commit in flight. */
-  cut(mayCut: boolean): void {
+  /** The end of a turn, or of a commit. `mayCut`: the writes need not wait for a commit in flight. `isHeld`: they wait for memory. */
+  cut(mayCut: boolean, isHeld = false): void {
     this.replies.flush();
     if (!this.writes.hasWork) {
       this.isCutShort = false;
     } else if (this.active) {
-      if (mayCut || this.isCutShort) {
+      if ((mayCut || this.isCutShort) && !isHeld) {
         this.proposeAll();
       }
     } else if (this.coordinator !== null && this.options.clock.nowMicros() >= this.pauseUntil) {

@@ -4,7 +4,7 @@ import type { Hash64 } from "../../../base/hash64.js";
 import { type ReplicaState, snapshotBase } from "../../../paxos/replica.js";
 import { type ClusterId, type Lineage, slot } from "../../../paxos/terms/ids.js";
 import type { KvStore, ReadView } from "../../kv/kv-store.js";
-import type { Revision } from "../../kv/model.js";
+import type { Pin, Revision } from "../../kv/model.js";
 import type { SnapshotBase } from "../../ports/snapshot-store.js";
 import { type ChunkPlace, encodeEnd, encodeHead, hashChunks, placeOf, SNAPSHOT_HEAD_BYTES } from "../../storage/snapshots/snapshot-file.js";
 import { withoutSpentOrigin } from "../lifecycle/origin.js";
@@ -30,6 +30,10 @@ export class Backup {
     this.levelMin = this.view.levelMin;
     this.clusterId = replica.durable.clusterId;
     this.lineage = replica.durable.lineage;
+  }
+
+  get pin(): Pin {
+    return this.view.pin;
   }
 
   get done(): boolean {

@@ -16,10 +16,10 @@ import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import { loadStore } from "../lifecycle/load-store.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
-import type { MemoryMonitor } from "../monitors/memory-monitor.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import type { Logger } from "../terms/logger.js";
 import type { ServerStorage } from "../terms/storage-port.js";
+import type { MemoryGuard } from "../upkeep/memory-guard.js";
 
 const DROPPED = "This server loads the state of another one, and has no memory to keep its own meanwhile.";
 
@@ -33,7 +33,7 @@ export type IntakeOptions = {
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
   readonly applier: Applier;
   readonly memoryLimit?: MemoryLimit | undefined;
-  readonly memory: Pick<MemoryMonitor, "hasRoomBeside">;
+  readonly memoryGuard: Pick<MemoryGuard, "hasRoomBeside" | "endReaders" | "onReplacing">;
   /** Fails all requests and ends all watches. */
   readonly failAll: (why: string) => void;
   /** Must be told when the state is replaced, because it misses the replies of the skipped slots. */
@@ -124,24 +124,28 @@ export class SnapshotIntake {
    * Null after any failure, because the chunks may be wrong ones. The file is then loaded once it is verified.
    */
   private loadEarly(receiver: SnapshotReceiver): Promise<KvStore | null> {
-    const { memory } = this.options;
-    const chunks: SnapshotStore["chunks"] = async function* (_, roomFor) {
-      for await (const chunk of receiver.chunks(roomFor)) {
-        if (!memory.hasRoomBeside(receiver.meta.bytes)) {
-          return;
-        }
-        yield chunk;
-      }
+    const giveUp = (): never => {
+      throw new SnapshotFailure("it does not fit beside this server's state");
     };
-    return this.load({ chunks }, receiver.meta).catch(() => {
+    return this.load({ chunks: (_, roomFor) => receiver.chunks(roomFor) }, receiver.meta, giveUp).catch(() => {
       promptCollection();
       return null;
     });
   }
 
-  private load(source: Pick<SnapshotStore, "chunks">, meta: SnapshotMeta): Promise<KvStore> {
-    const { restore, memoryLimit, clock } = this.options;
-    return loadStore(source, meta, restore(), { memoryLimit, pause: () => new Promise((resolve) => clock.endOfTurn(resolve)) });
+  /** Calls `onFull` whenever the new state is found not to fit. A state takes at least as much memory as its file has bytes. */
+  private load(source: Pick<SnapshotStore, "chunks">, meta: SnapshotMeta, onFull: () => void): Promise<KvStore> {
+    const { memoryLimit, memoryGuard, clock } = this.options;
+    const restore = this.options.restore();
+    return loadStore(source, meta, restore, {
+      memoryLimit,
+      pause: () => new Promise((resolve) => clock.endOfTurn(resolve)),
+      checkRoom: () => {
+        if (!memoryGuard.hasRoomBeside(Math.max(meta.bytes, restore.memoryBytes))) {
+          onFull();
+        }
+      },
+    });
   }
 
   private async storeChunk({ index, chunk, bytes }: Extract<IntakeEffect, { kind: "storeChunk" }>): Promise<void> {
@@ -175,18 +179,25 @@ export class SnapshotIntake {
   }
 
   private loadFile(meta: SnapshotMeta): Promise<KvStore> {
-    if (!this.options.memory.hasRoomBeside(meta.bytes)) {
-      this.options.life.guard(() => this.dropState());
-    }
-    return this.load(this.options.storage.snapshots, meta);
+    const { storage, life, applier } = this.options;
+    return this.load(storage.snapshots, meta, () => {
+      if (applier.isDropped) {
+        return;
+      }
+      if (this.isQuarantined) {
+        throw new SnapshotFailure("this server is in quarantine");
+      }
+      life.guard(() => this.dropState());
+    });
   }
 
   /** Otherwise the kernel would kill this server while it loads, and again after each start. */
   private dropState(): void {
-    const { life, log, failAll, applier } = this.options;
+    const { life, log, failAll, applier, memoryGuard } = this.options;
     log.log("warn", "state-dropped", DROPPED);
     life.refuseRequests(DROPPED);
     failAll(DROPPED);
+    memoryGuard.endReaders(DROPPED);
     applier.dropStore();
   }
 
@@ -227,7 +238,7 @@ export class SnapshotIntake {
   }
 
   private takeOver(meta: SnapshotMeta, store: KvStore | null): void {
-    const { life, log, driver, applier, writes } = this.options;
+    const { life, log, driver, applier, writes, memoryGuard } = this.options;
     if (store === null) {
       assert(!applier.isDropped, "a snapshot with intact bytes loads; a restart brings back the state that made room for it");
       driver.deliver({ kind: "snapshotLoaded", meta, ok: false });
@@ -236,6 +247,7 @@ export class SnapshotIntake {
     this.events.onLoaded(store);
     // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
     writes.onGap();
+    memoryGuard.onReplacing();
     applier.replaceStore(store);
     life.takeRequests(DROPPED);
     const text = `This server was too far behind, and took the state of slot ${meta.index} from another one.`;

@@ -76,14 +76,14 @@ async function load(meta: SnapshotMeta, stopsAfterTicks?: number): Promise<reado
     clock,
     durable: replica.durable,
     life: { guard: (work) => work(), fatal: (error) => seen.push(String(error)), refuseRequests: () => {}, takeRequests: () => {} },
-    memory: { hasRoomBeside: () => true },
+    memoryGuard: { hasRoomBeside: () => true, endReaders: () => {}, onReplacing: () => {} },
     failAll: () => {},
     network: { send: () => {} },
     storage: (await openWorld(new TestDisk(), 1)).storage,
     log: SILENT_LOGGER,
     driver: { replica, deliver: (event) => seen.push(event.kind === "snapshotLoaded" ? `${event.kind} ${event.ok}` : event.kind) },
     applier,
-    restore: () => ({ write: () => {}, fitTo: () => {}, step: () => true, finish: () => received }),
+    restore: () => ({ memoryBytes: 0, write: () => {}, fitTo: () => {}, step: () => true, finish: () => received }),
     writes: { onGap: () => seen.push("gap") },
   });
   snapshots.onEffect({ kind: "receiveSnapshot", meta });

@@ -100,11 +100,10 @@ export class Snapshots {
     }
   }
 
-  /** Reclaiming goes first: snapshots that follow each other closely would otherwise halt it for good. */
   private takeIfDue(now: Micros): void {
     const { applier, driver, storage } = this.options;
     const { store } = applier;
-    if (!this.canBegin || store.isReclaiming) {
+    if (!this.canBegin) {
       return;
     }
     const { roster } = configurationAt(driver.replica, applier.applied);

@@ -6,8 +6,8 @@ import { present } from "../../../base/assert.js";
 import { crc32 } from "../../../base/native.js";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
 import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
-import { MemoryMonitor } from "../monitors/memory-monitor.js";
 import type { ServerConfig } from "../terms/config.js";
+import { MemoryGuard } from "../upkeep/memory-guard.js";
 
 const KEYS = 40;
 const VALUE_BYTES = 100_000;
@@ -102,7 +102,7 @@ test("if memory gets short during the transfer, loading ends, and begins anew on
   const scene = await transfer();
   const { cluster, away } = scene;
   await cluster.until(() => mock.callCount() === 1);
-  t.mock.method(MemoryMonitor.prototype, "hasRoomBeside", () => false);
+  t.mock.method(MemoryGuard.prototype, "hasRoomBeside", () => false);
   await catchUp(scene);
   deepEqual([mock.callCount(), cluster.events.of("chunkStored"), linesOf(cluster, away, "no memory to keep")], [1 + 4, 4, 1]);
 });

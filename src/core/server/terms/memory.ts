@@ -3,6 +3,9 @@
  * where it arrives, or make a server propose a command. They must never change what a command does.
  */
 import { Budgets, type Share } from "../../../base/budgets.js";
+import { FIRST_TABLE_BYTES } from "../../kv/versions/mvcc.js";
+import { FREE_PAGES_MIN } from "../../kv/versions/reclaim.js";
+import { PAGE_BYTES, SPARE_PAGES_MAX, smallPageBytesWithin } from "../../kv/versions/slab.js";
 import { LIMITS } from "./config.js";
 
 const MIB = 1024 * 1024;
@@ -11,11 +14,13 @@ const MIB = 1024 * 1024;
 const PROCESS_BYTES = 168 * MIB;
 /** The share of its pages that the store is sure to fill. The rest are gaps between values, which it closes in the background. */
 const PAGE_SHARE_USED = 3 / 4;
-/** Gaps that are not worth closing, and spare pages. */
-const PAGE_SLACK_BYTES = 12 * MIB;
+/** Gaps that are not worth closing, and spare pages, in small pages. */
+const SLACK_PAGES = FREE_PAGES_MIN + SPARE_PAGES_MAX;
 /** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
 const HISTORY_SHARE_MIN = 1 / 8;
-const IDLE_SHARE_FREE = 1 / 32;
+const BUFFERS_SHARE = 1 / 8;
+/** The share of the memory that counts however much is idle. */
+const USABLE_SHARE_MIN = 1 / 32;
 /** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
 const LEASE_BYTES = 2048;
 /** An idle connection takes 18 KB, or 46 KB with TLS. So the most connections take a fifth of the memory, or nearly half. */
@@ -42,7 +47,7 @@ export type Buffers = Budgets<BufferName>;
 
 /** The memory of all buffers together. */
 export function buffersBytesWithin(memoryBytes: number): number {
-  return bufferBytes(memoryBytes, 1 / 8, 512 * MIB);
+  return bufferBytes(memoryBytes, BUFFERS_SHARE, 512 * MIB);
 }
 
 /** The budgets of one server. The simulator lowers some of their limits to `mostBytes`. */
@@ -71,16 +76,35 @@ export function storeBytesWithin(memoryBytes: number): number {
 }
 
 /**
- * The memory that counts beside `idleBytes`, which deleted keys have left behind. A 32nd may be idle at no cost, because history comes
- * and goes.
+ * The memory of a server that has as much room as one of `memoryBytes` has beside `idleBytes`, which deleted keys have left behind.
+ * They all come out of the store's room, because the buffers keep their share of the whole.
  */
 export function usableBytesOf(memoryBytes: number, idleBytes: number): number {
-  return memoryBytes - Math.max(0, Math.floor(idleBytes - memoryBytes * IDLE_SHARE_FREE));
+  return Math.floor(Math.max(memoryBytes - idleBytes / (1 - BUFFERS_SHARE), memoryBytes * USABLE_SHARE_MIN));
 }
 
 /** The most memory that the pages of a store with `bytes` of data and history need. */
 export function pageBytesFor(bytes: number): number {
-  return bytes / PAGE_SHARE_USED + PAGE_SLACK_BYTES;
+  return bytes / PAGE_SHARE_USED + SLACK_PAGES * PAGE_BYTES;
+}
+
+/** Bounds on the memory that a store really holds. */
+export type Marks = {
+  /** What data and history may take with all their gaps. */
+  readonly plannedBytes: number;
+  /** A store stays below it unless it keeps compacted history, because it leaves no more gaps than it has room. */
+  readonly highBytes: number;
+  readonly fullBytes: number;
+};
+
+/** A store that has more data than the memory allows is measured by that data. */
+export function marksWithin(memoryBytes: number, store: { readonly liveBytes: number; readonly idleBytes: number }): Marks {
+  const { liveBytes, idleBytes } = store;
+  const counted = Math.max(storeBytesWithin(usableBytesOf(memoryBytes, idleBytes)), liveBytes / (1 - HISTORY_SHARE_MIN));
+  const gaps = counted / PAGE_SHARE_USED - counted;
+  const plannedBytes = idleBytes + counted + gaps;
+  const fullBytes = plannedBytes + SLACK_PAGES * smallPageBytesWithin(memoryBytes) + FIRST_TABLE_BYTES;
+  return { plannedBytes, highBytes: fullBytes - gaps / 2, fullBytes };
 }
 
 /** The most bytes of current keys, values and leases. */

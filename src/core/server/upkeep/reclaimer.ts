@@ -1,10 +1,11 @@
-/** Reclaims compacted history and idle memory in small slices, so that no request waits for it. Changes nothing that a client can see. */
+/** Reclaims compacted history and idle memory in small slices, so that no request waits for it. The guard reviews what is left. */
 
 import { promptCollection } from "../../../base/native.js";
 import { SLICE_UNITS } from "../../../base/slices.js";
 import type { TimerHandle } from "../../ports/clock.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
+import type { MemoryGuard } from "./memory-guard.js";
 
 const PAUSE_MS = 1;
 /** When the store has let go of this much memory, the runtime is prompted to return it to the system. */
@@ -13,17 +14,19 @@ const RETURN_BYTES = 32 * 1024 * 1024;
 export class Reclaimer {
   private readonly life: Lifecycle;
   private readonly applier: Applier;
+  private readonly guard: MemoryGuard;
   private readonly sliceUnits: number;
   /** Runs between the slices of one piece of work. */
   private timer: TimerHandle | null = null;
   /** The most memory that the store had since that was last done. */
   private peakBytes: number;
 
-  constructor(life: Lifecycle, applier: Applier, sliceUnits = SLICE_UNITS) {
+  constructor(life: Lifecycle, applier: Applier, guard: MemoryGuard, sliceUnits = SLICE_UNITS) {
     this.sliceUnits = sliceUnits;
     this.life = life;
+    this.guard = guard;
     this.applier = applier;
-    this.peakBytes = 2 * applier.store.stats().memoryBytes; // a start leaves behind what it read from the disk
+    this.peakBytes = 2 * applier.store.memoryBytes; // a start leaves behind what it read from the disk
   }
 
   stop(): void {
@@ -36,15 +39,30 @@ export class Reclaimer {
     }
   }
 
+  /** A server that is short of memory does not wait for a timer, which may meet a batch under way each time. */
+  onApplied(): void {
+    if (this.guard.isHigh) {
+      this.timer?.cancel();
+      this.slice();
+    }
+  }
+
   private slice(): void {
     const { store } = this.applier;
-    const done = !store.busy && store.maintain(this.sliceUnits);
-    const { memoryBytes } = store.stats();
+    const done = !store.busy && this.reclaim();
+    const { memoryBytes } = store;
     this.peakBytes = Math.max(this.peakBytes, memoryBytes);
     if (done && this.applier.backlog === 0 && this.peakBytes - memoryBytes >= RETURN_BYTES) {
       this.peakBytes = memoryBytes;
       promptCollection();
     }
     this.timer = done ? null : this.life.after(PAUSE_MS, () => this.slice());
+  }
+
+  /** Returns true when nothing is left to do. */
+  private reclaim(): boolean {
+    const isReclaimed = this.applier.store.maintain(this.sliceUnits, this.guard.roomBytes);
+    const hasEndedReader = this.guard.review(isReclaimed);
+    return isReclaimed && !hasEndedReader;
   }
 }
