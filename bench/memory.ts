@@ -1,66 +1,44 @@
 /**
  * `npm run bench -- memory`: three servers, each in a cgroup with a memory limit, are filled to their quota and emptied by one command.
- * It prints the largest resident memory of any server in each step, as a share of the limit. The exit status is 1 if a server was killed,
- * or a share reached 90 %.
+ * With `--companions`, watchers, slow readers or a frozen member join in. It prints the largest resident memory of any server in each
+ * step, as a share of the limit. The exit status is 1 if a server was killed, a share reached 90 %, or a companion got a wrong answer.
  */
 
-import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { connect, type IncomingHttpHeaders } from "node:http2";
+import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { type DescMethod, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
-import { KV, Lease } from "../src/api/gen/etcd/rpc_pb.js";
 import { messageOf } from "../src/base/errors.js";
-import { type Cluster, withCluster } from "../test/support/cluster.js";
-import { fill, type Shape, TINY } from "../test/support/fill.js";
-import { fail, flagsOf } from "../test/support/flags.js";
-import { LACKS_MEMORY_LIMITS, withMemoryLimit } from "../test/support/memory-limit.js";
-import { grpcMessage } from "./load/protobuf.js";
+import type { Cluster } from "../test/support/cluster.js";
+import { LARGE, type Shape, TINY } from "../test/support/fill.js";
+import { fail, flagsOf, numberOf } from "../test/support/flags.js";
+import { playRows } from "../test/support/memory/play.js";
+import { COMPANIONS, MEMORY_ROWS, type MemoryRow, STORES, titleOf } from "../test/support/memory/rows.js";
+import { DELETES, type DeleteKind, LEASE, type Stage, type StageOptions, withStage } from "../test/support/memory/stage.js";
+import { LACKS_MEMORY_LIMITS } from "../test/support/memory-limit.js";
 
-const MIB = 1024 * 1024;
-const SHARE_MAX = 0.9;
 const SERVERS = [0, 1, 2];
-const WAIT_MS = 600_000;
-const LEASE = 1;
-const ALL = { key: btoa("k"), range_end: btoa("l") };
+const MIB_BOUNDS = { min: 64, max: 1024 * 1024, isWhole: true };
 
-const LARGE: Shape = { keyBytes: 11, valueBytes: 100_000, putsAtOnce: 2 };
-const SHAPES: Readonly<Record<string, Shape>> = {
+const SHAPES = {
   tiny: TINY,
   "long-keys": { keyBytes: 2000, valueBytes: 4, putsAtOnce: 100 },
   large: LARGE,
-};
+} as const satisfies Readonly<Record<string, Shape>>;
 
-const DELETES: Readonly<Record<string, readonly [DescMethod, JsonObject]>> = {
-  range: [KV.method.deleteRange, ALL],
-  prev_kv: [KV.method.deleteRange, { ...ALL, prev_kv: true }],
-  txn: [KV.method.txn, { success: [{ request_range: ALL }, { request_delete_range: { ...ALL, prev_kv: true } }] }],
-  lease: [Lease.method.leaseRevoke, { ID: LEASE }],
-};
+const HELP = `Usage: npm run bench -- memory [options]
 
-const USAGE = `npm run bench -- memory [--mib 256,1024,2048] [--shapes ${Object.keys(SHAPES)}] [--deletes ${Object.keys(DELETES)}]`;
+  --mib A,B          the limits; 256,1024,2048 by default, or 512 with companions
+  --program PATH     the bin/synod of another build
 
-/** Reads the answer, of any size, without keeping it. */
-async function ask(cluster: Cluster, { parent, name, input }: DescMethod, request: JsonObject): Promise<void> {
-  const session = connect(`http://${cluster.server(0).clientAddress}`).on("error", () => {}); // its stream fails too
-  const stream = session.request({ ":method": "POST", ":path": `/${parent.typeName}/${name}`, "content-type": "application/grpc" });
-  const told: IncomingHttpHeaders = {};
-  for (const event of ["response", "trailers"]) {
-    stream.on(event, (headers) => Object.assign(told, headers));
-  }
-  stream.end(grpcMessage(toBinary(input, fromJson(input, request)))).resume();
-  await once(stream, "close").finally(() => session.close());
-  if (told["grpc-status"] !== "0") {
-    throw new Error(`${name}: ${told["grpc-message"] ?? "no answer"}`);
-  }
-}
+One client, with restarts:
+  --shapes A,B       of ${Object.keys(SHAPES).join(", ")}
+  --deletes A,B      of ${Object.keys(DELETES).join(", ")}
 
-async function awaitAll(cluster: Cluster): Promise<void> {
-  const { decidedSlot } = await cluster.awaitVoters(SERVERS, WAIT_MS);
-  for (const index of SERVERS) {
-    await cluster.awaitStatus(index, "to apply the log", ({ appliedSlot }) => appliedSlot >= decidedSlot, WAIT_MS);
-  }
-}
+With companions; each of these flags selects rows of their table:
+  --companions A,B   all, or the names that --list shows
+  --stores A,B       of ${Object.keys(STORES).join(", ")}
+  --at A,B           of coordinator, follower
+  --writers A,B      of same, other: the companion's server, or another one
+  --list             print the selected rows, and run nothing`;
 
 async function restart(cluster: Cluster, indices: readonly number[], isWiped = false): Promise<void> {
   for (const server of indices.map((index) => cluster.server(index))) {
@@ -72,74 +50,98 @@ async function restart(cluster: Cluster, indices: readonly number[], isWiped = f
   cluster.start(...indices);
 }
 
-function stepsOf(cluster: Cluster, shape: Shape, kind: string): Readonly<Record<string, () => Promise<unknown>>> {
-  const lease = kind === "lease" ? LEASE : 0;
-  const address = cluster.server(0).clientAddress;
-  const [method, request] = DELETES[kind] ?? fail(USAGE);
+function stepsOf(stage: Stage, shape: Shape, kind: DeleteKind): Readonly<Record<string, () => Promise<unknown>>> {
   return {
     async fill() {
-      await ask(cluster, Lease.method.leaseGrant, { ID: LEASE, TTL: 100_000 });
-      await fill(address, shape, { lease, most: (await fill(address, shape, { lease })) / 3 });
+      await stage.grantLease();
+      await stage.fillWithHistory(shape, kind === "lease" ? LEASE : 0);
     },
-    restart: () => restart(cluster, SERVERS),
-    replace: () => restart(cluster, [2], true),
-    delete: () => ask(cluster, method, request),
-    replay: () => restart(cluster, SERVERS),
-    async compact() {
-      await ask(cluster, KV.method.put, { key: btoa("later") });
-      await ask(cluster, KV.method.compact, { revision: String((await cluster.statusOf(0)).revision) }).catch((error: unknown) => {
-        // A large delete exceeds history_max_bytes, so the servers may have compacted it themselves.
-        if (!messageOf(error).includes("has been compacted")) {
-          throw error;
-        }
-      });
-    },
-    "fill with large values": () => fill(address, LARGE, {}),
+    restart: () => restart(stage.cluster, SERVERS),
+    replace: () => restart(stage.cluster, [2], true),
+    delete: () => stage.deleteAll(kind),
+    replay: () => restart(stage.cluster, SERVERS),
+    compact: () => stage.compact(),
+    "fill with large values": () => stage.fill(LARGE),
   };
 }
 
-/** The most since the last call, or the server's start. */
-function takePeakBytes(pid: number | undefined): number {
-  const bytes = 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
-  writeFileSync(`/proc/${pid}/clear_refs`, "5");
-  return bytes;
+function report(title: string, text: string, hasPassed: boolean): void {
+  console.log(`${title}: ${text}`);
+  if (!hasPassed) {
+    process.exitCode = 1;
+  }
 }
 
-async function measure(mib: number, shapeName: string, kind: string): Promise<boolean> {
-  const cells: string[] = [];
-  let fits = true;
-  const run = async (cluster: Cluster): Promise<void> => {
-    for (const [name, step] of Object.entries(stepsOf(cluster, SHAPES[shapeName] ?? fail(USAGE), kind))) {
-      const from = performance.now();
-      await step();
-      await awaitAll(cluster);
-      const share = Math.max(...cluster.servers.map(({ pid }) => takePeakBytes(pid))) / (mib * MIB);
-      cells.push(`${name} ${Math.round(100 * share)} % (${Math.round((performance.now() - from) / 1000)} s)`);
-      fits &&= share < SHARE_MAX;
-    }
-  };
+async function measureAlone(options: StageOptions, shape: keyof typeof SHAPES, kind: DeleteKind): Promise<void> {
+  let cells: string[] = [];
+  let fits = false;
   try {
-    await withMemoryLimit({ bytes: mib * MIB, servers: SERVERS.length }, (commandOf) =>
-      withCluster({ size: SERVERS.length, settings: { quorum: "majority", request_timeout_ms: WAIT_MS }, commandOf }, run),
-    );
+    await withStage(options, async (stage) => {
+      cells = stage.cells;
+      for (const [name, work] of Object.entries(stepsOf(stage, SHAPES[shape], kind))) {
+        await stage.step(name, work);
+      }
+      fits = stage.fits;
+    });
   } catch (error) {
     cells.push(`FAILED: ${messageOf(error).split("\n")[0]}`);
     fits = false;
   }
-  console.log(`${mib} MiB, ${shapeName}, ${kind}: ${cells.join(", ")}`);
-  return fits;
+  report(`${options.mib} MiB, ${shape}, ${kind}`, cells.join(", "), fits);
 }
 
-const list = (usual: readonly unknown[]) => ({ type: "string", default: usual.join() }) as const;
-const options = { mib: list([256, 1024, 2048]), shapes: list(Object.keys(SHAPES)), deletes: list(Object.keys(DELETES)) };
-const flags = flagsOf(() => parseArgs({ options }).values, USAGE);
+const text = { type: "string" } as const;
+const flag = { type: "boolean", default: false } as const;
+const selectors = { companions: text, stores: text, at: text, writers: text };
+const options = { mib: text, program: text, shapes: text, deletes: text, ...selectors, list: flag, help: flag };
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- memory --help");
+
+/** The names that a flag lists; all of them by default. */
+function chosen<Name extends string>(name: "shapes" | "deletes" | keyof typeof selectors, names: readonly Name[]): readonly Name[] {
+  const given = flags[name] ?? "all";
+  if (given === "all") {
+    return names;
+  }
+  return given.split(",").map((word) => names.find((one) => one === word) ?? fail(`--${name} ${word}: give some of ${names.join(", ")}`));
+}
+
+function namesIn<Name extends string>(table: Readonly<Record<Name, unknown>>): readonly Name[] {
+  return Object.keys(table) as Name[];
+}
+
+function chosenRows(): readonly MemoryRow[] {
+  if (flags.shapes !== undefined || flags.deletes !== undefined) {
+    fail("--shapes and --deletes do not go with companions\ntry: --stores");
+  }
+  const companions = chosen("companions", namesIn(COMPANIONS));
+  const stores = chosen("stores", namesIn(STORES));
+  const places = chosen("at", ["coordinator", "follower"]);
+  const writers = chosen("writers", ["same", "other"]);
+  const rows = MEMORY_ROWS.filter(
+    (row) => companions.includes(row.companion) && stores.includes(row.store) && writers.includes(row.writers),
+  )
+    .map((row) => ({ ...row, at: row.at.filter((place) => places.includes(place)) }))
+    .filter(({ at }) => at.length > 0);
+  return rows.length > 0 ? rows : fail("the table has no such row\ntry: npm run bench -- memory --list");
+}
+
+const rows = flags.list || namesIn(selectors).some((name) => flags[name] !== undefined) ? chosenRows() : undefined;
+if (flags.help || flags.list) {
+  console.log(flags.help ? HELP : rows?.map(titleOf).join("\n"));
+  process.exit(0);
+}
+const limits = (flags.mib ?? (rows === undefined ? "256,1024,2048" : "512")).split(",").map((word) => numberOf("mib", word, MIB_BOUNDS));
+const cases = chosen("shapes", namesIn(SHAPES)).flatMap((shape) => chosen("deletes", namesIn(DELETES)).map((kind) => ({ shape, kind })));
 if (LACKS_MEMORY_LIMITS !== false) {
   fail(`This cannot run here: ${LACKS_MEMORY_LIMITS}.`);
 }
-for (const mib of flags.mib.split(",").map(Number)) {
-  for (const shape of flags.shapes.split(",")) {
-    for (const kind of flags.deletes.split(",")) {
-      process.exitCode = (await measure(mib, shape, kind)) ? process.exitCode : 1;
+for (const mib of limits) {
+  const stage = { mib, servers: SERVERS.length, program: flags.program };
+  if (rows === undefined) {
+    for (const { shape, kind } of cases) {
+      await measureAlone(stage, shape, kind);
     }
+  } else {
+    await playRows(rows, stage, (result) => report(`${mib} MiB, ${titleOf(result.row)}`, result.text, result.hasPassed));
   }
 }

@@ -12,7 +12,7 @@ const PROGRAMS = {
     soak: ["dist/bench/soak/main.js", "memory and disk of a small store over two hours, beside etcd"],
     distance: ["dist/bench/distance/main.js", "joining members, and long or thin links"],
     budgets: ["dist/bench/budgets/main.js", "memory, restart and idle cost"],
-    memory: ["dist/bench/memory.js", "the peak of memory under a limit, while a full store is deleted"],
+    memory: ["dist/bench/memory.js", "the peak of memory under a limit, with large deletes, watchers and slow readers"],
     users: ["dist/bench/users.js", "the cost of users and logins"],
     delete: ["dist/bench/large-delete.js", "one delete of very many keys, and what else happens meanwhile"],
     lease: ["dist/bench/long-lease.js", "a long lease under failovers"],

@@ -1,14 +1,19 @@
 /** Calls through node:http2, whose headers, windows and bodies a test holds in its hand: what no gRPC client would send. */
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
+import type { Socket } from "node:net";
 import { grpcMessage } from "./byte-stream.js";
 import { within } from "./wait.js";
 
 const MIB = 1024 * 1024;
 
-/** A session whose connection window is never the bound, so that a stream that is not read blocks itself alone. */
-export async function openSession(address: string): Promise<ClientHttp2Session> {
-  const session = connect(`http://${address}`, { maxSessionMemory: 1024 }); // gRPC clients lift this bound of 10 MB too
+/**
+ * A session whose connection window is never the bound, so that a stream that is not read blocks itself alone. It dials in plain text
+ * unless it is given a `socket`.
+ */
+export async function openSession(address: string, socket?: Socket): Promise<ClientHttp2Session> {
+  const through = socket === undefined ? {} : { createConnection: () => socket };
+  const session = connect(`http://${address}`, { ...through, maxSessionMemory: 1024 }); // gRPC clients lift this bound of 10 MB too
   session.on("error", () => undefined); // it may be destroyed with calls open
   await within("an HTTP/2 connection", once(session, "connect"));
   session.setLocalWindowSize(64 * MIB);

@@ -33,3 +33,10 @@ export async function withMemoryLimit<T>(
     }
   }
 }
+
+/** The most resident memory of a process since the last call, or since its start. */
+export function takePeakBytes(pid: number | undefined): number {
+  const bytes = 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
+  writeFileSync(`/proc/${pid}/clear_refs`, "5");
+  return bytes;
+}
