@@ -1,6 +1,6 @@
 /**
  * The parts of a long message. Protobuf puts each length before its bytes, so a part is measured first and written later.
- * Neither step holds more of it than a piece.
+ * Neither step holds more of it than a piece. The parts are classes, because a generator function that is made anew takes microseconds.
  */
 import { present } from "../../../base/assert.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
@@ -28,68 +28,100 @@ export interface Form {
 
 /** One message of `parts`, behind its prefix. */
 export function* message(parts: readonly Part[]): Writing {
-  const all = sequence(parts);
-  piece.prefix(yield* all.measure());
+  piece.prefix(yield* measureAll(parts));
   yield;
-  yield* all.write();
+  yield* writeAll(parts);
 }
 
 /** Encoded fields. A function makes them once the parts before are measured. */
 export function fixed(given: Uint8Array | (() => Uint8Array)): Part {
-  let bytes = given instanceof Uint8Array ? given : EMPTY_BYTES;
-  return {
-    // biome-ignore lint/correctness/useYield: it takes no time
-    *measure() {
-      bytes = given instanceof Uint8Array ? given : given();
-      return bytes.length;
-    },
-    *write() {
-      for (let from = 0; from < bytes.length; ) {
-        const end = Math.min(bytes.length, from + piece.room);
-        piece.writer.copy(bytes, from, end);
-        from = end;
-        if (piece.room === 0) {
-          yield;
-        }
-      }
-    },
-  };
+  return new Fixed(given);
 }
 
 /** A message of `parts` in `field`. */
 export function nested(field: number, parts: readonly Part[]): Part {
-  const all = sequence(parts);
-  let bytes = 0;
-  return {
-    *measure() {
-      bytes = yield* all.measure();
-      return fieldBytes(bytes);
-    },
-    *write() {
-      piece.writer.head(field, bytes);
-      yield;
-      yield* all.write();
-    },
-  };
+  return new Nested(field, parts);
 }
 
 /** The items of the lists that `slices` gives, the same each time. */
 export function items(slices: () => Iterable<PairList>, form: Form): Part {
-  return {
-    *measure() {
-      let bytes = 0;
-      yield* measureItems(slices(), form, (more) => {
-        bytes += more;
-      });
-      return bytes;
-    },
-    *write() {
-      for (const list of slices()) {
-        yield* writeItems(list, 0, list.length, form);
+  return new Items(slices, form);
+}
+
+class Fixed implements Part {
+  private readonly given: Uint8Array | (() => Uint8Array);
+  private bytes: Uint8Array = EMPTY_BYTES;
+
+  constructor(given: Uint8Array | (() => Uint8Array)) {
+    this.given = given;
+  }
+
+  // biome-ignore lint/correctness/useYield: it takes no time
+  *measure(): Writing<number> {
+    this.bytes = this.given instanceof Uint8Array ? this.given : this.given();
+    return this.bytes.length;
+  }
+
+  *write(): Writing {
+    const { bytes } = this;
+    for (let from = 0; from < bytes.length; ) {
+      const end = Math.min(bytes.length, from + piece.room);
+      piece.writer.copy(bytes, from, end);
+      from = end;
+      if (piece.room === 0) {
         yield;
       }
-    },
-  };
+    }
+  }
+}
+
+class Nested implements Part {
+  private readonly field: number;
+  private readonly parts: readonly Part[];
+  private bytes = 0;
+
+  constructor(field: number, parts: readonly Part[]) {
+    this.field = field;
+    this.parts = parts;
+  }
+
+  *measure(): Writing<number> {
+    this.bytes = yield* measureAll(this.parts);
+    return fieldBytes(this.bytes);
+  }
+
+  *write(): Writing {
+    piece.writer.head(this.field, this.bytes);
+    if (piece.room === 0) {
+      yield;
+    }
+    yield* writeAll(this.parts);
+  }
+}
+
+class Items implements Part {
+  private readonly slices: () => Iterable<PairList>;
+  private readonly form: Form;
+
+  constructor(slices: () => Iterable<PairList>, form: Form) {
+    this.slices = slices;
+    this.form = form;
+  }
+
+  *measure(): Writing<number> {
+    let bytes = 0;
+    yield* measureItems(this.slices(), this.form, (more) => {
+      bytes += more;
+    });
+    return bytes;
+  }
+
+  *write(): Writing {
+    for (const list of this.slices()) {
+      yield* writeItems(list, 0, list.length, this.form);
+      yield;
+    }
+  }
 }
 
 /** Items that follow each other. */
@@ -162,19 +194,16 @@ function* writeItems(list: PairList, from: number, end: number, form: Form): Wri
   }
 }
 
-function sequence(parts: readonly Part[]): Part {
-  return {
-    *measure() {
-      let bytes = 0;
-      for (const part of parts) {
-        bytes += yield* part.measure();
-      }
-      return bytes;
-    },
-    *write() {
-      for (const part of parts) {
-        yield* part.write();
-      }
-    },
-  };
+function* measureAll(parts: readonly Part[]): Writing<number> {
+  let bytes = 0;
+  for (const part of parts) {
+    bytes += yield* part.measure();
+  }
+  return bytes;
+}
+
+function* writeAll(parts: readonly Part[]): Writing {
+  for (const part of parts) {
+    yield* part.write();
+  }
 }
