@@ -89,17 +89,31 @@ function unaryCall(method: DescMethod, request: HttpRequest, { server, services 
   return call;
 }
 
-/** Answers with the one message of `outflow`. */
+/** Answers with the one message of `outflow`. The status waits for the first text, because the outflow may fail while it is measured. */
 function sendLong(server: Clocked, output: DescMessage, outflow: Outflow, { connection, response }: HttpRequest): void {
+  let hasBegun = false;
   const flow = new JsonFlow(server, output, outflow, {
     get hasRoom(): boolean {
       return !response.writableNeedDrain;
     },
-    write: (text) => void response.write(text),
-    end: (failure) => void (failure === undefined ? response.end() : response.destroy()),
+    write: (text) => {
+      if (!hasBegun) {
+        hasBegun = true;
+        response.writeHead(OK, { "content-type": JSON_TYPE });
+      }
+      response.write(text);
+    },
+    end: (failure) => {
+      if (failure === undefined) {
+        response.end();
+      } else if (hasBegun) {
+        response.destroy();
+      } else {
+        sendFailure(response, failure);
+      }
+    },
   });
   connection.pours(() => flow.heldBytes);
-  response.writeHead(OK, { "content-type": JSON_TYPE });
   response.on("drain", () => flow.resume());
   response.once("close", () => flow.close());
   flow.resume();

@@ -7,11 +7,12 @@ import { LeaseTimeToLiveResponseSchema, RangeResponseSchema, TxnResponseSchema, 
 import { encode } from "../../api/rpc/messages.js";
 import { present } from "../../base/assert.js";
 import { messagePrefix } from "../../base/message-prefix.js";
-import type { OutflowSink } from "../../grpc/terms/service.js";
+import type { Outflow, OutflowSink } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { jsonOfBytes } from "./json.js";
 import { JsonFlow } from "./long-answer.js";
-import { ask, serve } from "./testing/serving.js";
+import { ask, askHttp2, connectHttp2, serve } from "./testing/serving.js";
 
 const kvs = Array.from({ length: 20_000 }, (_, i) => ({
   key: Buffer.from(`key ${i}`),
@@ -79,4 +80,36 @@ test("others are answered while a long answer is written", async (t) => {
   await ask(port, "/v3/kv/range").then(() => order.push("short"));
   equal(JSON.parse((await long).text).responses[0].response_range.kvs.length, kvs.length);
   deepEqual(order, ["short", "long"]);
+});
+
+/** An outflow that makes an empty piece, as while it is measured, and then fails. */
+function failing(): Outflow {
+  let to: OutflowSink;
+  let pulls = 0;
+  const fail = () => to.fail(GRPC_STATUS.OUT_OF_RANGE, "the reason", [["synod-code", "compacted"]]);
+  const pull = () => (pulls++ === 0 ? to.take(new Uint8Array(), false) : fail());
+  return { heldBytes: 0, begin: (sink) => (to = sink), pull, close: () => {} };
+}
+
+async function next<T>(list: T[]): Promise<T> {
+  while (list.length === 0) {
+    await new Promise(setImmediate);
+  }
+  return present(list.pop(), "the call that waits");
+}
+
+test("a long answer that fails before its first byte is an error like any other", async (t) => {
+  const { port, calls, watches } = await serve(t);
+  const session = await connectHttp2(t, port);
+  for (const send of [(path: string) => ask(port, path, { body: "{}" }), (path: string) => askHttp2(session, path, { body: "{}" })]) {
+    const unary = send("/v3/kv/txn");
+    const { responder, stream } = await next(calls);
+    responder.replyLong(stream, failing());
+    const { status, headers, text } = await unary;
+    deepEqual([status, headers["synod-code"], JSON.parse(text).message], [400, "compacted", "the reason"]);
+
+    const streamed = send("/v3/watch");
+    (await next(watches)).sendLong(failing());
+    equal(JSON.parse((await streamed).text).error.message, "the reason");
+  }
 });

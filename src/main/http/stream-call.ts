@@ -183,8 +183,13 @@ export class StreamCall implements ServerStream {
       end: (failure) => {
         this.flow = undefined;
         this.options.connection.poured();
-        // Not at once: the handler may still be in `sendLong`.
-        failure === undefined ? queueMicrotask(this.afterFlow ?? (() => this.drained())) : line.destroy();
+        if (failure === undefined) {
+          queueMicrotask(this.afterFlow ?? (() => this.drained())); // not at once: the handler may still be in `sendLong`
+        } else if (opening === RESULT && !this.closed) {
+          this.abort(failure); // no part of a message has left, so the client can read why
+        } else {
+          line.destroy();
+        }
       },
     });
     this.flow = flow;
