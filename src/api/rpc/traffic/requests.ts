@@ -33,6 +33,8 @@ const FIELDS_MAX = 512;
 
 const outer = new FieldReader();
 const inner = new FieldReader();
+/** The fields that `kindOfTxn` may still look at. */
+let fieldsLeft = 0;
 
 export function kindOfMethod(method: DescMethod): MethodKind {
   return KINDS.get(method) ?? "other";
@@ -41,26 +43,34 @@ export function kindOfMethod(method: DescMethod): MethodKind {
 /** A transaction is a write if one of its branches may write. This allocates nothing: Kubernetes makes all its writes so. */
 export function kindOfTxn(message: Uint8Array): Kind {
   try {
-    outer.begin(message);
-    for (let left = FIELDS_MAX; left > 0 && outer.next(); left--) {
-      if (outer.tag !== TXN.success && outer.tag !== TXN.failure) {
-        outer.skip();
-      } else if (outer.message(isWrite)) {
-        return "write";
-      }
-    }
-    return "read";
+    fieldsLeft = FIELDS_MAX;
+    return hasWrite(outer.begin(message)) ? "write" : "read";
   } catch (error) {
     return ifMalformed(error, "other");
   }
 }
 
-/** Leaves the reader behind a read only. */
+/** Leaves the reader behind the transaction if it finds no write, unless `fieldsLeft` runs out. That also bounds the depth. */
+function hasWrite(txn: FieldReader): boolean {
+  while (fieldsLeft > 0 && txn.next()) {
+    fieldsLeft--;
+    if (txn.tag !== TXN.success && txn.tag !== TXN.failure) {
+      txn.skip();
+    } else if (txn.message(isWrite)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 function isWrite(operation: FieldReader): boolean {
   if (!operation.next()) {
     return false;
   }
   const { tag } = operation;
+  if (tag === OPERATION.txn) {
+    return operation.message(hasWrite);
+  }
   operation.skip();
   return tag !== OPERATION.range;
 }

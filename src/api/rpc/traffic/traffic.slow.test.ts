@@ -150,6 +150,8 @@ test("a transaction is a write if it may write, and counts under the first key t
     [{ compare, success: [get("a")], failure: [put("c")] }, "write c"],
     [{ success: [get("a"), get("b")] }, "read a"],
     [{ compare, success: [{ request: { case: "requestTxn", value: { success: [put("b")] } } }] }, "write guard"],
+    [{ compare, success: [{ request: { case: "requestTxn", value: { failure: [get("b")] } } }, get("c")] }, "read guard"],
+    [{ success: [{ request: { case: "requestTxn", value: { success: [get("b")] } } }], failure: [put("c")] }, "write c"],
     [{}, "read "],
   ];
   for (const [txn, expected] of cases) {
