@@ -74,7 +74,7 @@ export function rangeRequest(range: RangeRequest, serializable: boolean): Messag
   };
 }
 
-function txnRequest({ compares, success, failure }: TxnRequest, isStale: boolean): MessageInitShape<typeof wire.TxnRequestSchema> {
+export function txnRequest({ compares, success, failure }: TxnRequest, isStale: boolean): MessageInitShape<typeof wire.TxnRequestSchema> {
   const requestOp = (operation: Operation): MessageInitShape<typeof wire.RequestOpSchema> => {
     if (operation.kind === "txn") {
       return { request: { case: "requestTxn", value: txnRequest(operation, isStale) } };

@@ -6,3 +6,5 @@ export const SLICE_UNITS = 1000;
 export const SHORT_SLICE_UNITS = SLICE_UNITS / 2;
 /** For work that pauses for a millisecond after each slice. */
 export const LONG_SLICE_UNITS = 1.5 * SLICE_UNITS;
+/** A read of this much work is done at once, since slices would cost more than the work. */
+export const FEW_UNITS = 25;

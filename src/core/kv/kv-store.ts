@@ -10,6 +10,7 @@ import type { Lease, LeaseTable } from "./leases/lease-table.js";
 import type {
   Found,
   HistoryEvent,
+  OperationResult,
   Pair,
   PairList,
   Pin,
@@ -18,7 +19,6 @@ import type {
   Revision,
   SessionId,
   TxnRequest,
-  TxnResult,
 } from "./model.js";
 import type { ReplySink } from "./operations/reply.js";
 
@@ -55,6 +55,22 @@ export interface PinnedRange extends PinnedPairs {
   few(): PairList | undefined;
   /** All but the pairs, once `few` or `slices` has given them all. */
   result(): RangeResult;
+}
+
+/** The branch that the compares of a transaction have chosen: its ranges, and the chosen branches of nested transactions. */
+export type ChosenReads = { readonly succeeded: boolean; readonly reads: readonly (PinnedRange | ChosenReads)[] };
+
+/** A transaction that cannot write. All that it reads stays as it is until `pin` is released, which its ranges share. */
+export interface PinnedTxn {
+  readonly pin: Pin;
+  /** Without the bytes of the request. It stays near that of one range, if the ranges are gone through one after another. */
+  readonly memoryBytes: number;
+  /** The number of its operations, in all branches. */
+  readonly operations: number;
+  /** The newest revision as it sees it. */
+  readonly revision: Revision;
+  /** Answers the compares; call it once. Each step is a slice of work. It fails if a chosen range could not be read when it was pinned. */
+  choose(): Generator<undefined, ChosenReads | KvError, undefined>;
 }
 
 /** The state as it was when the view was opened, as a stream of bytes. It holds a pin: close it. */
@@ -245,8 +261,10 @@ export interface KvStore {
   pinRange(request: RangeRequest): PinnedRange | KvError;
   /** Each event as two entries: its pair, and the previous pair or a gap. */
   pinEvents(wanted: EventsWanted): PinnedPairs;
-  /** A transaction that cannot write (txn.ts: `mayWrite`), answered from the visible state without a slot. */
-  readTxn(txn: TxnRequest): TxnResult | KvError;
+  /** A transaction that has passed `checkTxn` and cannot write (txn.ts: `mayWrite`), as a read that compaction cannot end. */
+  pinTxn(txn: TxnRequest): PinnedTxn;
+  /** The result of such a transaction, which is cheaper than pinning it; undefined unless it reads so little that it takes no time. */
+  readShortTxn(txn: TxnRequest): OperationResult | KvError | undefined;
   /** Whether the reads of a transaction may find more pairs than a reply can name. Deleted keys count until they are compacted. */
   listsTooMuch(txn: TxnRequest): boolean;
   /**

@@ -245,8 +245,8 @@ describe("compares", () => {
   ];
   for (const [name, compare, expected] of cases) {
     test(name, () => {
-      const reply = store.readTxn({ compares: [compare], success: [], failure: [] });
-      assert.equal("succeeded" in reply && reply.succeeded, expected);
+      const reply = store.readShortTxn({ compares: [compare], success: [], failure: [] });
+      assert.equal(reply?.kind === "txn" && reply.succeeded, expected);
     });
   }
 });

@@ -23,7 +23,7 @@
 import { assert, present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import type { Hash64 } from "../../base/hash64.js";
-import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../../base/levels.js";
+import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { type Auth, AuthTable } from "./auth/auth-table.js";
 import { loadUsers } from "./auth/listing.js";
 import { type Caller, NOBODY, type UserListing } from "./auth/model.js";
@@ -41,6 +41,7 @@ import type {
   Leases,
   PinnedPairs,
   PinnedRange,
+  PinnedTxn,
   RangeScan,
   ReadView,
   Restore,
@@ -51,6 +52,7 @@ import { TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./l
 import {
   type Found,
   NO_SESSION,
+  type OperationResult,
   type Pair,
   type Pin,
   type RangeRequest,
@@ -59,20 +61,19 @@ import {
   revision,
   type SessionId,
   type TxnRequest,
-  type TxnResult,
 } from "./model.js";
 import { applyCommand } from "./operations/apply.js";
 import { BatchCursor } from "./operations/batch.js";
-import { type Budget, runToEnd, type Sliced } from "./operations/budget.js";
+import type { Budget, Sliced } from "./operations/budget.js";
 import { COMMAND_TAG, decodeCommand, readSignature } from "./operations/command.js";
 import { type ApplyContext, refusal } from "./operations/context.js";
 import { listsTooMuch } from "./operations/listing.js";
-import { PinnedRangeRead } from "./operations/pinned.js";
+import { pinRange } from "./operations/pinned.js";
+import { PinnedTxnRead } from "./operations/pinned-txn.js";
 import { Quota } from "./operations/quota.js";
-import { checkRange, RangeWork } from "./operations/range.js";
+import { RangeWork } from "./operations/range.js";
 import type { Execution, Reply, ReplySink } from "./operations/reply.js";
-import { mayWrite, readTxn } from "./operations/txn.js";
-import { checkTxn } from "./operations/txn-check.js";
+import { mayWrite, readShortTxn } from "./operations/txn.js";
 import { keptForm, replyFromKept } from "./sessions/kept-reply.js";
 import { type KeptReply, REPLY_STATE, type Session } from "./sessions/session.js";
 import { SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.js";
@@ -288,17 +289,20 @@ export class Store implements KvStore {
   }
 
   pinRange(request: RangeRequest): PinnedRange | KvError {
-    return checkRange(this.mvcc, request, this.mvcc.visibleRevision) ?? new PinnedRangeRead(this.mvcc, request);
+    return pinRange(this.mvcc, request);
+  }
+
+  pinTxn(txn: TxnRequest): PinnedTxn {
+    return new PinnedTxnRead(this.mvcc, txn);
   }
 
   pinEvents(wanted: EventsWanted): PinnedPairs {
     return pinEvents(this.mvcc, wanted);
   }
 
-  readTxn(txn: TxnRequest): TxnResult | KvError {
+  readShortTxn(txn: TxnRequest): OperationResult | KvError | undefined {
     assert(!mayWrite(txn), "a transaction that may write goes through the log");
-    const refused = checkTxn(txn, undefined, rulesOf(LEVEL_MAX).txnOperationsMax); // a read is in no log, so it needs no level
-    return refused ?? runToEnd(this.readBudget, readTxn(this.mvcc, txn, this.context.quota, this.readBudget));
+    return readShortTxn(this.mvcc, txn, this.context.quota);
   }
 
   listsTooMuch(txn: TxnRequest): boolean {

@@ -1,15 +1,17 @@
 /** Replies of the state machine as messages of etcd's KV service, written by hand: they are the hot path. */
 
-import { present } from "../../../base/assert.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
-import type { PinnedRange } from "../../../core/kv/kv-store.js";
-import { type Found, newFound, type OperationResult, type PairList, type RangeResult, type TxnResult } from "../../../core/kv/model.js";
+import type { ChosenReads, PinnedRange, PinnedTxn } from "../../../core/kv/kv-store.js";
+import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
 import { pairsIn } from "../../rpc/long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
 import { pairBytesMax, pairsBytesMax, writeFound, writePair, writePairs } from "../../rpc/long/pair-codec.js";
 import { fixed, items, message, nested, type Part } from "../../rpc/long/parts.js";
+import type { Writing } from "../../rpc/long/piece.js";
+import { ofKvError } from "../../rpc/terms/etcd-errors.js";
+import type { Failure } from "../../rpc/terms/failure.js";
 import { writeHeader } from "../header.js";
 
 /** The fields of the responses; names and numbers are those of proto/etcd/rpc.proto. */
@@ -62,24 +64,36 @@ export function answerOf(result: OperationResult, server: Pick<Server, "identity
   return new LongAnswer(server, pinned, message([header, ...partsOf(result)]));
 }
 
-/** The response of a transaction that has read `ranges`, of which the first holds the pin. */
-export function answerOfRanges(
-  { revision, succeeded }: TxnResult,
-  ranges: readonly PinnedRange[],
-  server: Pick<Server, "identity" | "clock">,
-): LongAnswer {
-  const inners = ranges.map((range) => {
-    const rest = fixed(() => bytesOf(() => writeBody({ kind: "range", ...range.result() })));
-    return innerPart("range", revision, [items(() => range.slices(), pairsIn(PAIRS)), rest]);
-  });
+/** The response of a transaction that cannot write, whose request has `requestBytes`. Even its compares are answered in slices. */
+export function answerOfPinned(txn: PinnedTxn, requestBytes: number, server: Pick<Server, "identity" | "clock">): LongAnswer {
   const pinned = {
-    pin: present(ranges[0], "there is a range").pin,
+    pin: txn.pin,
     get memoryBytes(): number {
-      return ranges.reduce((sum, range) => sum + PARTS_BYTES + range.memoryBytes, 0);
+      return requestBytes + txn.memoryBytes + txn.operations * PARTS_BYTES;
     },
   };
-  const head = encodeResult({ kind: "txn", revision, succeeded, results: [] }, server).slice();
-  return new LongAnswer(server, pinned, message([fixed(head), ...inners]));
+  return new LongAnswer(server, pinned, writePinned(txn, server));
+}
+
+function* writePinned(txn: PinnedTxn, server: Pick<Server, "identity">): Writing<Failure | undefined> {
+  const chosen = yield* txn.choose();
+  if ("kind" in chosen) {
+    return ofKvError(chosen);
+  }
+  yield* message([encoded(() => writeHeader(writer, server, txn.revision)), ...partsOfChosen(chosen, txn.revision)]);
+  return undefined;
+}
+
+function partsOfChosen({ succeeded, reads }: ChosenReads, revision: number): readonly Part[] {
+  const inners = reads.map((read) =>
+    "reads" in read ? innerPart("txn", 0, partsOfChosen(read, revision)) : innerPart("range", revision, partsOfRange(read)),
+  );
+  return [encoded(() => writer.number(SUCCEEDED, succeeded ? 1 : 0)), ...inners];
+}
+
+function partsOfRange(range: PinnedRange): readonly Part[] {
+  const rest = fixed(() => bytesOf(() => writeBody({ kind: "range", ...range.result() })));
+  return [items(() => range.slices(), pairsIn(PAIRS)), rest];
 }
 
 function firstListOf(result: OperationResult): PairList | undefined {

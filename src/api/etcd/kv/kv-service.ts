@@ -7,22 +7,17 @@ import { FieldReader } from "../../../base/field-reader.js";
 import { checkCommand } from "../../../core/kv/auth/rights.js";
 import { isKvError, type KvError, kvError } from "../../../core/kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
-import {
-  newFound,
-  type Operation,
-  type OperationResult,
-  type RangeOperation,
-  type RangeRequest,
-  type TxnRequest,
-} from "../../../core/kv/model.js";
+import { newFound, type RangeRequest, type TxnRequest } from "../../../core/kv/model.js";
 import type { Command } from "../../../core/kv/operations/command.js";
 import type { Reply } from "../../../core/kv/operations/reply.js";
+import { mayWrite } from "../../../core/kv/operations/txn.js";
 import { checkDeleteRange, checkPut, checkTxn } from "../../../core/kv/operations/txn-check.js";
 import { Arena } from "../../../core/server/requests/arena.js";
 import type { ReadWaiter } from "../../../core/server/requests/reads.js";
 import type { WriteNumber } from "../../../core/server/requests/write.js";
 import type { Server } from "../../../core/server/server.js";
 import type { ServerConfig } from "../../../core/server/terms/config.js";
+import { tooManyListed } from "../../../core/server/terms/store-error.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../gen/etcd/rpc_pb.js";
@@ -34,10 +29,10 @@ import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
 import { ofKvError, ofStoreError, Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
-import type { Who } from "../../rpc/who.js";
+import type { Keys, Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest, type Writable } from "./kv-requests.js";
-import { answerOf, answerOfRanges, encodeGet } from "./kv-responses.js";
+import { answerOf, answerOfPinned, encodeGet } from "./kv-responses.js";
 import { answerRange, streamedRange } from "./range-reads.js";
 import { writeNumberOf } from "./write-number.js";
 
@@ -55,8 +50,7 @@ function rangeNeedsQuorum(message: Uint8Array): boolean {
 }
 
 function txnNeedsQuorum(message: Uint8Array): boolean {
-  const { txn } = readTxnRequest(fields.begin(message));
-  return !(comparesKeys(txn) && isStale(txn));
+  return !isSerializable(readTxnRequest(fields.begin(message)).txn);
 }
 
 export function kvService(options: KvOptions): readonly Rpc[] {
@@ -136,7 +130,11 @@ class KvService {
         }
       }
       const pinned = store.pinRange(copyKeys(range)); // a long answer must not keep the arena's buffer
-      return "kind" in pinned ? this.answer(call, pinned) : answerRange(pinned, this.server, call, range);
+      if ("kind" in pinned) {
+        fail(call, ofKvError(pinned));
+        return 0;
+      }
+      return answerRange(pinned, this.server, call, range);
     };
     this.read(new ReadCall(call, answer, range), range.isStale);
   }
@@ -181,31 +179,20 @@ class KvService {
     this.submit(request, call);
   }
 
-  /** A transaction that reads only single keys, or only serializably, runs as a read. Others go through the log, which works in slices. */
+  /** A transaction that cannot write is a read, and ignores the number of a write. In the log it would hold up every write. */
   txn(message: Uint8Array, call: Call): void {
     const { txn, flaws } = readTxnRequest(fields.begin(message), this.txnOperationsMax);
     check(checkTxn(txn, flaws, this.txnOperationsMax));
-    if (!readsKeys(txn) && !this.readsStaleRanges(txn)) {
+    if (mayWrite(txn)) {
       this.submit(txn, call);
-      return;
+    } else if (this.server.store.listsTooMuch(txn)) {
+      fail(call, ofStoreError(tooManyListed()));
+    } else {
+      const request = new Uint8Array(message);
+      const keys = firstKeysOf(txn);
+      const asked = keys && { key: keys.key.slice(), rangeEnd: keys.rangeEnd?.slice() };
+      this.read(new ReadCall(call, () => this.answerReads(request, call, asked), asked), isSerializable(txn));
     }
-    const { txn: kept } = readTxnRequest(fields.begin(new Uint8Array(message)), this.txnOperationsMax);
-    const answer = (): number => {
-      const refused = call.who.check(
-        (auth, id) => checkCommand(auth, id, kept),
-        () => aboutOperation(call.who, kept),
-      );
-      if (refused !== undefined) {
-        fail(call, refused);
-        return 0;
-      }
-      if (!readsKeys(kept)) {
-        return this.answerStaleRanges(kept, call);
-      }
-      const result = this.server.store.readTxn(kept);
-      return this.answer(call, "kind" in result ? result : { kind: "txn", ...result });
-    };
-    this.read(new ReadCall(call, answer, kept.compares[0] ?? kept.success.find(isRange)), isStale(txn));
   }
 
   /** etcd keeps the events at `revision`, while our command drops them, so the command gets the previous revision. */
@@ -227,42 +214,28 @@ class KvService {
     this.server.read(new ReadCall(call, answer));
   }
 
-  /** One that lists too much takes the way of a write, where it is refused. */
-  private readsStaleRanges(txn: TxnRequest): boolean {
-    return txn.success.every(isRange) && comparesKeys(txn) && isStale(txn) && !this.server.store.listsTooMuch(txn);
-  }
-
-  /** All ranges are pinned in this turn, and so show the revision of the compares. */
-  private answerStaleRanges(txn: TxnRequest, call: Call): number {
-    const { store } = this.server;
-    const compared = store.readTxn({ ...txn, success: [], failure: [] });
-    if ("kind" in compared) {
-      return this.answer(call, compared);
-    }
-    const operations = (compared.succeeded ? txn.success : txn.failure).filter(isRange);
-    const found = operations.map((operation) => store.pinRange(operation));
-    const ranges = found.filter((range) => "pin" in range);
-    const error = found.find((range) => "kind" in range);
-    // One pin keeps the versions of all.
-    for (const { pin } of ranges.slice(error === undefined ? 1 : 0)) {
-      pin.release();
-    }
-    if (error !== undefined || ranges.length === 0) {
-      return this.answer(call, error ?? { kind: "txn", ...compared });
-    }
-    answerOfRanges(compared, ranges, this.server).loggedFor(call, operations[0]).reply(call.responder, call.stream);
-    return 0;
-  }
-
-  private answer({ responder, stream }: Call, result: OperationResult | KvError): number {
-    if (isKvError(result)) {
-      fail({ responder, stream }, ofKvError(result));
+  /** Answers a transaction that cannot write. It has waited as bytes, which take far less memory than its operations. */
+  private answerReads(request: Uint8Array, call: Call, asked: Keys | undefined): number {
+    const { txn } = readTxnRequest(fields.begin(request), this.txnOperationsMax);
+    const refused = call.who.check(
+      (auth, id) => checkCommand(auth, id, txn),
+      () => aboutOperation(call.who, txn),
+    );
+    if (refused !== undefined) {
+      fail(call, refused);
       return 0;
     }
-    const response = answerOf(result, this.server);
+    const { server } = this;
+    const { responder, stream } = call;
+    const short = responder.isBehind === true ? undefined : server.store.readShortTxn(txn);
+    if (short !== undefined && isKvError(short)) {
+      fail(call, ofKvError(short));
+      return 0;
+    }
+    const response = short === undefined ? answerOfPinned(server.store.pinTxn(txn), request.length, server) : answerOf(short, server);
     if (!(response instanceof Uint8Array)) {
-      response.reply(responder, stream);
-      return response.heldBytes;
+      response.loggedFor(call, asked).reply(responder, stream);
+      return 0;
     }
     responder.reply(stream, response);
     return response.length;
@@ -318,17 +291,18 @@ function isFiltered(range: RangeRequest): boolean {
   return minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;
 }
 
-/** Whether a transaction does nothing but read single keys. */
-function readsKeys(txn: TxnRequest): boolean {
-  return txn.success.every(readsKey) && txn.failure.every(readsKey) && comparesKeys(txn);
+/** Whether local state may answer a transaction: it compares no range, and its operations are serializable reads, at least one. */
+function isSerializable({ compares, success, failure }: TxnRequest): boolean {
+  const operations = [...success, ...failure];
+  return (
+    operations.length > 0 &&
+    operations.every((operation) => "isStale" in operation && operation.isStale === true) &&
+    compares.every(({ rangeEnd }) => rangeEnd === undefined)
+  );
 }
 
-const comparesKeys = ({ compares }: TxnRequest): boolean => compares.every(({ rangeEnd }) => rangeEnd === undefined);
-const isRange = (operation: Operation): operation is RangeOperation => operation.kind === "range";
-const readsKey = (operation: Operation): boolean => operation.kind === "range" && operation.rangeEnd === undefined;
-
-/** Whether local state may answer the transaction: it has at least one read, and all its reads allow that. */
-function isStale({ success, failure }: TxnRequest): boolean {
-  const operations = [...success, ...failure];
-  return operations.length > 0 && operations.every((operation) => "isStale" in operation && operation.isStale === true);
+/** The keys by which the log of slow calls names a transaction. */
+function firstKeysOf({ compares, success, failure }: TxnRequest): Keys | undefined {
+  const first = success[0] ?? failure[0];
+  return (first?.kind === "txn" ? firstKeysOf(first) : first) ?? compares[0];
 }

@@ -12,6 +12,7 @@ import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/servic
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import type { Asked } from "../client-log.js";
 import { type Clocked, perServer } from "../per-server.js";
+import type { Failure } from "../terms/failure.js";
 import { OUTCOME_TRAILERS } from "../terms/synod-errors.js";
 import { Poller } from "../terms/timers.js";
 import { turnsOf } from "../turns.js";
@@ -38,6 +39,9 @@ const STALLED = "The client has stopped reading this answer.";
 /** The call that an answer belongs to. */
 type Begun = { readonly who: Who; readonly begunAt: number };
 
+/** Work that writes whole messages. It may end with a failure in place of a message that it has not begun. */
+type Answering = Writing | Writing<Failure | undefined>;
+
 /** What an answer is made from. */
 export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
 
@@ -53,7 +57,7 @@ export class LongAnswer implements Outflow {
   private readonly server: Clocked;
   private readonly answers: ReturnType<typeof answersOf>;
   /** Undefined once the answer is over. It may then still wait in a queue, where it must not keep the store. */
-  private source: { readonly pinned: Pinned; readonly writing: Writing } | undefined;
+  private source: { readonly pinned: Pinned; readonly writing: Answering } | undefined;
   private sink: OutflowSink | undefined;
   /** What was written before the first pull. */
   private first: Uint8Array | undefined;
@@ -65,8 +69,8 @@ export class LongAnswer implements Outflow {
   private logged: (Begun & { readonly asked: Asked }) | undefined;
   private sentBytes = 0;
 
-  /** `writing` makes whole messages. The pin is released when the answer ends, in whichever way. */
-  constructor(server: Clocked, pinned: Pinned, writing: Writing) {
+  /** The pin is released when the answer ends, in whichever way. */
+  constructor(server: Clocked, pinned: Pinned, writing: Answering) {
     this.server = server;
     this.answers = answersOf(server);
     this.source = { pinned, writing };
@@ -87,7 +91,12 @@ export class LongAnswer implements Outflow {
   reply(responder: Responder, stream: number): void {
     if (responder.isBehind !== true && turnsOf(this.server).hasTime()) {
       piece.begin(2 * SHORT_BYTES_MAX);
-      if (this.write(SHORT_BYTES_MAX)) {
+      const end = this.write(SHORT_BYTES_MAX);
+      if (typeof end === "object") {
+        responder.fail(stream, end.status, end.text, end.trailers);
+        return;
+      }
+      if (end) {
         responder.reply(stream, piece.writer.bytes.subarray(MESSAGE_PREFIX_BYTES, piece.writer.at));
         this.logIfSlow(piece.writer.at);
         return;
@@ -146,13 +155,17 @@ export class LongAnswer implements Outflow {
         writer.copy(this.first);
         this.first = undefined;
       }
-      const isLast = this.write(Number.POSITIVE_INFINITY);
+      const end = this.write(Number.POSITIVE_INFINITY);
+      if (typeof end === "object") {
+        this.sink.fail(end.status, end.text, end.trailers);
+        return true;
+      }
       const bytes = uncleared(writer.at);
       bytes.set(writer.written());
       this.idleSeconds = 0;
       this.sentBytes += bytes.length;
-      this.sink.take(bytes, isLast);
-      if (isLast) {
+      this.sink.take(bytes, end);
+      if (end) {
         this.logIfSlow(this.sentBytes);
       }
     }
@@ -163,14 +176,15 @@ export class LongAnswer implements Outflow {
     this.logged?.who.logIfSlow(this.logged.begunAt, this.logged.asked, bytes);
   }
 
-  /** Writes for one slice, or until a message above `messageBytesMax` begins. True at the end. */
-  private write(messageBytesMax: number): boolean {
+  /** Writes for one slice, or until a message above `messageBytesMax` begins. True at the end, unless that is a failure. */
+  private write(messageBytesMax: number): boolean | Failure {
     const { clock } = this.server;
     const endsAt = clock.nowMicros() + SLICE_MICROS;
     while (piece.room > 0 && piece.messageBytes <= messageBytesMax && clock.nowMicros() < endsAt) {
-      if (present(this.source, "an answer that is over is not written").writing.next().done === true) {
+      const step = present(this.source, "an answer that is over is not written").writing.next();
+      if (step.done === true) {
         this.close();
-        return true;
+        return step.value ?? true;
       }
     }
     return false;

@@ -1,5 +1,5 @@
 /**
- * The compares of transactions. Each is a question about the state before the transaction; an absent key counts as zeros, but
+ * The compares of transactions. Each is a question about the state at one revision; an absent key counts as zeros, but
  * satisfies no compare of values, "not equal" included. Never changes anything.
  */
 import { compareBytes } from "../../../base/bytes.js";
@@ -8,6 +8,10 @@ import type { Compare, CompareResult } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 import type { Budget, Sliced } from "./budget.js";
+
+/** The work of visiting one key of a range, and the bytes of a value that take a unit more to compare. */
+const KEY_UNITS = 0.3;
+const COMPARED_BYTES_A_UNIT = 1024;
 
 function satisfies(result: CompareResult, order: number): boolean {
   switch (result) {
@@ -56,9 +60,9 @@ function holdsFor(mvcc: Mvcc, row: Row, compare: Compare): boolean {
   return satisfies(compare.result, field === operand ? 0 : field > operand ? 1 : -1);
 }
 
-/** Whether every key of the compare's range satisfies it at the visible revision; a range without keys is like one absent key. */
-function* holdsForRange(mvcc: Mvcc, compare: Compare, budget: Budget): Sliced<boolean> {
-  const at = mvcc.visibleRevision;
+/** Whether every key of the compare's range satisfies it at revision `at`; a range without keys is like one absent key. */
+function* holdsForRange(mvcc: Mvcc, compare: Compare, at: number, budget: Budget): Sliced<boolean> {
+  const keyUnits = KEY_UNITS + (compare.target === "value" ? compare.operand.length / COMPARED_BYTES_A_UNIT : 0);
   const cursor = new IndexCursor(mvcc.index, compare.key, compare.rangeEnd);
   cursor.resume();
   let any = false;
@@ -70,7 +74,7 @@ function* holdsForRange(mvcc: Mvcc, compare: Compare, budget: Budget): Sliced<bo
         return false;
       }
     }
-    budget.left -= 0.3;
+    budget.left -= keyUnits;
     if (budget.left <= 0) {
       cursor.park(mvcc.versions.keyOf(newest));
       yield;
@@ -80,21 +84,21 @@ function* holdsForRange(mvcc: Mvcc, compare: Compare, budget: Budget): Sliced<bo
   return any || holdsFor(mvcc, NO_ROW, compare);
 }
 
-/** Whether all compares of single keys hold. */
-export function keysHold(mvcc: Mvcc, compares: readonly Compare[], budget: Budget): boolean {
+/** Whether all compares of single keys hold at revision `at`. */
+export function keysHold(mvcc: Mvcc, compares: readonly Compare[], at: number, budget: Budget): boolean {
   for (const compare of compares) {
     budget.left--;
-    if (compare.rangeEnd === undefined && !holdsFor(mvcc, mvcc.readKey(compare.key, mvcc.visibleRevision), compare)) {
+    if (compare.rangeEnd === undefined && !holdsFor(mvcc, mvcc.readKey(compare.key, at), compare)) {
       return false;
     }
   }
   return true;
 }
 
-/** Whether all compares of ranges hold. */
-export function* rangesHold(mvcc: Mvcc, compares: readonly Compare[], budget: Budget): Sliced<boolean> {
+/** Whether all compares of ranges hold at revision `at`. */
+export function* rangesHold(mvcc: Mvcc, compares: readonly Compare[], at: number, budget: Budget): Sliced<boolean> {
   for (const compare of compares) {
-    if (compare.rangeEnd !== undefined && !(yield* holdsForRange(mvcc, compare, budget))) {
+    if (compare.rangeEnd !== undefined && !(yield* holdsForRange(mvcc, compare, at, budget))) {
       return false;
     }
   }

@@ -4,63 +4,98 @@
  */
 
 import { assert } from "../../../base/assert.js";
-import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
+import { FEW_UNITS, SHORT_SLICE_UNITS } from "../../../base/slices.js";
 import type { KvError } from "../error.js";
 import type { PinnedRange } from "../kv-store.js";
 import type { PairList, Pin, RangeRequest, RangeResult } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { Rows } from "../versions/rows.js";
-import { RangeWork, revisionReadBy, sorts } from "./range.js";
+import { checkRange, RangeWork, revisionReadBy, sorts } from "./range.js";
 
-const FEW_UNITS = 25;
-/** A range of at most this many pairs is remembered, so that it is read only once. */
-const REMEMBERED_MAX = 16_384;
+/** One answer remembers the ranges that fit into this many pairs together, so that they are read only once. */
+export const REMEMBERED_MAX = 16_384;
+
+/** What the ranges of one answer share. */
+export type PinnedState = {
+  /** The newest revision as the answer sees it. */
+  readonly now: number;
+  /** Keeps every revision that the answer reads. */
+  readonly pin: Pin;
+  /** The pairs that may still be remembered. */
+  rememberedLeft: number;
+};
+
+/** See `KvStore.pinRange`. */
+export function pinRange(mvcc: Mvcc, request: RangeRequest): PinnedRange | KvError {
+  const now = mvcc.visibleRevision;
+  const refused = checkRange(mvcc, request, now);
+  if (refused !== undefined) {
+    return refused;
+  }
+  const pin = mvcc.pin(revisionReadBy(request, now));
+  return new PinnedRangeRead(mvcc, request, { now, pin, rememberedLeft: REMEMBERED_MAX });
+}
 
 export class PinnedRangeRead implements PinnedRange {
-  readonly pin: Pin;
   private readonly mvcc: Mvcc;
   private readonly request: RangeRequest;
-  private readonly now: number;
-  private readonly rows: Rows;
+  private readonly state: PinnedState;
+  /** The pairs of the slice under way, or all of them if they are remembered. */
+  private rows: Rows | undefined;
   private work: RangeWork | undefined;
   private isRemembered = false;
 
-  /** `request` has passed `checkRange`. */
-  constructor(mvcc: Mvcc, request: RangeRequest) {
+  /** `request` had passed `checkRange` when `state` was pinned. */
+  constructor(mvcc: Mvcc, request: RangeRequest, state: PinnedState) {
     this.mvcc = mvcc;
     this.request = request;
-    this.now = mvcc.visibleRevision;
-    this.rows = new Rows(mvcc, request.keysOnly !== true);
-    this.pin = mvcc.pin(revisionReadBy(request, this.now));
+    this.state = state;
+  }
+
+  get pin(): Pin {
+    return this.state.pin;
   }
 
   get memoryBytes(): number {
-    const sorted = sorts(this.request) && !this.isRemembered ? (this.work?.matched ?? 0) : 0;
-    return this.request.key.buffer.byteLength + this.rows.memoryBytes + sorted * Uint32Array.BYTES_PER_ELEMENT;
+    return this.request.key.buffer.byteLength + this.rowBytes;
+  }
+
+  /** The memory of the row numbers that the read holds now. */
+  get rowBytes(): number {
+    const { rows, work } = this;
+    const sorted = rows !== undefined && !this.isRemembered && sorts(this.request) ? (work?.matched ?? 0) : 0;
+    return (rows?.memoryBytes ?? 0) + sorted * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   few(): PairList | undefined {
-    this.isRemembered = this.begin().step(FEW_UNITS);
-    return this.isRemembered ? this.rows : undefined;
+    const { work, rows } = this.begin();
+    this.isRemembered = work.step(FEW_UNITS);
+    return this.isRemembered ? rows : undefined;
   }
 
   *slices(): Generator<PairList, undefined> {
-    const { rows } = this;
-    if (this.isRemembered) {
-      yield rows;
+    if (this.isRemembered && this.rows !== undefined) {
+      yield this.rows;
       return;
     }
-    const work = this.begin();
+    const { state } = this;
+    const { work, rows } = this.begin();
     let isAll = true;
     while (!work.step(SHORT_SLICE_UNITS)) {
-      isAll &&= rows.length <= REMEMBERED_MAX;
+      isAll &&= rows.length <= state.rememberedLeft;
       yield isAll ? new Rows(this.mvcc) : rows;
       if (!isAll) {
         rows.clear();
       }
     }
-    this.isRemembered = isAll;
+    this.isRemembered = isAll && rows.length <= state.rememberedLeft;
     yield rows;
+    if (this.isRemembered) {
+      state.rememberedLeft -= rows.length;
+    } else {
+      this.rows = undefined;
+      work.rows = undefined;
+    }
   }
 
   result(): RangeResult {
@@ -69,10 +104,12 @@ export class PinnedRangeRead implements PinnedRange {
     return result;
   }
 
-  private begin(): RangeWork {
-    this.work = new RangeWork(this.mvcc, this.request, this.now, { left: 0 });
-    this.work.rows = this.rows;
-    this.rows.clear();
-    return this.work;
+  private begin(): { readonly work: RangeWork; readonly rows: Rows } {
+    const work = new RangeWork(this.mvcc, this.request, this.state.now, { left: 0 });
+    const rows = new Rows(this.mvcc, this.request.keysOnly !== true);
+    work.rows = rows;
+    this.work = work;
+    this.rows = rows;
+    return { work, rows };
   }
 }

@@ -3,7 +3,7 @@
  * branches to a flat list of operations. These are checked against the state and then run in order; reads see the earlier
  * writes. A refusal at any point leaves no trace.
  */
-import { assert } from "../../../base/assert.js";
+import { FEW_UNITS, SLICE_UNITS } from "../../../base/slices.js";
 import { isKvError, type KvError, kvError } from "../error.js";
 import {
   type Compare,
@@ -16,7 +16,6 @@ import {
   revision,
   type TxnOperation,
   type TxnRequest,
-  type TxnResult,
 } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { Rows } from "../versions/rows.js";
@@ -31,12 +30,16 @@ type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded
 /** An operation to run, or the result of a nested transaction that later steps fill. Either result is appended to `results`. */
 type Step = { readonly operation: Exclude<Operation, TxnOperation> | OpenResult; readonly results: OperationResult[] };
 
+/** More than the work of reading or comparing one key with a small value. */
+const KEY_READ_UNITS = 2;
+
 const hasRange = ({ rangeEnd }: Compare): boolean => rangeEnd !== undefined;
 
 /** Answers the compares, and appends the chosen branches to `steps` in the order in which they will run. */
 function* plan(mvcc: Mvcc, txn: TxnRequest, steps: Step[], budget: Budget): Sliced<OpenResult> {
   const { compares } = txn;
-  const succeeded = keysHold(mvcc, compares, budget) && (!compares.some(hasRange) || (yield* rangesHold(mvcc, compares, budget)));
+  const now = mvcc.visibleRevision;
+  const succeeded = keysHold(mvcc, compares, now, budget) && (!compares.some(hasRange) || (yield* rangesHold(mvcc, compares, now, budget)));
   const results: OperationResult[] = [];
   const branch = succeeded ? txn.success : txn.failure;
   for (let at = 0; at < branch.length; at++) {
@@ -45,7 +48,7 @@ function* plan(mvcc: Mvcc, txn: TxnRequest, steps: Step[], budget: Budget): Slic
     const planned = operation.kind === "txn" ? yield* plan(mvcc, operation, steps, budget) : operation;
     steps.push({ operation: planned, results });
   }
-  return { kind: "txn", revision: revision(mvcc.visibleRevision), succeeded, results };
+  return { kind: "txn", revision: revision(now), succeeded, results };
 }
 
 /** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all puts together. */
@@ -147,10 +150,9 @@ export function mayWrite(txn: TxnRequest): boolean {
   return false;
 }
 
-/** A transaction that only reads, answered from the visible state. The caller has checked its shape and that it cannot write. */
-export function* readTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budget): Sliced<TxnResult | KvError> {
-  const before = mvcc.log.end;
-  const result = yield* runTxn(new WriteSet(mvcc, budget), txn, quota);
-  assert(mvcc.log.end === before, "a read-only transaction writes nothing");
-  return isKvError(result) ? result : { revision: result.revision, succeeded: result.succeeded, results: result.results };
+/** See `KvStore.readShortTxn`. A read that is given up leaves no trace. */
+export function readShortTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota): OpenResult | KvError | undefined {
+  const items = txn.compares.length + txn.success.length + txn.failure.length;
+  const budget = { left: Math.min(FEW_UNITS + items * KEY_READ_UNITS, SLICE_UNITS) };
+  return runTxn(new WriteSet(mvcc, budget), txn, quota).next().value;
 }

@@ -18,7 +18,7 @@ import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { ServerConfig } from "../terms/config.js";
 import type { Logger } from "../terms/logger.js";
 import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin, usableBytesOf } from "../terms/memory.js";
-import { StoreError } from "../terms/store-error.js";
+import { StoreError, tooManyListed } from "../terms/store-error.js";
 import type { MemoryGuard } from "../upkeep/memory-guard.js";
 
 const CHECK_INTERVAL_MS = 1000;
@@ -88,8 +88,7 @@ export class MemoryMonitor {
   refusalOf(command: Command): StoreError | null {
     const growth = command.kind === "put" || command.kind === "txn" ? growthOf(command, null) : 0;
     if (command.kind === "txn" && this.options.applier.store.listsTooMuch(command)) {
-      const text = "The reads of this transaction cover more keys than this server has memory for.";
-      return new StoreError("too-large", "not-applied", `${text} Give them a limit, or read outside of it. Nothing was written.`);
+      return tooManyListed();
     }
     const lack = this.lackOfRoom(command, growth);
     if (lack !== null) {

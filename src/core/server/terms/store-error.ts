@@ -43,3 +43,9 @@ export class StoreError extends Error {
 export function numberTaken(): StoreError {
   return new StoreError("number-taken", "not-applied", "Another write of this session has this seq. Nothing was written. Use a new seq.");
 }
+
+/** See `KvStore.listsTooMuch`. */
+export function tooManyListed(): StoreError {
+  const text = "The reads of this transaction cover more keys than this server has memory for.";
+  return new StoreError("too-large", "not-applied", `${text} Give them a limit, or read outside of it. Nothing was written.`);
+}
