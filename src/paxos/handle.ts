@@ -71,6 +71,9 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
       return;
     case "memory":
       return announceMemory(state, out, event.bytes);
+    case "memoryFull":
+      state.isMemoryFull = event.isFull;
+      return;
     case "keepDecided":
       return persistDecided(state, out);
     case "inform":

@@ -33,7 +33,6 @@ function testIntake(failRate: number) {
     notices: { peerRefused: nothing, unreadable: () => seen.unreadable++ },
     failRate: new FailRate(failRate, seedPrng(7)),
     messageLog: null,
-    memoryGuard: { isFull: false },
   });
   const header = { clusterId: replica.durable.clusterId, lineage: replica.durable.lineage, from: replicaId(2), epoch: 1 };
   return { replica, seen, receive: (message: Message) => intake.onMessage(address("n2:1"), header, message) };

@@ -1,7 +1,7 @@
 /**
  * Routes the messages of other servers: forwarded writes to the proposals, lease questions to the leases, and the rest to
  * the replica, unless fail_rate drops them. It never repeats the protocol's checks. It does refuse unreadable commands,
- * because the protocol never looks into a batch, and it drops values for which there is no memory.
+ * because the protocol never looks into a batch.
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import { isKnownPeer, isNamed } from "../../paxos/replica.js";
@@ -20,7 +20,6 @@ import type { MessageLog } from "./loop/message-log.js";
 import type { ReplicaDriver } from "./loop/replica-driver.js";
 import type { Notices } from "./monitors/notices.js";
 import type { Proposals } from "./requests/proposals.js";
-import type { MemoryGuard } from "./upkeep/memory-guard.js";
 
 export type IntakeOptions = {
   readonly clock: Pick<Clock, "nowMicros">;
@@ -32,7 +31,6 @@ export type IntakeOptions = {
   readonly linkHandover: Pick<LinkHandover, "onReport">;
   readonly notices: Pick<Notices, "peerRefused" | "unreadable">;
   readonly failRate: FailRate;
-  readonly memoryGuard: Pick<MemoryGuard, "isFull">;
   readonly messageLog: MessageLog | null;
 };
 
@@ -115,16 +113,13 @@ export class Intake implements PeerEvents {
   }
 
   private receive(peer: Address, header: Header, message: Message): void {
-    const { driver, failRate, messageLog, memoryGuard } = this.options;
+    const { driver, failRate, messageLog } = this.options;
     if (isOfServer(message)) {
       if (isKnownPeer(driver.replica, header, peer)) {
         messageLog?.received(peer, message, "deliver");
         this.serve(peer, message);
       }
       return;
-    }
-    if (memoryGuard.isFull && (message.kind === "propose" || message.kind === "catchUpReply")) {
-      return; // as if it were lost: it is sent again
     }
     if (!this.isReadable(peer, message)) {
       return;

@@ -11,7 +11,7 @@ import { installSnapshot, learnEntries } from "../safety/learner.js";
 import { awaitsSnapshot, isLoading, needsSnapshot } from "../safety/log.js";
 import { patienceWithLink } from "../safety/patience.js";
 import { isKin, peerOf, votes } from "../safety/peers.js";
-import { isDiskFarBehind, isHeard } from "../safety/suspicion.js";
+import { isHeard, takesNoValues } from "../safety/suspicion.js";
 import { slot as asSlot, type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer } from "../terms/message.js";
 import { isNamed, notice, type Outbox, send } from "../terms/outbox.js";
@@ -51,7 +51,7 @@ export function catchUpAsCandidate(state: ReplicaState, out: Outbox, hasLearned:
 /** Asks a peer that is ahead for decided entries, if we are behind `target`. Does nothing while a request is open. */
 function askForEntries(state: ReplicaState, out: Outbox, target: Slot, continued?: Peer): void {
   const { catchUp } = state;
-  if (catchUp.asked !== null || catchUp.receiving !== null || target <= state.decided || isDiskFarBehind(state) || !isNamed(state)) {
+  if (catchUp.asked !== null || catchUp.receiving !== null || target <= state.decided || takesNoValues(state) || !isNamed(state)) {
     return;
   }
   const peer = continued ?? choosePeer(state);

@@ -25,7 +25,7 @@ import { onInform } from "./learner.js";
 import { decidedDigest, differsAt, knownEntries } from "./log.js";
 import { passesFullDisks, stepDownIfBelow } from "./proposer.js";
 import { refuse } from "./refusals.js";
-import { isDiskFarBehind } from "./suspicion.js";
+import { takesNoValues } from "./suspicion.js";
 
 /** A large Promise is sent in parts. These are the size limits of one part. */
 export const PROMISE_PART_BYTES = 1024 * 1024;
@@ -140,7 +140,7 @@ function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose
  * So would refusing a configuration entry that needs us as a new voter. Such entries are small and rare.
  */
 function lackOfRoom(state: ReplicaState, { slot, batch }: Propose): NackReason | null {
-  if (slot > state.decided + 2 * state.options.windowSlots || (slot > state.decided && isDiskFarBehind(state))) {
+  if (slot > state.decided + 2 * state.options.windowSlots || (slot > state.decided && takesNoValues(state))) {
     return "behind";
   }
   if (batch.kind === "configuration") {

@@ -12,7 +12,7 @@ import { type Outbox, persist, send } from "../terms/outbox.js";
 import { NOT_DUE, type Proposal, type ReplicaState } from "../terms/state.js";
 import { awaitsSnapshot, currentConfiguration, informPart } from "./log.js";
 import { currentLevel, otherAcceptors } from "./peers.js";
-import { isDiskFarBehind, isFarBehind, isShortOfRoom } from "./suspicion.js";
+import { isFarBehind, isShortOfRoom, takesNoValues } from "./suspicion.js";
 
 /**
  * Whether a new batch can be proposed now.
@@ -27,7 +27,7 @@ export function canPropose(state: ReplicaState, batch?: Batch): boolean {
     !coordinator.isClosed &&
     coordinator.proposals.size < options.windowSlots &&
     coordinator.proposedBytes < options.windowBytes &&
-    !isDiskFarBehind(state) &&
+    !takesNoValues(state) &&
     ((!state.spaceLow && !isShortOfRoom(state, coordinator.configuration)) ||
       (coordinator.proposals.size === 0 && passesFullDisks(state, batch)))
   );

@@ -82,9 +82,9 @@ export function ownDisk(state: ReplicaState): DiskState {
   return isDiskOk(state) ? (state.spaceLow ? "full" : "ok") : "stalled";
 }
 
-/** Whether so much waits for our disk that we take no more: a hung disk must not fill the memory. */
-export function isDiskFarBehind(state: ReplicaState): boolean {
-  return state.unsyncedBytes > 2 * state.options.windowBytes;
+/** Whether we take no more values for now: the memory is full, or so much waits for our disk that a hung one would fill it. */
+export function takesNoValues(state: ReplicaState): boolean {
+  return state.isMemoryFull || state.unsyncedBytes > 2 * state.options.windowBytes;
 }
 
 /** How long our syncs take lately, the pending one included. */

@@ -43,6 +43,8 @@ export type Event =
   | { readonly kind: "eager"; readonly isEager: boolean; readonly now: Micros }
   /** The memory that this server announces has changed. */
   | { readonly kind: "memory"; readonly bytes: number; readonly now: Micros }
+  /** The state machine has no memory for more values, or has some again. While it is full, none are proposed, accepted or fetched. */
+  | { readonly kind: "memoryFull"; readonly isFull: boolean; readonly now: Micros }
   /** What was just applied must be applied again at the next start, even without a quorum. */
   | { readonly kind: "keepDecided"; readonly now: Micros }
   /** No more proposals follow for now, so send any pending Inform to servers with watching clients. */

@@ -347,6 +347,8 @@ export type ReplicaState = {
   refusal: StreamRefusal | null;
   /** This server has watching clients, so it wants to learn of decisions at once. */
   isEager: boolean;
+  /** The state machine has no memory for more values. */
+  isMemoryFull: boolean;
 
   /** D: everything up to here is decided, and was handed out for applying. */
   decided: Slot;
@@ -546,6 +548,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     stopPingSeq: 0,
     refusal: null,
     isEager: false,
+    isMemoryFull: false,
     decided: SLOT_ZERO,
     decidedAt: NEVER,
     chain: ZERO_HASH,

@@ -270,6 +270,9 @@ export class Runner {
       case "space":
         cluster.step(name, { kind: "space", low: rest[0] === "low", now });
         return true;
+      case "memory":
+        cluster.step(name, { kind: "memoryFull", isFull: rest[0] === "full", now });
+        return true;
       case "eager":
         cluster.step(name, { kind: "eager", isEager: true, now });
         return true;

@@ -61,6 +61,8 @@ export function describeEvent(event: Event, naming: Naming): string {
       return event.isEager ? "is watched by clients" : "is not watched any more";
     case "memory":
       return `has ${event.bytes} bytes of memory now`;
+    case "memoryFull":
+      return event.isFull ? "runs out of memory" : "has memory again";
     case "keepDecided":
       return "wants its decided slot on disk";
     case "inform":

@@ -123,7 +123,7 @@ export class Applier {
     this.run();
   }
 
-  /** `isPaused` has ended. */
+  /** `isPaused` has changed. */
   resume(): void {
     this.options.life.endOfTurn(() => this.run());
   }

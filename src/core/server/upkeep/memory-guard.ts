@@ -23,7 +23,7 @@ export type MemoryGuardOptions = {
   readonly memoryLimit?: MemoryLimit | undefined;
   readonly clock: Pick<Clock, "nowMicros">;
   readonly applier: Pick<Applier, "store" | "resume">;
-  readonly driver: Pick<ReplicaDriver, "wantTurn">;
+  readonly driver: Pick<ReplicaDriver, "deliver" | "wantTurn">;
 };
 
 export class MemoryGuard {
@@ -89,7 +89,8 @@ export class MemoryGuard {
     this.refusesPuts = now - (this.shortSince ?? now) >= WAIT_MS_MAX * MICROS_A_MILLI;
     this.isFull = isShort && heldBytes > marks.fullBytes;
     this.holdsWrites = this.isFull || (isShort && !this.refusesPuts);
-    if (wasFull && !this.isFull) {
+    if (this.isFull !== wasFull) {
+      driver.deliver({ kind: "memoryFull", isFull: this.isFull });
       applier.resume();
     }
     if (wasHolding && !this.holdsWrites) {
