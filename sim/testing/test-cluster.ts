@@ -13,6 +13,7 @@ import type { ServerConfig } from "../../src/core/server/terms/config.js";
 import type { StoreError } from "../../src/core/server/terms/store-error.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
+import { ApiClient } from "../api/client.js";
 import { Cluster } from "../cluster/cluster.js";
 import type { Machine } from "../cluster/machine.js";
 import type { SimDisk } from "../disk/sim-disk.js";
@@ -47,6 +48,8 @@ export class TestCluster {
   lose: (from: Address, to: Address, message: Message) => boolean = () => false;
   /** Chooses messages to hold back, in milliseconds. */
   delay: (from: Address, to: Address, message: Message) => number = () => 0;
+  /** Calls the servers as a client with the secret. */
+  readonly api: ApiClient;
   private readonly cluster: Cluster;
 
   constructor(servers: number, config: Partial<ServerConfig> = {}, leaseTiming: LeaseTiming = LEASE_TIMING) {
@@ -64,6 +67,7 @@ export class TestCluster {
       config,
     });
     this.addresses = this.cluster.addresses;
+    this.api = new ApiClient(this.cluster);
     for (const [i, to] of this.addresses.entries()) {
       this.cluster.machine(i).delayOf = (from, message) => (this.lose(from, to, message) ? "lost" : this.delay(from, to, message));
     }
