@@ -144,8 +144,8 @@ export class LocalClient {
     try {
       return await this.waitLong((resolve, reject) => {
         const client: WatchClient = {
-          onEvents: ([first]) => {
-            resolve(first);
+          onEvents: (events) => {
+            resolve(events.first());
             return false;
           },
           onCompacted: () => resolve(undefined),

@@ -21,6 +21,7 @@ import type {
   TxnRequest,
 } from "./model.js";
 import type { ReplySink } from "./operations/reply.js";
+import type { Positions } from "./versions/positions.js";
 
 /** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
 export interface RangeScan {
@@ -40,15 +41,18 @@ export interface PinnedPairs {
   slices(): Iterable<PairList>;
 }
 
-export type EventsWanted = {
-  /** The first revision. It is above the compacted one, or the reader that follows is at it. */
-  readonly from: number;
-  readonly last: number;
-  readonly wants: (event: HistoryReader) => boolean;
+/** The events at `positions`, from `positionFrom` to `positionLast`, that `wants` takes. */
+export interface EventsWanted {
+  readonly positions: Positions;
+  /** The entries of `positions` before this one are below `positionFrom`. */
+  readonly entryFrom: number;
+  readonly positionFrom: number;
+  readonly positionLast: number;
+  /** No event has a lower revision. */
+  readonly revisionFrom: number;
   readonly withPrevious: boolean;
-  /** Whether the reader that follows is at `from`, and has shown its previous pairs. A compaction since then does not hide them. */
-  readonly isFollowed?: boolean;
-};
+  wants(event: HistoryReader): boolean;
+}
 
 export interface PinnedRange extends PinnedPairs {
   /** All pairs, if there are so few that it takes no time to find them. */
@@ -125,6 +129,8 @@ export interface Restore {
 export interface HistoryReader {
   /** Goes to the next event; false while no further one is visible. */
   next(): boolean;
+  /** The event's place in this store's history. */
+  readonly position: number;
   readonly revision: number;
   readonly isDelete: boolean;
   /** Whether no further event has this revision. */
@@ -135,6 +141,15 @@ export interface HistoryReader {
   readonly keyLength: number;
   /** A copy of the event, with the previous pair if requested. */
   event(withPrevious: boolean): HistoryEvent;
+  /** The bytes of the keys and values that such a copy has. */
+  pairBytes(withPrevious: boolean): number;
+  /**
+   * Goes again through events that this reader has passed, in slices. Each event is two entries: its pair, and the previous pair or a gap.
+   * The events must not be compacted, unless this reader follows and is still at their revision.
+   */
+  list(wanted: EventsWanted): Iterable<PairList>;
+  /** The same, for as long as the pin lasts. */
+  pin(wanted: EventsWanted): PinnedPairs;
   close(): void;
 }
 
@@ -259,8 +274,6 @@ export interface KvStore {
   openRange(request: RangeRequest, onPair?: (pair: Found) => void): RangeScan;
   /** A range that compaction cannot end. */
   pinRange(request: RangeRequest): PinnedRange | KvError;
-  /** Each event as two entries: its pair, and the previous pair or a gap. */
-  pinEvents(wanted: EventsWanted): PinnedPairs;
   /** A transaction that has passed `checkTxn` and cannot write (txn.ts: `mayWrite`), as a read that compaction cannot end. */
   pinTxn(txn: TxnRequest): PinnedTxn;
   /** The result of such a transaction, which is cheaper than pinning it; undefined unless it reads so little that it takes no time. */

@@ -70,19 +70,6 @@ test("pins that overlap do not keep history for ever", () => {
   equal(store.isReclaiming, true);
 });
 
-test("the events of a revision are pinned with their previous pairs", () => {
-  const store = filled(3, "a");
-  run(store, { kind: "deleteRange", ...ALL });
-  const events = store.pinEvents({
-    from: store.revision,
-    last: store.revision,
-    wants: ({ bytes, keyFrom }) => bytes[keyFrom + 4] !== 0x31,
-    withPrevious: true,
-  });
-  compact(filled(3, "b", store));
-  deepEqual(textsOf(events.slices()), ["00000", "00000a", "00002", "00002a"]);
-});
-
 test("at the newest level a write with a long reply runs once, and lists its pairs in the store", () => {
   const store = filled(9, "v".repeat(REPLY_BYTES_MAX / 8));
   const registered = run(store, { kind: "registerSession", nonce: 1n, secret: new Uint8Array(8) });

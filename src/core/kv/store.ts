@@ -30,7 +30,6 @@ import { type Caller, NOBODY, type UserListing } from "./auth/model.js";
 import { checkOwner, checkRange as checkRight, isProofStale, mayReadReply } from "./auth/rights.js";
 import { type KvError, kvError } from "./error.js";
 import type {
-  EventsWanted,
   HistoryImage,
   HistoryReader,
   KeyVersion,
@@ -39,7 +38,6 @@ import type {
   KvStore,
   LeaseKeys,
   Leases,
-  PinnedPairs,
   PinnedRange,
   PinnedTxn,
   RangeScan,
@@ -82,7 +80,7 @@ import { HistoryLoad } from "./snapshot/history-load.js";
 import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.js";
 import { SnapshotView } from "./snapshot/snapshot-view.js";
 import type { Mend } from "./snapshot/torn-sessions.js";
-import { HistoryWalk, pinEvents } from "./versions/history.js";
+import { HistoryWalk } from "./versions/history.js";
 import { IndexWalk, versionsOf } from "./versions/key-walk.js";
 import { Mvcc } from "./versions/mvcc.js";
 import { Reclaimer } from "./versions/reclaim.js";
@@ -296,10 +294,6 @@ export class Store implements KvStore {
     return new PinnedTxnRead(this.mvcc, txn);
   }
 
-  pinEvents(wanted: EventsWanted): PinnedPairs {
-    return pinEvents(this.mvcc, wanted);
-  }
-
   readShortTxn(txn: TxnRequest): OperationResult | KvError | undefined {
     assert(!mayWrite(txn), "a transaction that may write goes through the log");
     return readShortTxn(this.mvcc, txn, this.context.quota);
@@ -311,7 +305,7 @@ export class Store implements KvStore {
 
   history(from: number, follows = false): HistoryReader {
     assert(from > this.compactedRevision && from <= this.revision + 1, "a walk begins within the history that is kept");
-    return new HistoryWalk(this.mvcc, from, follows);
+    return new HistoryWalk(this.mvcc, this.mvcc.log.after(from - 1), follows);
   }
 
   walkKeys(from: Uint8Array, rangeEnd: Uint8Array): KeyWalk {

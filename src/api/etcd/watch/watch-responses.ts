@@ -1,14 +1,20 @@
-/** The responses of Watch, as bytes. The events of one revision are encoded once, however many watchers get them. */
-import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";
+/**
+ * The responses of Watch, as bytes. Events are encoded once, however many watchers get them, as long as all such copies that wait for
+ * clients fit into one bound. Other events stay in the store, and are encoded as their client reads.
+ */
+import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
 import type { PinnedPairs } from "../../../core/kv/kv-store.js";
-import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../core/kv/model.js";
+import { newFound, type Revision } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
+import type { Events } from "../../../core/server/watch/events.js";
+import type { Outflow } from "../../../grpc/terms/service.js";
 import { WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import { eventsIn } from "../../rpc/long/forms.js";
-import { LongAnswer } from "../../rpc/long/long-answer.js";
-import { EVENT, pairBytesMax, writePair } from "../../rpc/long/pair-codec.js";
+import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
+import { type HeldArrays, outflowOf } from "../../rpc/long/outflows.js";
+import { EVENT, PAIR_OVERHEAD_MAX, writeFound } from "../../rpc/long/pair-codec.js";
 import { fixed, inRuns, message, type Run } from "../../rpc/long/parts.js";
 import type { Writing } from "../../rpc/long/piece.js";
 import { encode } from "../../rpc/messages.js";
@@ -18,6 +24,8 @@ import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.js";
 const WATCH_ID = 2;
 const EVENTS = 11;
 const LISTED_EVENTS = eventsIn(EVENTS);
+/** A copy is made in one go, so it may take only as many events to read as fit into a few milliseconds. */
+const COPY_READS_MAX = 32_768;
 
 /** The fields of a response without events. */
 export type Answer = {
@@ -28,50 +36,85 @@ export type Answer = {
   readonly cancelReason?: string;
 };
 
-type FragmentOptions = { readonly watchId: bigint; readonly bytesMax: number };
+/** The watcher that a response is for. `fragment`: it has asked for large responses to be split. */
+export type Addressee = { readonly id: bigint; readonly idBytes: Uint8Array; readonly fragment: boolean };
 
 const writer = new FieldWriter();
 const idScratch = new Uint8Array(FIELD_BYTES_MAX);
 
 export class WatchResponses {
   private readonly server: Pick<Server, "identity" | "clock">;
-  private last: { readonly events: readonly HistoryEvent[]; readonly bytes: Uint8Array } | undefined;
+  private readonly fragmentBytesMax: number;
+  private readonly shortBytesMax: number;
+  /** The copies that wait for clients have room for the largest value together with the one that it replaces. */
+  private readonly copiesBytesMax: number;
+  private readonly copies: HeldArrays = { bytes: 0 };
+  private readonly found = newFound();
+  private last: { readonly token: object; readonly bytes: Uint8Array } | undefined;
 
-  constructor(server: Pick<Server, "identity" | "clock">) {
+  /** Responses of `fragmentBytesMax` or more are split for watchers that ask for it. */
+  constructor(server: Pick<Server, "identity" | "clock">, fragmentBytesMax: number) {
     this.server = server;
+    this.fragmentBytesMax = fragmentBytesMax;
+    this.shortBytesMax = Math.min(SHORT_BYTES_MAX, fragmentBytesMax - 1);
+    this.copiesBytesMax = 2 * fragmentBytesMax;
   }
 
-  /** All of a response but the watcher's id, which may follow it: fields come in any order. */
-  eventsOf(events: readonly HistoryEvent[], revision: Revision): Uint8Array {
-    if (this.last?.events !== events) {
-      writeHeader(writer.begin(uncleared(HEADER_BYTES_MAX + bytesMaxOf(events))), this.server, revision);
-      this.last = { events, bytes: writeEvents(events) };
+  /** Whether the response is sure to be short. */
+  isShort(events: Events): boolean {
+    return bytesMaxOf(events) <= this.shortBytesMax && events.readsMax <= COPY_READS_MAX;
+  }
+
+  /** A short response lacks the watcher's id, which may follow it: fields come in any order. An outflow must be sent or closed. */
+  responseOf(events: Events, revision: Revision, to: Addressee): Uint8Array | Outflow {
+    const bytesMax = to.fragment ? this.fragmentBytesMax : Number.POSITIVE_INFINITY;
+    const copy = this.copyOf(events, revision);
+    if (copy === undefined || (events.count > 1 && copy.length + to.idBytes.length >= bytesMax)) {
+      return this.long(events.pin(), revision, { watchId: to.id, bytesMax });
+    }
+    return copy.length <= this.shortBytesMax ? copy : this.outflowOf(copy, to);
+  }
+
+  /** Sends a copy in pieces, so that all its watchers together are charged for it once. */
+  outflowOf(copy: Uint8Array, to: Addressee): Outflow {
+    return outflowOf(copy, to.idBytes, this.copies);
+  }
+
+  /** Undefined if there is no room or no time for a copy. */
+  private copyOf(events: Events, revision: Revision): Uint8Array | undefined {
+    if (this.last?.token !== events.token) {
+      const bytesMax = bytesMaxOf(events);
+      const hasRoom = bytesMax <= this.shortBytesMax || this.copies.bytes + bytesMax <= this.copiesBytesMax;
+      if (!hasRoom || events.readsMax > COPY_READS_MAX) {
+        return undefined;
+      }
+      writeHeader(writer.begin(uncleared(bytesMax)), this.server, revision);
+      this.writeEvents(events);
+      this.last = { token: events.token, bytes: writer.written() };
     }
     return this.last.bytes;
   }
 
-  /** The same events in several responses, each below `bytesMax` unless it has a single event; all but the last say that more follow. */
-  fragmentsOf(events: readonly HistoryEvent[], revision: Revision, { watchId, bytesMax }: FragmentOptions): Uint8Array[] {
-    const header = headerOf(this.server, revision);
-    const head = encode(WatchResponseSchema, { header, watchId, fragment: true });
-    const fragments: Uint8Array[][] = [];
-    let bytes = bytesMax;
-    for (const event of events) {
-      writer.begin(uncleared(bytesMaxOf([event])));
-      const part = writeEvents([event]);
-      if (bytes + part.length >= bytesMax) {
-        fragments.push([head]);
-        bytes = head.length;
+  private writeEvents(events: Events): void {
+    const { found } = this;
+    const typicalBytes = Math.floor(events.pairBytes / events.count);
+    for (const list of events.slices()) {
+      for (let index = 0; index < list.length; index += 2) {
+        const mark = writer.open(EVENTS, typicalBytes);
+        list.find(index, found);
+        writer.number(EVENT.type, found.version === 0 ? EVENT.deleteType : 0);
+        writeFound(writer, EVENT.pair, found);
+        if (list.find(index + 1, found)) {
+          writeFound(writer, EVENT.previous, found);
+        }
+        writer.close(mark);
       }
-      fragments.at(-1)?.push(part);
-      bytes += part.length;
     }
-    fragments.at(-1)?.splice(0, 1, encode(WatchResponseSchema, { header, watchId }));
-    return fragments.map(concatBytes);
+    found.bytes = EMPTY_BYTES; // it would keep a page of the store in memory
   }
 
-  /** The same for events in the history. They make one response if it stays below `bytesMax`, and none if there are none. */
-  long(events: PinnedPairs, revision: Revision, { watchId, bytesMax }: FragmentOptions): LongAnswer {
+  /** The events in one response, or in several that are each below `bytesMax` or have a single event. All but the last say that more follow. */
+  private long(events: PinnedPairs, revision: Revision, { watchId, bytesMax }: { watchId: bigint; bytesMax: number }): LongAnswer {
     const header = headerOf(this.server, revision);
     const lastHead = encode(WatchResponseSchema, { header, watchId });
     const head = encode(WatchResponseSchema, { header, watchId, fragment: true });
@@ -79,9 +122,7 @@ export class WatchResponses {
     function* responses(): Writing {
       const runs = yield* inRuns(() => events.slices(), LISTED_EVENTS, isFull);
       for (const run of runs) {
-        if ((yield* run.measure()) > 0) {
-          yield* message([fixed(run === runs.at(-1) ? lastHead : head), run]);
-        }
+        yield* message([fixed(run === runs.at(-1) ? lastHead : head), run]);
       }
     }
     return new LongAnswer(this.server, events, responses());
@@ -98,32 +139,6 @@ export function idBytes(watchId: bigint): Uint8Array {
   return writer.begin(idScratch).int64(WATCH_ID, watchId).written().slice();
 }
 
-function bytesMaxOf(events: readonly HistoryEvent[]): number {
-  let bytes = 0;
-  for (const event of events) {
-    bytes += 2 * FIELD_BYTES_MAX + pairBytesMax(pairOf(event)) + (event.previous === undefined ? 0 : pairBytesMax(event.previous));
-  }
-  return bytes;
-}
-
-/** Appends the events, and returns all that was written. */
-function writeEvents(events: readonly HistoryEvent[]): Uint8Array {
-  for (const event of events) {
-    const pair = pairOf(event);
-    const mark = writer.open(EVENTS, pair.key.length + pair.value.length);
-    writer.number(EVENT.type, event.kind === "delete" ? EVENT.deleteType : 0);
-    writePair(writer, EVENT.pair, pair);
-    if (event.previous !== undefined) {
-      writePair(writer, EVENT.previous, event.previous);
-    }
-    writer.close(mark);
-  }
-  return writer.written();
-}
-
-/** A deletion is sent as a pair with only its key and revision. */
-function pairOf(event: HistoryEvent): Pair {
-  return event.kind === "put"
-    ? event.pair
-    : { key: event.key, value: EMPTY_BYTES, createRevision: 0 as Revision, modRevision: event.modRevision, version: 0, lease: NO_LEASE };
+function bytesMaxOf({ count, pairBytes, withPrevious }: Events): number {
+  return HEADER_BYTES_MAX + pairBytes + count * (2 * FIELD_BYTES_MAX + (withPrevious ? 2 : 1) * PAIR_OVERHEAD_MAX);
 }

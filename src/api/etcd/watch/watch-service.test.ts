@@ -7,18 +7,20 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Client, type ClientDuplexStream, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
+import { present } from "../../../base/assert.js";
 import { SLOW } from "../../../base/testing/run-settings.js";
 import { buffersWithin } from "../../../core/server/terms/memory.js";
 import { StoreError } from "../../../core/server/terms/store-error.js";
 import { WatchHub } from "../../../core/server/watch/watch-hub.js";
-import type { WatchClient } from "../../../core/server/watch/watcher.js";
+import type { WatchClient, Watcher } from "../../../core/server/watch/watcher.js";
 import { GrpcServer } from "../../../grpc/server.js";
 import { callerOf } from "../../../grpc/terms/caller.js";
-import type { ServerStream } from "../../../grpc/terms/service.js";
+import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { NodeRandom } from "../../../main/adapters/node-random.js";
 import { type Event, Event_EventType } from "../../gen/etcd/data_pb.js";
 import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
+import { gather } from "../../rpc/long/outflows.js";
 import { anybody, handlersOf } from "../../testing/handlers.js";
 import { StreamGuard } from "../stream-guard.js";
 import { StoreBackend } from "../testing/store-backend.js";
@@ -87,6 +89,13 @@ class World extends StoreBackend {
       const [key = "", value = ""] = pair.split("=");
       this.apply({ kind: "put", key: bytes(key), value: bytes(value) });
     }
+  }
+
+  /** Resolves once the live watchers have been handed all that is applied. */
+  async handedOut(): Promise<void> {
+    const probe = this.watches.watch({ key: bytes("probe"), puts: true, deletes: true, withPrevious: false }, 0, NOBODY) as Watcher;
+    await new Promise((resolve) => this.watches.askProgress(new Set([probe]), resolve));
+    this.watches.end(probe);
   }
 
   del(key: string): void {
@@ -295,38 +304,123 @@ test("a client that does not read delays nobody, and loses nothing", SLOW, async
   );
 });
 
-test("nothing is encoded for a client that takes nothing", () => {
-  const world = new World();
-  const responses = new WatchResponses(world);
-  let encoded = 0;
-  const eventsOf = responses.eventsOf.bind(responses);
-  responses.eventsOf = (...events) => {
-    encoded++;
-    return eventsOf(...events);
-  };
-  let hear = (_: Uint8Array): void => {};
-  let takes = true;
-  const stream = {
-    caller: { address: "127.0.0.1:1" },
-    onMessage: (callback: typeof hear) => (hear = callback),
-    onDrain: () => {},
-    onCancel: () => {},
-    send: () => takes,
-  };
-  new WatchStream(stream as unknown as ServerStream, {
-    server: world,
-    who: anybody(callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 })),
-    responses,
-    fragmentBytesMax: FRAGMENT_BYTES,
-    progressMs: 1,
-  });
-  for (const key of ["a", "b", "c"]) {
-    const value = { key: bytes(key), rangeEnd: bytes("z") };
-    hear(toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion: { case: "createRequest", value } })));
+/** A call without a connection. Its client takes one long response, and reads nothing of it until it is told to. */
+class Unread {
+  readonly short: Uint8Array[] = [];
+  long: Outflow | undefined;
+  takes = true;
+  private hear = (_: Uint8Array): void => {};
+  private drain = (): void => {};
+  cancel = (): void => {};
+
+  constructor(world: World, responses: WatchResponses) {
+    const stream = {
+      caller: { address: "127.0.0.1:1" },
+      onMessage: (callback: Unread["hear"]) => (this.hear = callback),
+      onDrain: (callback: () => void) => (this.drain = callback),
+      onCancel: (callback: () => void) => (this.cancel = callback),
+      pause: () => {},
+      resume: () => {},
+      send: (message: Uint8Array) => this.takes && this.short.push(message) > 0,
+      sendLong: (outflow: Outflow) => {
+        this.long = this.takes ? outflow : undefined;
+        return this.takes;
+      },
+    };
+    const who = anybody(callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 }));
+    new WatchStream(stream as unknown as ServerStream, { server: world, who, responses, progressMs: 1 });
   }
-  takes = false;
-  world.put("x=1");
-  equal(encoded, 1, "the first refusal holds for all its watchers");
+
+  begin(key: string, more: CreateRequest = {}): this {
+    const value = { key: bytes(key), rangeEnd: bytes("z"), ...more };
+    this.hear(toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion: { case: "createRequest", value } })));
+    return this;
+  }
+
+  /** Reads the long response, which is one message. */
+  async read(): Promise<WatchResponse> {
+    const outflow = present(this.long, "a long response waits");
+    const message = await new Promise<Uint8Array>((resolve, reject) => gather(outflow, resolve, reject));
+    this.long = undefined;
+    this.drain();
+    return fromBinary(WatchResponseSchema, message);
+  }
+
+  close(): void {
+    this.long?.close();
+    this.cancel();
+  }
+}
+
+test("nothing is encoded or pinned for a client that takes nothing", () => {
+  const world = new World();
+  const responses = new WatchResponses(world, FRAGMENT_BYTES);
+  let encoded = 0;
+  const responseOf = responses.responseOf.bind(responses);
+  responses.responseOf = (...events) => {
+    encoded++;
+    return responseOf(...events);
+  };
+  const inUse = world.store.inUse();
+  for (const value of ["1", "v".repeat(2 * FRAGMENT_BYTES)]) {
+    const call = new Unread(world, responses).begin("a").begin("b").begin("c");
+    call.takes = false;
+    encoded = 0;
+    world.put(`x=${value}`);
+    equal(encoded, 1, "the first refusal holds for all its watchers");
+    deepEqual(world.store.inUse(), inUse);
+  }
+});
+
+const LARGE = "v".repeat(200_000);
+const WATCHERS = 100;
+
+for (const [name, keyOf] of [
+  ["the same keys", () => "a"],
+  ["overlapping keys", (i: number) => `a${i}`],
+] as const) {
+  test(`a large value waits for many watchers of ${name} in little memory`, async () => {
+    const world = new World();
+    const responses = new WatchResponses(world, FRAGMENT_BYTES);
+    const calls = Array.from({ length: WATCHERS }, (_, i) => new Unread(world, responses).begin(keyOf(i)));
+    world.put(`x=${LARGE}`);
+    await world.handedOut();
+    const held = calls.reduce((sum, { long }) => sum + present(long, "each has a long response").heldBytes, 0);
+    ok(held < 2 * FRAGMENT_BYTES + WATCHERS * 16 * 1024, `${held} bytes`);
+    for (const call of [calls[0], calls[WATCHERS - 1]]) {
+      equal(describe(await (call as Unread).read()), `@2 0 x=${LARGE}`);
+    }
+    for (const call of calls) {
+      call.close();
+    }
+    const inUse = world.store.inUse();
+    const next = new Unread(world, responses).begin("a");
+    world.put(`x=${LARGE}`);
+    deepEqual([next.long !== undefined, world.store.inUse()], [true, inUse], "there is room for a copy again, so nothing is pinned");
+    next.close();
+  });
+}
+
+test("each watcher of a stream has one long response waiting at most, which a compaction does not take from it", async () => {
+  const world = new World();
+  const call = new Unread(world, new WatchResponses(world, FRAGMENT_BYTES));
+  const count = 8;
+  for (let i = 0; i < count; i++) {
+    call.begin(`a${i}`);
+  }
+  world.put(`x=${LARGE}`, `y=${LARGE}`);
+  await world.handedOut();
+  world.apply({ kind: "compact", revision: 2 });
+  world.store.maintain(1e9);
+  const heard: string[] = [];
+  while (call.long !== undefined) {
+    heard.push(describe(await call.read()).slice(0, 8));
+  }
+  deepEqual(
+    heard.sort(),
+    Array.from({ length: count }, (_, i) => `@2 ${i} x=v`),
+  );
+  call.close();
 });
 
 test("a quiet watcher that asked for it hears how far the server is", async (context) => {

@@ -23,14 +23,13 @@ export type WatchOptions = {
 };
 
 export function watchService({ server, config, guard, random, fragmentBytesMax }: WatchOptions): readonly Rpc[] {
-  const responses = new WatchResponses(server);
+  const responses = new WatchResponses(server, fragmentBytesMax ?? config.maxRequestBytes + OVERHEAD_BYTES);
   return [
     streaming(Watch.method.watch, { access: "reader", needs: "data", http: "/v3/watch", checksEachRequest: true }, (stream, who) => {
       const call = new WatchStream(stream, {
         server,
         responses,
         who,
-        fragmentBytesMax: fragmentBytesMax ?? config.maxRequestBytes + OVERHEAD_BYTES,
         progressMs: config.watchProgressMs * (1 + (JITTER * (random.bytes(1)[0] ?? 0)) / 256),
       });
       guard.add(stream, (why) => call.end(why));

@@ -5,30 +5,27 @@
 
 import { compareBytes } from "../../../base/bytes.js";
 import { errorText } from "../../../core/kv/error.js";
-import { FIRST_KEY, type HistoryEvent, isOpenEnd, type Revision } from "../../../core/kv/model.js";
+import { FIRST_KEY, isOpenEnd, type Revision } from "../../../core/kv/model.js";
 import type { TimerHandle } from "../../../core/ports/clock.js";
 import type { Server } from "../../../core/server/server.js";
 import { StoreError } from "../../../core/server/terms/store-error.js";
+import type { Events } from "../../../core/server/watch/events.js";
 import type { Interest } from "../../../core/server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../../core/server/watch/watcher.js";
 import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
 import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../gen/etcd/rpc_pb.js";
 import { failureOf } from "../../rpc/handlers.js";
 import { checkLapse, isProved } from "../../rpc/lapse.js";
-import { outflowOf } from "../../rpc/long/outflows.js";
 import { decode, numberOf } from "../../rpc/messages.js";
 import { goErrorText, ofStoreError, stopped } from "../../rpc/terms/etcd-errors.js";
 import type { Failure } from "../../rpc/terms/failure.js";
 import { every } from "../../rpc/terms/timers.js";
 import { toRead, type Who } from "../../rpc/who.js";
 import { isFromProxy } from "./grpc-proxy.js";
-import { type Answer, idBytes, type WatchResponses } from "./watch-responses.js";
+import { type Addressee, type Answer, idBytes, type WatchResponses } from "./watch-responses.js";
 
 /** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */
 const NO_WATCHER = -1n;
-
-/** Longer responses are sent in pieces, so that all their watchers together are charged for them once. */
-const QUEUED_BYTES_MAX = 256 * 1024;
 
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const TAKEN_ID = "mvcc: duplicate watch ID provided on the WatchStream";
@@ -41,17 +38,12 @@ export type WatchStreamOptions = {
   readonly server: WatchBackend;
   readonly responses: WatchResponses;
   readonly who: Who;
-  /** Larger responses are split for watchers that ask for it. */
-  readonly fragmentBytesMax: number;
   readonly progressMs: number;
 };
 
 /** One watcher, as the stream knows it. */
-type Entry = {
-  readonly id: bigint;
-  readonly idBytes: Uint8Array;
+type Entry = Addressee & {
   readonly interest: Interest;
-  readonly fragment: boolean;
   readonly progressNotify: boolean;
   /** It was sent no event since the last progress check. */
   isQuiet: boolean;
@@ -69,7 +61,9 @@ export class WatchStream {
   /** The client reads slowly: nothing is even encoded for it until the stream takes messages again. */
   private isFull = false;
   /** Answers that wait for that. */
-  private held: (Uint8Array | Outflow)[] = [];
+  private readonly held: (Uint8Array | Outflow)[] = [];
+  /** The watchers that have been given a long response since the stream last took messages. */
+  private readonly haveLong = new Set<Entry>();
   private asksProgress = false;
   /** A request waits for today's rights, and those behind it for their turn. */
   private awaitsRights = false;
@@ -259,14 +253,6 @@ export class WatchStream {
     return {
       address: this.stream.caller.address,
       onEvents: (events, revision) => this.sendEvents(entry, events, revision),
-      onLongEvents: (events, revision) => {
-        const { responses, fragmentBytesMax } = this.options;
-        entry.isQuiet = false;
-        entry.resumesAt = revision;
-        this.push(
-          responses.long(events, revision, { watchId: entry.id, bytesMax: entry.fragment ? fragmentBytesMax : Number.POSITIVE_INFINITY }),
-        );
-      },
       // Its id stays taken until the client cancels it, as it does when it hears this.
       onCompacted: (lowest) => this.say(0, { watchId: entry.id, canceled: true, compactRevision: BigInt(lowest) }),
       onEnd: (error) => this.end(stopped(error.message)),
@@ -275,28 +261,32 @@ export class WatchStream {
 
   // --- what leaves --------------------------------------------------------------------------------------------------
 
-  private sendEvents(entry: Entry, events: readonly HistoryEvent[], revision: Revision): boolean {
-    if (this.isFull) {
+  private sendEvents(entry: Entry, events: Events, revision: Revision): boolean {
+    const { responses } = this.options;
+    if (this.isFull && !this.mayHold(entry, events)) {
       return false;
     }
-    const { responses, fragmentBytesMax } = this.options;
-    const bytes = responses.eventsOf(events, revision);
-    if (entry.fragment && events.length > 1 && bytes.length + entry.idBytes.length >= fragmentBytesMax) {
-      const [first, ...others] = responses.fragmentsOf(events, revision, { watchId: entry.id, bytesMax: fragmentBytesMax });
-      if (first === undefined || !this.send(first)) {
-        return false;
-      }
-      for (const other of others) {
-        this.push(other);
-      }
-    } else if (bytes.length > QUEUED_BYTES_MAX && this.stream.writable) {
-      this.push(outflowOf(bytes, entry.idBytes));
-    } else if (!this.send(bytes, entry.idBytes)) {
+    const response = responses.responseOf(events, revision, entry);
+    if (this.isFull) {
+      this.push(response instanceof Uint8Array ? responses.outflowOf(response, entry) : response);
+    } else if (!this.send(response, entry.idBytes)) {
+      drop(response);
       return false;
+    }
+    if (this.isFull) {
+      this.haveLong.add(entry);
     }
     entry.isQuiet = false;
     entry.resumesAt = revision;
     return true;
+  }
+
+  /**
+   * A long response fills the stream however fast its client reads. So each other watcher may have one wait behind it. Otherwise they would
+   * get a large revision one by one, and the history would be read again for each.
+   */
+  private mayHold(entry: Entry, events: Events): boolean {
+    return this.haveLong.size > 0 && !this.haveLong.has(entry) && !this.options.responses.isShort(events);
   }
 
   /** The answer speaks for every event that left before it (PROTOCOL §5.4). */
@@ -360,13 +350,14 @@ export class WatchStream {
 
   /** The client reads again. */
   private goOn(): void {
-    const held = this.held;
-    this.held = [];
     this.isFull = false;
-    for (const message of held) {
-      this.push(message);
+    for (let next = this.held[0]; next !== undefined && !this.isFull; next = this.held[0]) {
+      if (this.send(next)) {
+        this.held.shift();
+      }
     }
     if (!this.isFull) {
+      this.haveLong.clear();
       this.takeRequests();
       for (const watcher of this.watchers) {
         this.options.server.watches.resume(watcher);

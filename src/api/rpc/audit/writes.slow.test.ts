@@ -55,7 +55,7 @@ class World {
     const all = { key: FIRST_KEY, rangeEnd: OPEN_END, puts: true, deletes: true, withPrevious: false };
     cluster.server(0).watches.watch(all, 2, {
       onEvents: (events) => {
-        for (const event of events) {
+        for (const event of events.copies()) {
           const { key, modRevision: revision } = event.kind === "put" ? event.pair : event;
           const value = event.kind === "put" ? utf8Decode(event.pair.value) : undefined;
           this.events.push({ op: event.kind, key: utf8Decode(key) ?? "", revision, value });

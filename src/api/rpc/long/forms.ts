@@ -37,7 +37,7 @@ export function valuesIn(field: number): Form {
   };
 }
 
-/** Each pair with the one before it, as `KvStore.pinEvents` lists them, as an Event in `field`. */
+/** Each pair with the one before it, as `HistoryReader.list` lists them, as an Event in `field`. */
 export function eventsIn(field: number): Form {
   const typeOf = (list: PairList, index: number): number => (list.find(index, found) && found.version === 0 ? EVENT.deleteType : 0);
   const eventBytes = (list: PairList, index: number): number =>

@@ -3,23 +3,29 @@ import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";
 import { MESSAGE_PREFIX_BYTES, messagePrefix } from "../../../base/message-prefix.js";
 import type { Outflow, OutflowSink } from "../../../grpc/terms/service.js";
 
-const PIECE_BYTES = 128 * 1024;
+/** A connection is charged for a piece that waits for its client, even if other connections have the same bytes. */
+const PIECE_BYTES = 32 * 1024;
 
 /** How many outflows hold each array: they share the charge for it. */
 const holders = new WeakMap<Uint8Array, number>();
 
+/** The memory of the arrays that some outflows hold. Each array counts once. */
+export type HeldArrays = { bytes: number };
+
 /** An outflow of the message that `bytes` and a short `rest` make. Neither is copied, or may change. */
-export function outflowOf(bytes: Uint8Array, rest: Uint8Array = EMPTY_BYTES): Outflow {
+export function outflowOf(bytes: Uint8Array, rest: Uint8Array = EMPTY_BYTES, held: HeldArrays = { bytes: 0 }): Outflow {
   let to: OutflowSink | undefined;
-  let pieces = [messagePrefix(bytes.length + rest.length)];
-  for (let from = 0; from < bytes.length; from += PIECE_BYTES) {
-    pieces.push(bytes.subarray(from, from + PIECE_BYTES));
-  }
-  pieces.push(rest);
-  const count = (change: number): void => void holders.set(bytes, (holders.get(bytes) ?? 0) + change);
+  /** Where the next piece begins; undefined before the prefix. */
+  let from: number | undefined;
+  let isOpen = true;
+  const count = (change: number): void => {
+    const before = holders.get(bytes) ?? 0;
+    holders.set(bytes, before + change);
+    held.bytes += (Math.sign(before + change) - Math.sign(before)) * bytes.buffer.byteLength;
+  };
   const close = (): void => {
-    count(pieces.length > 0 ? -1 : 0);
-    pieces = [];
+    count(isOpen ? -1 : 0);
+    isOpen = false;
   };
   count(1);
   return {
@@ -30,12 +36,16 @@ export function outflowOf(bytes: Uint8Array, rest: Uint8Array = EMPTY_BYTES): Ou
       to = sink;
     },
     pull: () => {
-      const isLast = pieces.length === 1;
-      const piece = isLast ? rest : (pieces.shift() ?? rest);
-      if (isLast) {
+      if (from === undefined) {
+        from = 0;
+        to?.take(messagePrefix(bytes.length + rest.length), false);
+      } else if (from < bytes.length) {
+        from += PIECE_BYTES;
+        to?.take(bytes.subarray(from - PIECE_BYTES, from), false);
+      } else {
         close();
+        to?.take(rest, true);
       }
-      to?.take(piece, isLast);
     },
     close,
   };

@@ -9,7 +9,7 @@ const { key: KEY, createRevision: CREATE_REVISION, modRevision: MOD_REVISION, ve
 /** The fields of mvccpb.Event, and the type of a deletion. */
 export const EVENT = { type: 1, pair: 2, previous: 3, deleteType: 1 } as const;
 /** An upper bound on the size of a pair without its key and value. */
-const PAIR_OVERHEAD_MAX = 7 * FIELD_BYTES_MAX;
+export const PAIR_OVERHEAD_MAX = 7 * FIELD_BYTES_MAX;
 /** The typical size of its tags and numbers. */
 const PAIR_OVERHEAD = 16;
 

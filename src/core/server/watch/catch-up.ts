@@ -4,9 +4,10 @@
  * together from then on. A watcher whose next revision has been compacted is told so and ends.
  */
 import type { KvStore } from "../../kv/kv-store.js";
-import { type HistoryEvent, type Revision, revision } from "../../kv/model.js";
+import { type Revision, revision } from "../../kv/model.js";
 import type { Budget, Sliced } from "../../kv/operations/budget.js";
-import { TOPIC_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
+import type { EventsMark } from "./events.js";
+import { type Topic, TopicIndex } from "./topic-index.js";
 import type { Watcher } from "./watcher.js";
 
 /** Limits of a turn: bytes and events gathered, and events read. */
@@ -17,9 +18,8 @@ const TURN_EVENTS_READ = 200_000;
 const REST_EVENTS_READ = 2000;
 /** Each watcher of a turn raises its limits by this share, so that taking them along stays a small part of the work. */
 const WATCHER_SHARE = 1 / 1000;
-/** Costs in units of about a microsecond: taking a watcher along, and the bytes copied and encoded in one unit. */
+/** The cost of taking a watcher along, in units of about a microsecond. */
 const WATCHER_UNITS = 3;
-const UNIT_BYTES = 2048;
 
 export type CatchUpOptions = {
   readonly store: () => KvStore;
@@ -29,9 +29,10 @@ export type CatchUpOptions = {
   readonly onCaughtUp: (watcher: Watcher) => void;
 };
 
-/** A watcher in a turn. It gets the events of its topic but the first `skipped`, which were gathered before the turn reached it. */
-type Rider = { readonly watcher: Watcher; readonly topic: Topic; readonly skipped: number };
-type Turn = { readonly index: TopicIndex; readonly riders: Rider[]; read: number };
+/** A watcher in a turn. It gets the events of its topic but those up to `skipped`, which were gathered before the turn reached it. */
+type Rider = { readonly watcher: Watcher; readonly topic: Topic; readonly skipped: EventsMark | undefined };
+/** A turn reads the history of `store` from revision `from` on. */
+type Turn = { readonly store: KvStore; readonly from: number; readonly index: TopicIndex; readonly riders: Rider[]; read: number };
 
 /**
  * The live walk may lag behind a compaction. It still shows what that has dropped, but only to those who were watching before. Others
@@ -64,6 +65,12 @@ export class CatchUp {
     this.waiting.set(watcher.next, (this.waiting.get(watcher.next) ?? new Set()).add(watcher));
   }
 
+  /** All watchers have ended. */
+  clear(): void {
+    this.waiting.clear();
+    this.work = null;
+  }
+
   /** Works for about `units` microseconds. */
   step(units: number): void {
     this.budget.left = units;
@@ -81,18 +88,28 @@ export class CatchUp {
 
   private *takeTurns(): Sliced<undefined> {
     for (const from of this.waiting.keys()) {
-      const turn: Turn = { index: new TopicIndex(), riders: [], read: 0 };
-      yield* this.board(turn, from);
-      const upTo = turn.riders.length === 0 ? from : yield* this.read(turn, from);
-      for (const rider of turn.riders) {
-        if (this.spend(this.hand(rider, upTo))) {
-          yield;
-        }
-      }
-      for (let rest = turn.read; rest >= REST_EVENTS_READ; rest -= REST_EVENTS_READ) {
+      for (let rest = yield* this.takeTurn(from); rest >= REST_EVENTS_READ; rest -= REST_EVENTS_READ) {
         yield;
       }
     }
+  }
+
+  /** Returns the number of events that the turn has read. */
+  private *takeTurn(from: number): Sliced<number> {
+    const turn: Turn = { store: this.options.store(), from, index: new TopicIndex(), riders: [], read: 0 };
+    yield* this.board(turn, from);
+    const upTo = turn.riders.length === 0 ? from : yield* this.read(turn);
+    for (const rider of turn.riders) {
+      // The events lie in the history, which may go away between two slices.
+      if (this.spend(this.hand(rider, this.isGone(turn) ? null : upTo))) {
+        yield;
+      }
+    }
+    return turn.read;
+  }
+
+  private isGone({ store, from }: Turn): boolean {
+    return this.options.store() !== store || from <= store.compactedRevision;
   }
 
   /** Takes along the watchers whose next revision is `next`. */
@@ -102,7 +119,7 @@ export class CatchUp {
     for (const watcher of watchers) {
       if (watcher.state === "behind") {
         const topic = index.open(watcher.interest);
-        riders.push({ watcher, topic, skipped: topic.events.length });
+        riders.push({ watcher, topic, skipped: topic.events?.mark() });
       }
       if (this.spend(WATCHER_UNITS)) {
         yield;
@@ -111,19 +128,16 @@ export class CatchUp {
   }
 
   /** Gathers the events of whole revisions, and returns the last. Null if the history went away before or meanwhile. */
-  private *read(turn: Turn, from: number): Sliced<number | null> {
-    const { index, riders } = turn;
-    const store = this.options.store();
-    const isGone = (): boolean => this.options.store() !== store || from <= store.compactedRevision;
-    if (isGone()) {
+  private *read(turn: Turn): Sliced<number | null> {
+    const { store, from, index, riders } = turn;
+    if (this.isGone(turn)) {
       return null;
     }
     const reader = store.history(from);
     while (reader.next() && reader.revision <= this.options.horizon()) {
       turn.read++;
       const { revision: at, isLast } = reader;
-      const { bytes } = index;
-      if (this.spend(index.gather(reader) + (index.bytes - bytes) / UNIT_BYTES)) {
+      if (this.spend(index.gather(reader))) {
         yield;
       }
       const fill = Math.max(index.bytes / TURN_BYTES, index.events / TURN_EVENTS, turn.read / TURN_EVENTS_READ);
@@ -133,7 +147,7 @@ export class CatchUp {
       if (isLast && this.waiting.has(at + 1)) {
         yield* this.board(turn, at + 1);
       }
-      if (isGone()) {
+      if (this.isGone(turn)) {
         return null;
       }
     }
@@ -145,21 +159,20 @@ export class CatchUp {
     if (watcher.state !== "behind") {
       return 0;
     }
-    if (upTo === null || topic.bytes > TOPIC_BYTES_MAX) {
+    if (upTo === null) {
       const store = this.options.store();
       if (watcher.next <= store.compactedRevision) {
         watcher.state = "over";
         watcher.client.onCompacted(revision(store.compactedRevision + 1));
-      } else if (upTo === null || upTo < watcher.next) {
-        this.add(watcher);
       } else {
-        watcher.takeLong(store, upTo);
+        this.add(watcher);
       }
       return 1;
     }
-    const events: readonly HistoryEvent[] = skipped === 0 ? topic.events : topic.events.slice(skipped);
-    const isTaken = events.length === 0 || watcher.client.onEvents(events, upTo as Revision);
-    this.handed += isTaken ? events.length : 0;
+    const events = skipped === undefined ? topic.events : topic.events?.after(skipped);
+    const isTaken = events === undefined || watcher.client.onEvents(events, upTo as Revision);
+    const taken = isTaken ? events : undefined;
+    this.handed += taken?.count ?? 0;
     if (watcher.state === "behind" && !isTaken) {
       watcher.state = "full";
     } else if (watcher.state === "behind") {
@@ -170,6 +183,6 @@ export class CatchUp {
         this.add(watcher);
       }
     }
-    return 1 + (isTaken ? events.length : 0);
+    return 1 + (taken?.units ?? 0);
   }
 }

@@ -3,10 +3,13 @@
  * One pass over an event's key finds all candidates, so topics for other keys cost nothing.
  *
  * At most 256 disjoint ranges share a prefix, but a client can put a hundred thousand overlapping ones there.
- * Opening or removing a topic must therefore never walk over the others.
+ * Opening or removing a topic must therefore never walk over the others. For the same reason the positions of gathered events are kept
+ * once for each file, and not for each topic.
  */
 import type { HistoryReader } from "../../kv/kv-store.js";
-import { type HistoryEvent, isOpenEnd } from "../../kv/model.js";
+import { isOpenEnd } from "../../kv/model.js";
+import { Positions } from "../../kv/versions/positions.js";
+import { Events } from "./events.js";
 import { type Interest, nameOf, wants } from "./interest.js";
 import type { Watcher } from "./watcher.js";
 
@@ -14,37 +17,37 @@ import type { Watcher } from "./watcher.js";
 const HASH_START = 0x811c9dc5 | 0;
 const HASH_PRIME = 0x01000193;
 
-/** The most memory that copies of events may take for a topic. Beyond it, its watchers read the events out of the history themselves. */
-export const TOPIC_BYTES_MAX = 4 * 1024 * 1024;
-/** The memory of an event, besides its keys and values. */
-const EVENT_BYTES = 400;
 /** The cost of an event and of each candidate topic, in units of about a microsecond. */
 const EVENT_UNITS = 0.3;
 const TOPIC_UNITS = 0.1;
 
-/** The watchers of one interest. They are handed the same array of events, so that its encoding can be shared too. */
+/** The topics under one hash, and the positions of the gathered events that any of them wants. */
+type TopicFile = { readonly topics: Topic[]; positions: Positions | undefined };
+
+/** The watchers of one interest. They are handed the same events, so that their encoding can be shared too. */
 export class Topic {
   readonly interest: Interest;
+  readonly file: TopicFile;
   readonly watchers = new Set<Watcher>();
-  /** The events being delivered. */
-  events: HistoryEvent[] = [];
-  /** The memory that these take. */
-  bytes = 0;
-  /** Its index in the list under its hash. */
-  at = 0;
+  /** The events being gathered or delivered. */
+  events: Events | undefined;
+  /** Its index in its file. */
+  at: number;
 
-  constructor(interest: Interest) {
+  constructor(interest: Interest, file: TopicFile) {
     this.interest = interest;
+    this.file = file;
+    this.at = file.topics.length;
   }
 
-  /** Nothing is being handed out any more. */
+  /** Nothing is being handed out any more. The other topics of its file must have all their events by now. */
   clear(): void {
-    this.events = [];
-    this.bytes = 0;
+    this.events = undefined;
+    this.file.positions = undefined;
   }
 }
 
-type Files = Map<number, Topic[]>;
+type Files = Map<number, TopicFile>;
 
 export class TopicIndex {
   private readonly ofNames = new Map<string, Topic>();
@@ -55,7 +58,7 @@ export class TopicIndex {
 
   /** The topics that have events. */
   readonly gathered: Topic[] = [];
-  /** The events that were ever copied for topics, and their memory. */
+  /** The events that topics have ever wanted, and the bytes of their keys and values. Each event counts once. */
   events = 0;
   bytes = 0;
 
@@ -66,12 +69,11 @@ export class TopicIndex {
     if (known !== undefined) {
       return known;
     }
-    const topic = new Topic(interest);
-    this.ofNames.set(name, topic);
     const { files, hash, length } = this.placeOf(interest);
-    const file = files.get(hash) ?? [];
-    topic.at = file.length;
-    file.push(topic);
+    const file = files.get(hash) ?? { topics: [], positions: undefined };
+    const topic = new Topic(interest, file);
+    this.ofNames.set(name, topic);
+    file.topics.push(topic);
     files.set(hash, file);
     if (files === this.ofRanges) {
       while (this.atLength.length <= length) {
@@ -86,12 +88,12 @@ export class TopicIndex {
   remove(topic: Topic): void {
     this.ofNames.delete(nameOf(topic.interest));
     const { files, hash, length } = this.placeOf(topic.interest);
-    const file = files.get(hash) as Topic[];
-    const last = file.pop() as Topic;
-    if (file.length === 0) {
+    const { topics } = topic.file;
+    const last = topics.pop() as Topic;
+    if (topics.length === 0) {
       files.delete(hash);
     } else if (last !== topic) {
-      file[topic.at] = last;
+      topics[topic.at] = last;
       last.at = topic.at;
     }
     if (files === this.ofRanges) {
@@ -104,29 +106,29 @@ export class TopicIndex {
 
   /** Adds the reader's event to each topic that wants it. Returns the work done. */
   gather(reader: HistoryReader): number {
-    // One copy without the pair before it, and one with it, however many topics want them: a value may have a megabyte.
-    const copies: { plain?: HistoryEvent; withPrevious?: HistoryEvent } = {};
+    const { position } = reader;
+    let plainBytes = 0;
+    let withPreviousBytes = 0;
     const looked = this.find(reader, (topic) => {
-      if (topic.events.length === 0) {
+      const { file, interest } = topic;
+      file.positions ??= new Positions(position);
+      file.positions.add(position);
+      if (topic.events === undefined) {
+        topic.events = new Events(interest, reader, file.positions);
         this.gathered.push(topic);
       }
-      if (topic.bytes <= TOPIC_BYTES_MAX) {
-        const { withPrevious } = topic.interest;
-        const form = withPrevious ? "withPrevious" : "plain";
-        const event = copies[form] ?? this.copy(reader, withPrevious);
-        copies[form] = event;
-        topic.events.push(event);
-        topic.bytes += bytesOf(event);
+      if (interest.withPrevious) {
+        withPreviousBytes ||= reader.pairBytes(true);
+        topic.events.add(position, withPreviousBytes);
+      } else {
+        plainBytes ||= reader.pairBytes(false);
+        topic.events.add(position, plainBytes);
       }
     });
+    const bytes = Math.max(plainBytes, withPreviousBytes);
+    this.events += bytes > 0 ? 1 : 0;
+    this.bytes += bytes;
     return EVENT_UNITS + looked * TOPIC_UNITS;
-  }
-
-  private copy(reader: HistoryReader, withPrevious: boolean): HistoryEvent {
-    const event = reader.event(withPrevious);
-    this.events++;
-    this.bytes += bytesOf(event);
-    return event;
   }
 
   /** Calls `found` with each topic that wants the event. Returns how many it looked at. */
@@ -160,16 +162,11 @@ export class TopicIndex {
   }
 }
 
-/** The memory that an event takes. */
-function bytesOf(event: HistoryEvent): number {
-  const now = event.kind === "put" ? event.pair.key.length + event.pair.value.length : event.key.length;
-  return EVENT_BYTES + now + (event.previous?.value.length ?? 0);
-}
-
-function report(topics: readonly Topic[] | undefined, event: HistoryReader, found: (topic: Topic) => void): number {
-  if (topics === undefined) {
+function report(file: TopicFile | undefined, event: HistoryReader, found: (topic: Topic) => void): number {
+  if (file === undefined) {
     return 0;
   }
+  const { topics } = file;
   for (const topic of topics) {
     if (wants(topic.interest, event)) {
       found(topic);

@@ -11,8 +11,9 @@ import { compareBytes } from "../../../base/bytes.js";
 import { LEVEL_MAX, LEVEL_MIN } from "../../../base/levels.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.js";
 import { ONLY_IN_FULL, SLOW, sized } from "../../../base/testing/run-settings.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { type HistoryEvent, isOpenEnd, OPEN_END, prefixEnd, type Revision } from "../../kv/model.js";
+import { utf8Decode } from "../../../base/utf8.js";
+import type { KvStore, PinnedPairs } from "../../kv/kv-store.js";
+import { type HistoryEvent, isOpenEnd, type LeaseId, newFound, OPEN_END, prefixEnd, type Revision } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import { SESSION_LIMITS } from "../../kv/sessions/session-table.js";
 import { Store } from "../../kv/store.js";
@@ -20,6 +21,7 @@ import { randomCommand, randomKey } from "../../kv/testing/generate.js";
 import { bytes, chunksOf, DEAF, payloadOf, restoreFrom } from "../../kv/testing/kit.js";
 import { buffersWithin } from "../terms/memory.js";
 import { StoreError } from "../terms/store-error.js";
+import type { Events } from "./events.js";
 import type { Interest } from "./interest.js";
 import { REVISIONS_BEHIND_MAX, WatchHub } from "./watch-hub.js";
 import { type WatchClient, Watcher } from "./watcher.js";
@@ -28,6 +30,11 @@ const GONE = new StoreError("unavailable", "not-applied", "gone");
 
 function revisionOf(event: HistoryEvent): number {
   return event.kind === "put" ? event.pair.modRevision : event.modRevision;
+}
+
+function bytesOf(event: HistoryEvent): number {
+  const pairs = [event.kind === "put" ? event.pair : { key: event.key, value: [] }, ...(event.previous ? [event.previous] : [])];
+  return pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
 }
 
 /** A state machine, the hub over it, and the clock that both wait for. */
@@ -87,10 +94,13 @@ class Client implements WatchClient {
   lowest: number | undefined;
   error: StoreError | undefined;
 
-  onEvents(events: readonly HistoryEvent[], revision: Revision): boolean {
+  onEvents(handed: Events, revision: Revision): boolean {
     if (this.isFull) {
       return false;
     }
+    const events = [...handed.copies()];
+    equal(handed.count, events.length);
+    ok(handed.pairBytes >= events.reduce((sum, event) => sum + bytesOf(event), 0));
     ok(events.length > 0 && this.lowest === undefined && this.error === undefined);
     ok(events.every((event) => revisionOf(event) <= revision && revisionOf(event) > (this.reached.at(-1) ?? 0)));
     this.events.push(...events);
@@ -375,17 +385,87 @@ test("one connection cannot have all watchers, and there is room for the next", 
   deepEqual([begin(first), begin(second), begin(first)], [127, 64, 0]);
 });
 
-test("a client that takes only copies is told to read anew if they are too many, and others get what they want", () => {
-  const world = new World();
-  const value = new Uint8Array(1024 * 1024);
-  for (let i = 0; i < 130; i++) {
-    world.apply({ kind: "put", key: bytes(`k${i}`), value });
+/** Fills `folders` folders in turn, with keys of one lease. So the end of the lease deletes them in another order than a range does. */
+function fillFolders(world: World, folders: number, keys: number): void {
+  world.level = LEVEL_MAX;
+  world.apply({ kind: "grantLease", lease: LEASE, ttlSeconds: 60 });
+  const keyOf = (i: number): Uint8Array => bytes(`f/${100 + (i % folders)}/${i}`);
+  world.apply(...Array.from({ length: keys }, (_, i) => ({ kind: "put", key: keyOf(i), value: bytes("v"), lease: LEASE }) as const));
+}
+
+const LEASE = 7n as LeaseId;
+const DELETIONS: Readonly<Record<string, Command>> = {
+  "a range": { kind: "deleteRange", key: OPEN_END, rangeEnd: OPEN_END },
+  "a lease": { kind: "revokeLease", lease: LEASE },
+};
+
+for (const [name, deletion] of Object.entries(DELETIONS)) {
+  for (const isLive of [true, false]) {
+    test(`the deletion of ${name} takes a few bytes an event, however the interests of ${isLive ? "live" : "late"} watchers overlap`, () => {
+      const [folders, keys] = [40, 2000];
+      const world = new World();
+      fillFolders(world, folders, keys);
+      const at = world.applier.store.revision + 1;
+      const lists = new Set<Events["positions"]>();
+      const watch = (interest: Interest): Client => {
+        const client = world.watch({ ...interest, withPrevious: true }, at);
+        const take = client.onEvents.bind(client);
+        client.onEvents = (events, revision) => {
+          lists.add(events.positions);
+          ok(events.readsMax <= 2 * events.count, "a watcher does not read the whole revision again");
+          return take(events, revision);
+        };
+        return client;
+      };
+      if (!isLive) {
+        world.apply(deletion);
+      }
+      const ofFolders = Array.from({ length: folders }, (_, i) => watch(ofPrefix(`f/${100 + i}/`)));
+      const overlapping = Array.from({ length: 20 }, (_, i) => watch({ ...ofKey(`a${i}`), rangeEnd: bytes("f/101") }));
+      if (isLive) {
+        world.apply(deletion);
+      }
+      world.settle();
+      for (const [i, { events, reached }] of [...ofFolders, ...overlapping].entries()) {
+        deepEqual([events.length, reached], [keys / folders, [at]]);
+        ok(events.every(({ previous }) => new TextDecoder().decode(previous?.key).startsWith(`f/${100 + (i < folders ? i : 0)}/`)));
+      }
+      equal(lists.size, folders + 1, "the overlapping interests share one list");
+      ok([...lists].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0) <= (name === "a range" ? 1 : 8) * keys);
+    });
   }
-  const [whole, keys, late] = [world.watch({ ...EVERYTHING, withPrevious: true }), world.watch(EVERYTHING), world.watch(ofKey("late"))];
-  world.apply({ kind: "deleteRange", key: OPEN_END, rangeEnd: OPEN_END });
+}
+
+test("pinned events outlast a compaction, with their previous pairs", () => {
+  const world = new World();
+  world.level = LEVEL_MAX;
+  world.apply(...["a", "b", "c"].map((key) => ({ kind: "put", key: bytes(key), value: bytes("old") }) as const));
+  const pinned: PinnedPairs[] = [];
+  const client = world.watch({ ...ofKey("b"), rangeEnd: OPEN_END, withPrevious: true });
+  client.onEvents = (events) => pinned.push(events.pin()) > 0;
+  world.apply({ kind: "deleteRange", key: OPEN_END, rangeEnd: OPEN_END }, { kind: "compact", revision: 4 });
+  world.put("a", "new");
+  world.apply({ kind: "compact", revision: 5 });
+  world.applier.store.maintain(1e6);
+  const found = newFound();
+  const texts = [...(pinned[0]?.slices() ?? [])].flatMap((list) =>
+    Array.from({ length: list.length }, (_, i) => list.find(i, found) && utf8Decode(found.bytes.subarray(found.keyFrom, found.valueEnd))),
+  );
+  deepEqual(texts, ["b", "bold", "c", "cold"]);
+});
+
+test("a watcher is told of a compaction that comes while its turn is handed out", () => {
+  const world = new World(1);
+  world.put("a");
+  world.put("a");
+  const clients = [world.watch(EVERYTHING, 2), world.watch(EVERYTHING, 2)] as const;
+  while (clients[0].events.length === 0) {
+    world.clock.advance(1);
+  }
+  world.apply({ kind: "compact", revision: 3 });
+  world.applier.store.maintain(1e6);
   world.settle();
-  world.put("late");
-  deepEqual([whole.events.length, whole.lowest, keys.events.length, late.keys], [0, 133, 131, "late"]);
+  deepEqual([clients[0].keys, clients[1].keys, clients[1].lowest], ["a a", "", 4]);
 });
 
 test("a question for progress looks at one watcher after each batch, while that one lags", () => {
@@ -474,7 +554,7 @@ test("watchers of the same keys share their events", () => {
   equal(shared.length, 3);
 });
 
-test("watchers of other keys share the copies of events, and none is looked at where another begins or ends", () => {
+test("watchers of other keys are not looked at where another begins or ends", () => {
   const world = new World();
   let looks = 0;
   const clients = ["a", "b", "c"].map((from) => {
@@ -488,9 +568,8 @@ test("watchers of other keys share the copies of events, and none is looked at w
   world.hub.end(another.watcher as Watcher);
   equal(looks, 0, "a hundred thousand may overlap");
   world.hub.end(clients[0]?.watcher as Watcher);
-  world.put("e", "a value may have a megabyte");
-  deepEqual([clients[0]?.keys, clients[1]?.keys], ["", "e"]);
-  equal(clients[1]?.events[0], clients[2]?.events[0]);
+  world.put("e");
+  deepEqual([clients[0]?.keys, clients[1]?.keys, clients[2]?.keys], ["", "e", "e"]);
 });
 
 test("the end of the server ends every watcher, with its reason", () => {

@@ -3,6 +3,7 @@
  * Those that keep up share one walk along the end of the history, those that lag share another. Both work in slices, and writes do not wait
  * for them. A client that takes nothing delays nobody: its watcher remembers where it is, and no event waits in memory for it.
  */
+import { present } from "../../../base/assert.js";
 import type { Budget } from "../../../base/budgets.js";
 import { SLICE_UNITS } from "../../../base/slices.js";
 import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
@@ -12,8 +13,9 @@ import type { Applier } from "../loop/applier.js";
 import type { Buffers } from "../terms/memory.js";
 import { StoreError } from "../terms/store-error.js";
 import { CatchUp, mayJoin } from "./catch-up.js";
+import type { Events } from "./events.js";
 import type { Interest } from "./interest.js";
-import { TOPIC_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
+import { TopicIndex } from "./topic-index.js";
 import { type WatchClient, type WatchCounts, Watcher } from "./watcher.js";
 
 /** Work in one turn of the event loop, in units of about a microsecond, and the pause of those that catch up. */
@@ -215,9 +217,7 @@ export class WatchHub {
       return 0;
     }
     if (this.watchers.size === 0) {
-      this.walk.reader.close();
-      this.walk = null;
-      this.dropGathered();
+      this.stopWalk();
       return 0;
     }
     if (this.walk.store !== store) {
@@ -226,12 +226,14 @@ export class WatchHub {
     return this.lagging ? 0 : this.advance();
   }
 
-  /** Ends all watchers, because this server has stopped serving. */
+  /** Ends all watchers, because this server has stopped serving. Nothing here keeps the store in memory after that. */
   endAll(error: StoreError): void {
     const all = [...this.watchers];
     for (const watcher of all) {
       this.end(watcher);
     }
+    this.stopWalk();
+    this.catchUp.clear();
     for (const watcher of all) {
       watcher.client.onEnd(error);
     }
@@ -255,7 +257,7 @@ export class WatchHub {
     if (this.receivers === null && wasDelivering) {
       this.answer(); // under load every slice may end inside a revision
     }
-    while (units < sliceUnits) {
+    while (units < sliceUnits && this.receivers === null) {
       if (!reader.next()) {
         this.horizon = store.revision;
         this.revision = this.horizon;
@@ -275,14 +277,16 @@ export class WatchHub {
   private deliver(units: number): number {
     let spent = 0;
     for (let topic = this.index.gathered.at(-1); topic !== undefined; topic = this.index.gathered.at(-1)) {
+      const events = present(topic.events, "a gathered topic has events");
       this.receivers ??= topic.watchers.values();
       for (let next = this.receivers.next(); next.value !== undefined; next = this.receivers.next()) {
-        this.hand(topic, next.value);
+        this.hand(events, next.value);
         spent += WATCHER_UNITS;
         if (spent >= units) {
           return spent;
         }
       }
+      spent += Math.floor(events.units); // small events are part of what their watchers cost
       topic.clear();
       this.index.gathered.pop();
       this.receivers = null;
@@ -291,24 +295,26 @@ export class WatchHub {
     return spent;
   }
 
-  private hand({ events, bytes }: Topic, watcher: Watcher): void {
+  private hand(events: Events, watcher: Watcher): void {
     const { horizon } = this;
     if (watcher.next > horizon) {
       return; // it has them, or begins later
     }
-    const isWhole = bytes <= TOPIC_BYTES_MAX;
-    const isTaken = isWhole && watcher.client.onEvents(events, horizon as Revision);
-    this.handed += isTaken ? events.length : 0;
+    const isTaken = watcher.client.onEvents(events, horizon as Revision);
+    this.handed += isTaken ? events.count : 0;
     if (isTaken) {
       watcher.next = horizon + 1; // so it hears of no progress below these events while others still wait for them
     } else if (watcher.state === "live") {
       this.leave(watcher);
       watcher.next = horizon;
       watcher.state = "full";
-      if (!isWhole && this.walk !== null) {
-        watcher.takeLong(this.walk.store, horizon, true);
-      }
     }
+  }
+
+  private stopWalk(): void {
+    this.walk?.reader.close();
+    this.walk = null;
+    this.dropGathered();
   }
 
   /** Nothing is gathered or handed out any more. */

@@ -1,23 +1,18 @@
 /** One watcher, as the hub knows it, and what it needs of the client behind it. */
-import type { KvStore, PinnedPairs } from "../../kv/kv-store.js";
-import type { HistoryEvent, Revision } from "../../kv/model.js";
+import type { Revision } from "../../kv/model.js";
 import type { StoreError } from "../terms/store-error.js";
-import { type Interest, wants } from "./interest.js";
+import type { Events } from "./events.js";
+import type { Interest } from "./interest.js";
 
 /** The client of a watcher. Its methods must not call back into the hub, except to end watchers. */
 export interface WatchClient {
   /** `address:port`, for people; undefined where there is none. */
   readonly address?: string;
   /**
-   * Receives the events of whole revisions, in order and complete up to `revision`. The array is shared.
+   * Receives the events of whole revisions, in order and complete up to `revision`. Read or pin them before this returns.
    * Return false to refuse them, and call `resume` once there is room: they are then delivered again, perhaps with more.
    */
-  onEvents(events: readonly HistoryEvent[], revision: Revision): boolean;
-  /**
-   * The same for events that are too many to copy; there may also be none. They cannot be refused: release the pin, and call `resume`, once
-   * they are sent. A client without this method is told that they are compacted.
-   */
-  onLongEvents?(events: PinnedPairs, revision: Revision): void;
+  onEvents(events: Events, revision: Revision): boolean;
   /** The watcher ends, because its next revision was compacted. The history now starts at `lowest`. */
   onCompacted(lowest: Revision): void;
   /** The watcher ends, because this server has stopped serving. */
@@ -61,25 +56,5 @@ export class Watcher {
     this.owner = owner;
     this.since = since;
     this.next = next;
-  }
-
-  /** Gives the client the events from `next` to `last` as they lie in `store`. `isFollowed`: see `EventsWanted`. */
-  takeLong(store: KvStore, last: number, isFollowed = false): void {
-    const { client, interest, next: from } = this;
-    this.next = last + 1;
-    if (client.onLongEvents === undefined) {
-      this.state = "over";
-      client.onCompacted(this.next as Revision);
-      return;
-    }
-    this.state = "full";
-    const events = store.pinEvents({
-      from,
-      last,
-      wants: (event) => wants(interest, event),
-      withPrevious: interest.withPrevious,
-      isFollowed,
-    });
-    client.onLongEvents(events, last as Revision);
   }
 }
