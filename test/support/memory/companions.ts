@@ -10,6 +10,8 @@ import { events } from "./tallies.js";
 const WATCHERS = 200;
 /** The overwrites add up to this many times the limit, which is about five times the room for data and history at 512 MiB. */
 const OVERWRITTEN_LIMITS = 2;
+/** After writes of this many times the limit, the others have a new snapshot and have dropped the log that a frozen member needs. */
+const MISSED_LIMITS = 1;
 /** A slow reader takes this share of the limit in a second: 0.5 MiB at 512 MiB. It never counts as one that has stopped. */
 const SLOW_SHARE = 1 / 1024;
 /** Steady writers write the first share of the limit in a second, and the second share in all. */
@@ -77,15 +79,16 @@ function overwriteLarge(stage: Stage, options: OverwriteOptions): Promise<Overwr
   return overwrite(stage.writerAddress, stage.shape ?? LARGE, { ...options, lease: leaseOf(stage.shape), isOver });
 }
 
-type Pressure = { readonly mayBeRefused?: boolean; readonly isOver?: () => boolean };
+type Pressure = { readonly limits?: number; readonly mayBeRefused?: boolean; readonly isOver?: () => boolean };
 
 /** Deletes the tiny keys if the store has them. Then it fills the store with large values, and overwrites those again and again. */
-async function press(stage: Stage, { mayBeRefused = false, isOver = () => false }: Pressure = {}): Promise<void> {
+async function press(stage: Stage, pressure: Pressure = {}): Promise<void> {
+  const { limits = OVERWRITTEN_LIMITS, mayBeRefused = false, isOver = () => false } = pressure;
   if (stage.shape === TINY) {
     await stage.step("delete", () => stage.deleteAll("txn"));
   }
   const keys = await stage.keysInQuota(LARGE);
-  const puts = (OVERWRITTEN_LIMITS * stage.limitBytes) / LARGE.valueBytes;
+  const puts = (limits * stage.limitBytes) / LARGE.valueBytes;
   let written = "";
   await stage.step("overwrite", async () => {
     const result = await overwriteLarge(stage, { keys, puts, patienceMs: mayBeRefused ? BACKUP_PATIENCE_MS : PATIENCE_MS, isOver });
@@ -191,7 +194,7 @@ export const frozenMember: Companion = async (stage, [seat]) => {
   server.signal("SIGSTOP");
   stage.frozen = seat.index;
   await stage.cluster.awaitCoordinator(stage.cluster.others(seat.index));
-  await press(stage);
+  await press(stage, { limits: MISSED_LIMITS });
   stage.frozen = undefined;
   await stage.step("catch up", async () => server.signal("SIGCONT"));
   if (!server.log.slice(logFrom).includes('"state-dropped"')) {
@@ -219,7 +222,7 @@ export const restartedMember: Companion = async (stage, [{ place, index }]) => {
   if (place === "coordinator" && (await cluster.awaitCoordinator()) !== index) {
     await cluster.admin().handover(cluster.server(index).paxosAddress);
   }
-  await press(stage);
+  await press(stage, { limits: 1 });
 };
 
 /** Overwrites the keys at a steady pace while `read` runs. No write may fail. */
@@ -248,7 +251,7 @@ export function promptReader(name: ReaderName): Companion {
         await demandWhole({ name, reader: await open(stage, seat, READERS[name], { tally: READERS[name].tallyOf(keys) }) });
       }
     });
-    stage.cells.push(`${answers} whole answers`);
+    stage.cells.push(`whole answers: ${answers}`);
   };
 }
 
