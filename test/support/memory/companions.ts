@@ -14,6 +14,8 @@ const OVERWRITTEN_LIMITS = 2;
 const MISSED_LIMITS = 1;
 /** A slow reader takes this share of the limit in a second: 0.5 MiB at 512 MiB. It never counts as one that has stopped. */
 const SLOW_SHARE = 1 / 1024;
+/** Tiny keys make a short answer by gRPC, which must last through a long delete. */
+const SLOWER_SHARE = SLOW_SHARE / 4;
 /** Steady writers write the first share of the limit in a second, and the second share in all. */
 const STEADY_SHARE = 1 / 32;
 const STEADY_SHARE_IN_ALL = 1 / 8;
@@ -40,7 +42,8 @@ async function open(stage: Stage, { index }: Seat, call: ReaderCall, options: Re
 }
 
 function openSlow(stage: Stage, seat: Seat, kind: ReaderKind, keys: number): Promise<PacedReader> {
-  return open(stage, seat, kind, { tally: kind.tallyOf(keys), bytesPerSecond: stage.limitBytes * SLOW_SHARE });
+  const share = stage.shape === TINY && kind.jsonPath === undefined ? SLOWER_SHARE : SLOW_SHARE;
+  return open(stage, seat, kind, { tally: kind.tallyOf(keys), bytesPerSecond: stage.limitBytes * share });
 }
 
 function finish({ name, reader }: NamedReader): Promise<ReadOutcome> {
@@ -58,10 +61,12 @@ async function demandWhole(named: NamedReader): Promise<void> {
 async function demandWholeOrReason(stage: Stage, readers: readonly NamedReader[]): Promise<void> {
   const namesByText = new Map<string, readonly string[]>();
   const judge = async (named: NamedReader): Promise<void> => {
-    const { kind, text } = await finish(named);
-    if (kind === "wrong") {
-      throw new Error(`${named.name} got: ${text}`);
+    const wasOver = named.reader.isOver;
+    const outcome = await finish(named);
+    if (outcome.kind === "wrong") {
+      throw new Error(`${named.name} got: ${outcome.text}`);
     }
+    const text = wasOver && outcome.kind === "whole" ? "whole before the writes ended" : outcome.text;
     namesByText.set(text, [...(namesByText.get(text) ?? []), named.name]);
   };
   await stage.step("read the rest", () => Promise.all(readers.map(judge)));
