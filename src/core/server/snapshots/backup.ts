@@ -16,7 +16,9 @@ export class Backup {
   readonly lineage: Lineage;
   /** The lowest level whose format holds the state. */
   readonly levelMin: number;
-  private readonly view: ReadView;
+  readonly pin: Pin;
+  /** Undefined after the last chunk. The client may take long to read that, and the view would keep the whole store. */
+  private view: ReadView | undefined;
   private readonly chunks: ChunkPlace[] = [];
   private bytes = 0;
 
@@ -26,23 +28,23 @@ export class Backup {
     const index = slot(this.view.slot);
     const { chain, configuration } = snapshotBase(replica, index);
     this.base = { index, stateHash: this.view.stateHash, chain, configuration: withoutSpentOrigin(configuration, index) };
+    this.pin = this.view.pin;
     this.revision = this.view.revision;
     this.levelMin = this.view.levelMin;
     this.clusterId = replica.durable.clusterId;
     this.lineage = replica.durable.lineage;
   }
 
-  get pin(): Pin {
-    return this.view.pin;
-  }
-
   get done(): boolean {
-    return this.view.done;
+    return this.view === undefined;
   }
 
   /** Works for about `units` microseconds; the next chunk when one is full, else undefined. */
   next(units: number): Uint8Array | undefined {
-    const chunk = this.view.next(units)?.slice();
+    const chunk = this.view?.next(units)?.slice();
+    if (this.view?.done === true) {
+      this.view = undefined;
+    }
     if (chunk !== undefined) {
       this.chunks.push(placeOf(chunk, SNAPSHOT_HEAD_BYTES + this.bytes));
       this.bytes += chunk.length;
@@ -69,8 +71,6 @@ export class Backup {
   }
 
   close(): void {
-    if (!this.view.done) {
-      this.view.close();
-    }
+    this.view?.close();
   }
 }
