@@ -12,6 +12,7 @@ import { OverloadRefusalChecker } from "./checkers/overload-refusals.js";
 import { KinshipChecker } from "./checkers/paxos/kinship-checker.js";
 import { LinkHandoverChecker } from "./checkers/paxos/link-handovers.js";
 import { RefusalChecker } from "./checkers/paxos/refusal-checker.js";
+import { MemoryChecker } from "./checkers/store/memory.js";
 import { StateChecker } from "./checkers/store/states.js";
 import { WitnessChecker } from "./checkers/store/witness.js";
 import { TraceHash } from "./checkers/trace-hash.js";
@@ -35,6 +36,7 @@ import { Explorer } from "./workload/explorer.js";
 import { Holders, holdersOf } from "./workload/holders.js";
 import { Kubernetes } from "./workload/kubernetes.js";
 import { demandEndOnTime } from "./workload/punctual-end.js";
+import { SlowReader } from "./workload/slow-reader.js";
 import { Tenants } from "./workload/tenants.js";
 import { WatchClients } from "./workload/watch-clients.js";
 
@@ -61,6 +63,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const { users } = scenario;
   const tenants = users && new Tenants({ users, replay: witness.replay, cluster: () => cluster }, seedPrng(scenario.seed ^ 0x7e4a));
   const sickness = scenario.priorities?.sick === undefined ? [] : [new SicknessChecker(scenario, scenario.priorities.sick)];
+  const mayFillMemory = scenario.limits?.memoryBytes !== undefined;
   const cluster: Cluster = new Cluster(scenario, splitPrng(prng), {
     world: { engine: new Engine(options.drain), tally: new Tally() },
     observers: [
@@ -72,6 +75,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
       ...(upgrade?.observers ?? []),
       ...(tenants ? [tenants] : []),
       ...sickness,
+      ...(mayFillMemory ? [new MemoryChecker(() => cluster)] : []),
       new LinkHandoverChecker(() => cluster),
       new OverloadRefusalChecker(() => cluster),
       new AdviceChecker(() => cluster),
@@ -79,7 +83,6 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     ],
   });
   const { engine, monitor } = cluster;
-  const mayFillMemory = scenario.limits?.memoryBytes !== undefined;
   const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng), slowMs: slowMs(scenario), mayFillMemory });
   // These have their own random streams, so that they do not shift the others.
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
@@ -149,11 +152,13 @@ function resizeMemory(cluster: Cluster, { limits, seed, durationMs }: Scenario):
 }
 
 /** The clients that only some seeds have. */
-function rareClients({ seed, workload }: Scenario, cluster: Cluster, witness: WitnessChecker): readonly (Kubernetes | Explorer)[] {
+function rareClients(scenario: Scenario, cluster: Cluster, witness: WitnessChecker): readonly (Kubernetes | Explorer | SlowReader)[] {
+  const { seed, workload, limits, durationMs } = scenario;
   const { kubernetesPauseMs, explorerPauseMs } = workload;
   return [
     ...(kubernetesPauseMs ? [new Kubernetes({ cluster, witness, pauseMs: kubernetesPauseMs }, seedPrng(seed ^ 0x6b38))] : []),
     ...(explorerPauseMs ? [new Explorer({ cluster, witness, pauseMs: explorerPauseMs }, seedPrng(seed ^ 0xe8b1))] : []),
+    ...(limits?.memoryBytes ? [new SlowReader({ cluster, witness, durationMs }, seedPrng(seed ^ 0x510e))] : []),
   ];
 }
 

@@ -21,10 +21,15 @@ const OPERATOR_RARE: readonly string[] = [
 
 const FULL_LINKS: readonly string[] = ["linkReport", "padding", "write refused for a full link", "handover for a faster link"];
 
+/** What slow readers meet in the seeds with tiny memory. */
+const MEMORY_RARE: readonly string[] = ["memory full", "slow snapshot ended for memory"];
+const MEMORY: readonly string[] = ["slow range read whole", "slow range ended for memory", "slow snapshot read whole"];
+
 /** Seen in fewer than one seed in a hundred: each comes from some runs of one schedule, or takes several accidents at once. */
 const RARE: ReadonlySet<string> = new Set([
   ...OPERATOR_RARE,
   ...FULL_LINKS,
+  ...MEMORY_RARE,
   "decidedInPromise",
   "promiseInParts",
   "stale entry",
@@ -248,6 +253,8 @@ export const COVERAGE_GATES: readonly string[] = [
   ...OPERATOR,
   ...OPERATOR_RARE,
   ...FULL_LINKS,
+  ...MEMORY,
+  ...MEMORY_RARE,
   ...WATCHES,
   ...ANSWERS,
   ...KUBERNETES,

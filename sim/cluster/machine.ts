@@ -237,7 +237,7 @@ export class Machine {
         resume();
         engine.stir();
       });
-    const replay = new EarlyReplay({ clock: { endOfTurn }, sessions });
+    const replay = new EarlyReplay({ clock: { endOfTurn }, sessions, memoryLimit: limitOf(() => this.memoryBytes) });
     const storage = await openStorage({
       fileSystem: new SimFileSystem(this.disk, host),
       clock,
@@ -255,6 +255,11 @@ export class Machine {
     await this.serve(host, storage, replay);
   }
 
+  private get memoryBytes(): number {
+    const { limits, index, config } = this.options;
+    return this.overrides.maxMemoryBytes ?? this.resizedBytes ?? limits?.memoryBytes?.[index] ?? config.maxMemoryBytes;
+  }
+
   private async serve(host: Host, storage: Storage, replay: EarlyReplay): Promise<void> {
     const { network, monitor, address, index, engine, sessions, tally } = this.options;
     const { join, policy } = this;
@@ -262,7 +267,7 @@ export class Machine {
       ...this.options.config,
       quorum: policy,
       levelMax: this.levelMax,
-      maxMemoryBytes: this.resizedBytes ?? this.options.limits?.memoryBytes?.[index] ?? this.options.config.maxMemoryBytes,
+      maxMemoryBytes: this.memoryBytes,
       ...this.overrides,
       ...(this.isFailing && { failRate: 1 }),
     };
