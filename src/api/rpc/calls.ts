@@ -116,7 +116,7 @@ export class WriteCall extends CallWaiter implements WriteWaiter {
       call.responder.reply(call.stream, answer);
       call.who.logIfSlow(call.begunAt, encoded, answer.length);
     } else {
-      answer.loggedFor(call, encoded).reply(call.responder, call.stream);
+      answer.ofWrite().loggedFor(call, encoded).reply(call.responder, call.stream);
     }
   }
 }

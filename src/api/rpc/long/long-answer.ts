@@ -1,6 +1,6 @@
 /**
  * An answer that is encoded from pinned versions as its client reads: the one way in which many or large pairs leave, by gRPC and by JSON.
- * It is never refused. A connection asks for one piece at a time, so connections take turns, and so do the answers of each.
+ * It is refused only if no message can hold it. A connection asks for one piece at a time, so connections take turns, as do their answers.
  * Only a client that has stopped reading, or that keeps history for which the server has no memory, is cut off.
  */
 
@@ -18,6 +18,7 @@ import { Poller } from "../terms/timers.js";
 import { turnsOf } from "../turns.js";
 import type { Who } from "../who.js";
 import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
+import { ANSWER_BYTES_MAX, tooLongRead, tooLongWrite } from "./too-long.js";
 
 /** A message up to this size is not worth a long answer. */
 export const SHORT_BYTES_MAX = 32 * 1024;
@@ -68,6 +69,7 @@ export class LongAnswer implements Outflow {
   /** Set if the log is to name the call when it is slow or cut off. */
   private logged: (Begun & { readonly asked: Asked }) | undefined;
   private sentBytes = 0;
+  private tooLong = tooLongRead;
 
   /** The pin is released when the answer ends, in whichever way. */
   constructor(server: Clocked, pinned: Pinned, writing: Answering) {
@@ -84,6 +86,12 @@ export class LongAnswer implements Outflow {
 
   loggedFor({ who, begunAt }: Begun, asked: Asked): this {
     this.logged = { who, begunAt, asked };
+    return this;
+  }
+
+  /** Marks it as the answer of a write that was applied. */
+  ofWrite(): this {
+    this.tooLong = tooLongWrite;
     return this;
   }
 
@@ -185,6 +193,12 @@ export class LongAnswer implements Outflow {
       if (step.done === true) {
         this.close();
         return step.value ?? true;
+      }
+      if (piece.messageBytes > ANSWER_BYTES_MAX) {
+        const failure = this.tooLong(piece.messageBytes);
+        this.close();
+        this.logged?.who.logLimit(failure.text);
+        return failure;
       }
     }
     return false;

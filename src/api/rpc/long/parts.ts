@@ -26,7 +26,7 @@ export interface Form {
   write(list: PairList, index: number): Writing | undefined;
 }
 
-/** One message of `parts`, behind its prefix. */
+/** One message of `parts`, behind its prefix. It pauses after the prefix, so that its caller can give up a message that is too long. */
 export function* message(parts: readonly Part[]): Writing {
   piece.prefix(yield* measureAll(parts));
   yield;
