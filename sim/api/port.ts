@@ -1,10 +1,15 @@
 /** The client port of one life of a server: it hands simulated calls to the production services, as `src/grpc` does with real ones. */
+import { KV } from "../../src/api/gen/etcd/rpc_pb.js";
+import { pathOf } from "../../src/grpc/terms/path.js";
 import type { GrpcServices, Responder, UnaryHandler } from "../../src/grpc/terms/service.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import { Call, type CallOptions, type Life } from "./call.js";
 
 /** Each call has a connection of its own, and is its first stream. */
 const STREAM = 1;
+/** Every second transaction finds its connection behind, and a long answer to it waits this long. Otherwise no write would come between. */
+const BEHIND_MICROS = 5000;
+const TXN_PATH = pathOf(KV.method.txn);
 
 export class ClientPort<Services extends GrpcServices = GrpcServices> {
   readonly services: Services;
@@ -12,6 +17,7 @@ export class ClientPort<Services extends GrpcServices = GrpcServices> {
   shownRevision = 0;
   private readonly life: Life;
   private readonly calls = new Set<Call>();
+  private txns = 0;
 
   constructor({ services, ...life }: Life & { readonly services: Services }) {
     this.services = services;
@@ -53,7 +59,9 @@ export class ClientPort<Services extends GrpcServices = GrpcServices> {
     if (barred !== undefined) {
       call.end(barred.status, barred.message, this.services.unhandled?.trailers);
     } else if (handler !== undefined) {
-      call.onMessage((message) => serveUnary(handler, message, call));
+      const isBehind = path === TXN_PATH && this.txns++ % 2 === 1;
+      const responder = isBehind ? behind(responderOf(call), this.life) : responderOf(call);
+      call.onMessage((message) => serveUnary(handler, message, responder));
     } else if (streamHandler !== undefined) {
       streamHandler(call);
     } else {
@@ -63,9 +71,17 @@ export class ClientPort<Services extends GrpcServices = GrpcServices> {
 }
 
 /** The request is overwritten afterwards, as a socket's buffer is, so that a handler that keeps a view into it is found out. */
-function serveUnary(handler: UnaryHandler, message: Uint8Array, call: Call): void {
-  handler(message, responderOf(call), STREAM);
+function serveUnary(handler: UnaryHandler, message: Uint8Array, responder: Responder): void {
+  handler(message, responder, STREAM);
   message.fill(0xff);
+}
+
+function behind(responder: Responder, { host }: Life): Responder {
+  return {
+    ...responder,
+    isBehind: true,
+    replyLong: (stream, outflow) => void host.after(BEHIND_MICROS, () => responder.replyLong(stream, outflow)),
+  };
 }
 
 function responderOf(call: Call): Responder {

@@ -83,7 +83,7 @@ export class Requests {
     switch (kind) {
       case "get": {
         const reads = [this.range(key, true), this.range(pick(prng, this.options.keys), false)] as const;
-        const operation: Operation = nextChance(prng, 0.8) ? reads[0] : { kind: "txn", compares: [], success: reads, failure: [] };
+        const operation: Operation = nextChance(prng, 0.6) ? reads[0] : this.readOnlyTxn(key, reads);
         // A server that is behind would refuse a revision that it has not reached.
         return { operation, isStale: this.options.mayReadStale && reads[0].revision === undefined && nextChance(prng, 0.3) };
       }
@@ -109,18 +109,32 @@ export class Requests {
     return nextChance(prng, 0.5) ? writes : [...writes, nextChance(prng, 0.5) ? this.range(other, false) : this.nestedRead(other)];
   }
 
-  /** Reads one range or another, by a compare of any kind. */
-  private nestedRead(key: Key): Operation {
+  /** A transaction that cannot write. Half of them compare, and have a nested transaction in one branch. */
+  private readOnlyTxn(key: Key, reads: readonly Operation[]): Operation {
     const { prng } = this;
-    const compare: Compare = {
+    if (nextChance(prng, 0.5)) {
+      return { kind: "txn", compares: [], success: reads, failure: [] };
+    }
+    const compare = nextChance(prng, 0.5) ? this.compare(key) : this.anyCompare(key);
+    return { kind: "txn", compares: [compare], success: reads, failure: nextChance(prng, 0.8) ? [this.nestedRead(key)] : [] };
+  }
+
+  private anyCompare(key: Key): Compare {
+    const { prng } = this;
+    return {
       ...this.keysFrom(key),
       result: pick(prng, ["equal", "greater", "less", "not-equal"] as const),
       target: pick(prng, ["version", "create", "mod", "lease"] as const),
       operand: BigInt(pick(prng, [0, 2, this.revision])),
     };
+  }
+
+  /** Reads one range or another, by a compare of any kind. */
+  private nestedRead(key: Key): Operation {
+    const { prng } = this;
     return {
       kind: "txn",
-      compares: [compare],
+      compares: [this.anyCompare(key)],
       success: [this.range(key, false)],
       failure: [this.range(pick(prng, this.options.keys), false)],
     };

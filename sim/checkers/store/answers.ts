@@ -1,13 +1,17 @@
 /** Checks the whole of an answer against the reference model: every pair with its revisions, the order, the counts and previous values. */
+import { assert } from "../../../src/base/assert.js";
 import { equalBytes } from "../../../src/base/bytes.js";
-import type { Operation, OperationResult, RangeRequest, Revision } from "../../../src/core/kv/model.js";
+import type { Operation, OperationResult, Revision } from "../../../src/core/kv/model.js";
 import { encodeCommand } from "../../../src/core/kv/operations/command.js";
-import { select } from "../../model/rules.js";
+import { holds, select } from "../../model/rules.js";
 import { type Exchange, Violation } from "../../observer.js";
 import { labelOf } from "../../workload/texts.js";
 import type { Replay } from "./replay.js";
 
-/** A read must show the log's state at the revision that it names. A write must get the reply that the same command has in the log. */
+/**
+ * A read must show the log's state at the revision that it names. So must a transaction that cannot write, which must not be in the log.
+ * A write must get the reply that the same command has in the log.
+ */
 export function demandAnswer(replay: Replay, exchange: Exchange): void {
   const { operation, result } = exchange;
   const steps = operation.kind === "txn" ? operation.success : [operation];
@@ -20,7 +24,12 @@ export function demandAnswer(replay: Replay, exchange: Exchange): void {
     return;
   }
   const { revision } = result;
-  const due = ranges.length === steps.length ? [readAt(replay, operation, ranges, revision)] : repliesTo(replay, operation, revision);
+  const replies = repliesTo(replay, operation, revision);
+  const isRead = onlyReads(operation);
+  if (isRead && replies.length > 0) {
+    throw new Violation("25", `a read is in the log: ${describeExchange(exchange)}`);
+  }
+  const due = isRead ? [readAt(replay, operation, revision)] : replies;
   if (!due.some((reply) => isEqual(reply, result))) {
     const text = due.length === 0 ? "has no such command at that revision" : `says ${show(due.at(-1))}`;
     throw new Violation("25", `a wrong answer: ${describeExchange(exchange)}; the log ${text}`);
@@ -53,11 +62,19 @@ export function show(value: unknown): string {
   return String(JSON.stringify(value, plain)).replaceAll('"', "").replaceAll(",", " ");
 }
 
-function readAt({ model }: Replay, { kind }: Operation, ranges: readonly RangeRequest[], revision: Revision): OperationResult | undefined {
-  const results = ranges.map(
-    (range): OperationResult => ({ kind: "range", revision, ...select(range, model.versions.at(range.revision ?? revision, range)) }),
-  );
-  return kind === "txn" ? { kind, revision, succeeded: true, results } : results[0];
+function onlyReads(operation: Operation): boolean {
+  return operation.kind === "txn" ? [...operation.success, ...operation.failure].every(onlyReads) : operation.kind === "range";
+}
+
+function readAt(replay: Replay, operation: Operation, revision: Revision): OperationResult {
+  const { versions } = replay.model;
+  if (operation.kind === "txn") {
+    const succeeded = operation.compares.every((compare) => holds(compare, versions.at(revision, compare)));
+    const results = (succeeded ? operation.success : operation.failure).map((inner) => readAt(replay, inner, revision));
+    return { kind: "txn", revision, succeeded, results };
+  }
+  assert(operation.kind === "range", "the operation only reads");
+  return { kind: "range", revision, ...select(operation, versions.at(operation.revision ?? revision, operation)) };
 }
 
 function repliesTo(replay: Replay, operation: Operation, revision: number): readonly unknown[] {
