@@ -41,6 +41,7 @@ import { countsOf, inUseOf, replicaStatusOf, type ServerCounts, type ServerStatu
 import type { Buffers } from "./terms/memory.js";
 import type { ServerOptions } from "./terms/server-options.js";
 import { StoreError } from "./terms/store-error.js";
+import { KEPT_HISTORY } from "./upkeep/memory-guard.js";
 import type { WatchHub } from "./watch/watch-hub.js";
 
 export type Identity = {
@@ -364,6 +365,9 @@ export class Server {
 
   /** Why requests wait. */
   private missing(): string {
+    if (this.parts.memoryGuard.holdsWrites) {
+      return KEPT_HISTORY;
+    }
     return this.largeCommand.progress ?? whatIsMissing(this.replicaStatus(), this.parts.applier.applied);
   }
 

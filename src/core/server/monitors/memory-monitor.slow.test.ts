@@ -189,7 +189,7 @@ test("memory that deleted keys left behind counts against large values, until a 
     equal(await cluster.outcomeOf(cluster.put(0, key, VALUE.slice(1000))), "ok");
   }
   await cluster.run(1500);
-  const remedy = /Deleted keys have left 448 KiB .* may not grow beyond 28 KiB. Restart the servers/;
+  const remedy = /Deleted or overwritten keys have left 448 KiB .* may not grow beyond 28 KiB. Restart the servers/;
   match(cluster.put(0, "d", VALUE).outcome?.error?.message ?? "", remedy);
   match(warningsOf(cluster), remedy);
   ok(cluster.server(0).replicaState.durable.snapshot !== null, "the restart will not replay the deleted keys");

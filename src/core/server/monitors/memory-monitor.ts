@@ -19,13 +19,13 @@ import type { ServerConfig } from "../terms/config.js";
 import type { Logger } from "../terms/logger.js";
 import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin, usableBytesOf } from "../terms/memory.js";
 import { StoreError, tooManyListed } from "../terms/store-error.js";
-import type { MemoryGuard } from "../upkeep/memory-guard.js";
+import { KEPT_HISTORY, type MemoryGuard } from "../upkeep/memory-guard.js";
 
 const CHECK_INTERVAL_MS = 1000;
 /** Decided bytes that bring the next tick forward. */
 const FILLING_BYTES = 256 * 1024;
-/** Smaller changes of the usable memory are not announced, because each announcement reopens the streams to the peers. */
-const ANNOUNCED_SHARE_MIN = 1 / 32;
+/** Less idle memory is not worth advice to restart, nor an announcement, which reopens the streams to the peers. */
+const IDLE_SHARE_TOLD = 1 / 32;
 const REMEDY = "give it more memory (max_memory_bytes)";
 const IDLE_REMEDY = "Restart the servers, one at a time.";
 
@@ -96,8 +96,7 @@ export class MemoryMonitor {
       return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
     }
     if (this.options.memoryGuard.refusesPuts && growth > 0) {
-      const text = "The memory of this server is full until compacted history is freed, which a snapshot or a backup puts off.";
-      return new StoreError("overloaded", "not-applied", `${text} Try again, or ${REMEDY}. Nothing was written.`);
+      return new StoreError("overloaded", "not-applied", `${KEPT_HISTORY} Try again, or ${REMEDY}. Nothing was written.`);
     }
     return null;
   }
@@ -134,7 +133,7 @@ export class MemoryMonitor {
     this.tickedAt = driver.replica.decidedBytes;
     applier.store.fitTo(this.forHeap(this.ownBytes)); // each time, because a snapshot replaces the store
     const usableBytes = usableBytesOf(this.ownBytes, applier.store.idleBytes);
-    if (isResized || Math.abs(usableBytes - this.announcedBytes) >= this.ownBytes * ANNOUNCED_SHARE_MIN) {
+    if (isResized || Math.abs(usableBytes - this.announcedBytes) >= this.ownBytes * IDLE_SHARE_TOLD) {
       this.announcedBytes = usableBytes;
       driver.deliver({ kind: "memory", bytes: usableBytes });
     }
@@ -199,10 +198,13 @@ export class MemoryMonitor {
         text: `The quota of ${formatBytes(quota)} does not fit. ${holds} Lower quota_bytes, or ${REMEDY}.`,
       });
     }
-    const usableBytes = usableBytesOf(maxMemoryBytes, idleBytes);
-    const dataBytesNow = dataBytesWithin(usableBytes);
-    if (dataBytesNow < Math.min(quota, dataBytesMax) && liveBytes >= dataBytesNow * QUOTA_SHARE_HIGH) {
-      const text = `Deleted keys have left ${formatBytes(idleBytes)} of memory that large values cannot use.`;
+    if (this.options.memoryGuard.refusesPuts) {
+      notices.push({ code: "memory-kept", text: `${KEPT_HISTORY} Writes wait or are refused. If that is frequent, ${REMEDY}.` });
+    }
+    const dataBytesNow = dataBytesWithin(usableBytesOf(maxMemoryBytes, idleBytes));
+    const isWorthRestart = idleBytes >= maxMemoryBytes * IDLE_SHARE_TOLD;
+    if (isWorthRestart && dataBytesNow < Math.min(quota, dataBytesMax) && liveBytes >= dataBytesNow * QUOTA_SHARE_HIGH) {
+      const text = `Deleted or overwritten keys have left ${formatBytes(idleBytes)} of memory that large values cannot use.`;
       notices.push({ code: "memory-idle", text: `${text} The data may not grow beyond ${formatBytes(dataBytesNow)}. ${IDLE_REMEDY}` });
     }
     if (isSet.historyMaxBytes && Math.min(historyMaxBytes, quota) > storeBytesWithin(maxMemoryBytes)) {

@@ -99,10 +99,10 @@ export class Proposals {
   /** The end of a turn, or of a commit. `mayCut`: the writes need not wait for a commit in flight. `isHeld`: they wait for memory. */
   cut(mayCut: boolean, isHeld = false): void {
     this.replies.flush();
-    if (!this.writes.hasWork) {
+    if (!this.writes.hasWork || isHeld) {
       this.isCutShort = false;
     } else if (this.active) {
-      if ((mayCut || this.isCutShort) && !isHeld) {
+      if (mayCut || this.isCutShort) {
         this.proposeAll();
       }
     } else if (this.coordinator !== null && this.options.clock.nowMicros() >= this.pauseUntil) {

@@ -1,12 +1,13 @@
 /** Slow readers of simulated servers with little memory, through the real handlers: who is ended, who waits, and what is held. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import type { Method } from "../../../../sim/api/client.js";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { Admin } from "../../../api/gen/admin_pb.js";
 import { KV, Maintenance } from "../../../api/gen/etcd/rpc_pb.js";
 import { present } from "../../../base/assert.js";
+import { sized } from "../../../base/testing/run-settings.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import { formatClusterId } from "../../../paxos/terms/ids.js";
 import { DiskSnapshotStore } from "../../storage/snapshots/disk-snapshot-store.js";
@@ -120,32 +121,33 @@ test("the oldest answers are ended at either role, no write is refused, and a ne
   await scene.checkEnd(scene.second);
 });
 
-for (const { name, scale, begin } of BACKUPS) {
-  test(`writes wait for ${name}, then puts are refused, deletes go on, and it finishes with the answers behind it`, async () => {
-    const scene = await Scene.of(1, scale);
-    const { cluster } = scene;
-    const remove = async (key: string): Promise<void> => {
-      const deleted = cluster.api.call(0, KV.method.deleteRange, { key: utf8Encode(key) });
-      await cluster.run(100);
-      ok((await deleted).ok);
-    };
-    await remove("k2"); // the first tombstone takes much of so small a memory
-    const backup = await begin(scene, 0);
-    const range = await scene.stall(0, KV.method.range, ALL);
-    const from = cluster.engine.now;
-    match(await scene.overwrite(PUTS), /full until compacted history is freed/);
-    ok(cluster.engine.now - from > WAIT_MS_MAX * 1000);
-    await remove("k0");
-    deepEqual([await backup.finish(), await range.finish()], ["whole", "whole"]);
-    await cluster.run(200);
-    equal(await scene.overwrite(16), "ok");
-    await scene.checkEnd(0);
-  });
-
+for (const { name, scale, begin } of sized({ short: BACKUPS.slice(1), full: BACKUPS })) {
   for (const [role, other] of [
     ["first", "second"],
     ["second", "first"],
   ] as const) {
+    test(`writes wait for ${name} at the ${role} server, then puts are refused, deletes go on, and it finishes with the answers behind it`, async () => {
+      const scene = await Scene.of(3, scale);
+      const { cluster } = scene;
+      const at = scene[role];
+      const remove = async (key: string): Promise<void> => {
+        const deleted = cluster.api.call(at, KV.method.deleteRange, { key: utf8Encode(key) });
+        await cluster.run(100);
+        ok((await deleted).ok);
+      };
+      await remove("k2"); // the first tombstone takes much of so small a memory
+      const backup = await begin(scene, at);
+      const range = await scene.stall(at, KV.method.range, ALL);
+      const from = cluster.engine.now;
+      match(await scene.overwrite(PUTS, at), /full until compacted history is freed/);
+      ok(cluster.engine.now - from > WAIT_MS_MAX * 1000);
+      await remove("k0");
+      deepEqual([await backup.finish(), await range.finish()], ["whole", "whole"]);
+      await cluster.run(200);
+      equal(await scene.overwrite(16), "ok");
+      await scene.checkEnd(at);
+    });
+
     test(`${name} at the ${role} server is ended once writes through another one have filled the memory`, async () => {
       const scene = await Scene.of(3, scale);
       const backup = await begin(scene, scene[role]);
@@ -165,9 +167,8 @@ test("a follower falls behind for a backup that needs little more time", async (
   await scene.checkEnd(scene.second);
 });
 
-test("a follower's own snapshot finishes however long it takes, and the follower takes no values meanwhile", async (t) => {
-  const scene = await Scene.of(3);
-  const { cluster, second } = scene;
+/** Begins a snapshot at server `at` that does not get on until the result is called. */
+function stallSnapshot(t: TestContext, { cluster }: Scene, at: number): () => void {
   const { create } = DiskSnapshotStore.prototype;
   let goOn = (): void => {};
   const slowDisk = new Promise<void>((resolve) => (goOn = resolve));
@@ -175,7 +176,27 @@ test("a follower's own snapshot finishes however long it takes, and the follower
     await slowDisk;
     return await create.call(this, base);
   });
-  ok(Reflect.get(cluster.server(second), "parts").snapshots.takeNow());
+  ok(Reflect.get(cluster.server(at), "parts").snapshots.takeNow());
+  return goOn;
+}
+
+test("a coordinator that its own snapshot keeps full says so, and hands over", async (t) => {
+  const scene = await Scene.of(3);
+  const { cluster, first, second } = scene;
+  const goOn = stallSnapshot(t, scene, first);
+  equal(await scene.overwrite(PUTS, second), "ok");
+  await cluster.run(1000);
+  ok(cluster.coordinator() !== first);
+  match(cluster.server(first).status().warnings.join(), /full until compacted history is freed/);
+  match(await cluster.outcomeOf(cluster.get(first, "k1")), /not answered in time: The memory of this server is full/);
+  goOn();
+  await scene.checkEnd(first);
+});
+
+test("a follower's own snapshot finishes however long it takes, and the follower takes no values meanwhile", async (t) => {
+  const scene = await Scene.of(3);
+  const { cluster, second } = scene;
+  const goOn = stallSnapshot(t, scene, second);
   equal(await scene.overwrite(PUTS), "ok");
   await cluster.run(2 * WAIT_MS_MAX);
   const { applied, replica } = cluster.server(second).status();

@@ -16,6 +16,8 @@ import { type Marks, marksWithin, storeBytesWithin } from "../terms/memory.js";
 /** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
 export const WAIT_MS_MAX = 3000;
 
+/** Why writes wait. */
+export const KEPT_HISTORY = "The memory of this server is full until compacted history is freed, which a snapshot or a backup puts off.";
 const SHORT_OF_MEMORY = "This server ran short of memory, and could not keep the revision of this read any longer.";
 
 export type MemoryGuardOptions = {
@@ -32,12 +34,14 @@ export class MemoryGuard {
   private replaced: readonly KvStore[] = [];
   /** Since when the memory is above the high mark, with something to free. */
   private shortSince: Micros | null = null;
-  /** Whether no batch may be proposed now. */
+  /** Whether no batch may be proposed or forwarded now. */
   holdsWrites = false;
   /** Whether this server's clients have waited long enough, so that their puts are refused. */
   refusesPuts = false;
   /** Whether the memory is above the full mark, with something to free. The server then applies nothing, and takes no values. */
   isFull = false;
+  /** Whether it has been full for so long that a backup would be ended, and only its own snapshot can be waited for. */
+  private isStuck = false;
 
   constructor(options: MemoryGuardOptions) {
     this.options = options;
@@ -52,9 +56,10 @@ export class MemoryGuard {
     return this.shortSince !== null || this.heldBytes > this.marks.highBytes;
   }
 
-  /** The bytes that the store may still grow by. */
+  /** The bytes that the store may still grow by. Above the high mark there are none, so that all gaps are closed before a reader is ended. */
   get roomBytes(): number {
-    return this.marks.plannedBytes - this.heldBytes;
+    const { heldBytes, marks } = this;
+    return heldBytes > marks.highBytes ? 0 : marks.plannedBytes - heldBytes;
   }
 
   /** Whether a state of `bytes` fits beside those that are held. */
@@ -62,9 +67,9 @@ export class MemoryGuard {
     return this.heldBytes + bytes <= storeBytesWithin(this.limitBytes);
   }
 
-  /** Call it before a snapshot replaces the state. */
+  /** Call it before a snapshot replaces the state. Watchers may still pin the old one while the new one takes over. */
   onReplacing(): void {
-    this.replaced = [...this.replaced, this.options.applier.store].filter(isRead);
+    this.replaced = [...this.replaced, this.options.applier.store];
   }
 
   /** Ends every reader, because the state is about to be dropped. */
@@ -98,6 +103,11 @@ export class MemoryGuard {
     }
     const victims = isReclaimed ? this.victimsAmong(groups) : undefined;
     end(victims ?? [], SHORT_OF_MEMORY);
+    const wasStuck = this.isStuck;
+    this.isStuck = this.isLastResort && (wasStuck || (isReclaimed && victims === undefined));
+    if (this.isStuck && !wasStuck) {
+      driver.deliver({ kind: "handover", successor: null }); // as the coordinator it would hold up the other servers too
+    }
     return victims !== undefined;
   }
 
@@ -105,8 +115,11 @@ export class MemoryGuard {
   private victimsAmong(groups: readonly (readonly Pin[])[]): readonly Pin[] | undefined {
     const oldestOf = (...kinds: readonly PinReader["kind"][]): readonly Pin[] | undefined =>
       groups.find((pins) => pins.every(({ reader }) => reader !== undefined && kinds.includes(reader.kind)));
-    const isLastResort = this.isFull && this.refusesPuts;
-    return oldestOf("answer") ?? (isLastResort ? oldestOf("answer", "backup") : undefined);
+    return oldestOf("answer") ?? (this.isLastResort ? oldestOf("answer", "backup") : undefined);
+  }
+
+  private get isLastResort(): boolean {
+    return this.isFull && this.refusesPuts;
   }
 
   private get limitBytes(): number {
