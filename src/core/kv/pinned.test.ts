@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { LEVEL_MAX } from "../../base/levels.js";
 import type { KvStore, PinnedPairs } from "./kv-store.js";
 import { REPLY_BYTES_MAX } from "./limits.js";
-import { FIRST_KEY, newFound, OPEN_END, type PairList } from "./model.js";
+import { FIRST_KEY, leaseId, newFound, OPEN_END, type PairList } from "./model.js";
 import type { Command } from "./operations/command.js";
 import type { Reply } from "./operations/reply.js";
 import { Store } from "./store.js";
@@ -88,4 +88,36 @@ test("at the newest level a write with a long reply runs once, and lists its pai
     equal(repeat?.kind === "error" && repeat.error.kind, "reply-dropped");
   }
   equal(restored.stateHash(), store.stateHash());
+});
+
+test("a range and the reply of a write keep no history from before the revisions that they read", () => {
+  const large = "v".repeat(100_000);
+  const store = filled(2, large, filled(2, "first"));
+  const old = store.revision;
+  filled(2, `new${large}`, store);
+  const range = pinned(store, { revision: old });
+  const reads = [
+    { kind: "range", ...ALL },
+    { kind: "range", ...ALL, revision: old },
+  ] as const;
+  const reply = run(store, { kind: "txn", compares: [], success: [...reads, { kind: "deleteRange", ...ALL, prevKv: true }], failure: [] });
+  ok(reply.kind === "txn");
+  const lists = reply.results.flatMap((result) => ("list" in result ? (result.list ?? []) : []));
+  const pin = lists[0]?.pin();
+  run(store, { kind: "compact", revision: old });
+  while (!store.maintain(1e6)) {}
+  deepEqual(store.oldestPins, []);
+  range.pin.release();
+  compact(filled(2, "later", store));
+  deepEqual(store.oldestPins, [pin]);
+  deepEqual(textsOf(lists.slice(1)), ["00000vvvvvvv", "00001vvvvvvv", "00000newvvvv", "00001newvvvv"]);
+});
+
+test("a view keeps no lease that is granted and ended after it was opened", () => {
+  const store = Store.empty();
+  const view = store.openReadView();
+  run(store, { kind: "grantLease", lease: leaseId(1n), ttlSeconds: 60 });
+  run(store, { kind: "revokeLease", lease: leaseId(1n) });
+  equal(store.leases.openImage().done, true, "nothing is linked");
+  equal(restoreFrom(chunksOf(view)).leases.size, 0);
 });

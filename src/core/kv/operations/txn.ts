@@ -18,11 +18,10 @@ import {
   type TxnRequest,
 } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
-import { Rows } from "../versions/rows.js";
 import type { Budget, Sliced } from "./budget.js";
 import { keysHold, rangesHold } from "./compare.js";
 import type { Quota } from "./quota.js";
-import { checkRange, RangeWork } from "./range.js";
+import { checkRange, RangeWork, revisionReadBy } from "./range.js";
 import { checkExisting, checkLease, WriteSet } from "./write.js";
 
 /** The result of a transaction while it is being filled. */
@@ -72,7 +71,7 @@ function checkSteps(mvcc: Mvcc, steps: readonly Step[], quota: Quota): KvError |
 function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResult | KvError> {
   const { mvcc, budget } = writes;
   const work = new RangeWork(mvcc, range, writes.current, budget);
-  const rows = new Rows(mvcc, range.keysOnly !== true);
+  const rows = writes.newRows(range.keysOnly !== true, revisionReadBy(range, writes.current));
   work.rows = rows;
   yield* work.drive();
   const pairs: Pair[] = [];

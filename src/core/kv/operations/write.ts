@@ -39,6 +39,8 @@ export class WriteSet {
   readonly revision: number;
   private readonly firstEvent: number;
   private readonly refusesLongReplies: boolean;
+  /** The lowest revision whose pairs the reply may name. */
+  private lowestRead: number;
   private replyBytes = 0;
   private replyPairs = 0;
 
@@ -48,6 +50,13 @@ export class WriteSet {
     this.budget = budget;
     this.revision = mvcc.visibleRevision + 1;
     this.firstEvent = mvcc.log.end;
+    this.lowestRead = mvcc.visibleRevision;
+  }
+
+  /** A list for pairs of the reply, which are read at revision `at`. The pin of any such list keeps them all. */
+  newRows(withValues = true, at = this.lowestRead): Rows {
+    this.lowestRead = Math.min(this.lowestRead, at);
+    return new Rows(this.mvcc, withValues, () => this.lowestRead);
   }
 
   /** Whether anything was written: only then does the command take its revision. */
@@ -111,7 +120,7 @@ export class WriteSet {
     if (put.prevKv !== true || before === NO_ROW) {
       return result;
     }
-    const rows = new Rows(mvcc);
+    const rows = this.newRows();
     const copies: Pair[] = [];
     rows.add(before);
     return (
@@ -124,7 +133,7 @@ export class WriteSet {
   *deleteRange(request: DeleteRangeRequest): Sliced<(DeleteRangeResult & { readonly kind: "deleteRange" }) | KvError> {
     const { mvcc, budget } = this;
     const previous: Pair[] = [];
-    const rows = request.prevKv === true ? new Rows(mvcc) : undefined;
+    const rows = request.prevKv === true ? this.newRows() : undefined;
     let deleted = 0;
     const cursor = new IndexCursor(mvcc.index, request.key, request.rangeEnd);
     cursor.resume();

@@ -12,9 +12,12 @@ export class Rows implements PairList {
   pairBytes = 0;
   private readonly mvcc: Mvcc;
   private readonly withValues: boolean;
+  private readonly revisionRead: () => number;
   private rows = new Uint32Array(ROWS_MIN);
 
-  constructor(mvcc: Mvcc, withValues = true) {
+  /** `revisionRead` gives the revision that `pin` keeps. */
+  constructor(mvcc: Mvcc, withValues = true, revisionRead = (): number => mvcc.oldestRevision) {
+    this.revisionRead = revisionRead;
     this.mvcc = mvcc;
     this.withValues = withValues;
   }
@@ -53,6 +56,6 @@ export class Rows implements PairList {
   }
 
   pin(): Pin {
-    return this.mvcc.pin(this.mvcc.oldestRevision);
+    return this.mvcc.pin(this.revisionRead());
   }
 }
