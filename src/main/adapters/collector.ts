@@ -1,10 +1,11 @@
 /**
  * Collects garbage early while the process is near its memory limit. V8 lets 64 MiB of dropped arrays gather and more, whatever the limit,
- * and requests, replies, snapshots and replays all leave such arrays.
+ * and requests, replies, snapshots and replays all leave such arrays. Long answers in JSON leave as much text on the heap.
  */
 import { getHeapStatistics } from "node:v8";
 import { collectGarbage, promptCollection } from "../../base/native.js";
 import type { MemoryLimit } from "../../core/ports/memory-limit.js";
+import { heapUse } from "./heap-growth.js";
 
 const MIB = 1024 * 1024;
 
@@ -24,12 +25,16 @@ const WATCH_MS = 1000;
 /** A larger heap would stand still for too long. */
 const PAUSED_HEAP_BYTES_MAX = 64 * MIB;
 
+/** `arrayBytes` includes the old part of the heap: all that only a full collection frees. */
 export type Runtime = { nowMs(): number; residentBytes(): number; arrayBytes(): number; collect(): void };
 
 const V8: Runtime = {
   nowMs: () => performance.now(),
   residentBytes: () => process.memoryUsage.rss(),
-  arrayBytes: () => getHeapStatistics().external_memory,
+  arrayBytes: () => {
+    const { heapBytes, arrayBytes } = heapUse();
+    return heapBytes + arrayBytes;
+  },
   collect: () => (getHeapStatistics().used_heap_size > PAUSED_HEAP_BYTES_MAX ? promptCollection() : collectGarbage()),
 };
 

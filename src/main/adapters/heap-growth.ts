@@ -12,7 +12,7 @@ const GROWTH_SHARE = 1 / 2;
 /** `heapBytes` leaves out young objects, which V8 collects often by itself. */
 export type HeapUse = { readonly heapBytes: number; readonly arrayBytes: number };
 
-function heapUse(): HeapUse {
+export function heapUse(): HeapUse {
   const v8 = process.getBuiltinModule("node:v8");
   const old = v8.getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith("new_"));
   return { heapBytes: old.reduce((sum, space) => sum + space.space_used_size, 0), arrayBytes: v8.getHeapStatistics().external_memory };
