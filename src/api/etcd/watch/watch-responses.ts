@@ -50,6 +50,8 @@ export class WatchResponses {
   private readonly copiesBytesMax: number;
   private readonly copies: HeldArrays = { bytes: 0 };
   private readonly found = newFound();
+  /** The watchers of all streams that have a long response under way or waiting. */
+  longCount = 0;
   private last: { readonly token: object; readonly bytes: Uint8Array } | undefined;
 
   /** Responses of `fragmentBytesMax` or more are split for watchers that ask for it. */

@@ -27,6 +27,9 @@ import { type Addressee, type Answer, idBytes, type WatchResponses } from "./wat
 /** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */
 const NO_WATCHER = -1n;
 
+/** The most long responses that wait behind others on one server. Each takes about 3 KB, for which no buffer is charged. */
+export const LONG_WAITING_MAX = 2048;
+
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const TAKEN_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
@@ -96,6 +99,7 @@ export class WatchStream {
     }
     this.watchers.clear();
     this.entries.clear();
+    this.forgetLong();
     this.held.splice(0).forEach(drop);
   }
 
@@ -273,8 +277,9 @@ export class WatchStream {
       drop(response);
       return false;
     }
-    if (this.isFull) {
+    if (this.isFull && !this.haveLong.has(entry)) {
       this.haveLong.add(entry);
+      responses.longCount++;
     }
     entry.isQuiet = false;
     entry.resumesAt = revision;
@@ -286,7 +291,13 @@ export class WatchStream {
    * get a large revision one by one, and the history would be read again for each.
    */
   private mayHold(entry: Entry, events: Events): boolean {
-    return this.haveLong.size > 0 && !this.haveLong.has(entry) && !this.options.responses.isShort(events);
+    const { responses } = this.options;
+    return this.haveLong.size > 0 && !this.haveLong.has(entry) && responses.longCount < LONG_WAITING_MAX && !responses.isShort(events);
+  }
+
+  private forgetLong(): void {
+    this.options.responses.longCount -= this.haveLong.size;
+    this.haveLong.clear();
   }
 
   /** The answer speaks for every event that left before it (PROTOCOL §5.4). */
@@ -357,7 +368,7 @@ export class WatchStream {
       }
     }
     if (!this.isFull) {
-      this.haveLong.clear();
+      this.forgetLong();
       this.takeRequests();
       for (const watcher of this.watchers) {
         this.options.server.watches.resume(watcher);
