@@ -74,11 +74,13 @@ class CallWaiter {
 
 /** A call that waits to read `keys`. `respond` must end it, and gives the bytes of its answer; 0 for a failure or a long answer. */
 export class ReadCall extends CallWaiter implements ReadWaiter {
+  readonly requestBytes: number;
   private readonly respond: () => number;
   private readonly keys: Asked;
 
-  constructor(call: Call, respond: () => number, keys?: Asked) {
+  constructor(call: Call, respond: () => number, keys?: Asked, requestBytes = 0) {
     super(call);
+    this.requestBytes = requestBytes;
     this.respond = respond;
     this.keys = keys;
   }

@@ -151,7 +151,7 @@ function createRequestPath(loop: Loop, store: KvStore, server: Owner, { onApplie
   });
   const memoryGuard = new MemoryGuard({ ...loop, applier });
   const watches = new WatchHub({ ...loop, applier });
-  const reads = new Reads(driver, applier, loop.meter);
+  const reads = new Reads(driver, applier, loop.meter, loop.buffers);
   const knowledge = new Knowledge({ server, log, replica, applier, cutOffMs: config.requestTimeoutMs, obstacle });
   return { proposals, writes, rights, applier, memoryGuard, watches, reads, knowledge, changes: new Changes(loop) };
 }

@@ -136,7 +136,7 @@ class KvService {
       }
       return answerRange(pinned, this.server, call, range);
     };
-    this.read(new ReadCall(call, answer, range), range.isStale);
+    this.read(new ReadCall(call, answer, range, message.length), range.isStale);
   }
 
   rangeStream(message: Uint8Array, stream: ServerStream, who: Who): void {
@@ -146,6 +146,7 @@ class KvService {
     const waiter: ReadWaiter = {
       deadline: deadlineOf(this.server, stream.deadlineMs(), REQUEST_MS_MAX),
       policy: who.policy,
+      requestBytes: message.length,
       answer: () => {
         const refused = who.checkRead(range);
         if (refused !== undefined) {
@@ -191,7 +192,7 @@ class KvService {
       const request = new Uint8Array(message);
       const keys = firstKeysOf(txn);
       const asked = keys && { key: keys.key.slice(), rangeEnd: keys.rangeEnd?.slice() };
-      this.read(new ReadCall(call, () => this.answerReads(request, call, asked), asked), isSerializable(txn));
+      this.read(new ReadCall(call, () => this.answerReads(request, call, asked), asked, request.length), isSerializable(txn));
     }
   }
 

@@ -2,12 +2,14 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
+import { LONG_WAITING_MAX } from "../../../api/etcd/watch/watch-stream.js";
+import { KV, Watch } from "../../../api/gen/etcd/rpc_pb.js";
 import { present } from "../../../base/assert.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { ServerConfig } from "../terms/config.js";
-import { dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../terms/memory.js";
+import { dataBytesWithin, leasesWithin, marksWithin, quotaWithin, storeBytesWithin } from "../terms/memory.js";
 import { REVISIONS_INTERVAL_MS } from "../upkeep/retention.js";
 
 const MIB = 1024 * 1024;
@@ -271,4 +273,62 @@ test("a server without room for two states drops its own to load a snapshot, and
   deepEqual([...seen], ["4 keys, serves", "0 keys, refuses"]);
   equal(await cluster.outcomeOf(cluster.put(behind, "b", "new")), "ok");
   equal(await cluster.outcomeOf(cluster.get(behind, "a")), `${VALUE.slice(2)}59`);
+});
+
+test("transactions and ranges that wait for a quorum are refused once they fill their buffer, and give it back", async () => {
+  const cluster = await TestCluster.started(3, { maxMemoryBytes: 16 * MIB });
+  const at = present(cluster.coordinator(), "there is a coordinator");
+  const key = new Uint8Array(100_000).fill(1);
+  const outcomes = async (): Promise<readonly string[]> => {
+    const calls = Array.from({ length: 10 }, (_, i) =>
+      i % 2 === 0
+        ? cluster.api.call(at, KV.method.txn, { compare: [{ key, rangeEnd: Uint8Array.of(2) }] }, { deadlineMs: 300 })
+        : cluster.api.call(at, KV.method.range, { key }, { deadlineMs: 300 }),
+    );
+    await cluster.run(400);
+    return (await Promise.all(calls)).map((result) => (result.ok ? "ok" : result.text));
+  };
+  await cluster.run(1000);
+  cluster.lose = () => true;
+  const refused = Array(4).fill("etcdserver: too many requests");
+  deepEqual((await outcomes()).slice(6), refused);
+  cluster.lose = () => false;
+  await cluster.run(2000);
+  deepEqual((await outcomes()).slice(0, 6), Array(6).fill("ok"));
+});
+
+test("a server announces what idle memory leaves of its limit, so a peer without any refuses the same", async () => {
+  const cluster = await TestCluster.started(3, { maxMemoryBytes: 2 * GIB });
+  Object.defineProperty(cluster.server(1).store, "idleBytes", { value: 0.875 * GIB });
+  await cluster.run(1500);
+  const limits = [0, 1, 2].map((index) => cluster.server(index).counts().dataBytesMax);
+  deepEqual(limits, Array(3).fill(dataBytesWithin(GIB)));
+});
+
+test("the plan adds up whatever is idle: the full mark, the process and the buffers fit the limit", () => {
+  for (const limit of [512 * MIB, GIB, 2 * GIB, 4 * GIB]) {
+    const room = limit - 168 * MIB - limit / 8;
+    for (const share of [0, 0.1, 0.3, 0.6]) {
+      const { plannedBytes } = marksWithin(limit, { liveBytes: 0, idleBytes: share * room });
+      ok(Math.abs(plannedBytes - room) < 100, `${plannedBytes} of ${room} bytes`);
+    }
+  }
+});
+
+test("thousands of watchers on a stream that is not read have few responses waiting, and all get a large event later", async () => {
+  const cluster = await TestCluster.started(1);
+  const watchers = LONG_WAITING_MAX + 200;
+  let events = 0;
+  const stream = cluster.api.open(0, Watch.method.watch, { onMessage: (response) => (events += response.events.length), onEnd: () => {} });
+  for (let i = 0; i < watchers; i++) {
+    stream.send({ requestUnion: { case: "createRequest", value: { key: utf8Encode("a"), rangeEnd: utf8Encode(`z${i}`) } } });
+  }
+  await cluster.run(1000);
+  stream.pause();
+  await cluster.outcomeOf(cluster.put(0, "b", "v".repeat(33_000)));
+  await cluster.run(500);
+  const { length } = cluster.server(0).store.pins;
+  ok(length > LONG_WAITING_MAX / 2 && length <= LONG_WAITING_MAX, `${length} pins`);
+  stream.resume();
+  await cluster.until(() => events === watchers);
 });

@@ -1,8 +1,10 @@
 /** Sharing, order and deadlines of linearizable reads, with a replica played by the test. */
+
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { slot } from "../../../paxos/terms/ids.js";
 import type { TimelessEvent } from "../loop/replica-driver.js";
+import { buffersWithin } from "../terms/memory.js";
 import { SCAN_INTERVAL_MS, SCAN_WAITING_MIN } from "../terms/waiters.js";
 import { ANSWER_BYTES_A_TURN, Reads } from "./reads.js";
 
@@ -24,7 +26,7 @@ function harness() {
       return applied;
     },
   };
-  const reads = new Reads(driver, applier, { answerReads: () => {} });
+  const reads = new Reads(driver, applier, { answerReads: () => {} }, buffersWithin(512 * 2 ** 20));
   const gone = new Set<string>();
   const read = (name: string, deadline = 100, bytes = 1): void =>
     reads.read({

@@ -3,10 +3,12 @@
  * one Ping round however many they are. A read is answered from any state that has applied the index the replica named.
  * It must never answer before that, and never twice.
  */
+import type { Budget } from "../../../base/budgets.js";
 import type { Micros, Slot } from "../../../paxos/terms/ids.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
+import type { Buffers } from "../terms/memory.js";
 import { StoreError } from "../terms/store-error.js";
 import type { Outage } from "../terms/wait-policy.js";
 import { type Waiter, Waiters } from "../terms/waiters.js";
@@ -14,6 +16,8 @@ import { type Waiter, Waiters } from "../terms/waiters.js";
 export interface ReadWaiter extends Waiter {
   /** A read of the server's own, which is not counted as a request. */
   readonly isProbe?: true;
+  /** The memory of its request, if a client decides how large that is. */
+  readonly requestBytes?: number;
   /** The round is over, but the state machine has yet to apply the log up to `index`. */
   onBehind?(index: Slot): void;
   /** The state machine is recent enough: read it and answer now. May return about how many bytes it has sent. */
@@ -39,10 +43,14 @@ export class Reads {
   private bytesLeft = ANSWER_BYTES_A_TURN;
   private nextId = 1;
   private readonly waiting = new Waiters(READS_WAITING_MAX);
+  private readonly budget: Budget;
+  /** Of the requests that wait. */
+  private requestBytes = 0;
   /** Since the start. */
   private answered = 0;
 
-  constructor(driver: Reads["driver"], applier: Reads["applier"], meter: Reads["meter"]) {
+  constructor(driver: Reads["driver"], applier: Reads["applier"], meter: Reads["meter"], buffers: Buffers) {
+    this.budget = buffers.open("client_reads", () => this.requestBytes);
     this.driver = driver;
     this.applier = applier;
     this.meter = meter;
@@ -57,6 +65,11 @@ export class Reads {
       waiter.fail(new StoreError("overloaded", "not-applied", `${READS_WAITING_MAX} reads wait already, which is the limit`));
       return;
     }
+    if ((waiter.requestBytes ?? 0) > 0 && !this.budget.allows(this.requestBytes)) {
+      waiter.fail(new StoreError("overloaded", "not-applied", "The reads that wait here have filled their memory. Try again later."));
+      return;
+    }
+    this.requestBytes += waiter.requestBytes ?? 0;
     this.waiting.add(waiter);
     if (this.open.push(waiter) === 1) {
       this.driver.wantTurn();
@@ -124,7 +137,11 @@ export class Reads {
     }
     const kept = (waiters: readonly ReadWaiter[], needsCoordinator = true): ReadWaiter[] => {
       const situation = { now, outage: needsCoordinator ? outage : undefined };
-      return waiters.filter((waiter) => this.waiting.keeps(waiter, situation, reason));
+      return waiters.filter((waiter) => {
+        const isKept = this.waiting.keeps(waiter, situation, reason);
+        this.requestBytes -= isKept ? 0 : (waiter.requestBytes ?? 0);
+        return isKept;
+      });
     };
     this.open = kept(this.open.splice(0)).concat(this.open); // a call that fails may read again
     for (const [id, waiters] of this.asked) {
@@ -147,6 +164,7 @@ export class Reads {
     this.asked.clear();
     this.ready = [];
     this.waiting.count = 0;
+    this.requestBytes = 0;
     for (const waiter of groups.flat()) {
       waiter.fail(error);
     }
@@ -157,6 +175,7 @@ export class Reads {
     let probes = 0;
     while (answered < waiters.length && this.bytesLeft > 0) {
       const waiter = waiters[answered++] as ReadWaiter;
+      this.requestBytes -= waiter.requestBytes ?? 0;
       const bytes = waiter.answer();
       probes += waiter.isProbe === true ? 1 : 0;
       this.bytesLeft -= typeof bytes === "number" ? bytes : 0;

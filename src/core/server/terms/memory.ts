@@ -32,10 +32,11 @@ const CONNECTION_BYTES = 100 * 1024;
  */
 export const BUFFERS = {
   connections: { parts: 12, mostMib: 256, mostShare: 1 },
-  client_writes: { parts: 6, mostMib: 64, mostShare: 1 / 32 },
+  client_writes: { parts: 5, mostMib: 64, mostShare: 1 / 32 },
   watchers: { parts: 4, mostMib: 256, mostShare: 1 },
   forwarded_writes: { parts: 3, mostMib: 64, mostShare: 1 / 32 },
   peer_queues: { parts: 3, mostMib: 256, mostShare: 1 },
+  client_reads: { parts: 1, mostMib: 64, mostShare: 1 / 32 },
   client_calls: { parts: 1, mostMib: 16, mostShare: 1 },
   server_calls: { parts: 1, mostMib: 16, mostShare: 1 },
   doubted_writes: { parts: 1, mostMib: 64, mostShare: 1 },
