@@ -63,9 +63,9 @@ export class MemoryChecker implements Observer {
     return life;
   }
 
-  /** So small a server gives a 16th of its memory to data and history, a third more to their gaps, and twelve 64ths to spare pages. */
+  /** So small a server gives a 16th of its memory to data and history, a quarter more to their gaps, and twelve 64ths to spare pages. */
   private boundOf(memoryBytes: number): number {
     const counted = Math.max(memoryBytes / 16, (this.dataBytes * 8) / 7);
-    return (counted * 4) / 3 + (memoryBytes * 12) / 64 + TABLE_BYTES;
+    return (counted * 5) / 4 + (memoryBytes * 12) / 64 + TABLE_BYTES;
   }
 }

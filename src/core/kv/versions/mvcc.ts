@@ -18,8 +18,8 @@ import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
 const EVENT_UNITS = 0.2;
 /** A reply names each pair in four bytes, and so takes a sixteenth of the memory at most. */
 const MEMORY_BYTES_PER_LISTED = 64;
-/** What a version may take of the tables: its overhead in the quota and the third that is planned for gaps, less its record's header. */
-const VERSION_TABLE_BYTES = 108;
+/** What a version may take of the tables: its overhead in the quota less its record's header, and the quarter that is planned for gaps. */
+const VERSION_TABLE_BYTES = 104;
 /** The first chunks of the tables, which even the smallest store has. */
 export const FIRST_TABLE_BYTES = 64 * 1024;
 
@@ -85,7 +85,7 @@ export class Mvcc {
     return this.tableBytes + this.versions.slab.memoryBytes;
   }
 
-  /** The memory beside the slab. Nearly none of it is given back, and only new versions can reuse it. */
+  /** The memory beside the slab. It is not given back, and only new versions can reuse it. */
   private get tableBytes(): number {
     return this.versions.tableBytes + this.index.memoryBytes + this.log.memoryBytes + this.leases.memoryBytes;
   }

@@ -186,12 +186,12 @@ test("leases are refused before they fill the heap", async () => {
 test("memory that deleted keys left behind counts against large values, until a restart", async () => {
   const cluster = await TestCluster.started(1, { maxMemoryBytes: TINY });
   const { store } = cluster.server(0);
-  Object.defineProperty(store, "idleBytes", { value: (TINY * 7) / 16 });
+  Object.defineProperty(store, "idleBytes", { value: 420 * 1024 });
   for (const key of ["a", "b", "c"]) {
     equal(await cluster.outcomeOf(cluster.put(0, key, VALUE.slice(1000))), "ok");
   }
   await cluster.run(1500);
-  const remedy = /Deleted or overwritten keys have left 448 KiB .* may not grow beyond 28 KiB. Restart the servers/;
+  const remedy = /Deleted or overwritten keys have left 420 KiB .* may not grow beyond 28 KiB. Restart the servers/;
   match(cluster.put(0, "d", VALUE).outcome?.error?.message ?? "", remedy);
   match(warningsOf(cluster), remedy);
   ok(cluster.server(0).replicaState.durable.snapshot !== null, "the restart will not replay the deleted keys");
@@ -299,15 +299,15 @@ test("transactions and ranges that wait for a quorum are refused once they fill 
 
 test("a server announces what idle memory leaves of its limit, so a peer without any refuses the same", async () => {
   const cluster = await TestCluster.started(3, { maxMemoryBytes: 2 * GIB });
-  Object.defineProperty(cluster.server(1).store, "idleBytes", { value: 0.875 * GIB });
+  Object.defineProperty(cluster.server(1).store, "idleBytes", { value: 840 * MIB });
   await cluster.run(1500);
   const limits = [0, 1, 2].map((index) => cluster.server(index).counts().dataBytesMax);
   deepEqual(limits, Array(3).fill(dataBytesWithin(GIB)));
 });
 
-test("the plan adds up whatever is idle: the full mark, the process and the buffers fit the limit", () => {
+test("the plan adds up whatever is idle: idle memory, data, history and gaps always take the same", () => {
   for (const limit of [512 * MIB, GIB, 2 * GIB, 4 * GIB]) {
-    const room = limit - 168 * MIB - limit / 8;
+    const room = ((limit - 168 * MIB - limit / 8) * 15) / 16;
     for (const share of [0, 0.1, 0.3, 0.6]) {
       const { plannedBytes } = marksWithin(limit, { liveBytes: 0, idleBytes: share * room });
       ok(Math.abs(plannedBytes - room) < 100, `${plannedBytes} of ${room} bytes`);

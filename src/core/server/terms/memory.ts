@@ -12,8 +12,10 @@ const MIB = 1024 * 1024;
 
 /** Node, the program, and arrays that wait for the garbage collector. */
 const PROCESS_BYTES = 168 * MIB;
-/** The share of its pages that the store is sure to fill. The rest are gaps between values, which it closes in the background. */
+/** The share of the store's memory that data and history get. The rest is for gaps between values, and for what the allocator keeps. */
 const PAGE_SHARE_USED = 3 / 4;
+/** The gaps that a full store may have, as a share of its data and history. It closes them in the background. */
+const GAP_SHARE = 1 / 4;
 /** Gaps that are not worth closing, and spare pages, in small pages. */
 const SLACK_PAGES = FREE_PAGES_MIN + SPARE_PAGES_MAX;
 /** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
@@ -81,7 +83,9 @@ export function storeBytesWithin(memoryBytes: number): number {
  * They all come out of the store's room, because the buffers keep their share of the whole.
  */
 export function usableBytesOf(memoryBytes: number, idleBytes: number): number {
-  return Math.floor(Math.max(memoryBytes - idleBytes / (1 - BUFFERS_SHARE), memoryBytes * USABLE_SHARE_MIN));
+  const lostRoom = idleBytes / (1 + GAP_SHARE);
+  const lostMemory = lostRoom / PAGE_SHARE_USED / (1 - BUFFERS_SHARE);
+  return Math.floor(Math.max(memoryBytes - lostMemory, memoryBytes * USABLE_SHARE_MIN));
 }
 
 /** The most memory that the pages of a store with `bytes` of data and history need. */
@@ -102,7 +106,7 @@ export type Marks = {
 export function marksWithin(memoryBytes: number, store: { readonly liveBytes: number; readonly idleBytes: number }): Marks {
   const { liveBytes, idleBytes } = store;
   const counted = Math.max(storeBytesWithin(usableBytesOf(memoryBytes, idleBytes)), liveBytes / (1 - HISTORY_SHARE_MIN));
-  const gaps = counted / PAGE_SHARE_USED - counted;
+  const gaps = counted * GAP_SHARE;
   const plannedBytes = idleBytes + counted + gaps;
   const fullBytes = plannedBytes + SLACK_PAGES * smallPageBytesWithin(memoryBytes) + FIRST_TABLE_BYTES;
   return { plannedBytes, highBytes: fullBytes - gaps / 2, fullBytes };

@@ -15,9 +15,9 @@ import type { ServerConfig } from "../terms/config.js";
 import { WAIT_MS_MAX } from "./memory-guard.js";
 
 const KIB = 1024;
-/** Data and history get 256 KiB of it, and their gaps 86 KiB more. Spare pages and small gaps add 768 KiB, and the first tables 64. */
+/** Data and history get 256 KiB of it, and their gaps 64 KiB more. Spare pages and small gaps add 768 KiB, and the first tables 64. */
 const MEMORY = 4096 * KIB;
-const HELD_MAX = (256 + 86 + 768 + 64) * KIB;
+const HELD_MAX = (256 + 64 + 768 + 64) * KIB;
 const VALUE_BYTES = 8 * KIB;
 /** They write a third more than can be held. */
 const PUTS = 200;
