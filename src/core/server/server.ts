@@ -27,6 +27,7 @@ import { until } from "./lifecycle/waiting.js";
 import type { ServerEffect } from "./loop/replica-driver.js";
 import type { Observation } from "./meters/request-meter.js";
 import type { LargeCommandMonitor } from "./monitors/large-command-monitor.js";
+import { KEPT_HISTORY } from "./monitors/memory-guard.js";
 import { createParts, type Parts } from "./parts.js";
 import type { Happenings } from "./recording/happenings.js";
 import type { Recorder } from "./recording/recorder.js";
@@ -41,7 +42,6 @@ import { countsOf, inUseOf, replicaStatusOf, type ServerCounts, type ServerStatu
 import type { Buffers } from "./terms/memory.js";
 import type { ServerOptions } from "./terms/server-options.js";
 import { StoreError } from "./terms/store-error.js";
-import { KEPT_HISTORY } from "./upkeep/memory-guard.js";
 import type { WatchHub } from "./watch/watch-hub.js";
 
 export type Identity = {

@@ -19,7 +19,7 @@ import type { ServerConfig } from "../terms/config.js";
 import type { Logger } from "../terms/logger.js";
 import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin, usableBytesOf } from "../terms/memory.js";
 import { StoreError, tooManyListed } from "../terms/store-error.js";
-import { KEPT_HISTORY, type MemoryGuard } from "../upkeep/memory-guard.js";
+import { KEPT_HISTORY, type MemoryGuard } from "./memory-guard.js";
 
 const CHECK_INTERVAL_MS = 1000;
 /** Decided bytes that bring the next tick forward. */

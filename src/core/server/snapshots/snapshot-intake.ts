@@ -16,10 +16,10 @@ import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import { loadStore } from "../lifecycle/load-store.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
+import type { MemoryGuard } from "../monitors/memory-guard.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import type { Logger } from "../terms/logger.js";
 import type { ServerStorage } from "../terms/storage-port.js";
-import type { MemoryGuard } from "../upkeep/memory-guard.js";
 
 const DROPPED = "This server loads the state of another one, and has no memory to keep its own meanwhile.";
 

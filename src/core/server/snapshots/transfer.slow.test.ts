@@ -6,8 +6,8 @@ import { present } from "../../../base/assert.js";
 import { crc32 } from "../../../base/native.js";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
 import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
+import { MemoryGuard } from "../monitors/memory-guard.js";
 import type { ServerConfig } from "../terms/config.js";
-import { MemoryGuard } from "../upkeep/memory-guard.js";
 
 const KEYS = 40;
 const VALUE_BYTES = 100_000;

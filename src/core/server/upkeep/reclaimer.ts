@@ -5,7 +5,7 @@ import { SLICE_UNITS } from "../../../base/slices.js";
 import type { TimerHandle } from "../../ports/clock.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
-import type { MemoryGuard } from "./memory-guard.js";
+import type { MemoryGuard } from "../monitors/memory-guard.js";
 
 const PAUSE_MS = 1;
 /** When the store has let go of this much memory, the runtime is prompted to return it to the system. */
