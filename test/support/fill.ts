@@ -108,8 +108,9 @@ export async function overwrite(address: string, shape: Shape, options: Overwrit
       failingSince ??= performance.now();
       result.failure = details;
       result.hasGivenUp ||= performance.now() - failingSince > patienceMs;
-      // A full store refuses only the keys that it lacks, so the next key may do at once.
-      if (!details.includes("database space exceeded")) {
+      if (details.includes("database space exceeded")) {
+        count = 0; // a full store refuses only the keys that it lacks, and it has the first ones
+      } else {
         await sleep(AGAIN_MS);
       }
     }
