@@ -17,7 +17,8 @@ import { type Marks, marksWithin, storeBytesWithin } from "../terms/memory.js";
 export const WAIT_MS_MAX = 3000;
 
 /** Why writes wait. */
-export const KEPT_HISTORY = "The memory of this server is full until compacted history is freed, which a snapshot or a backup puts off.";
+export const KEPT_HISTORY =
+  "The memory of this server is full until compacted history is freed, as after a large delete or during a backup or snapshot.";
 const SHORT_OF_MEMORY = "This server ran short of memory, and could not keep the revision of this read any longer.";
 
 export type MemoryGuardOptions = {
