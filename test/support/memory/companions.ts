@@ -194,7 +194,7 @@ export const frozenMember: Companion = async (stage, [seat]) => {
     const tally = events(Number.POSITIVE_INFINITY);
     readers.push({ name: "watcher", reader: await open(stage, seat, watchOf({ key: btoa("watched") }), { tally }) });
     readers.push({ name: "range", reader: await openSlow(stage, seat, READERS.range, await stage.count()) });
-    await stage.ask(KV.method.put, { key: btoa("watched") });
+    await stage.ask(KV.method.deleteRange, { key: btoa("watched") }); // a full store would refuse a put
   });
   server.signal("SIGSTOP");
   stage.frozen = seat.index;
