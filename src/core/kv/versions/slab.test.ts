@@ -26,3 +26,17 @@ test("a load that never yields has one page prepared, not a second one for each 
   equal(slab.pageAt(slab.page).bytes === donated, true, "the prepared page is used");
   equal(mock.callCount(), 2);
 });
+
+test("a slab that was large once takes large pages again after it was emptied", () => {
+  const slab = new Slab();
+  const fill = (bytes: number): readonly number[] =>
+    Array.from({ length: bytes / OWN_PAGE_BYTES }, () => {
+      slab.allocate(OWN_PAGE_BYTES);
+      return slab.page;
+    });
+  for (const page of fill(2 * LARGE_PAGE_BYTES)) {
+    slab.free(page, OWN_PAGE_BYTES);
+  }
+  fill(8 * PAGE_BYTES);
+  equal(slab.pageAt(slab.page).bytes.length, LARGE_PAGE_BYTES);
+});

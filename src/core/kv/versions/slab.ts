@@ -24,7 +24,7 @@ export const PAGE_BYTES = 1 << 20;
 export const OWN_PAGE_SHARE = 1 / 4;
 /** The first page of a slab: a small store needs no more. */
 export const FIRST_PAGE_BYTES = PAGE_BYTES / 16;
-/** The pages of a slab that holds this much already. They go back to the system when they are freed. */
+/** The pages of a slab that has held this much. They go back to the system when they are freed. */
 export const LARGE_PAGE_BYTES = MAPPED_BYTES;
 /** The largest share of a server's memory that one page takes. */
 const PAGE_SHARE_MAX = 1 / 64;
@@ -85,6 +85,8 @@ export class Slab {
   private allocated = 0;
   private liveTotal = 0;
   private pageBytesMax = LARGE_PAGE_BYTES;
+  /** A slab that was large once takes no more small pages: the allocator keeps those when they are freed, on top of the large ones. */
+  private hasGrown = false;
   private isGrowing = false;
   /** A prepared page arrives only when the event loop turns. A load that never lets it turn must not pile them up. */
   private isPreparing = false;
@@ -196,7 +198,8 @@ export class Slab {
     if (this.pages.length === 0 && size <= FIRST_PAGE_BYTES) {
       return FIRST_PAGE_BYTES;
     }
-    return this.liveTotal < LARGE_PAGE_BYTES ? PAGE_BYTES : LARGE_PAGE_BYTES;
+    this.hasGrown ||= this.liveTotal >= LARGE_PAGE_BYTES;
+    return this.hasGrown ? LARGE_PAGE_BYTES : PAGE_BYTES;
   }
 
   private turnPage(bytes: number): void {
