@@ -1,5 +1,5 @@
 /** Tests, on simulated servers, how quota, history and growth follow the memory. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { LONG_WAITING_MAX } from "../../../api/etcd/watch/watch-stream.js";
@@ -198,6 +198,18 @@ test("memory that deleted keys left behind counts against large values, until a 
   cluster.kill(0);
   await cluster.start(0);
   equal(await cluster.outcomeOf(cluster.put(0, "d", VALUE)), "ok");
+});
+
+test("a full store with a trifle of idle memory is not told to restart", async () => {
+  const cluster = await TestCluster.started(1, { maxMemoryBytes: 4 * MIB });
+  Object.defineProperty(cluster.server(0).store, "idleBytes", { value: 64 * 1024 });
+  await cluster.run(1500);
+  for (let i = 0; cluster.server(0).store.liveBytes < dataBytesWithin(4 * MIB) - 2 * VALUE.length; i++) {
+    equal(await cluster.outcomeOf(cluster.put(0, `k${i}`, VALUE)), "ok");
+  }
+  await cluster.run(1500);
+  match(warningsOf(cluster), /Delete keys/);
+  doesNotMatch(warningsOf(cluster), /Restart/);
 });
 
 test("a transaction whose reads do not fit is refused before it is proposed, with the remedy", async () => {
