@@ -6,9 +6,10 @@ import { assert } from "../base/assert.js";
 import type { CallOptions, CallStatus, ClientStream, ClientStreamEvents, UnaryReply } from "./channel.js";
 import { ClientCall, type ClientCallHost, localEnd } from "./client-call.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
-import { ERROR, PREFACE, SETTING, STREAM_ID_MAX, WINDOW_MAX } from "./http2/frames.js";
+import { ERROR, PREFACE, SETTING, STREAM_ID_MAX } from "./http2/frames.js";
 import type { HeaderFields } from "./http2/hpack-decoder.js";
 import { RecentStreams } from "./http2/recent-streams.js";
+import type { SendQueue } from "./http2/sender.js";
 import { Session, type SessionPort, type SessionRole } from "./http2/session.js";
 import { appendMetadata } from "./terms/metadata.js";
 import { GRPC_STATUS } from "./terms/status.js";
@@ -168,12 +169,8 @@ export class ClientConnection implements SessionRole, ClientCallHost {
     }
   }
 
-  onStreamWindowChange(difference: number): void {
-    for (const call of [...this.calls.values()]) {
-      if (!this.session.sender.credit(call.queue, difference)) {
-        return this.session.close(ERROR.FLOW_CONTROL_ERROR, `a stream's window would exceed ${WINDOW_MAX}`);
-      }
-    }
+  sendQueues(): readonly SendQueue[] {
+    return [...this.calls.values()].map(({ queue }) => queue);
   }
 
   onSettings(): void {

@@ -206,11 +206,18 @@ test("no window of the peer is ever exceeded, and with enough credit every reply
       const all: SeenFrame[] = [];
       let connectionWindow = 65_535;
       let initial = 65_535;
+      let announced = initial;
       const windows = new Map<number, number>();
       const look = () => {
         for (const frame of client.frames()) {
           all.push(frame);
-          if (frame.type === FRAME.DATA) {
+          if (frame.type === FRAME.SETTINGS) {
+            // A setting counts from its acknowledgement on.
+            for (const [stream, window] of windows) {
+              windows.set(stream, window + announced - initial);
+            }
+            initial = announced;
+          } else if (frame.type === FRAME.DATA) {
             connectionWindow -= frame.payload.length;
             windows.set(frame.stream, (windows.get(frame.stream) ?? 0) - frame.payload.length);
             assert.ok(connectionWindow >= 0 && (windows.get(frame.stream) ?? 0) >= 0);
@@ -234,10 +241,7 @@ test("no window of the peer is ever exceeded, and with enough credit every reply
         } else if (each.kind === "stream" && each.which < sizes.length) {
           grant(each.which * 2 + 1, each.increment);
         } else if (each.kind === "settings") {
-          for (const [stream, window] of windows) {
-            windows.set(stream, window + each.window - initial);
-          }
-          initial = each.window;
+          announced = each.window;
           client.send(encodeFrame(FRAME.SETTINGS, 0, 0, encodeSettings([[SETTING.INITIAL_WINDOW_SIZE, each.window]])));
         }
         look();

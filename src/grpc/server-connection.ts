@@ -12,20 +12,10 @@ import { HttpFlows } from "./http-flows.js";
 import { HttpStream, type PortServices } from "./http-stream.js";
 import { LATER_CANCEL_COST } from "./http2/flood-guard.js";
 import { frameFlags, frameStream, frameType } from "./http2/frame-reader.js";
-import {
-  ERROR,
-  FLAG,
-  FRAME,
-  FRAME_HEADER_BYTES,
-  readU24,
-  readU32,
-  SETTING,
-  STREAM_ID_MAX,
-  WINDOW_DEFAULT,
-  WINDOW_MAX,
-} from "./http2/frames.js";
+import { ERROR, FLAG, FRAME, FRAME_HEADER_BYTES, readU24, readU32, SETTING, STREAM_ID_MAX, WINDOW_DEFAULT } from "./http2/frames.js";
 import type { HeaderFields } from "./http2/hpack-decoder.js";
 import { RecentStreams } from "./http2/recent-streams.js";
+import type { SendQueue } from "./http2/sender.js";
 import { RECEIVE_FRAME_BYTES_MAX, RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "./http2/session.js";
 import { Intake } from "./intake.js";
 import { KeepAlive } from "./keep-alive.js";
@@ -316,14 +306,8 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     }
   }
 
-  onStreamWindowChange(difference: number): void {
-    let allowed = this.replies.changeWindows(difference);
-    for (const call of [...this.streams.values()]) {
-      allowed = allowed && this.session.sender.credit(call.queue, difference);
-    }
-    if (!allowed) {
-      this.session.close(ERROR.FLOW_CONTROL_ERROR, `a stream's window would exceed ${WINDOW_MAX}`);
-    }
+  sendQueues(): readonly SendQueue[] {
+    return [...this.replies.queues, ...[...this.streams.values()].map(({ queue }) => queue)];
   }
 
   onSettings(): void {}

@@ -32,6 +32,10 @@ export class UnaryReplies {
     return this.waiting.size;
   }
 
+  get queues(): Iterable<SendQueue> {
+    return this.waiting.values();
+  }
+
   has(stream: number): boolean {
     return this.waiting.has(stream);
   }
@@ -90,16 +94,6 @@ export class UnaryReplies {
       return false;
     }
     this.extraCredit.set(stream, extra);
-    return true;
-  }
-
-  /** The peer changed all windows. False: one would exceed the limit. */
-  changeWindows(difference: number): boolean {
-    for (const queue of [...this.waiting.values()]) {
-      if (!this.session.sender.credit(queue, difference)) {
-        return false;
-      }
-    }
     return true;
   }
 

@@ -84,7 +84,9 @@ class UnrulyConnection implements SessionRole {
     return 0;
   }
   onStreamCredit(): void {}
-  onStreamWindowChange(): void {}
+  sendQueues(): readonly [] {
+    return [];
+  }
   onSettings(): void {}
   onPingAnswer(): void {}
   onGoaway(): void {}

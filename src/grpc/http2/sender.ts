@@ -257,6 +257,18 @@ export class Sender {
     return true;
   }
 
+  /** Changes the windows of all streams, and only then sends. False: one is beyond the limit. */
+  creditAll(queues: readonly SendQueue[], difference: number): boolean {
+    for (const queue of queues) {
+      queue.window += difference;
+      if (queue.window <= 0) {
+        this.waiting.delete(queue);
+        this.hungry.delete(queue);
+      }
+    }
+    return queues.every((queue) => this.credit(queue, 0));
+  }
+
   /** Adds to the connection's window. False: beyond the limit. */
   creditConnection(increment: number): boolean {
     if (this.window + increment > WINDOW_MAX) {

@@ -11,7 +11,7 @@ import { ERROR, encodeSettings, FLAG, FRAME, FRAME_HEADER_BYTES, readU31, readU3
 import { type HeaderFields, HpackDecoder, HpackError } from "./hpack-decoder.js";
 import { Output, type OutputOwner } from "./output.js";
 import { readSettings } from "./peer-settings.js";
-import { Sender } from "./sender.js";
+import { Sender, type SendQueue } from "./sender.js";
 
 const NOT_HTTP2 = "it does not speak HTTP/2: it is not Synod or etcd, or it needs TLS";
 
@@ -60,8 +60,8 @@ export interface SessionRole {
   onData(stream: number, data: Buffer, flowBytes: number, endStream: boolean): void;
   onReset(stream: number, code: number): void;
   onStreamCredit(stream: number, increment: number): void;
-  /** The peer changed the window of all streams by `difference`. */
-  onStreamWindowChange(difference: number): void;
+  /** The queues of all open streams. */
+  sendQueues(): readonly SendQueue[];
   /** The peer's SETTINGS were applied. */
   onSettings(): void;
   onPingAnswer(): void;
@@ -395,16 +395,23 @@ export class Session implements FrameSink {
       }
       return;
     }
+    const windowBefore = this.sender.streamWindow;
     const fault = readSettings(payload, (setting, value) => this.applySetting(setting, value));
     if (fault !== undefined) {
       return this.close(fault.code, fault.text);
     }
     this.settingsSeen = true;
     this.spendControl(SETTINGS_COST);
-    if (!this.over) {
-      this.writer.frame(FRAME.SETTINGS, FLAG.ACK, 0, new Uint8Array(0));
-      this.role.onSettings();
+    if (this.over) {
+      return;
     }
+    // Peers count a setting from its acknowledgement on (RFC 9113 §6.5.3), so no DATA may use it before that.
+    this.writer.frame(FRAME.SETTINGS, FLAG.ACK, 0, new Uint8Array(0));
+    const difference = this.sender.streamWindow - windowBefore;
+    if (difference !== 0 && !this.sender.creditAll(this.role.sendQueues(), difference)) {
+      return this.close(ERROR.FLOW_CONTROL_ERROR, `a stream's window would exceed ${WINDOW_MAX}`);
+    }
+    this.role.onSettings();
   }
 
   private applySetting(setting: number, value: number): void {
@@ -414,11 +421,9 @@ export class Session implements FrameSink {
       case SETTING.MAX_CONCURRENT_STREAMS:
         this.peerStreamsMax = value;
         return;
-      case SETTING.INITIAL_WINDOW_SIZE: {
-        const difference = value - this.sender.streamWindow;
+      case SETTING.INITIAL_WINDOW_SIZE:
         this.sender.streamWindow = value;
-        return this.role.onStreamWindowChange(difference);
-      }
+        return;
       case SETTING.MAX_FRAME_SIZE:
         this.sender.frameBytesMax = value;
         return;
