@@ -36,6 +36,8 @@ export interface ClientOwner {
 export interface ClientConnectionOptions {
   /** `host:port`, as the requests name it. */
   readonly authority: string;
+  /** Whether the connection has TLS. Default: false. */
+  readonly isEncrypted?: boolean;
   readonly messageBytesMax: number;
   readonly streamQueueBytesMax: number;
 }
@@ -47,6 +49,7 @@ export class ClientConnection implements SessionRole, ClientCallHost {
   private readonly port: SessionPort;
   private readonly owner: ClientOwner;
   private readonly authority: string;
+  private readonly scheme: "http" | "https";
   private readonly calls = new Map<number, ClientCall>();
   private readonly recent = new RecentStreams();
   private readonly deadlines: Deadlines;
@@ -61,6 +64,7 @@ export class ClientConnection implements SessionRole, ClientCallHost {
     this.port = port;
     this.owner = owner;
     this.authority = options.authority;
+    this.scheme = options.isEncrypted === true ? "https" : "http";
     this.messageBytesMax = options.messageBytesMax;
     this.streamQueueBytesMax = options.streamQueueBytesMax;
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
@@ -239,7 +243,7 @@ export class ClientConnection implements SessionRole, ClientCallHost {
     if (this.calls.size === 1) {
       this.owner.busy(true);
     }
-    const fields = [":method", "POST", ":scheme", "http", ":path", path, ":authority", this.authority];
+    const fields = [":method", "POST", ":scheme", this.scheme, ":path", path, ":authority", this.authority];
     fields.push("te", "trailers", "content-type", "application/grpc", "user-agent", "synod");
     if (options.timeoutMs !== undefined && options.timeoutMs <= TIMEOUT_MS_MAX) {
       fields.push("grpc-timeout", formatTimeout(options.timeoutMs));

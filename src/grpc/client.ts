@@ -54,6 +54,7 @@ class SocketChannel implements Channel, ClientOwner {
     this.connection = new ClientConnection(
       {
         authority: socketPathOf(host) === undefined ? joinAddress(host, port) : "localhost",
+        isEncrypted: security !== undefined,
         messageBytesMax: options.messageBytesMax ?? REPLY_BYTES_MAX_DEFAULT,
         streamQueueBytesMax: options.streamQueueBytesMax ?? STREAM_QUEUE_BYTES_MAX_DEFAULT,
       },

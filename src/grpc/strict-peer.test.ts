@@ -71,3 +71,16 @@ test("a request arrives whole at a server that widens its windows meanwhile", as
   const { status, message = [] } = await callOf(t, server, new Uint8Array(BYTES));
   deepEqual([status, Buffer.from(message).toString()], [GRPC_STATUS.OK, String(5 + BYTES)]);
 });
+
+test(":scheme is https with TLS, and http without", async (t) => {
+  const sayScheme = (stream: ServerHttp2Stream, headers: Record<string, unknown>) => answer(stream.resume(), String(headers[":scheme"]));
+  const secure = createSecureServer({ cert: pem("server"), key: pem("server-key") }).on("stream", sayScheme);
+  const replies = [
+    await callOf(t, secure, u32(1), { kind: "certificate", trustsAnyone: true }),
+    await callOf(t, createServer().on("stream", sayScheme), u32(1)),
+  ];
+  deepEqual(
+    replies.map(({ message = [] }) => Buffer.from(message).toString()),
+    ["https", "http"],
+  );
+});
