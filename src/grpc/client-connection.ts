@@ -190,7 +190,7 @@ export class ClientConnection implements SessionRole, ClientCallHost {
   onPingAnswer(): void {}
 
   onGoaway(lastStream: number, _code: number, text: string): void {
-    this.goodbye ??= `the server said goodbye${text === "" ? "" : `: ${text}`}`;
+    this.goodbye = text === "" ? (this.goodbye ?? "the server said goodbye") : `the server said goodbye: ${text}`;
     for (const call of [...this.calls.values()]) {
       if (call.stream > lastStream) {
         call.lost("the server takes no more calls", "untouched");
@@ -207,7 +207,7 @@ export class ClientConnection implements SessionRole, ClientCallHost {
   onOver(reason: string): void {
     this.deadlines.clear();
     for (const call of [...this.calls.values()]) {
-      call.lost(reason, "lost");
+      call.lost(this.goodbye === undefined ? reason : `${reason}; ${this.goodbye}`, "lost");
     }
     this.owner.over(reason);
   }

@@ -8,9 +8,10 @@ import { Queue } from "../base/queue.js";
 import type { Backlog } from "./backlog.js";
 import type { Deadlines } from "./deadlines.js";
 import { Gzipped } from "./gzipped.js";
+import { endsWithConnection, type HalfMessageHost } from "./half-message.js";
 import { ERROR, readU32 } from "./http2/frames.js";
 import { SendQueue } from "./http2/sender.js";
-import { RECEIVE_STREAM_WINDOW, type Session } from "./http2/session.js";
+import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
 import type { Intake } from "./intake.js";
 import { MessageReader, tooLarge } from "./message-reader.js";
 import { type RequestHead, requestMetadata } from "./request.js";
@@ -28,8 +29,7 @@ const EARLY_FRAME_OVERHEAD = 256;
 const ONE_MESSAGE = "a unary call takes exactly one message";
 
 /** The part of its connection that a call uses. */
-export interface CallHost {
-  readonly session: Session;
+export interface CallHost extends HalfMessageHost {
   readonly caller: Caller;
   readonly messageBytesMax: number;
   readonly unhandled: Unhandled | undefined;
@@ -44,8 +44,6 @@ export interface CallHost {
   queueBytesMax(): number;
   /** Monotonic milliseconds. */
   now(): number;
-  /** Runs `callback` soon, in a turn of the event loop of its own. */
-  defer(callback: () => void): void;
   /** Counts memory held for this connection's requests; false where that is too much. */
   hold(difference: number): boolean;
   /** Sends RST_STREAM on an already forgotten stream, after an error by the client. Too many of these end the connection. */
@@ -217,10 +215,12 @@ export class ServerCall implements ServerStream {
     const callback = this.ended ? undefined : this.cancelCallback;
     this.finish(end.status);
     this.drop();
-    this.host.session.sender.forget(this.queue);
-    // A unary handler runs only after this object is done, so it has not seen the request.
-    const trailers = this.head.streaming === undefined && end.trailers.length === 0 ? this.host.unhandled?.trailers : undefined;
-    this.writeEnd(trailers === undefined ? end : { ...end, trailers }, httpStatus);
+    if (!endsWithConnection(this.host, this.queue, end)) {
+      this.host.session.sender.forget(this.queue);
+      // A unary handler runs only after this object is done, so it has not seen the request.
+      const trailers = this.head.streaming === undefined && end.trailers.length === 0 ? this.host.unhandled?.trailers : undefined;
+      this.writeEnd(trailers === undefined ? end : { ...end, trailers }, httpStatus);
+    }
     if (reason !== undefined) {
       callback?.(reason);
     }

@@ -92,7 +92,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.messageBytesMax = limits.messageBytesMax;
     this.session = new Session(this, port, limits.headerListBytesMax);
     this.cache = new RequestCache(this.session.decoder);
-    this.replies = new UnaryReplies(this.session, () => this.leaveIfIdle());
+    this.replies = new UnaryReplies(this, () => this.leaveIfIdle());
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
     this.intake = new Intake(limits.intakeBytesMax, port, services.intake);
     this.backlog = new Backlog(port);
@@ -227,7 +227,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     for (const stream of [...this.awaited.keys(), ...this.calls.streams(), ...this.streams.keys()]) {
       this.endCall(stream, end, "cancelled");
     }
-    this.session.close(ERROR.NO_ERROR, "shutting down");
+    this.session.close(ERROR.NO_ERROR, message);
   }
 
   /** Refuses the newest unary calls whose requests are still arriving, until `bytes` are free. No handler has seen them. */

@@ -4,6 +4,7 @@
  */
 
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
+import { endsWithConnection, type HalfMessageHost } from "./half-message.js";
 import { copySmall, FLAG, FRAME, FRAME_HEADER_BYTES, WINDOW_MAX, writeFrameHeader, writeU32 } from "./http2/frames.js";
 import { RepeatedBlock } from "./http2/hpack-encoder.js";
 import { SendQueue } from "./http2/sender.js";
@@ -12,6 +13,7 @@ import { type End, OK_HEADERS, OK_TRAILERS, trailerFields, trailersOnlyFields } 
 import type { Outflow } from "./terms/service.js";
 
 export class UnaryReplies {
+  private readonly host: HalfMessageHost;
   private readonly session: Session;
   private readonly onDone: () => void;
   private readonly okHeaders = new RepeatedBlock(OK_HEADERS);
@@ -22,8 +24,9 @@ export class UnaryReplies {
   private readonly extraCredit = new Map<number, number>();
 
   /** `onDone` is called when a waiting reply has left or was dropped. */
-  constructor(session: Session, onDone: () => void) {
-    this.session = session;
+  constructor(host: HalfMessageHost, onDone: () => void) {
+    this.host = host;
+    this.session = host.session;
     this.onDone = onDone;
   }
 
@@ -60,8 +63,11 @@ export class UnaryReplies {
     outflow.begin({
       take: (piece, isLast) => sender.supply(queue, piece, isLast),
       fail: (status, message, trailers) => {
-        writer.headers(stream, trailerFields({ status, message, trailers }), true);
-        this.forget(stream);
+        const end = { status, message, trailers };
+        if (!endsWithConnection(this.host, queue, end)) {
+          writer.headers(stream, trailerFields(end), true);
+          this.forget(stream);
+        }
       },
     });
     sender.pour(queue, outflow);

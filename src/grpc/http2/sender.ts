@@ -54,6 +54,8 @@ export class SendQueue {
   drainArmed = false;
   /** Makes what follows the queued bytes. */
   source: Source | undefined;
+  /** Its source has made some bytes, and not yet the last. */
+  isPouring = false;
   private parts: Uint8Array[] = [];
   private head = 0;
   private headOffset = 0;
@@ -69,6 +71,11 @@ export class SendQueue {
   /** Whether all has left. */
   get isEmpty(): boolean {
     return this.bytes === 0 && this.source === undefined;
+  }
+
+  /** Whether the peer may have a part of a message. */
+  get isMidway(): boolean {
+    return this.bytes > 0 || this.isPouring;
   }
 
   /** `waits`: other data is ahead of this part, so it will stay queued for a while. */
@@ -223,6 +230,7 @@ export class Sender {
   supply(queue: SendQueue, piece: Uint8Array, isLast: boolean): void {
     assert(this.fed === queue && this.isPulling, "a source supplies once for each pull");
     this.isPulling = false;
+    queue.isPouring = !isLast && (queue.isPouring || piece.length > 0);
     if (isLast) {
       this.dropSource(queue);
     }

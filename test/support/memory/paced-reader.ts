@@ -90,6 +90,11 @@ async function openGrpc(address: string, { method, request, isAdmin = false }: R
   for (const event of ["response", "trailers"]) {
     body.on(event, (headers) => Object.assign(told, headers));
   }
+  // An answer that is cut off inside a message ends with its connection.
+  let goodbye = "";
+  session.on("goaway", (_code, _lastStream, text) => {
+    goodbye = String(text ?? "");
+  });
   body.write(grpcMessage(toBinary(method.input, fromJson(method.input, request))));
   if (method.methodKind !== "bidi_streaming") {
     body.end();
@@ -99,6 +104,9 @@ async function openGrpc(address: string, { method, request, isAdmin = false }: R
     const reason = decodeURIComponent(String(told["grpc-message"] ?? ""));
     if (status === "0") {
       return undefined;
+    }
+    if (status === undefined && goodbye !== "") {
+      return { kind: "ended", text: `GOAWAY: ${goodbye}` };
     }
     if (reason === "") {
       return { kind: "wrong", text: `ended without a reason (${broken ?? `status ${status}`})` };

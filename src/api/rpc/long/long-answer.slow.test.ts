@@ -6,7 +6,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { once } from "node:events";
-import { connect as connectHttp2 } from "node:http2";
+import { connect as connectHttp2, constants } from "node:http2";
 import { type TestContext, test } from "node:test";
 import { type DescMessage, type DescMethod, fromBinary, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { TestClock } from "../../../../sim/testing/test-clock.js";
@@ -167,7 +167,8 @@ async function cutOff(t: TestContext, seconds: number, meanwhile: (backend: Stor
   const call = session.request({ ":method": "POST", ":path": pathOf(KV.method.deleteRange), "content-type": "application/grpc" });
   const request = encode(KV.method.deleteRange.input, { ...ALL, prevKv: true });
   call.end(Buffer.concat([messagePrefix(request.length), request]));
-  const trailers = once(call, "trailers");
+  const goodbye = once(session, "goaway");
+  call.on("error", () => {});
   await once(call, "readable");
   meanwhile(backend);
   backend.apply({ kind: "compact", revision: backend.store.revision });
@@ -177,16 +178,16 @@ async function cutOff(t: TestContext, seconds: number, meanwhile: (backend: Stor
     await new Promise(setImmediate);
   }
   call.resume();
-  const [{ "grpc-status": status, "grpc-message": text, "synod-outcome": outcome }] = await trailers;
-  deepEqual([status, outcome], [String(GRPC_STATUS.UNAVAILABLE), "unknown"]);
-  return decodeURIComponent(text);
+  const [code, , text] = await goodbye;
+  equal(code, constants.NGHTTP2_NO_ERROR);
+  return String(text);
 }
 
-test("a reader that stops is cut off with an unknown outcome, and history is freed", async (t) => {
+test("a reader that stops is cut off with the reason, and history is freed", async (t) => {
   match(await cutOff(t, STALL_SECONDS_MAX, () => {}), /stopped reading/);
 });
 
 test("so is one whose pin the server takes back", async (t) => {
   const takeBack = ({ store }: StoreBackend) => setImmediate(() => store.oldestPins[0]?.reader?.end("Short of memory."));
-  equal(await cutOff(t, 0, takeBack), "Short of memory.");
+  match(await cutOff(t, 0, takeBack), /Short of memory/);
 });
