@@ -58,6 +58,8 @@ const UNREADABLE_STATUS: ReadonlyMap<string | undefined, number> = new Map([
 const METHOD_NOT_ALLOWED = 405;
 /** The pages that say only whether a server works. */
 const PROBE = /^\/(health|livez|readyz|version)($|\/)/;
+/** A request may name its target by a whole URL, whose host then counts in place of the Host header (RFC 9112 §3.2.2). */
+const ABSOLUTE_TARGET = /^https?:\/\/([^/?]*)/i;
 const BEARER = /^Bearer (\S+)$/i;
 
 export type GatewayOptions = SiteOptions & {
@@ -150,7 +152,9 @@ export class Gateway implements HttpHandler {
       return;
     }
     connection.begin(response);
-    const { method = "", url = "", headers } = incoming;
+    const { method = "", url = "" } = incoming;
+    const [, host] = ABSOLUTE_TARGET.exec(url) ?? [];
+    const headers = host === undefined ? incoming.headers : { ...incoming.headers, host };
     const reading = { connection, response, bytesMax: this.bodyBytesMax };
     this.serve({ method, url, headers, connection, response, readBody: (done) => readBody(incoming, reading, done) });
   }
@@ -288,10 +292,10 @@ function wantsWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === "websocket";
 }
 
-/** The path and the query of a request. Clients of etcd 3.3 have /v3beta for /v3. */
+/** The path and the query of a request. Clients of etcd 3.3 have /v3beta for /v3, and an endpoint may end in a slash. */
 function targetOf({ url = "" }: Pick<IncomingMessage, "url">): readonly [path: string, query: string] {
-  const [path = "", query = ""] = url.split("?", 2);
-  return [path.replace(/^\/v3beta\//, "/v3/"), query];
+  const [path = "", query = ""] = url.replace(ABSOLUTE_TARGET, "").split("?", 2);
+  return [path.replace(/^\/*/, "/").replace(/^\/v3beta\//, "/v3/"), query];
 }
 
 /** Answers as to any request, and closes the connection. */

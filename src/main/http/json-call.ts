@@ -12,6 +12,7 @@ import { pathOf } from "../../grpc/terms/path.js";
 import type { GrpcServices, Outflow } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
+import { TOO_LATE, watchDeadline } from "./call-deadline.js";
 import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
 import { JsonFlow, SHORT_BYTES } from "./long-answer.js";
 import type { HttpRequest, HttpResponse } from "./request.js";
@@ -20,6 +21,8 @@ import { type Outcome, UnaryCall } from "./unary-call.js";
 
 /** Error texts quote the bad value, which can be megabytes long. */
 const REASON_CHARS_MAX = 500;
+/** Any other content-encoding is ignored, as in etcd: some clients put their character set there. */
+const OTHER_COMPRESSION = /^(br|compress|deflate|zstd)$/;
 
 export type JsonCallOptions = {
   readonly server: Clocked;
@@ -84,6 +87,7 @@ function unaryCall(method: DescMethod, request: HttpRequest, { server, services 
   };
   const call = new UnaryCall(caller, metadata, done, services.counts?.of(pathOf(method)));
   call.carrier = connection;
+  call.deadlineMs = watchDeadline(request, () => call.expire());
   call.onLong = (outflow) => sendLong(server, output, outflow, request);
   response.once("close", () => call.cancel());
   return call;
@@ -120,11 +124,8 @@ function sendLong(server: Clocked, output: DescMessage, outflow: Outflow, { conn
 }
 
 /** Answers with a line for each message of the call. */
-function streamCall(
-  method: DescMethod,
-  { connection, caller, metadata, response }: HttpRequest,
-  { server, services, queueBytesMax }: JsonCallOptions,
-): StreamCall {
+function streamCall(method: DescMethod, request: HttpRequest, { server, services, queueBytesMax }: JsonCallOptions): StreamCall {
+  const { connection, caller, metadata, response } = request;
   const line = {
     get waitingBytes(): number {
       return response.writableLength;
@@ -144,6 +145,7 @@ function streamCall(
   };
   const counts = services.counts?.of(pathOf(method));
   const call = new StreamCall(line, { server, caller, metadata, counts, output: method.output, queueBytesMax, connection });
+  call.deadlineMs = watchDeadline(request, () => call.abort(TOO_LATE));
   response.on("drain", () => call.drained());
   response.once("close", () => call.gone());
   return call;
@@ -192,11 +194,11 @@ type Packing = { readonly encoding: string | undefined; readonly bytesMax: numbe
  * The plain body; null if it is too long. It is unpacked only now, because it can expand a thousandfold and must not wait in that form.
  */
 function unpacked(body: Buffer, { encoding = "identity", bytesMax }: Packing): Uint8Array | Failure | null {
-  if (encoding === "identity") {
-    return body;
+  if (OTHER_COMPRESSION.test(encoding)) {
+    return failure(GRPC_STATUS.INVALID_ARGUMENT, `content-encoding is '${encoding}'; expected gzip or no encoding`);
   }
   if (encoding !== "gzip") {
-    return failure(GRPC_STATUS.INVALID_ARGUMENT, `content-encoding is '${encoding}'; expected gzip or no encoding`);
+    return body;
   }
   try {
     return gunzipSync(body, { maxOutputLength: bytesMax });

@@ -37,6 +37,12 @@ test("unknown fields are ignored at every depth; an unknown name of a value is n
   throws(() => compare('"NOTEQUAL"'), /NOTEQUAL/);
 });
 
+test("a null stands for an absent field, also beside another choice of its oneof", () => {
+  const { success } = read(wire.TxnRequestSchema, '{"compare":null,"success":[{"request_range":null,"request_put":{"key":"YQ=="}}]}');
+  equal(success[0]?.request.case, "requestPut");
+  equal(read(wire.WatchRequestSchema, '{"create_request":{},"cancel_request":null}').requestUnion.case, "createRequest");
+});
+
 test("plain text with a space is not taken for base64", () => {
   throws(() => read(wire.PutRequestSchema, '{"key":"my lock"}'), /key has a space, so it is not base64/);
 });

@@ -69,7 +69,10 @@ function valuesIn(text: string, tokensMax: number): readonly string[] {
   return values.length > 0 && rest.trim() === "" ? values : [...values, rest];
 }
 
-/** protobuf-es can ignore unknown fields as well, but then also unknown names of enums: a misspelt NOT_EQUAL would become EQUAL. */
+/**
+ * protobuf-es can ignore unknown fields as well, but then also unknown names of enums: a misspelt NOT_EQUAL would become EQUAL.
+ * It would also count a null as the choice of its oneof.
+ */
 function knownPart(schema: DescMessage, json: JsonValue): JsonValue {
   if (json === null || typeof json !== "object" || Array.isArray(json)) {
     return json;
@@ -77,7 +80,7 @@ function knownPart(schema: DescMessage, json: JsonValue): JsonValue {
   const known: JsonObject = {};
   for (const [name, value] of Object.entries(json)) {
     const field = schema.fields.find((one) => one.name === name || one.jsonName === name);
-    if (field !== undefined) {
+    if (field !== undefined && value !== null) {
       const { message, scalar } = field;
       const part = (one: JsonValue): JsonValue => {
         const isBase64 = scalar === ScalarType.BYTES && typeof one === "string";

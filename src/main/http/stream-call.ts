@@ -15,6 +15,7 @@ import type { CancelReason, Outflow, ServerStream, Tally } from "../../grpc/term
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import { tallied } from "../../grpc/terms/tallied.js";
 import { httpStatusOf, OK } from "./answers.js";
+import { NO_DEADLINE } from "./call-deadline.js";
 import type { HttpConnection } from "./http-connection.js";
 import { jsonOfBytes } from "./json.js";
 import { JsonFlow } from "./long-answer.js";
@@ -58,6 +59,7 @@ export class StreamCall implements ServerStream {
   readonly metadata: Metadata;
   closed = false;
   tally: Tally | undefined;
+  deadlineMs = NO_DEADLINE;
   private readonly line: Line;
   private readonly options: StreamCallOptions;
   private readonly counts: MethodCounts;
@@ -137,10 +139,6 @@ export class StreamCall implements ServerStream {
     const { queueBytesMax, connection } = this.options;
     const hasRoom = connection.isTight() ? this.line.hasRoom : this.line.waitingBytes < queueBytesMax;
     return !this.closed && this.flow === undefined && hasRoom;
-  }
-
-  deadlineMs(): undefined {
-    return undefined;
   }
 
   sendHeaders(): void {

@@ -8,6 +8,7 @@ import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import type { CancelReason, Outflow, Responder, Tally } from "../../grpc/terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import { tallied } from "../../grpc/terms/tallied.js";
+import { NO_DEADLINE, TOO_LATE } from "./call-deadline.js";
 import type { Carrier } from "./request.js";
 
 /** The bytes of the response are valid until the callback returns. */
@@ -16,6 +17,7 @@ export type Outcome = Uint8Array | Failure;
 export class UnaryCall implements Responder {
   readonly caller: Caller;
   tally: Tally | undefined;
+  deadlineMs = NO_DEADLINE;
   /** Gets a long answer in place of `done`. By default it is read into memory, and is an outcome like any other. */
   onLong = (outflow: Outflow): void => gather(outflow, this.done, (status, text, trailers) => this.done({ status, text, trailers }));
   /** What carries the answer, if others may wait there. */
@@ -51,6 +53,14 @@ export class UnaryCall implements Responder {
     }
   }
 
+  /** Its deadline has passed. */
+  expire(): void {
+    if (this.isWaiting) {
+      this.end(TOO_LATE);
+      this.onGone("deadline");
+    }
+  }
+
   reply(_stream: number, message: Uint8Array): void {
     this.end(message);
   }
@@ -74,10 +84,6 @@ export class UnaryCall implements Responder {
 
   metadata(): Metadata {
     return this.isWaiting ? this.given : EMPTY_METADATA;
-  }
-
-  deadlineMs(): undefined {
-    return undefined;
   }
 
   onCancel(_stream: number, callback: (reason: CancelReason) => void): void {
