@@ -17,6 +17,8 @@ export type CancelReason = "cancelled" | "deadline" | "disconnected";
 export interface Outflow {
   /** Memory that it holds. */
   readonly heldBytes: number;
+  /** Its one message as `send` would take it, if that is in memory. A caller that uses this closes the outflow. */
+  readonly whole?: { readonly message: Uint8Array; readonly rest: Uint8Array };
   /** Asks for one call of the sink's `take`, now or later. */
   pull(): void;
   /** Nothing more is wanted. */
@@ -98,8 +100,8 @@ export interface ServerStream {
   sendHeaders(metadata?: Metadata): void;
   /**
    * Queues one message. False: NOT taken, because the queue is above its bound or the call has ended; `onDrain` tells when to try again.
-   * Keeps `message` without a copy: the caller must never change it afterwards. `rest` is the end of the message, for callers that send much
-   * that is the same and little that differs.
+   * Keeps `message` without a copy: the caller must never change it afterwards. `rest` has further fields of the message, for callers that
+   * send much that is the same and little that differs.
    */
   send(message: Uint8Array, rest?: Uint8Array): boolean;
   /**

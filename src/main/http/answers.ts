@@ -38,7 +38,7 @@ export function httpStatusOf(status: GrpcStatus): number {
   return HTTP_STATUS.get(status) ?? SERVER_ERROR;
 }
 
-export function sendJson(response: HttpResponse, status: number, text: string, metadata: Metadata = []): void {
+export function sendJson(response: HttpResponse, status: number, text: string | Uint8Array, metadata: Metadata = []): void {
   const headers = metadata.flatMap(([name, value]): [string, string][] => (typeof value === "string" ? [[name, value]] : []));
   response.writeHead(status, {
     ...Object.fromEntries(headers),

@@ -91,7 +91,7 @@ test("a stream: headers at once, then each message in a chunk of its own, its fa
   match(await say(socket, "", /\r\n\r\n$/), /^HTTP\/1.1 200 OK\r\n(.*\r\n)*transfer-encoding: chunked\r\n/i);
   const created = encode(WatchResponseSchema, { created: true });
   stream.send(created);
-  stream.send(created.subarray(0, 1), created.subarray(1));
+  stream.send(new Uint8Array(), created);
   stream.end(GRPC_STATUS.UNAVAILABLE, "etcdserver: no leader");
   const chunk = (text: string): string => `${text.length.toString(16)}\r\n${text}\r\n`;
   const line = chunk('{"result":{"created":true}}\n');

@@ -75,8 +75,8 @@ class Http2Response extends EventEmitter implements HttpResponse {
   /** `writeHead` has sent them. */
   flushHeaders(): void {}
 
-  write(text: string): void {
-    this.stream.write(Buffer.from(text));
+  write(text: Uint8Array): void {
+    this.stream.write(text);
   }
 
   end(content: string | Uint8Array = EMPTY_BYTES): void {

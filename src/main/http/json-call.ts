@@ -13,12 +13,15 @@ import type { GrpcServices, Outflow } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
 import { TOO_LATE, watchDeadline } from "./call-deadline.js";
-import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
-import { JsonFlow, SHORT_BYTES } from "./long-answer.js";
+import { bytesOfEachJson, bytesOfJson } from "./json.js";
+import { jsonOfBytes } from "./json-printer.js";
+import { JsonFlow } from "./long-answer.js";
 import type { HttpRequest, HttpResponse } from "./request.js";
 import { StreamCall } from "./stream-call.js";
 import { type Outcome, UnaryCall } from "./unary-call.js";
 
+/** A longer answer is printed as its client reads. */
+const SHORT_BYTES = 4096;
 /** Error texts quote the bad value, which can be megabytes long. */
 const REASON_CHARS_MAX = 500;
 /** Any other content-encoding is ignored, as in etcd: some clients put their character set there. */
@@ -81,8 +84,9 @@ function unaryCall(method: DescMethod, request: HttpRequest, { server, services 
     } else if (outcome.length > SHORT_BYTES) {
       sendLong(server, output, outflowOf(outcome.slice()), request);
     } else {
-      connection.answered(outcome.length);
-      sendJson(response, OK, jsonOfBytes(output, outcome));
+      const text = jsonOfBytes(output, outcome);
+      connection.answered(text.length);
+      sendJson(response, OK, text);
     }
   };
   const call = new UnaryCall(caller, metadata, done, services.counts?.of(pathOf(method)));
@@ -137,7 +141,7 @@ function streamCall(method: DescMethod, request: HttpRequest, { server, services
       response.writeHead(status, { "content-type": JSON_TYPE });
       response.flushHeaders();
     },
-    write: (text: string, endsMessage: boolean): void => writeChunk(response, endsMessage ? `${text}\n` : text),
+    write: (text: Buffer): void => writeChunk(response, text),
     destroy: (): void => void response.destroy(),
     end: (): void => void response.end(),
     pause: (): void => {}, // the requests have already arrived
@@ -152,7 +156,7 @@ function streamCall(method: DescMethod, request: HttpRequest, { server, services
 }
 
 /** Node 24 joins the writes of one tick into one chunk of HTTP/1, unless their socket is corked already. */
-function writeChunk(response: HttpResponse, text: string): void {
+function writeChunk(response: HttpResponse, text: Buffer): void {
   const { socket } = response;
   if (socket?.writableCorked === 0) {
     socket.cork();

@@ -1,18 +1,19 @@
 /** JSON of etcd's API: what clients send, as messages, and what they get. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary, toJson } from "@bufbuild/protobuf";
+import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import * as wire from "../../api/gen/etcd/rpc_pb.js";
 import { fc } from "../../base/testing/fast-check.js";
 import { TXN_OPERATIONS_MAX } from "../../core/kv/limits.js";
-import { bytesOfJson, jsonOfBytes } from "./json.js";
+import { bytesOfJson } from "./json.js";
+import { jsonOfBytes } from "./json-printer.js";
 
 function read<Desc extends DescMessage>(schema: Desc, text: string): MessageShape<Desc> {
   return fromBinary(schema, bytesOfJson(schema, text));
 }
 
 function written<Desc extends DescMessage>(schema: Desc, init: MessageInitShape<Desc>): string {
-  return jsonOfBytes(schema, toBinary(schema, create(schema, init)));
+  return jsonOfBytes(schema, toBinary(schema, create(schema, init))).toString();
 }
 
 test("64 bits keep every digit, as strings and as numbers, and text that looks like a number stays text", () => {
@@ -65,16 +66,6 @@ test("a request of very many parts is refused before they are read; the largest 
 
 test("a string without an end takes no longer than others", () => {
   throws(() => read(wire.RangeRequestSchema, `{"key":"${'\\"'.repeat(1_000_000)}`), SyntaxError);
-});
-
-test("answers are those of protobuf's own JSON", () => {
-  const kv = { key: Buffer.from("a"), value: Buffer.from([0, 255]), modRevision: 2n ** 60n };
-  const agree = <Desc extends DescMessage>(schema: Desc, init: MessageInitShape<Desc>): void =>
-    deepEqual(JSON.parse(written(schema, init)), toJson(schema, create(schema, init), { useProtoFieldName: true }));
-  agree(wire.WatchResponseSchema, { created: true, events: [{ kv }, { type: 1, kv: { key: Buffer.from("b") }, prevKv: kv }] });
-  agree(wire.TxnResponseSchema, { responses: [{ response: { case: "responseRange", value: { kvs: [kv], count: 0n } } }] });
-  agree(wire.StatusResponseSchema, { header: { revision: 3n }, errors: ["a\n"], isLearner: true });
-  agree(wire.AlarmResponseSchema, { alarms: [{ alarm: 1 }, { alarm: 9 as wire.AlarmType }] });
 });
 
 test("property: base64 gives the same bytes with line ends, in either alphabet, with or without padding", () => {

@@ -1,19 +1,5 @@
-/**
- * Messages of etcd's API as its JSON gateway writes them: names as in the proto files, fields at their default left out, 64 bits as
- * strings, bytes in base64. No number may lose a digit on its way, in either direction.
- */
-import {
-  type DescField,
-  type DescMessage,
-  fromJson,
-  isFieldSet,
-  type JsonObject,
-  type JsonValue,
-  type Message,
-  ScalarType,
-  toBinary,
-} from "@bufbuild/protobuf";
-import { fromBytes } from "../../api/rpc/messages.js";
+/** Reads requests in the JSON of etcd's gateway, where 64 bits are strings or numbers, and bytes are base64. No number may lose a digit. */
+import { type DescMessage, fromJson, type JsonObject, type JsonValue, ScalarType, toBinary } from "@bufbuild/protobuf";
 
 /**
  * Matches whole strings (so that their content is not misread), numbers, brackets and commas.
@@ -105,38 +91,4 @@ function base64Digits(text: string, name: string): string {
     throw new Error(`${name} goes on after its padding, so it is not base64`);
   }
   return text.slice(0, end).replace(/[\r\n]+/g, "");
-}
-
-/** The text for a message in bytes. Written by hand: `toJson` of protobuf-es takes 0.2 s for each MB, and a server has one thread. */
-export function jsonOfBytes(schema: DescMessage, bytes: Uint8Array): string {
-  return JSON.stringify(jsonOf(schema, fromBytes(schema, bytes)));
-}
-
-function jsonOf(schema: DescMessage, message: Message): JsonObject {
-  const json: JsonObject = {};
-  for (const field of schema.fields) {
-    if (isFieldSet(message, field)) {
-      const value = partOf(message, field);
-      json[field.name] = Array.isArray(value) ? value.map((one) => jsonOfValue(field, one)) : jsonOfValue(field, value);
-    }
-  }
-  return json;
-}
-
-function partOf(message: Message, { oneof, localName }: DescField): unknown {
-  const fields = message as unknown as Readonly<Record<string, unknown>>;
-  return oneof === undefined ? fields[localName] : (fields[oneof.localName] as { readonly value: unknown }).value;
-}
-
-function jsonOfValue(field: DescField, value: unknown): JsonValue {
-  if (value instanceof Uint8Array) {
-    return Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
-  }
-  if (typeof value === "bigint") {
-    return String(value);
-  }
-  if (field.message !== undefined) {
-    return jsonOf(field.message, value as Message);
-  }
-  return field.enum?.value[value as number]?.name ?? (value as JsonValue);
 }

@@ -10,7 +10,7 @@ import { messagePrefix } from "../../base/message-prefix.js";
 import type { Outflow, OutflowSink } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { NodeClock } from "../adapters/node-clock.js";
-import { jsonOfBytes } from "./json.js";
+import { jsonOfBytes } from "./json-printer.js";
 import { JsonFlow } from "./long-answer.js";
 import { ask, askHttp2, connectHttp2, serve } from "./testing/serving.js";
 
@@ -34,7 +34,7 @@ function jsonPieces(schema: DescMessage, message: Uint8Array, step: number): Pro
   return new Promise((resolve) =>
     new JsonFlow({ clock: new NodeClock() }, schema, outflow, {
       hasRoom: true,
-      write: (text) => texts.push(text),
+      write: (text) => texts.push(text.toString()),
       end: () => resolve(texts),
     }).resume(),
   );
@@ -45,7 +45,7 @@ test("the pieces together are the answer, at every depth and however the bytes a
     const bytes = encode(schema, init);
     for (const step of [7, 1_000_000]) {
       const pieces = await jsonPieces(schema, bytes, step);
-      deepEqual(JSON.parse(pieces.join("")), JSON.parse(jsonOfBytes(schema, bytes)));
+      deepEqual(JSON.parse(pieces.join("")), JSON.parse(jsonOfBytes(schema, bytes).toString()));
       equal(
         pieces.every(({ length }) => length < 100_000),
         true,

@@ -23,7 +23,7 @@ export interface HttpResponse extends EventEmitter {
   appendHeader(name: string, value: string): void;
   writeHead(status: number, headers?: ResponseHeaders): this;
   flushHeaders(): void;
-  write(text: string): void;
+  write(text: Uint8Array): void;
   end(content?: string | Uint8Array): void;
   destroy(): void;
 }

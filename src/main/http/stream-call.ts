@@ -7,7 +7,7 @@ import { STATUS_CODES } from "node:http";
 import type { DescMessage } from "@bufbuild/protobuf";
 import type { Clocked } from "../../api/rpc/per-server.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
-import { concatBytes } from "../../base/bytes.js";
+import { turnsOf } from "../../api/rpc/turns.js";
 import { MethodCounts } from "../../grpc/terms/call-counts.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
@@ -17,12 +17,13 @@ import { tallied } from "../../grpc/terms/tallied.js";
 import { httpStatusOf, OK } from "./answers.js";
 import { NO_DEADLINE } from "./call-deadline.js";
 import type { HttpConnection } from "./http-connection.js";
-import { jsonOfBytes } from "./json.js";
 import { JsonFlow } from "./long-answer.js";
+import { RESULT_END, RESULT_START, resultLine } from "./result-lines.js";
 
-/** An answer of up to this many characters is never split, and a longer one only when memory is short. */
-const WHOLE_CHARS_MAX = 4 * 1024 * 1024;
-const RESULT = '{"result":';
+/** An answer of up to this many bytes is never split, and a longer one only when memory is short. */
+const WHOLE_BYTES_MAX = 4 * 1024 * 1024;
+/** A message of up to this size that was encoded in one go is also printed in one go, so that its watchers can share the text. */
+const SHARED_BYTES_MAX = 1024 * 1024;
 
 /** The transport to and from a client. */
 export interface Line {
@@ -32,7 +33,8 @@ export interface Line {
   readonly hasRoom: boolean;
   /** Called once, before the first answer. */
   open(httpStatus: number): void;
-  write(text: string, endsMessage: boolean): void;
+  /** The text of each message ends with a line feed. */
+  write(text: Buffer, endsMessage: boolean): void;
   end(): void;
   /** Ends the connection, in the middle of an answer. */
   destroy(): void;
@@ -67,7 +69,7 @@ export class StreamCall implements ServerStream {
   private isOpen = false;
   private isPaused = false;
   /** The long answer under way, and the end of the call if that waits for it. */
-  private flow: JsonFlow | undefined;
+  private flow: Pick<JsonFlow, "resume" | "close"> | undefined;
   private afterFlow: (() => void) | undefined;
   /** The events that arrived while the call was paused, in order. */
   private readonly held: (() => void)[] = [];
@@ -149,12 +151,9 @@ export class StreamCall implements ServerStream {
     if (!this.writable) {
       return false;
     }
-    const whole = rest === undefined ? message : concatBytes([message, rest]);
     this.open(OK);
     this.counts.sent++;
-    this.tally?.sent(whole.length);
-    this.options.connection.answered(whole.length);
-    this.line.write(`${RESULT}${jsonOfBytes(this.options.output, whole)}}`, true);
+    this.writeWhole(message, rest);
     return true;
   }
 
@@ -162,38 +161,70 @@ export class StreamCall implements ServerStream {
     if (!this.writable) {
       return false;
     }
-    const { line } = this;
-    let [opening, gathered] = [RESULT, ""];
     this.open(OK);
     this.counts.sent++;
-    const flow = new JsonFlow(this.options.server, this.options.output, tallied(outflow, this.tally), {
+    const { whole } = outflow;
+    whole !== undefined && whole.message.length <= SHARED_BYTES_MAX ? this.writeInTurn(outflow, whole) : this.writeInSlices(outflow);
+    return true;
+  }
+
+  private writeWhole(message: Uint8Array, rest: Uint8Array | undefined): void {
+    const text = resultLine(this.options.output, message, rest);
+    this.tally?.sent(message.length + (rest?.length ?? 0));
+    this.options.connection.answered(text.length);
+    this.line.write(text, true);
+  }
+
+  private writeInTurn(outflow: Outflow, { message, rest }: NonNullable<Outflow["whole"]>): void {
+    let isGone = false;
+    this.flow = { resume: () => {}, close: () => (isGone = true) };
+    turnsOf(this.options.server).start(() => {
+      outflow.close();
+      if (!isGone) {
+        this.writeWhole(message, rest);
+        this.endFlow();
+      }
+      return true;
+    });
+  }
+
+  private writeInSlices(outflow: Outflow): void {
+    const { line } = this;
+    const { server, output, connection } = this.options;
+    /** The text of the current message that is not written yet. It begins with RESULT_START unless the message was split. */
+    let gathered = [RESULT_START];
+    let gatheredBytes = 0;
+    const flow = new JsonFlow(server, output, tallied(outflow, this.tally), {
       get hasRoom(): boolean {
         return line.hasRoom;
       },
       write: (text, endsMessage) => {
-        gathered += text;
-        this.options.connection.answered(text.length);
-        if (endsMessage || opening === "" || (gathered.length > WHOLE_CHARS_MAX && this.options.connection.isTight())) {
-          line.write(`${opening}${gathered}${endsMessage ? "}" : ""}`, endsMessage);
-          [opening, gathered] = [endsMessage ? RESULT : "", ""];
+        gathered.push(text);
+        gatheredBytes += text.length;
+        connection.answered(text.length);
+        if (endsMessage || gathered[0] !== RESULT_START || (gatheredBytes > WHOLE_BYTES_MAX && connection.isTight())) {
+          line.write(Buffer.concat(endsMessage ? [...gathered, RESULT_END] : gathered), endsMessage);
+          [gathered, gatheredBytes] = [endsMessage ? [RESULT_START] : [], 0];
         }
       },
       end: (failure) => {
-        this.flow = undefined;
-        this.options.connection.poured();
+        connection.poured();
         if (failure === undefined) {
-          queueMicrotask(this.afterFlow ?? (() => this.drained())); // not at once: the handler may still be in `sendLong`
-        } else if (opening === RESULT && !this.closed) {
-          this.abort(failure); // no part of a message has left, so the client can read why
-        } else {
-          line.destroy();
+          return this.endFlow();
         }
+        this.flow = undefined;
+        // If no part of the message has left, the client can read why it ends.
+        gathered[0] === RESULT_START && !this.closed ? this.abort(failure) : line.destroy();
       },
     });
     this.flow = flow;
-    this.options.connection.pours(() => flow.heldBytes + gathered.length);
+    connection.pours(() => flow.heldBytes + gatheredBytes);
     flow.resume();
-    return true;
+  }
+
+  private endFlow(): void {
+    this.flow = undefined;
+    queueMicrotask(this.afterFlow ?? (() => this.drained())); // not at once: the handler may still be in `sendLong`
   }
 
   onMessage(callback: (message: Uint8Array) => void): void {
@@ -238,7 +269,7 @@ export class StreamCall implements ServerStream {
     this.afterFlow = () => {
       if (status !== GRPC_STATUS.OK) {
         const error = { grpc_code: status, http_code: httpStatus, message: text, http_status: STATUS_CODES[httpStatus], code: status };
-        this.line.write(JSON.stringify({ error }), true);
+        this.line.write(Buffer.from(`${JSON.stringify({ error })}\n`), true);
       }
       this.line.end();
     };

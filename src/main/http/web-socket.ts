@@ -84,7 +84,7 @@ function converse(client: WebSocket, socket: Duplex, { method, handler, connecti
       return !socket.writableNeedDrain;
     },
     open: (): void => {},
-    write: (text: string, endsMessage: boolean): void => client.send(text, { fin: endsMessage }),
+    write: (text: Buffer, fin: boolean): void => client.send(fin ? text.subarray(0, -1) : text, { fin, binary: false }),
     destroy: (): void => client.terminate(),
     end: (): void => client.close(),
     pause: (): void => client.pause(),

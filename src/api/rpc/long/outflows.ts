@@ -32,6 +32,7 @@ export function outflowOf(bytes: Uint8Array, rest: Uint8Array = EMPTY_BYTES, hel
     get heldBytes(): number {
       return Math.ceil(bytes.length / Math.max(1, holders.get(bytes) ?? 0));
     },
+    whole: { message: bytes, rest },
     begin: (sink) => {
       to = sink;
     },
