@@ -9,6 +9,7 @@ const PROGRAMS = {
     all: ["dist/bench/all.js", "every table of docs/internals/performance.md"],
     counts: ["dist/bench/counts/main.js", "bytes, system calls and instructions for a call; they repeat on a busy machine"],
     large: ["dist/bench/large/main.js", "much data, large answers and greedy clients"],
+    crowd: ["dist/bench/crowd/main.js", "CPU time for 100 clients that watch or list the same keys, beside etcd"],
     soak: ["dist/bench/soak/main.js", "memory and disk of a small store over two hours, beside etcd"],
     distance: ["dist/bench/distance/main.js", "joining members, and long or thin links"],
     budgets: ["dist/bench/budgets/main.js", "memory, restart and idle cost"],
