@@ -29,8 +29,8 @@ export function checkPong({ okFor, promised, ballot }: Pong): void {
   }
 }
 
-/** Only a Propose or Ping creates or renews a grant to another replica, and a grant's ballot never falls (38). */
-export function checkGrant(before: ReplicaState["grant"], { grant, durable }: Readonly<ReplicaState>, event: Event): void {
+/** Only a Propose or Ping creates or renews a grant to another replica, and no lower ballot replaces a grant in force (38). */
+export function checkGrant(before: ReplicaState["grant"], { grant, durable, now }: Readonly<ReplicaState>, event: Event): void {
   if (grant === null) {
     return;
   }
@@ -38,7 +38,7 @@ export function checkGrant(before: ReplicaState["grant"], { grant, durable }: Re
   if (grant.owner !== durable.replica && !isAsked) {
     throw new Violation("38", `replica ${durable.replica} grants ${formatBallot(grant.ballot)} its support, which nobody asked it for`);
   }
-  if (before !== null && compareBallots(grant.ballot, before.ballot) < 0) {
+  if (before !== null && before.until > now && compareBallots(grant.ballot, before.ballot) < 0) {
     throw new Violation("38", `the grant of replica ${durable.replica} falls to ${formatBallot(grant.ballot)}`);
   }
 }

@@ -43,7 +43,7 @@ export function followedCoordinator(
 /** Gives or renews the grant to the coordinator of `ballot`, after its Propose or Ping. The ballot must not be below our promise. */
 export function renewGrant(state: ReplicaState, ballot: Ballot): void {
   assert(compareBallots(ballot, state.durable.promised) >= 0, "no grant for a ballot below our promise");
-  const held = state.grant;
+  const held = currentGrant(state);
   if (held !== null && compareBallots(ballot, held.ballot) < 0) {
     return;
   }
