@@ -172,6 +172,7 @@ async function cutOff(t: TestContext, seconds: number, meanwhile: (backend: Stor
   await once(call, "readable");
   meanwhile(backend);
   backend.apply({ kind: "compact", revision: backend.store.revision });
+  backend.store.maintain(1e9);
   equal(backend.store.isReclaiming, false);
   while (!backend.store.isReclaiming) {
     timers.advance(seconds * 1000);
