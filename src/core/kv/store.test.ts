@@ -16,7 +16,18 @@ import type { KvStore } from "./kv-store.js";
 import { FIRST_KEY, type LeaseId, OPEN_END } from "./model.js";
 import { Store } from "./store.js";
 import { randomCommand, randomRange } from "./testing/generate.js";
-import { chunksOf, DEAF, eventsOf, keysOfLease, leasesOf, payloadOf, Recorder, type Request, restoreFrom } from "./testing/kit.js";
+import {
+  chunksOf,
+  DEAF,
+  eventsOf,
+  keysOfLease,
+  leasesOf,
+  payloadOf,
+  Recorder,
+  type Request,
+  restoreFrom,
+  unlisted,
+} from "./testing/kit.js";
 
 const LIMITS = { sessions: 4, replies: 1000, replyBytes: 1e9 };
 
@@ -113,7 +124,7 @@ function runSeed(seed: number, batches: number): void {
     const recorder = new Recorder();
     store.applyBatch(slot, payload, recorder, level);
     assert.deepEqual(
-      recorder.heard.filter(({ session }) => session !== 999_999),
+      recorder.heard.filter(({ session }) => session !== 999_999).map((heard) => ({ ...heard, reply: unlisted(heard.reply) })),
       expected,
       `seed ${seed} slot ${slot}`,
     );

@@ -10,7 +10,7 @@ import type { KvStore } from "../kv-store.js";
 import { type Command, checkBatch, decodeCommand, encodeSigned, readSignature, type Signature } from "../operations/command.js";
 import { Store } from "../store.js";
 import { randomCommand, randomRange } from "../testing/generate.js";
-import { chunksOf, DEAF, Recorder, restoreFrom } from "../testing/kit.js";
+import { chunksOf, DEAF, Recorder, restoreFrom, unlisted } from "../testing/kit.js";
 import { outcomeOf, permit, randomChange, signedPayload, storeWith } from "../testing/users.js";
 import { type Caller, NOBODY, OPERATOR, SERVER } from "./model.js";
 import { checkRange } from "./rights.js";
@@ -47,7 +47,7 @@ test("every reply and every right is the model's", SLOW, () => {
         // The next slice goes on with the same command.
       }
       const reply = model.request(request, request.command);
-      deepEqual(recorder.heard[0]?.reply, reply, `seed ${seed}, slot ${slot}`);
+      deepEqual(recorder.heard.map((heard) => unlisted(heard.reply))[0], reply, `seed ${seed}, slot ${slot}`);
       seen.add(outcomeOf(reply));
       const [{ caller }, range] = [randomSignature(prng, model), randomRange(prng, 1)];
       equal(

@@ -24,7 +24,9 @@ import type { Budget, Sliced } from "./budget.js";
 import { COPIES_MAX } from "./reply-pairs.js";
 
 /** From this many bytes on, a reply names its pairs in the store too, so that a slow client holds no copies. */
-const LONG_REPLY_BYTES = 64 * 1024;
+const LONG_REPLY_BYTES = 2048;
+/** What a pair adds to a reply besides its key and value, at the least. */
+const PAIR_BYTES = 8;
 
 /** The most bytes of pairs that are copied for one reply, beside the first of each operation. */
 const COPIED_BYTES_MAX = 1024 * 1024;
@@ -198,7 +200,7 @@ export class WriteSet {
 
   /** `result` with what it has of `rows`, once they are counted. */
   listed<const T extends OperationResult>(result: T, rows: Rows | undefined): T {
-    const isLong = this.replyBytes >= LONG_REPLY_BYTES || this.replyPairs > COPIES_MAX;
+    const isLong = this.replyBytes + this.replyPairs * PAIR_BYTES >= LONG_REPLY_BYTES;
     return rows !== undefined && rows.length > 0 && isLong ? { ...result, list: rows } : result;
   }
 }

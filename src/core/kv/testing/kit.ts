@@ -1,12 +1,15 @@
 /** Small tools of the tests of the store: batches, recorded replies, snapshots to and fro. */
+import { deepEqual } from "node:assert/strict";
 import { compareBytes } from "../../../base/bytes.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import type { HistoryReader, KvStore, ReadView } from "../kv-store.js";
 import type { Lease, LeaseImage } from "../leases/lease-table.js";
+import type { OperationResult } from "../model.js";
 import { type HistoryEvent, NO_SESSION, type SessionId } from "../model.js";
 import { BatchBuilder } from "../operations/batch.js";
 import { type Command, encodeCommand } from "../operations/command.js";
 import type { Reply, ReplySink } from "../operations/reply.js";
+import { eachPair } from "../operations/reply-pairs.js";
 import { SESSION_LIMITS, type SessionLimits } from "../sessions/session-table.js";
 import { Store } from "../store.js";
 
@@ -18,6 +21,20 @@ export class Recorder implements ReplySink {
   onReply(session: SessionId, seq: number, reply: Reply): void {
     this.heard.push({ session, seq, reply });
   }
+}
+
+/** `reply` as the model gives it: with copies of the pairs that its lists name. They must agree with the copies that it has. */
+export function unlisted<T extends Reply | OperationResult>(reply: T): T {
+  if (reply.kind === "txn") {
+    return { ...reply, results: reply.results.map(unlisted) };
+  }
+  if (!("list" in reply)) {
+    return reply;
+  }
+  const { list, ...rest } = reply;
+  const pairs = Array.from(eachPair([], reply), (pair) => ({ ...pair, key: pair.key.slice(), value: pair.value.slice() }));
+  deepEqual(pairs, "pairs" in reply ? reply.pairs : "previous" in reply && [reply.previous].flat());
+  return rest as T;
 }
 
 export const DEAF: ReplySink = { onReply: () => undefined };
