@@ -5,10 +5,12 @@ import type { Server } from "../core/server/server.js";
 import { REPLICAS_MAX, type ServerConfig } from "../core/server/terms/config.js";
 import { StoreError } from "../core/server/terms/store-error.js";
 import { CallCounts } from "../grpc/terms/call-counts.js";
+import { pathOf } from "../grpc/terms/path.js";
 import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/terms/service.js";
 import { SharedIntake } from "../grpc/terms/shared-intake.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { etcdServices } from "./etcd/services.js";
+import { Health } from "./gen/etcd/health_pb.js";
 import { KeyValueStore, MultiPaxos } from "./gen/keyvaluestore_pb.js";
 import { type Admission, type BarOptions, barAt } from "./rpc/access.js";
 import type { Users } from "./rpc/auth/users.js";
@@ -191,6 +193,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
     rpcs,
     onLimit: clients.onLimit,
     counts: new CallCounts(config.metricsDetail === "extensive" ? () => server.nowMicros() : undefined),
+    urgent: new Set([pathOf(Health.method.check)]),
     intake: new SharedIntake(heldBytesMax / 8),
     limits: {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,

@@ -1,12 +1,13 @@
 /**
- * Limits the number and the total memory of a server's connections.
+ * Limits the number of a server's connections, and puts them under the bound on memory.
  * At the connection limit it closes an idle connection of the address that has the most. If all are busy, a port with places for guests
  * takes one from an address that has more than its share, or else lets the newcomer in as a guest.
- * Near the memory limit it slows streams down, and at the limit it refuses the arriving requests of the connections that hold the most.
- * It closes such a connection only if that is not enough. It never evicts the newcomer or another server of the cluster.
+ * It never evicts the newcomer or another server of the cluster.
  */
 
 import type { Socket } from "node:net";
+import { ConnectionHolder, type Holding } from "./connection-holder.js";
+import { ConnectionMemory } from "./connection-memory.js";
 import { ERROR } from "./http2/frames.js";
 import type { LinkWatcher } from "./http2/socket-link.js";
 import type { KeepAlive } from "./keep-alive.js";
@@ -14,14 +15,12 @@ import { type Caller, callerOf, originOf } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
 
 /** One connection's protocol state, as the limits see it: a ServerConnection for HTTP/2, or the hook's object for HTTP/1. */
-export interface Conversation {
+export interface Conversation extends Holding {
   readonly caller: Caller;
   /** Whether the client waits for us. */
   readonly busy: boolean;
   /** Changes with each call. */
   readonly lastCall: number;
-  /** Memory held for this client, without what its socket holds. */
-  readonly held: number;
   /** HTTP/1 has no pings. */
   readonly keepAlive?: KeepAlive;
   /** After `drain`: whether a unary call is unanswered, or may still be on its way here. */
@@ -30,8 +29,8 @@ export interface Conversation {
   drain(why?: string): void;
   /** Ends every open call, and the connection. */
   shutDown(why?: string): void;
-  /** Frees `bytes`, as far as it can, by refusing calls that have not begun. */
-  shed?(bytes: number): void;
+  /** Once a second. */
+  check?(): void;
   /** Says goodbye as its protocol does, with a code of HTTP/2. The socket is destroyed right after. */
   close(code: number, text: string): void;
   /** Reduces the flood budgets, because the caller's origin has recently flooded us. */
@@ -58,10 +57,6 @@ const GUEST_MS = 1000;
 const DISTRUST_MS = 60_000;
 /** The share of all connections that is evicted at once, because finding the idlest takes a walk over all of them. */
 const ROOM_SHARE = 1 / 64;
-/** The minimum growth between two memory checks, as a share of the limit. The limit can be exceeded by that much. */
-const GROWTH_SHARE = 1 / 16;
-/** From this share of the limit on, streams queue as little as they can. */
-const TIGHT_SHARE = 1 / 4;
 
 /**
  * The memory charged for a TLS handshake.
@@ -73,8 +68,7 @@ type Entry = {
   readonly origin: string;
   /** When it came as a guest; undefined in a regular place. */
   readonly guestSince: number | undefined;
-  /** Its weight until its protocol is known, bytes. */
-  entryBytes: number;
+  readonly holder: ConnectionHolder;
   /** Undefined until its protocol is known. */
   state: { readonly socket: Socket; readonly connection: Conversation } | undefined;
   /** Its newest call at the last check. */
@@ -88,16 +82,13 @@ export class Connections {
   private readonly entries = new Map<Socket, Entry>();
   private readonly guests = new Set<Socket>();
   private readonly timer: NodeJS.Timeout;
-  /** Bytes by which memory may grow before it is checked. */
-  private growthLeft: number;
-  private looking = false;
-  private isTight = false;
+  private readonly memory: ConnectionMemory;
   /** The origins whose connections were cut off for a flood, and when. */
   private readonly flooders = new Map<string, number>();
 
   constructor(options: ConnectionsOptions) {
     this.options = options;
-    this.growthLeft = options.limits.heldBytesMax * TIGHT_SHARE;
+    this.memory = new ConnectionMemory(options.limits, () => this.holders());
     this.timer = setInterval(() => this.check(), CHECK_INTERVAL_MS).unref();
   }
 
@@ -133,7 +124,9 @@ export class Connections {
       }
       this.addGuest(socket);
     }
-    this.entries.set(socket, { origin, guestSince, entryBytes: 0, state: undefined, call: 0, idleSince: now });
+    const holder = new ConnectionHolder(socket, (why) => this.end(socket, entry, ERROR.ENHANCE_YOUR_CALM, why));
+    const entry: Entry = { origin, guestSince, holder, state: undefined, call: 0, idleSince: now };
+    this.entries.set(socket, entry);
     return guestSince === undefined ? "regular" : "guest";
   }
 
@@ -141,13 +134,16 @@ export class Connections {
   watch(socket: Socket): LinkWatcher {
     const origin = originOf(socket);
     const entry = this.entries.get(socket);
+    const { memory } = this;
     return {
-      grew: this.grew,
+      grew: memory.grew,
+      hasSpare: memory.hasSpare,
       flooded: (reason) => {
         this.flooders.set(origin, performance.now());
         this.options.onLimit(callerOf(socket).address, `Its connection was ended as a flood: ${reason}.`);
       },
-      isTight: () => this.isTight && entry !== undefined && !this.isPeer(entry),
+      shareBytes: () =>
+        Number.isFinite(memory.shareBytes) && entry !== undefined && !this.isPeer(entry) ? memory.shareBytes : Number.POSITIVE_INFINITY,
     };
   }
 
@@ -155,8 +151,8 @@ export class Connections {
   shakeHands(socket: Socket): void {
     const entry = this.entries.get(socket);
     if (entry !== undefined) {
-      entry.entryBytes = HANDSHAKE_BYTES;
-      this.grew(HANDSHAKE_BYTES);
+      entry.holder.entryBytes = HANDSHAKE_BYTES;
+      this.memory.grew(HANDSHAKE_BYTES);
     }
   }
 
@@ -165,6 +161,7 @@ export class Connections {
     const entry = this.entries.get(wire);
     if (entry !== undefined) {
       entry.state = { socket, connection };
+      entry.holder.attach(socket, connection);
     }
     if (this.flooders.has(originOf(wire))) {
       connection.distrust();
@@ -176,18 +173,6 @@ export class Connections {
     this.entries.delete(socket);
   }
 
-  /**
-   * Reports that a connection holds `bytes` more. Releases are not reported: they are found by recounting when the allowance is used up.
-   */
-  private readonly grew = (bytes: number): void => {
-    this.growthLeft -= bytes;
-    if (this.growthLeft < 0 && !this.looking) {
-      this.looking = true;
-      // Not in the middle of a call: ending a connection runs handlers.
-      queueMicrotask(() => this.boundMemory());
-    }
-  };
-
   close(): void {
     clearInterval(this.timer);
   }
@@ -197,6 +182,8 @@ export class Connections {
     const { idleMsMax } = this.options.limits;
     for (const [socket, entry] of this.entries) {
       this.noteCalls(entry, now);
+      entry.holder.check();
+      entry.state?.connection.check?.();
       const late = idleMsMax === 0 || this.isPeer(entry) ? -1 : now - entry.idleSince - idleMsMax;
       if (entry.state?.connection.keepAlive?.tick(CHECK_INTERVAL_MS) === false) {
         this.end(socket, entry, ERROR.NO_ERROR, "no answer to a keep-alive ping");
@@ -213,7 +200,15 @@ export class Connections {
         this.flooders.delete(origin);
       }
     }
-    this.boundMemory();
+    this.memory.check();
+  }
+
+  private *holders(): Iterable<ConnectionHolder> {
+    for (const entry of this.entries.values()) {
+      if (!this.isPeer(entry)) {
+        yield entry.holder;
+      }
+    }
   }
 
   private noteCalls(entry: Entry, now: number): void {
@@ -272,42 +267,6 @@ export class Connections {
     return [...this.entries].filter(([, entry]) => entry.guestSince === undefined && !this.isPeer(entry));
   }
 
-  /** Adds up what all connections hold, and takes from the heaviest until it is allowed. */
-  private boundMemory(): void {
-    this.looking = false;
-    const { limits } = this.options;
-    const weights = [...this.entries].flatMap(([socket, entry]) => {
-      const bytes = this.isPeer(entry) ? 0 : weightOf(entry);
-      return bytes > 0 ? [{ socket, entry, bytes }] : [];
-    });
-    let total = weights.reduce((sum, { bytes }) => sum + bytes, 0);
-    const heldBytesMax = limits.heldBytesMaxAt?.(total) ?? limits.heldBytesMax;
-    if (total > heldBytesMax) {
-      total = this.free(weights, total - heldBytesMax) + heldBytesMax;
-    }
-    this.isTight = total > heldBytesMax * TIGHT_SHARE;
-    this.growthLeft = Math.max(heldBytesMax * TIGHT_SHARE - total, heldBytesMax * GROWTH_SHARE);
-  }
-
-  /** Takes `excess` bytes from the heaviest: first their arriving requests, and the connection if it is the heaviest even then. Returns what is left. */
-  private free(weights: readonly Weight[], excess: number): number {
-    const heaviestFirst = weights.toSorted((one, other) => other.bytes - one.bytes);
-    let left = excess;
-    for (const [at, { socket, entry, bytes }] of heaviestFirst.entries()) {
-      if (left <= 0) {
-        break;
-      }
-      entry.state?.connection.shed?.(left);
-      const kept = weightOf(entry);
-      left -= bytes - kept;
-      if (left > 0 && kept >= (heaviestFirst[at + 1]?.bytes ?? 0)) {
-        left -= kept;
-        this.end(socket, entry, ERROR.ENHANCE_YOUR_CALM, `${kept} bytes wait for this connection, more than for any other`);
-      }
-    }
-    return left;
-  }
-
   /** Says goodbye and closes at once: its place and its memory are needed now. */
   private end(socket: Socket, { state }: Entry, code: number, text: string): void {
     this.delete(socket);
@@ -324,7 +283,6 @@ export class Connections {
 }
 
 type Placed = readonly [Socket, Entry];
-type Weight = { readonly socket: Socket; readonly entry: Entry; readonly bytes: number };
 
 const isBusy = ({ state }: Entry): boolean => state?.connection.busy === true;
 
@@ -341,8 +299,4 @@ function greediestFirst(placed: readonly Placed[]): readonly Placed[] {
   const counts = countByOrigin(placed);
   const countOf = ({ origin }: Entry): number => counts.get(origin) ?? 0;
   return [...placed].sort(([, one], [, other]) => countOf(other) - countOf(one) || one.idleSince - other.idleSince);
-}
-
-function weightOf({ state, entryBytes }: Entry): number {
-  return state === undefined ? entryBytes : state.connection.held + state.socket.writableLength;
 }

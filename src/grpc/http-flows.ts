@@ -24,10 +24,6 @@ export class HttpFlows {
     return [...this.flows.values()].reduce((sum, heldBytes) => sum + heldBytes(), 0);
   }
 
-  get isFull(): boolean {
-    return this.flows.size >= RUNNING_MAX;
-  }
-
   /** Calls `start` when the answer may run: now, or later. */
   begin(stream: number, heldBytes: () => number, start: () => void): void {
     this.flows.set(stream, heldBytes);

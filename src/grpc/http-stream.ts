@@ -3,6 +3,8 @@
  * HTTP handler, and carries the response.
  */
 
+import { EMPTY_BYTES } from "../base/bytes.js";
+import type { CallPace } from "./call-pace.js";
 import { Gzipped } from "./gzipped.js";
 import type { HttpFlows } from "./http-flows.js";
 import { ERROR } from "./http2/frames.js";
@@ -18,14 +20,17 @@ import { fieldOf } from "./terms/metadata.js";
 import type { GrpcServices } from "./terms/service.js";
 import { GRPC_STATUS } from "./terms/status.js";
 
-/** The memory charged for a request and its handler's objects, besides headers and body. */
-const REQUEST_BYTES = 4096;
+/** The memory charged for a request besides headers and body, and for its handler's objects. */
+const REQUEST_BYTES = 1024;
+const HANDLER_BYTES = 3072;
 
 /** Serves the requests of a port that are not gRPC. */
 export interface HttpHandler extends Origins {
   readonly bodyBytesMax: number;
   /** A request must be complete within this time. */
   readonly requestMsMax: number;
+  /** See `GrpcServices.urgent`. */
+  isUrgent?(target: string): boolean;
   /** `body` is null if it was too long. Must not throw. */
   onStream(stream: HttpStream, body: Buffer | null): void;
 }
@@ -34,6 +39,8 @@ export interface HttpHandler extends Origins {
 export interface PortServices extends GrpcServices {
   readonly http?: HttpHandler;
 }
+
+type HttpHost = CallHost & { readonly flows: HttpFlows; readonly pace: CallPace };
 
 export class HttpStream {
   readonly stream: number;
@@ -45,7 +52,7 @@ export class HttpStream {
   isHeldBack = false;
   hasResponded = false;
   readonly flows: HttpFlows;
-  private readonly host: CallHost;
+  private readonly host: HttpHost;
   private readonly handler: HttpHandler;
   private readonly body = new Gather();
   private readonly bodyBytesMax: number;
@@ -59,8 +66,9 @@ export class HttpStream {
   private receiveWindow: number;
   private receivedBytes = 0;
   private countedBytes = 0;
+  private isPaced = false;
 
-  constructor(stream: number, head: RequestHead, host: CallHost & { readonly flows: HttpFlows }, handler: HttpHandler) {
+  constructor(stream: number, head: RequestHead, host: HttpHost, handler: HttpHandler) {
     this.stream = stream;
     this.head = head;
     this.host = host;
@@ -84,9 +92,18 @@ export class HttpStream {
     return this.host.caller;
   }
 
-  /** See `SessionPort.isTight`. */
+  /** See `SessionPort.shareBytes`. */
   isTight(): boolean {
-    return this.host.queueBytesMax() === 0;
+    return this.host.session.sender.isTight;
+  }
+
+  hasSpare(): boolean {
+    return this.host.hasSpare();
+  }
+
+  /** See `OutflowSink.progress`. */
+  progress(): number {
+    return this.host.session.sender.progressOf(this.queue);
   }
 
   /** A long answer begins. */
@@ -167,16 +184,31 @@ export class HttpStream {
       return this.violate(ERROR.PROTOCOL_ERROR);
     }
     this.state = "waiting";
-    const { deadlines, intake, backlog } = this.host;
-    const queue = (): void => backlog.add(() => this.handle());
     const body = this.body.take();
     this.whole = body.length === this.receivedBytes ? body : null;
-    deadlines.delete(this.stream);
-    if (fieldOf(this.head.fields, "content-encoding") === "gzip") {
+    this.host.deadlines.delete(this.stream);
+    this.isPaced = this.handler.isUrgent?.(fieldOf(this.head.fields, ":path") ?? "") !== true;
+    if (!this.isPaced || this.host.pace.enters(this.stream, EMPTY_BYTES)) {
+      this.enter();
+    }
+  }
+
+  /** The connection has room for the answer. */
+  enter(): void {
+    const { intake, backlog } = this.host;
+    const queue = (): void => backlog.add(() => this.handle());
+    if (this.whole !== null && fieldOf(this.head.fields, "content-encoding") === "gzip") {
       intake.leave(this.stream); // a share for the compressed bytes
-      intake.whenIn(this.stream, Math.min(new Gzipped(body).declaredBytes, this.handler.bodyBytesMax), queue);
+      intake.whenIn(this.stream, Math.min(new Gzipped(this.whole).declaredBytes, this.handler.bodyBytesMax), queue);
     } else {
       queue();
+    }
+  }
+
+  /** Refuses the request, unless the handler has seen it. */
+  shed(): void {
+    if (this.state === "receiving" || this.state === "waiting") {
+      this.refuse("429");
     }
   }
 
@@ -205,7 +237,7 @@ export class HttpStream {
       const body = this.whole;
       this.whole = null;
       this.state = "answering";
-      this.hold(0);
+      this.hold(HANDLER_BYTES);
       this.handler.onStream(this, body);
     }
   }
@@ -252,6 +284,10 @@ export class HttpStream {
     this.whole = null;
     this.hold(0);
     this.flows.end(this.stream);
+    if (this.isPaced) {
+      this.isPaced = false;
+      this.host.pace.leave(this.stream);
+    }
     this.host.session.sender.forget(this.queue);
     this.host.callOver(this, isUnread);
     if (this.onClose !== undefined) {

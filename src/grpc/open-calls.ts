@@ -1,7 +1,8 @@
 /**
- * The unary calls of one connection that are with their handlers and wait for an answer. On the hot path: a call is a number and the shared
+ * The unary calls of one connection that have their requests and wait for an answer. On the hot path: a call is a number and the shared
  * meaning of its header block. Each ends once, and is counted then.
  */
+import type { CallPace } from "./call-pace.js";
 import type { Deadlines } from "./deadlines.js";
 import type { Intake } from "./intake.js";
 import { type RequestHead, requestMetadata } from "./request.js";
@@ -23,9 +24,11 @@ export class OpenCalls {
   private readonly cancels = new Map<number, OnCancel>();
   private readonly deadlines: Deadlines;
   private readonly intake: Intake;
+  private readonly pace: CallPace;
 
-  /** Both are shared by all calls of the connection. A call is removed from them when it ends here. */
-  constructor(deadlines: Deadlines, intake: Intake) {
+  /** These are shared by all calls of the connection. A call is removed from them when it ends here. */
+  constructor(deadlines: Deadlines, intake: Intake, pace: CallPace) {
+    this.pace = pace;
     this.intake = intake;
     this.deadlines = deadlines;
   }
@@ -47,13 +50,18 @@ export class OpenCalls {
     return head === undefined ? EMPTY_METADATA : requestMetadata(head);
   }
 
-  /** The handler gets the call next. */
-  begin(stream: number, head: RequestHead): void {
+  headOf(stream: number): RequestHead | undefined {
+    return this.heads.get(stream);
+  }
+
+  /** The call has its whole request. True if its handler may get it now; otherwise it waits in the pace. */
+  begin(stream: number, head: RequestHead, request: Uint8Array): boolean {
     this.heads.set(stream, head);
     const now = head.counts.begin();
     if (now !== undefined) {
       this.begunAt.set(stream, now);
     }
+    return head.isUrgent || this.pace.enters(stream, request);
   }
 
   charge(stream: number, tally: Tally): void {
@@ -91,6 +99,9 @@ export class OpenCalls {
     }
     this.deadlines.delete(stream);
     this.intake.leave(stream);
+    if (!head.isUrgent) {
+      this.pace.leave(stream);
+    }
     if (this.cancels.size > 0) {
       this.cancels.delete(stream);
     }
@@ -117,6 +128,7 @@ export class OpenCalls {
     }
     this.otherTallies.clear();
     this.heads.clear();
+    this.pace.clear();
     this.begunAt.clear();
     this.cancels.clear();
     return callbacks;

@@ -38,6 +38,8 @@ export interface RequestHead {
   readonly contentLength: number | undefined;
   /** Whether its messages may be compressed. */
   readonly isGzip: boolean;
+  /** See `GrpcServices.urgent`. */
+  readonly isUrgent: boolean;
   readonly fields: HeaderFields;
   readonly counts: MethodCounts;
   /** The metadata among the fields, once somebody has asked for it. */
@@ -120,7 +122,20 @@ export function readRequest(
   const timeoutMs = seen.timeout === undefined ? undefined : parseTimeout(seen.timeout);
   const isGzip = seen.encoding === "gzip";
   const counts = services.counts?.of(path) ?? UNCOUNTED;
-  return { unary, streaming, isHttp: false, refusal: undefined, malformed: undefined, timeoutMs, contentLength, isGzip, fields, counts };
+  const isUrgent = services.urgent?.has(path) === true;
+  return {
+    unary,
+    streaming,
+    isHttp: false,
+    refusal: undefined,
+    malformed: undefined,
+    timeoutMs,
+    contentLength,
+    isGzip,
+    isUrgent,
+    fields,
+    counts,
+  };
 }
 
 /** The head of `fields`, if they are those of `earlier` but for the value of a valid deadline. */
@@ -137,7 +152,7 @@ export function withTimeout(earlier: RequestHead, fields: HeaderFields): Request
     }
   }
   const timeoutMs = parseTimeout(timeout);
-  const { unary, streaming, contentLength, isGzip, counts } = earlier;
+  const { unary, streaming, contentLength, isGzip, isUrgent, counts } = earlier;
   const metadata = requestMetadata(earlier);
   return timeoutMs === undefined
     ? undefined
@@ -150,6 +165,7 @@ export function withTimeout(earlier: RequestHead, fields: HeaderFields): Request
         timeoutMs,
         contentLength,
         isGzip,
+        isUrgent,
         fields,
         counts,
         metadata,
@@ -177,6 +193,7 @@ function refused(fields: HeaderFields, refusal: Refusal | undefined): RequestHea
     timeoutMs: undefined,
     contentLength: undefined,
     isGzip: false,
+    isUrgent: false,
     fields,
     counts: UNCOUNTED,
   };

@@ -38,6 +38,7 @@ export interface CallHost extends HalfMessageHost {
   readonly deadlines: Deadlines;
   /** What the peer may send on a stream before it is granted more. */
   readonly streamWindow: number;
+  hasSpare(): boolean;
   deadlineMs(stream: number): number | undefined;
   drain(why: string): void;
   /** A stream with more bytes queued takes no further message now. */
@@ -125,6 +126,10 @@ export class ServerCall implements ServerStream {
     return !this.ended && source === undefined && (bytes === 0 || bytes <= this.host.queueBytesMax());
   }
 
+  get isBehind(): boolean {
+    return this.host.session.sender.isTight;
+  }
+
   deadlineMs(): number | undefined {
     return this.host.deadlineMs(this.stream);
   }
@@ -163,6 +168,7 @@ export class ServerCall implements ServerStream {
         sender.supply(queue, piece, isLast);
       },
       fail: (status, message, trailers) => this.abort({ status, message, trailers }, "cancelled"),
+      progress: () => sender.progressOf(queue),
     });
     sender.pour(queue, outflow);
     return true;

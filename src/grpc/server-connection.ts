@@ -7,6 +7,7 @@
 import { assert } from "../base/assert.js";
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { Backlog } from "./backlog.js";
+import { CallPace } from "./call-pace.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
 import { HttpFlows } from "./http-flows.js";
 import { HttpStream, type PortServices } from "./http-stream.js";
@@ -64,6 +65,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   readonly backlog: Backlog;
   readonly deadlines: Deadlines;
   readonly flows: HttpFlows;
+  readonly pace: CallPace;
   readonly keepAlive: KeepAlive;
   readonly streamWindow: number;
   private readonly services: PortServices;
@@ -92,13 +94,17 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.messageBytesMax = limits.messageBytesMax;
     this.session = new Session(this, port, limits.headerListBytesMax);
     this.cache = new RequestCache(this.session.decoder);
-    this.replies = new UnaryReplies(this, () => this.leaveIfIdle());
+    this.pace = new CallPace(port, this);
+    this.replies = new UnaryReplies(this, () => {
+      this.pace.wake();
+      this.leaveIfIdle();
+    });
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
     this.intake = new Intake(limits.intakeBytesMax, port, services.intake);
     this.backlog = new Backlog(port);
     this.flows = new HttpFlows(port);
     this.keepAlive = new KeepAlive(this.session, limits);
-    this.calls = new OpenCalls(this.deadlines, this.intake);
+    this.calls = new OpenCalls(this.deadlines, this.intake, this.pace);
     this.streamWindow = Number.isFinite(limits.intakeBytesMax) ? WINDOW_DEFAULT : (limits.streamWindowBytes ?? RECEIVE_STREAM_WINDOW);
     this.session.start(
       [
@@ -120,13 +126,32 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
 
   /** Memory held for this client: requests under way, and answers that it has not taken. */
   get held(): number {
-    const smallCalls = this.awaited.size + this.calls.size + this.replies.size;
-    return this.session.held + this.heldBytes + this.flows.held + this.recent.bytes + smallCalls * SMALL_CALL_BYTES;
+    return this.session.held + this.requestBytes + this.flows.held + this.recent.bytes + this.replies.size * SMALL_CALL_BYTES;
+  }
+
+  private get requestBytes(): number {
+    return this.heldBytes + this.pace.held + (this.awaited.size + this.calls.size) * SMALL_CALL_BYTES;
+  }
+
+  get unsent(): number {
+    return this.session.unsent + this.flows.held + this.replies.size * SMALL_CALL_BYTES;
+  }
+
+  get expected(): number {
+    return this.pace.expected;
+  }
+
+  get unsentReplies(): number {
+    return this.replies.size;
+  }
+
+  get awaitsClient(): boolean {
+    return this.session.sender.awaitsPeer;
   }
 
   get isBehind(): boolean {
-    const { queued } = this.session.sender;
-    return queued > 0 && queued > this.queueBytesMax();
+    const { sender } = this.session;
+    return sender.isTight || sender.queued > this.limits.streamQueueBytesMax;
   }
 
   get isSwamped(): boolean {
@@ -211,6 +236,15 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.flows.onTimer();
   }
 
+  check(): void {
+    this.pace.check();
+  }
+
+  handle(stream: number, request: Uint8Array): void {
+    const call = this.streams.get(stream);
+    call instanceof HttpStream ? call.enter() : this.calls.headOf(stream)?.unary?.(request, this, stream);
+  }
+
   /** Takes no new calls, finishes those that are open, then leaves. */
   drain(why = "draining"): void {
     if (this.leaving === "no" && !this.closed) {
@@ -230,12 +264,20 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.session.close(ERROR.NO_ERROR, message);
   }
 
-  /** Refuses the newest unary calls whose requests are still arriving, until `bytes` are free. No handler has seen them. */
+  /** Refuses the newest unary calls and HTTP requests that no handler has seen, until `bytes` are free. */
   shed(bytes: number): void {
-    const heldBytesMax = this.held - bytes;
-    for (const call of [...this.streams.values()].reverse()) {
-      if (this.held > heldBytesMax && call instanceof ServerCall && call.head.unary !== undefined) {
-        call.abort({ trailers: EMPTY_METADATA, ...(this.unhandled?.overloaded ?? OVERLOADED) });
+    const end: End = { trailers: EMPTY_METADATA, ...(this.unhandled?.overloaded ?? OVERLOADED) };
+    const heldBytesMax = this.requestBytes - bytes;
+    for (const stream of new Set([...[...this.streams.keys()].reverse(), ...this.pace.streams()])) {
+      const call = this.streams.get(stream);
+      if (this.requestBytes <= heldBytesMax) {
+        break;
+      } else if (call === undefined) {
+        this.fail(stream, end.status, end.message, end.trailers);
+      } else if (call instanceof HttpStream) {
+        call.shed();
+      } else if (call.head.unary !== undefined) {
+        call.abort(end);
       }
     }
   }
@@ -365,7 +407,11 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   }
 
   queueBytesMax(): number {
-    return this.port.isTight?.() === true ? 0 : this.limits.streamQueueBytesMax;
+    return this.session.sender.isTight ? 0 : this.limits.streamQueueBytesMax;
+  }
+
+  hasSpare(): boolean {
+    return this.port.hasSpare?.() !== false;
   }
 
   now(): number {
@@ -393,12 +439,14 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   unaryComplete(call: ServerCall, message: Uint8Array): void {
     const { stream, head } = call;
     this.streams.delete(stream);
-    this.calls.begin(stream, head);
+    const begins = this.calls.begin(stream, head, message);
     const extra = call.queue.window - this.session.sender.streamWindow;
     if (extra !== 0) {
       this.replies.credit(stream, extra);
     }
-    head.unary?.(message, this, stream);
+    if (begins) {
+      head.unary?.(message, this, stream);
+    }
   }
 
   callOver(call: Pick<Stream, "stream" | "head">, unread: boolean): void {
@@ -464,8 +512,10 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     if (this.awaited.size > 0) {
       this.awaited.delete(stream);
     }
-    this.calls.begin(stream, head);
-    head.unary(new Uint8Array(bytes.buffer, bytes.byteOffset + from + MESSAGE_PREFIX_BYTES, length - MESSAGE_PREFIX_BYTES), this, stream);
+    const request = new Uint8Array(bytes.buffer, bytes.byteOffset + from + MESSAGE_PREFIX_BYTES, length - MESSAGE_PREFIX_BYTES);
+    if (this.calls.begin(stream, head, request)) {
+      head.unary(request, this, stream);
+    }
     return from + length;
   }
 
@@ -568,7 +618,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       return;
     }
     const callback = this.calls.cancelOf(stream);
-    this.fail(stream, end.status, end.message);
+    this.fail(stream, end.status, end.message, this.pace.isWaiting(stream) ? this.unhandled?.trailers : undefined);
     callback?.(reason);
   }
 

@@ -16,7 +16,7 @@ import { DEFAULT_LIMITS } from "./limits.js";
 import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";
 import { type AddressTraits, type Caller, callerOf, originOf } from "./terms/caller.js";
-import type { GrpcLimits } from "./terms/limits.js";
+import { type GrpcLimits, SOCKET_BYTES_HIGH } from "./terms/limits.js";
 import { HandshakePace } from "./tls/handshake-pace.js";
 import type { TlsServer } from "./tls/server.js";
 
@@ -42,8 +42,9 @@ export type Newcomer = {
   readonly caller: Caller;
   /** To be told of bytes that are held for this connection from now on. */
   readonly grew: (bytes: number) => void;
-  /** See `SessionPort.isTight`. */
-  readonly isTight: () => boolean;
+  /** See `SessionPort`. */
+  readonly shareBytes: () => number;
+  readonly hasSpare: () => boolean;
 };
 
 export class GrpcServer {
@@ -77,7 +78,9 @@ export class GrpcServer {
   async listen(host: string, port: number, traits: AddressTraits = {}): Promise<{ readonly port: number }> {
     // Whoever may open the file of a Unix socket is a process of this machine.
     const local = socketPathOf(host) === undefined ? {} : { address: host, isLoopback: true };
-    const listener = createServer((socket) => this.onSocket(socket, { ...callerOf(socket), ...local, ...traits }));
+    const listener = createServer({ highWaterMark: SOCKET_BYTES_HIGH }, (socket) =>
+      this.onSocket(socket, { ...callerOf(socket), ...local, ...traits }),
+    );
     // One more than allowed: the newcomer for which another makes room.
     listener.maxConnections = this.limits.connectionsMax + this.limits.guestsMax + 1;
     this.listeners.push(listener);

@@ -69,6 +69,7 @@ export class UnaryReplies {
           this.forget(stream);
         }
       },
+      progress: () => sender.progressOf(queue),
     });
     sender.pour(queue, outflow);
   }

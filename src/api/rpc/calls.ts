@@ -96,9 +96,9 @@ export class ReadCall extends CallWaiter implements ReadWaiter {
 
 /** A write that waits for its answer; `encode` makes the response, unless the reply is a refusal. */
 export class WriteCall extends CallWaiter implements WriteWaiter {
-  private readonly encode: (reply: Reply) => Uint8Array | LongAnswer;
+  private readonly encode: (reply: Reply, call: Call) => Uint8Array | LongAnswer;
 
-  constructor(call: Call, encode: (reply: Reply) => Uint8Array | LongAnswer) {
+  constructor(call: Call, encode: WriteCall["encode"]) {
     super(call);
     this.encode = encode;
   }
@@ -113,7 +113,7 @@ export class WriteCall extends CallWaiter implements WriteWaiter {
       this.failWith(call.wording.ofRefusal(reply.error, isDoubtful));
       return;
     }
-    const answer = this.encode(reply);
+    const answer = this.encode(reply, call);
     if (answer instanceof Uint8Array) {
       call.responder.reply(call.stream, answer);
       call.who.logIfSlow(call.begunAt, encoded, answer.length);

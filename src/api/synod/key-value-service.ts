@@ -12,7 +12,7 @@ import type { Server } from "../../core/server/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Call, type RawHandler, ReadCall, refuseWrite, WriteCall } from "../rpc/calls.js";
 import { valuesIn } from "../rpc/long/forms.js";
-import { LongAnswer, SHORT_BYTES_MAX } from "../rpc/long/long-answer.js";
+import { copyBytesMax, LongAnswer } from "../rpc/long/long-answer.js";
 import { items, message } from "../rpc/long/parts.js";
 import { readWriteNumber, SessionTokens } from "../rpc/session-token.js";
 import { type ApiError, tooLargeRequest } from "../rpc/terms/synod-errors.js";
@@ -96,7 +96,7 @@ function answerGet(server: KeyValueBackend, key: Uint8Array, { responder, stream
     responder.fail(stream, refused?.status ?? GRPC_STATUS.NOT_FOUND, refused?.text ?? KEY_NOT_FOUND);
     return 0;
   }
-  const long = found.valueEnd - found.valueFrom > SHORT_BYTES_MAX ? server.store.pinRange({ key }) : undefined;
+  const long = found.valueEnd - found.valueFrom > copyBytesMax(responder) ? server.store.pinRange({ key }) : undefined;
   if (long !== undefined && "pin" in long) {
     new LongAnswer(server, long, message([items(() => long.slices(), VALUE)])).reply(responder, stream);
     return 0;

@@ -20,6 +20,8 @@ import { type Output, type OutputOwner, REFERENCE_BYTES_MIN } from "./output.js"
 
 /** With this much waiting to be written, DATA stays in its stream's queue: otherwise a slow socket's output would keep growing. */
 export const OUTPUT_BYTES_HIGH = 1024 * 1024;
+/** While the connections' memory is tight, an answer is made and written in pieces of this size. */
+export const TIGHT_PIECE_BYTES = 8 * 1024;
 /** Once sources have made this much, they rest until the next write is done: short messages then find little ahead of them. */
 const SUPPLIED_BYTES_MAX = 192 * 1024;
 /** Consumed parts are removed from a queue in groups. */
@@ -31,8 +33,8 @@ const ROOM_BYTES = 4096;
 export interface Source {
   /** Memory that it holds. */
   readonly heldBytes: number;
-  /** Asks for one call of `Sender.supply`, now or later. */
-  pull(): void;
+  /** Asks for one call of `Sender.supply`, now or later. See `Outflow.pull`. */
+  pull(bytesMax?: number): void;
   /** Nothing more is wanted. */
   close(): void;
 }
@@ -142,6 +144,9 @@ export class SendQueue {
   }
 }
 
+/** See `SessionPort`. */
+type SenderOwner = Pick<OutputOwner, "grew"> & { shareBytes?(): number };
+
 /** The sending side of one connection. */
 export class Sender {
   /** The peer's flow-control window for the connection. */
@@ -153,7 +158,7 @@ export class Sender {
   /** Bytes in the queues of all streams. */
   queued = 0;
   private readonly output: Output;
-  private readonly owner: Pick<OutputOwner, "grew">;
+  private readonly owner: SenderOwner;
   private readonly onFrame: () => void;
   /** Streams with bytes and an open window of their own, in the order of their turns. */
   private readonly waiting = new Set<SendQueue>();
@@ -163,12 +168,14 @@ export class Sender {
   /** The stream whose source makes a piece, or whose piece waits for the connection. With one at a time, many cost no more than one. */
   private fed: SendQueue | undefined;
   private suppliedBytes = 0;
+  /** All that has left the queues. */
+  private sentBytes = 0;
   private isPulling = false;
   private isFeeding = false;
   private isStopped = false;
 
   /** `onFrame` is told of each DATA frame. */
-  constructor(output: Output, owner: Pick<OutputOwner, "grew">, onFrame: () => void) {
+  constructor(output: Output, owner: SenderOwner, onFrame: () => void) {
     this.output = output;
     this.owner = owner;
     this.onFrame = onFrame;
@@ -183,9 +190,24 @@ export class Sender {
     return bytes;
   }
 
+  /** See `SessionPort.shareBytes`. */
+  get isTight(): boolean {
+    return Number.isFinite(this.owner.shareBytes?.());
+  }
+
+  /** Whether streams have something to send, and wait for nobody but the peer. */
+  get awaitsPeer(): boolean {
+    return !this.isPulling && (this.queued > 0 || this.sources.size > 0);
+  }
+
+  /** See `OutflowSink.progress`. A stream whose own window is open waits only for the connection. */
+  progressOf(queue: SendQueue): number {
+    return queue.window > 0 ? this.sentBytes : -queue.bytes;
+  }
+
   /** Whether `bytes` can leave now, in one frame, on a stream with `window`. */
   fits(bytes: number, window: number): boolean {
-    return bytes <= this.window && bytes <= window && bytes <= this.frameBytesMax && this.output.size < OUTPUT_BYTES_HIGH;
+    return bytes <= this.window && bytes <= window && bytes <= this.frameBytesMax && this.hasOutputRoom();
   }
 
   /** Sends a message, whose parts may be several, or queues what cannot go yet. */
@@ -296,7 +318,7 @@ export class Sender {
   /** Sends what can go, each stream one frame in turn. */
   flushAll(): void {
     this.feed();
-    while (this.waiting.size > 0 && this.window > 0 && this.output.size < OUTPUT_BYTES_HIGH) {
+    while (this.waiting.size > 0 && this.window > 0 && this.hasOutputRoom()) {
       const queue = present(this.waiting.values().next().value, "a set that is not empty has a first element");
       this.waiting.delete(queue);
       this.frame(queue);
@@ -325,6 +347,11 @@ export class Sender {
     this.isStopped = true;
   }
 
+  private hasOutputRoom(): boolean {
+    const { size } = this.output;
+    return size < TIGHT_PIECE_BYTES || (size < OUTPUT_BYTES_HIGH && !this.isTight);
+  }
+
   private dropSource(queue: SendQueue): void {
     if (queue.source !== undefined) {
       this.sources.delete(queue.source);
@@ -346,7 +373,8 @@ export class Sender {
       this.hungry.delete(queue);
       this.fed = queue;
       this.isPulling = true;
-      queue.source?.pull();
+      // One byte beyond the window, so that a source that ends there finds its end.
+      queue.source?.pull(this.isTight ? Math.min(queue.window + 1, TIGHT_PIECE_BYTES) : undefined);
     }
     this.isFeeding = false;
   }
@@ -379,7 +407,7 @@ export class Sender {
   private flushQueue(queue: SendQueue): void {
     // While others wait for the connection, this one takes its turn behind them.
     if (this.waiting.size === 0) {
-      while (queue.bytes > 0 && queue.window > 0 && this.window > 0 && this.output.size < OUTPUT_BYTES_HIGH) {
+      while (queue.bytes > 0 && queue.window > 0 && this.window > 0 && this.hasOutputRoom()) {
         this.frame(queue);
       }
     }
@@ -392,6 +420,7 @@ export class Sender {
     this.frameHeader(queue.stream, count, last ? FLAG.END_STREAM : 0);
     queue.moveTo(this.output, count);
     this.queued -= count;
+    this.sentBytes += count;
     queue.window -= count;
     this.window -= count;
     this.onFrame();

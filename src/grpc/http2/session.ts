@@ -38,8 +38,10 @@ export interface SessionPort extends OutputOwner {
   finish(): void;
   /** The peer flooded, and its connection ends. */
   flooded(reason: string): void;
-  /** Whether all connections together hold so much that a stream should queue only one message at a time. */
-  isTight?(): boolean;
+  /** The bytes of answers that this connection may hold. While that is finite, memory is tight, and the sender queues as little as it can. */
+  shareBytes?(): number;
+  /** See `ConnectionMemory.hasSpare`. */
+  hasSpare?(): boolean;
   /** The session may no longer be congested. */
   readOn?(): void;
   /** Runs `callback` soon, in a turn of the event loop of its own. */
@@ -131,7 +133,12 @@ export class Session implements FrameSink {
 
   /** Memory held for what is under way, in both directions. */
   get held(): number {
-    return this.partialBytes + this.output.size + this.sender.held;
+    return this.partialBytes + this.unsent;
+  }
+
+  /** The part of `held` that is to be sent. */
+  get unsent(): number {
+    return this.output.size + this.sender.held;
   }
 
   /** Announces our settings (`extra` and the windows above) and grants the connection's window. */

@@ -18,8 +18,8 @@ export interface LinkEvents {
 }
 
 /** The callbacks that enforce the limits over all connections; see `SessionPort`. */
-export type LinkWatcher = Required<Pick<SessionPort, "grew" | "flooded" | "isTight">>;
-const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {}, isTight: () => false };
+export type LinkWatcher = Required<Pick<SessionPort, "grew" | "flooded" | "shareBytes" | "hasSpare">>;
+const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {}, shareBytes: () => Number.POSITIVE_INFINITY, hasSpare: () => true };
 
 export class SocketLink implements SessionPort {
   readonly socket: Socket;
@@ -79,8 +79,12 @@ export class SocketLink implements SessionPort {
     this.watcher.flooded(reason);
   }
 
-  isTight(): boolean {
-    return this.watcher.isTight();
+  shareBytes(): number {
+    return this.watcher.shareBytes();
+  }
+
+  hasSpare(): boolean {
+    return this.watcher.hasSpare();
   }
 
   readOn(): void {

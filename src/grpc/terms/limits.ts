@@ -1,3 +1,6 @@
+/** With this much unwritten, an answer by HTTP/1 waits for its socket. Node's default is four times as much from Node 22 on. */
+export const SOCKET_BYTES_HIGH = 16 * 1024;
+
 export type HandshakeLimits = {
   /** Handshakes that one address may begin at once, and each second after that. */
   readonly handshakesAtOnce: number;
@@ -22,7 +25,7 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly keepAliveIntervalMs: number;
   /** Milliseconds of silence after that ping, after which the connection is closed. Default 20,000. */
   readonly keepAliveTimeoutMs: number;
-  /** Bytes held for all connections together, requests and answers; beyond them arriving requests are refused, and then the connection that holds most is ended. Default: an eighth of the memory that this process may use, at most 256 MiB. */
+  /** Bytes held for all connections together, requests and answers; see connection-memory.ts. Default: an eighth of the memory that this process may use, at most 256 MiB. */
   readonly heldBytesMax: number;
   /** Hears what all connections hold, and gives a limit in place of `heldBytesMax`, for a server whose buffers share their memory. */
   readonly heldBytesMaxAt?: (heldBytes: number) => number;

@@ -19,8 +19,8 @@ export interface Outflow {
   readonly heldBytes: number;
   /** Its one message as `send` would take it, if that is in memory. A caller that uses this closes the outflow. */
   readonly whole?: { readonly message: Uint8Array; readonly rest: Uint8Array };
-  /** Asks for one call of the sink's `take`, now or later. */
-  pull(): void;
+  /** Asks for one call of the sink's `take`, now or later. Bytes beyond `bytesMax` would have to wait in memory. */
+  pull(bytesMax?: number): void;
   /** Nothing more is wanted. */
   close(): void;
   /** Called once, before the first `pull`. After `close`, the last piece or a failure, `sink` hears nothing more. */
@@ -32,6 +32,8 @@ export interface OutflowSink {
   take(piece: Uint8Array, isLast: boolean): void;
   /** The outflow has given up, perhaps in the middle of a message: the call must end. */
   fail(status: GrpcStatus, message: string, trailers: Metadata): void;
+  /** A number that keeps changing while the outflow waits only for its turn, or its client takes a piece slowly. */
+  readonly progress?: (() => number) | undefined;
 }
 
 /** Where the answer of a call is counted. The service chooses the tally, because only it knows who calls. */
@@ -94,6 +96,8 @@ export interface ServerStream {
   readonly closed: boolean;
   /** Whether `send` would take a message now. */
   readonly writable: boolean;
+  /** See `Responder.isBehind`. */
+  readonly isBehind?: boolean;
   /** Milliseconds that remain of the client's deadline; undefined where it set none. */
   deadlineMs(): number | undefined;
   /** Sends the response headers now, with `metadata`; without it they leave with the first message. At most once, before `send`. */
@@ -168,6 +172,8 @@ export interface GrpcServices extends Handlers {
    * It may be called very often.
    */
   readonly onLimit?: (address: string, reason: string, trailers?: Metadata) => void;
+  /** The paths of the unary calls that never wait for memory. Their answers must be tiny. */
+  readonly urgent?: ReadonlySet<string>;
   /** The error text for an unknown path. Default: `no method PATH`. */
   readonly noMethod?: (path: string) => string | undefined;
   /** If more calls will be served soon: the answer to an unknown one, which lets its client try again. */

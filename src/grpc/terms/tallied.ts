@@ -9,7 +9,7 @@ export function tallied(outflow: Outflow, tally: Tally | undefined): Outflow {
     get heldBytes(): number {
       return outflow.heldBytes;
     },
-    pull: () => outflow.pull(),
+    pull: (bytesMax) => outflow.pull(bytesMax),
     close: () => outflow.close(),
     begin: (sink) =>
       outflow.begin({
@@ -18,6 +18,7 @@ export function tallied(outflow: Outflow, tally: Tally | undefined): Outflow {
           sink.take(piece, isLast);
         },
         fail: (status, message, trailers) => sink.fail(status, message, trailers),
+        progress: sink.progress,
       }),
   };
 }

@@ -6,6 +6,7 @@ import { constants, type X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket, type TlsOptions } from "node:tls";
 import { type Caller, callerOf } from "../terms/caller.js";
+import { SOCKET_BYTES_HIGH } from "../terms/limits.js";
 import { anchorsOf } from "./anchors.js";
 import { commonNameOf, namesHost } from "./certificate.js";
 import { certificatesIn, shownOn, verify } from "./chain.js";
@@ -79,6 +80,7 @@ export class TlsServer {
         return ["h2", "http/1.1"].find((protocol) => protocols.includes(protocol));
       },
       handshakeTimeout: handshakeMsMax,
+      highWaterMark: SOCKET_BYTES_HIGH,
       ...(certificate ?? { ca: [] }), // otherwise Node parses all public authorities, which only complete a certificate's chain
       ...(callerCa === undefined ? {} : { ca: anchorsOf(callerCa), requestCert: true, rejectUnauthorized: false }),
       pskIdentityHint: hintOf(secrets),

@@ -14,7 +14,7 @@ import {
 } from "node:http";
 import type { Socket } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
-import { Watch } from "../../api/gen/etcd/rpc_pb.js";
+import { Lease, Watch } from "../../api/gen/etcd/rpc_pb.js";
 import { type Rpc, routesOf } from "../../api/rpc/rpc.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
 import type { Server } from "../../core/server/server.js";
@@ -129,6 +129,11 @@ export class Gateway implements HttpHandler {
 
   trusts(origin: string): boolean {
     return this.site.trusts(origin);
+  }
+
+  isUrgent(url: string): boolean {
+    const [path] = targetOf({ url });
+    return PROBE.test(path) || this.routes.get(path) === Lease.method.leaseKeepAlive;
   }
 
   onStream(stream: HttpStream, body: Buffer | null): void {

@@ -24,6 +24,7 @@ export class HttpConnection implements Conversation {
   /** The memory of the last long answer. */
   private flowBytes = (): number => 0;
   readonly isTight: () => boolean;
+  readonly hasSpare: () => boolean;
   private readonly socket: Socket;
   private readonly grew: (bytes: number) => void;
   private readonly onLimit: GrpcServices["onLimit"];
@@ -34,9 +35,10 @@ export class HttpConnection implements Conversation {
   private isAtWork: (() => boolean) | undefined;
   private unanswered = 0;
 
-  constructor({ socket, caller, grew, isTight }: Newcomer, onLimit?: GrpcServices["onLimit"]) {
+  constructor({ socket, caller, grew, shareBytes, hasSpare }: Newcomer, onLimit?: GrpcServices["onLimit"]) {
     this.onLimit = onLimit;
-    this.isTight = isTight;
+    this.isTight = () => Number.isFinite(shareBytes());
+    this.hasSpare = hasSpare;
     this.socket = socket;
     this.caller = caller;
     this.grew = grew;
@@ -46,6 +48,10 @@ export class HttpConnection implements Conversation {
 
   get held(): number {
     return this.requestBytes + this.flowBytes();
+  }
+
+  get unsent(): number {
+    return this.flowBytes();
   }
 
   get busy(): boolean {

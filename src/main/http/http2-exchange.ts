@@ -15,7 +15,8 @@ export function exchangeOf(stream: HttpStream, body: Buffer | null): Exchange {
   const connection: Carrier = {
     caller: stream.caller,
     isTight: () => stream.isTight(),
-    isBehind: () => stream.flows.isFull,
+    hasSpare: () => stream.hasSpare(),
+    progress: () => stream.progress(),
     answered: (bytes) => stream.flows.grew(bytes),
     pours: (heldBytes) => stream.pour(heldBytes),
     poured: () => stream.flows.end(stream.stream),
@@ -55,7 +56,7 @@ class Http2Response extends EventEmitter implements HttpResponse {
   }
 
   get writableNeedDrain(): boolean {
-    return this.stream.isHeldBack || this.writableLength >= HIGH_WATER_BYTES;
+    return this.stream.isHeldBack || this.writableLength >= (this.stream.isTight() ? 1 : HIGH_WATER_BYTES);
   }
 
   setHeader(name: string, value: string): void {

@@ -104,7 +104,10 @@ function sendLong(server: Clocked, output: DescMessage, outflow: Outflow, { conn
     get hasRoom(): boolean {
       return !response.writableNeedDrain;
     },
+    isTight: connection.isTight,
+    progress: connection.progress,
     write: (text) => {
+      connection.answered(text.length);
       if (!hasBegun) {
         hasBegun = true;
         response.writeHead(OK, { "content-type": JSON_TYPE });

@@ -7,6 +7,7 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import type { Clocked } from "../../api/rpc/per-server.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
 import { turnsOf } from "../../api/rpc/turns.js";
+import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.js";
 import type { Outflow } from "../../grpc/terms/service.js";
 import { JsonPrinter } from "./json-printer.js";
 import { jsonText } from "./json-text.js";
@@ -18,6 +19,10 @@ const SLICE_BYTES = 64 * 1024;
 export interface TextSink {
   /** False: nothing more is written until `JsonFlow.resume`. */
   readonly hasRoom: boolean;
+  /** Whether memory is tight, so that little text should wait. */
+  readonly isTight?: () => boolean;
+  /** See `OutflowSink.progress`. */
+  readonly progress?: (() => number) | undefined;
   /** `endsMessage`: the next text belongs to another message. */
   write(text: Buffer, endsMessage: boolean): void;
   /** Nothing is written after this. A failure may come in the middle of a message. */
@@ -46,6 +51,7 @@ export class JsonFlow {
         turnsOf(this.server).start(this.slice);
       },
       fail: (status, text, trailers) => this.end({ status, text, trailers }),
+      progress: sink.progress,
     });
   }
 
@@ -77,14 +83,15 @@ export class JsonFlow {
       this.state = this.state === "over" ? "over" : "full";
       return true;
     }
-    const stop = this.printer.print(SLICE_BYTES);
+    const bytesMax = this.sink.isTight?.() === true ? TIGHT_PIECE_BYTES : undefined;
+    const stop = this.printer.print(bytesMax ?? SLICE_BYTES);
     if (jsonText.length > 0) {
       this.sink.write(jsonText.take(), stop === "ended");
     }
     if (stop !== "starved") {
       return false;
     }
-    this.hasLastPiece ? this.end() : this.outflow.pull();
+    this.hasLastPiece ? this.end() : this.outflow.pull(bytesMax);
     return true;
   };
 }

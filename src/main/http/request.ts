@@ -29,9 +29,9 @@ export interface HttpResponse extends EventEmitter {
 }
 
 /** What carries a request and counts its memory: a connection in HTTP/1, a stream in HTTP/2. */
-export type Carrier = Pick<HttpConnection, "caller" | "isTight" | "answered" | "pours" | "poured" | "shutDown"> & {
-  /** See `Responder.isBehind`. */
-  readonly isBehind?: () => boolean;
+export type Carrier = Pick<HttpConnection, "caller" | "isTight" | "hasSpare" | "answered" | "pours" | "poured" | "shutDown"> & {
+  /** See `OutflowSink.progress`. */
+  readonly progress?: () => number;
 };
 
 /** A request that has not been checked yet. */

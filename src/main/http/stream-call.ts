@@ -16,12 +16,11 @@ import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import { tallied } from "../../grpc/terms/tallied.js";
 import { httpStatusOf, OK } from "./answers.js";
 import { NO_DEADLINE } from "./call-deadline.js";
-import type { HttpConnection } from "./http-connection.js";
 import { JsonFlow } from "./long-answer.js";
-import { RESULT_END, RESULT_START, resultLine } from "./result-lines.js";
+import { LongLines } from "./long-lines.js";
+import type { Carrier } from "./request.js";
+import { resultLine } from "./result-lines.js";
 
-/** An answer of up to this many bytes is never split, and a longer one only when memory is short. */
-const WHOLE_BYTES_MAX = 4 * 1024 * 1024;
 /** A message of up to this size that was encoded in one go is also printed in one go, so that its watchers can share the text. */
 const SHARED_BYTES_MAX = 1024 * 1024;
 
@@ -53,7 +52,7 @@ export type StreamCallOptions = {
   /** No answer is accepted while the client has more than this many bytes unread. */
   readonly queueBytesMax: number;
   /** Is told of the memory that answers hold. */
-  readonly connection: Pick<HttpConnection, "answered" | "pours" | "poured" | "isTight">;
+  readonly connection: Omit<Carrier, "caller" | "shutDown">;
 };
 
 export class StreamCall implements ServerStream {
@@ -143,6 +142,10 @@ export class StreamCall implements ServerStream {
     return !this.closed && this.flow === undefined && hasRoom;
   }
 
+  get isBehind(): boolean {
+    return this.options.connection.isTight();
+  }
+
   sendHeaders(): void {
     this.open(OK);
   }
@@ -179,6 +182,10 @@ export class StreamCall implements ServerStream {
     let isGone = false;
     this.flow = { resume: () => {}, close: () => (isGone = true) };
     turnsOf(this.options.server).start(() => {
+      if (!isGone && this.isBehind) {
+        this.writeInSlices(outflow);
+        return true;
+      }
       outflow.close();
       if (!isGone) {
         this.writeWhole(message, rest);
@@ -189,36 +196,32 @@ export class StreamCall implements ServerStream {
   }
 
   private writeInSlices(outflow: Outflow): void {
-    const { line } = this;
     const { server, output, connection } = this.options;
-    /** The text of the current message that is not written yet. It begins with RESULT_START unless the message was split. */
-    let gathered = [RESULT_START];
-    let gatheredBytes = 0;
+    const lines = new LongLines(server, this.line, connection, () => flow.resume());
     const flow = new JsonFlow(server, output, tallied(outflow, this.tally), {
       get hasRoom(): boolean {
-        return line.hasRoom;
+        return lines.hasRoom();
       },
-      write: (text, endsMessage) => {
-        gathered.push(text);
-        gatheredBytes += text.length;
-        connection.answered(text.length);
-        if (endsMessage || gathered[0] !== RESULT_START || (gatheredBytes > WHOLE_BYTES_MAX && connection.isTight())) {
-          line.write(Buffer.concat(endsMessage ? [...gathered, RESULT_END] : gathered), endsMessage);
-          [gathered, gatheredBytes] = [endsMessage ? [RESULT_START] : [], 0];
-        }
-      },
+      isTight: connection.isTight,
+      progress: () => lines.progress(),
+      write: (text, endsMessage) => lines.write(text, endsMessage),
       end: (failure) => {
+        lines.close();
         connection.poured();
         if (failure === undefined) {
           return this.endFlow();
         }
         this.flow = undefined;
         // If no part of the message has left, the client can read why it ends.
-        gathered[0] === RESULT_START && !this.closed ? this.abort(failure) : line.destroy();
+        lines.isSplit || this.closed ? this.line.destroy() : this.abort(failure);
       },
     });
-    this.flow = flow;
-    connection.pours(() => flow.heldBytes + gatheredBytes);
+    const close = (): void => {
+      lines.close();
+      flow.close();
+    };
+    this.flow = { resume: () => flow.resume(), close };
+    connection.pours(() => flow.heldBytes + lines.heldBytes);
     flow.resume();
   }
 

@@ -20,8 +20,8 @@ export class UnaryCall implements Responder {
   deadlineMs = NO_DEADLINE;
   /** Gets a long answer in place of `done`. By default it is read into memory, and is an outcome like any other. */
   onLong = (outflow: Outflow): void => gather(outflow, this.done, (status, text, trailers) => this.done({ status, text, trailers }));
-  /** What carries the answer, if others may wait there. */
-  carrier: Pick<Carrier, "isBehind"> | undefined;
+  /** What carries the answer, if it goes to a client. */
+  carrier: Pick<Carrier, "isTight"> | undefined;
   private readonly given: Metadata;
   private readonly done: (outcome: Outcome) => void;
   private readonly counts: MethodCounts | undefined;
@@ -42,7 +42,7 @@ export class UnaryCall implements Responder {
   }
 
   get isBehind(): boolean {
-    return this.carrier?.isBehind?.() === true;
+    return this.carrier?.isTight() === true;
   }
 
   /** Its client is gone. */

@@ -53,10 +53,17 @@ function bytesMaxOf(result: OperationResult): number {
   }
 }
 
-/** The response for the result of a command or transaction. Bytes are valid until the next. */
-export function answerOf(result: OperationResult, server: Pick<Server, "identity" | "clock">): Uint8Array | LongAnswer {
+/**
+ * The response for the result of a command or transaction. Bytes are valid until the next.
+ * Above `copyBytesMax` it is a long answer, unless that would take more memory than the copy.
+ */
+export function answerOf(
+  result: OperationResult,
+  server: Pick<Server, "identity" | "clock">,
+  copyBytesMax = SHORT_BYTES_MAX,
+): Uint8Array | LongAnswer {
   const list = firstListOf(result);
-  if (list === undefined) {
+  if (list === undefined || (isCopied(result) && bytesMaxOf(result) <= Math.max(copyBytesMax, listBytesOf(result)))) {
     return encodeResult(result, server);
   }
   const pinned = { pin: list.pin(), memoryBytes: listBytesOf(result) };
@@ -107,6 +114,22 @@ function firstListOf(result: OperationResult): PairList | undefined {
     }
   }
   return undefined;
+}
+
+/** Whether a result has copies of all its pairs. */
+function isCopied(result: OperationResult): boolean {
+  if (result.kind === "txn") {
+    return result.results.every(isCopied);
+  }
+  const copies =
+    result.kind === "range"
+      ? result.pairs.length
+      : result.kind === "deleteRange"
+        ? result.previous.length
+        : result.previous === undefined
+          ? 0
+          : 1;
+  return result.list === undefined || result.list.length === copies;
 }
 
 /** The memory that the parts of a result hold. */
@@ -171,12 +194,17 @@ export function encodeGet(revision: number, pair: Found | undefined, server: Pic
   return writer.written();
 }
 
-/** The same for a range whose pairs are in `list`; undefined unless it is short. */
-export function encodeShortRange(range: RangeResult, list: PairList, server: Pick<Server, "identity">): Uint8Array | undefined {
+/** The same for a range whose pairs are in `list`; undefined if they have more than `bytesMax`. */
+export function encodeShortRange(
+  range: RangeResult,
+  list: PairList,
+  server: Pick<Server, "identity">,
+  bytesMax: number,
+): Uint8Array | undefined {
   writeHeader(writer.begin(scratch), server, range.revision);
   for (let index = 0; index < list.length; index++) {
     list.find(index, found);
-    if (writer.at + found.valueEnd - found.keyFrom > SHORT_BYTES_MAX) {
+    if (writer.at + found.valueEnd - found.keyFrom > bytesMax) {
       return undefined;
     }
     writeFound(writer, PAIRS, found);

@@ -24,7 +24,7 @@ import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../gen
 import { type About, aboutOperation } from "../../rpc/audit/writes.js";
 import { type Call, deadlineOf, REQUEST_MS_MAX, ReadCall, WriteCall } from "../../rpc/calls.js";
 import { type CallOptions, fail, failStream, serverStream } from "../../rpc/handlers.js";
-import { type LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
+import { copyBytesMax, type LongAnswer } from "../../rpc/long/long-answer.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
@@ -70,9 +70,6 @@ export function kvService(options: KvOptions): readonly Rpc[] {
     streaming(rangeStream, { access: "reader", needs: "data" }, serverStream(service.rangeStream.bind(service))),
   ];
 }
-
-/** A value up to this size takes less memory than a long answer does. */
-const TINY_BYTES_MAX = 2048;
 
 /** One for all requests: each is read to its end before the next. */
 const fields = new FieldReader();
@@ -123,7 +120,7 @@ class KvService {
       if (range.rangeEnd === undefined && wantsNewest(range)) {
         const pair = store.find(range.key, found) ? found : undefined;
         const bytes = pair === undefined ? 0 : pair.valueEnd - pair.keyFrom;
-        if (bytes <= TINY_BYTES_MAX || (bytes <= SHORT_BYTES_MAX && call.responder.isBehind !== true)) {
+        if (bytes <= copyBytesMax(call.responder)) {
           const response = encodeGet(store.revision, pair, this.server);
           call.responder.reply(call.stream, response);
           return response.length;
@@ -228,12 +225,15 @@ class KvService {
     }
     const { server } = this;
     const { responder, stream } = call;
-    const short = responder.isBehind === true ? undefined : server.store.readShortTxn(txn);
+    const short = server.store.readShortTxn(txn);
     if (short !== undefined && isKvError(short)) {
       fail(call, ofKvError(short));
       return 0;
     }
-    const response = short === undefined ? answerOfPinned(server.store.pinTxn(txn), request.length, server) : answerOf(short, server);
+    const response =
+      short === undefined
+        ? answerOfPinned(server.store.pinTxn(txn), request.length, server)
+        : answerOf(short, server, copyBytesMax(responder));
     if (!(response instanceof Uint8Array)) {
       response.loggedFor(call, asked).reply(responder, stream);
       return 0;
@@ -258,12 +258,12 @@ class KvService {
     return writeNumberOf(responder.metadata(stream), this.tokens);
   }
 
-  private readonly encodeReply = (reply: Reply): Uint8Array | LongAnswer => {
+  private readonly encodeReply = (reply: Reply, { responder }: Call): Uint8Array | LongAnswer => {
     switch (reply.kind) {
       case "put":
       case "deleteRange":
       case "txn":
-        return answerOf(reply, this.server);
+        return answerOf(reply, this.server, copyBytesMax(responder));
       default:
         return encode(CompactionResponseSchema, { header: headerOf(this.server, reply.revision) });
     }

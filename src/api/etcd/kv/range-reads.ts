@@ -3,7 +3,7 @@ import type { PinnedRange } from "../../../core/kv/kv-store.js";
 import type { Server } from "../../../core/server/server.js";
 import type { Call } from "../../rpc/calls.js";
 import { pairsIn } from "../../rpc/long/forms.js";
-import { LongAnswer } from "../../rpc/long/long-answer.js";
+import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, inRuns, items, message, nested, type Run } from "../../rpc/long/parts.js";
 import type { Writing } from "../../rpc/long/piece.js";
 import type { Keys } from "../../rpc/who.js";
@@ -21,8 +21,8 @@ const PAIRS_BYTES_MAX = 4 * 1024 * 1024 - 1024;
 /** Answers with a RangeResponse: at once if the range is short, as most are. Returns the bytes that were queued. */
 export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">, call: Call, keys?: Keys): number {
   const { responder, stream } = call;
-  const few = responder.isBehind === true ? undefined : range.few();
-  const short = few === undefined ? undefined : encodeShortRange(range.result(), few, server);
+  const few = range.few();
+  const short = few === undefined ? undefined : encodeShortRange(range.result(), few, server, copyBytesMax(responder));
   if (short === undefined) {
     const writing = message([items(() => range.slices(), PAIRS), fixed(() => restOf(range, server))]);
     new LongAnswer(server, range, writing).loggedFor(call, keys).reply(responder, stream);

@@ -25,6 +25,7 @@ import { gather } from "../../rpc/long/outflows.js";
 import { encode } from "../../rpc/messages.js";
 import { ofKvError } from "../../rpc/terms/etcd-errors.js";
 import type { Failure } from "../../rpc/terms/failure.js";
+import { turnsOf } from "../../rpc/turns.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { StoreBackend } from "../testing/store-backend.js";
 import { answerOf } from "./kv-responses.js";
@@ -120,7 +121,7 @@ function compactAll({ store }: StoreBackend): void {
   store.maintain(1e9);
 }
 
-test("random transactions get the bytes or the refusal that the log gives them, whatever is applied between their slices", async () => {
+test("random transactions get the bytes or the refusal that the log gives them, whatever is applied between their slices", async (t) => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 10; seed++) {
     const prng = seedPrng(seed);
@@ -146,6 +147,10 @@ test("random transactions get the bytes or the refusal that the log gives them, 
       const txn = readOnly(randomTxn(prng, store.revision));
       const expected = await outcomeInLog(backend, txn);
       const answers = [ask(txn), ask(txn, { isBehind: true })];
+      t.mock.method(store, "readShortTxn", () => undefined);
+      t.mock.method(turnsOf(backend), "hasTime", () => false, { times: 1 });
+      answers.push(ask(txn));
+      t.mock.restoreAll();
       for (const answer of answers) {
         const outcome = await outcomeOf(answer, change);
         deepEqual(comparable(outcome), comparable(expected), `seed ${seed}, round ${round}`);

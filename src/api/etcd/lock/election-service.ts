@@ -8,6 +8,9 @@ import type { Reply } from "../../../core/kv/operations/reply.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
 import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../gen/etcd/election_pb.js";
 import { failureOf, serverStream } from "../../rpc/handlers.js";
+import { pairsIn } from "../../rpc/long/forms.js";
+import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
+import { fixed, items, message as longMessage } from "../../rpc/long/parts.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";
 import type { Failure } from "../../rpc/terms/failure.js";
@@ -19,6 +22,9 @@ import { applied, type Holder, LockQueue, lockDoor, lockRefusal, type Place, typ
 import { type LockOptions, leaseOrNew } from "./lock-service.js";
 
 type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
+
+/** The field `kv` of a LeaderResponse. */
+const LEADER_PAIR = pairsIn(2);
 
 /** Campaign, Proclaim, Leader, Observe and Resign. */
 export function electionService(options: ElectionOptions): readonly Rpc[] {
@@ -80,6 +86,22 @@ function asLeader(client: LocalClient, leader: LeaderKey | undefined, operation:
   return applied(client, { kind: "txn", compares, success: [operation(leader)], failure: [] });
 }
 
+/** False if the stream has no room. A large value leaves from the store, unless it has been compacted. */
+function sendLeader(server: ElectionOptions["server"], stream: ServerStream, pair: Pair, revision: number): boolean {
+  const header = headerOf(server, revision);
+  const range = pair.value.length > copyBytesMax(stream) ? server.store.pinRange({ key: pair.key, revision }) : undefined;
+  if (range === undefined || "kind" in range) {
+    return stream.send(encode(LeaderResponseSchema, { header, kv: keyValueOf(pair) }));
+  }
+  const parts = [fixed(encode(LeaderResponseSchema, { header })), items(() => range.slices(), LEADER_PAIR)];
+  const answer = new LongAnswer(server, range, longMessage(parts));
+  const isTaken = stream.sendLong(answer);
+  if (!isTaken) {
+    answer.close();
+  }
+  return isTaken;
+}
+
 function observe(options: ElectionOptions, message: Uint8Array, stream: ServerStream, who: Who): void {
   const client = new LocalClient(options, who);
   const queue = new LockQueue(client, decode(LeaderRequestSchema, message).name);
@@ -89,8 +111,7 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
   };
   const report = async ({ pair, revision }: Holder): Promise<Seen> => {
     if (pair !== undefined) {
-      const response = encode(LeaderResponseSchema, { header: headerOf(options.server, revision), kv: keyValueOf(pair) });
-      while (!stream.send(response)) {
+      while (!sendLeader(options.server, stream, pair, revision)) {
         await client.waitLong<void>((resolve) => stream.onDrain(resolve));
       }
     }

@@ -9,10 +9,10 @@ import type { PinnedPairs } from "../../../core/kv/kv-store.js";
 import { newFound, type Revision } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
 import type { Events } from "../../../core/server/watch/events.js";
-import type { Outflow } from "../../../grpc/terms/service.js";
+import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
 import { WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import { eventsIn } from "../../rpc/long/forms.js";
-import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
+import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
 import { type HeldArrays, outflowOf } from "../../rpc/long/outflows.js";
 import { EVENT, PAIR_OVERHEAD_MAX, writeFound } from "../../rpc/long/pair-codec.js";
 import { fixed, inRuns, message, type Run } from "../../rpc/long/parts.js";
@@ -37,7 +37,12 @@ export type Answer = {
 };
 
 /** The watcher that a response is for. `fragment`: it has asked for large responses to be split. */
-export type Addressee = { readonly id: bigint; readonly idBytes: Uint8Array; readonly fragment: boolean };
+export type Addressee = {
+  readonly id: bigint;
+  readonly idBytes: Uint8Array;
+  readonly fragment: boolean;
+  readonly stream: Pick<ServerStream, "isBehind">;
+};
 
 const writer = new FieldWriter();
 const idScratch = new Uint8Array(FIELD_BYTES_MAX);
@@ -45,7 +50,6 @@ const idScratch = new Uint8Array(FIELD_BYTES_MAX);
 export class WatchResponses {
   private readonly server: Pick<Server, "identity" | "clock">;
   private readonly fragmentBytesMax: number;
-  private readonly shortBytesMax: number;
   /** The copies that wait for clients have room for the largest value together with the one that it replaces. */
   private readonly copiesBytesMax: number;
   private readonly copies: HeldArrays = { bytes: 0 };
@@ -58,23 +62,22 @@ export class WatchResponses {
   constructor(server: Pick<Server, "identity" | "clock">, fragmentBytesMax: number) {
     this.server = server;
     this.fragmentBytesMax = fragmentBytesMax;
-    this.shortBytesMax = Math.min(SHORT_BYTES_MAX, fragmentBytesMax - 1);
     this.copiesBytesMax = 2 * fragmentBytesMax;
   }
 
   /** Whether the response is sure to be short. */
-  isShort(events: Events): boolean {
-    return bytesMaxOf(events) <= this.shortBytesMax && events.readsMax <= COPY_READS_MAX;
+  isShort(events: Events, to: Addressee): boolean {
+    return bytesMaxOf(events) <= this.shortBytesMax(to) && events.readsMax <= COPY_READS_MAX;
   }
 
   /** A short response lacks the watcher's id, which may follow it: fields come in any order. An outflow must be sent or closed. */
   responseOf(events: Events, revision: Revision, to: Addressee): Uint8Array | Outflow {
     const bytesMax = to.fragment ? this.fragmentBytesMax : Number.POSITIVE_INFINITY;
-    const copy = this.copyOf(events, revision);
+    const copy = this.copyOf(events, revision, to);
     if (copy === undefined || (events.count > 1 && copy.length + to.idBytes.length >= bytesMax)) {
       return this.long(events.pin(), revision, { watchId: to.id, bytesMax });
     }
-    return copy.length <= this.shortBytesMax ? copy : this.outflowOf(copy, to);
+    return copy.length <= this.shortBytesMax(to) ? copy : this.outflowOf(copy, to);
   }
 
   /** Sends a copy in pieces, so that all its watchers together are charged for it once. */
@@ -82,11 +85,15 @@ export class WatchResponses {
     return outflowOf(copy, to.idBytes, this.copies);
   }
 
+  private shortBytesMax({ stream }: Addressee): number {
+    return Math.min(copyBytesMax(stream), this.fragmentBytesMax - 1);
+  }
+
   /** Undefined if there is no room or no time for a copy. */
-  private copyOf(events: Events, revision: Revision): Uint8Array | undefined {
+  private copyOf(events: Events, revision: Revision, to: Addressee): Uint8Array | undefined {
     if (this.last?.token !== events.token) {
       const bytesMax = bytesMaxOf(events);
-      const hasRoom = bytesMax <= this.shortBytesMax || this.copies.bytes + bytesMax <= this.copiesBytesMax;
+      const hasRoom = bytesMax <= this.shortBytesMax(to) || this.copies.bytes + bytesMax <= this.copiesBytesMax;
       if (!hasRoom || events.readsMax > COPY_READS_MAX) {
         return undefined;
       }

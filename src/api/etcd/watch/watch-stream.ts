@@ -158,7 +158,17 @@ export class WatchStream {
     // A compaction keeps the newest revision. A jump of revisions, as by a restore, does not, but that revision has no events to miss.
     const start = asked === revision && compactedRevision === revision ? asked + 1 : asked;
     const resumesAt = start || revision;
-    const entry: Entry = { id, idBytes: idBytes(id), interest, fragment, progressNotify, isQuiet: true, resumesAt, watcher: null };
+    const entry: Entry = {
+      id,
+      idBytes: idBytes(id),
+      stream: this.stream,
+      interest,
+      fragment,
+      progressNotify,
+      isQuiet: true,
+      resumesAt,
+      watcher: null,
+    };
     const watcher = server.watches.watch(interest, start, this.clientOf(entry), this.stream.caller);
     if (watcher instanceof StoreError) {
       this.refuseFor(watcher);
@@ -292,7 +302,9 @@ export class WatchStream {
    */
   private mayHold(entry: Entry, events: Events): boolean {
     const { responses } = this.options;
-    return this.haveLong.size > 0 && !this.haveLong.has(entry) && responses.longCount < LONG_WAITING_MAX && !responses.isShort(events);
+    return (
+      this.haveLong.size > 0 && !this.haveLong.has(entry) && responses.longCount < LONG_WAITING_MAX && !responses.isShort(events, entry)
+    );
   }
 
   private forgetLong(): void {

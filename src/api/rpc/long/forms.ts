@@ -70,7 +70,7 @@ function writePair(field: number, list: PairList, index: number): Writing | unde
   if (!list.find(index, found)) {
     return undefined;
   }
-  if (found.valueEnd - found.valueFrom > WHOLE_BYTES_MAX) {
+  if (found.valueEnd - found.valueFrom > Math.min(WHOLE_BYTES_MAX, piece.room)) {
     return writeLongPair(field, list, index);
   }
   writeFound(writer, field, found);

@@ -22,6 +22,8 @@ import { ANSWER_BYTES_MAX, tooLongRead, tooLongWrite } from "./too-long.js";
 
 /** A message up to this size is not worth a long answer. */
 export const SHORT_BYTES_MAX = 32 * 1024;
+/** A message up to this size takes less memory than a long answer does. */
+const TINY_BYTES_MAX = 2048;
 /** The pieces of all answers together have at most about this many bytes: the more answers, the smaller each piece. */
 const PIECES_BYTES_MAX = 32 * 1024 * 1024;
 /** They also take no more than this share of the server's memory. */
@@ -31,11 +33,16 @@ const PIECE_BYTES_MIN = 16 * 1024;
 const ANSWER_BYTES = 2048;
 const SLICE_MICROS = 500;
 
-/** An answer ends once its client has not taken a piece for this long, or it has waited that long behind others of its stream. */
+/** An answer ends once its client has taken nothing for this long, or it has waited that long behind others of its stream. */
 export const STALL_SECONDS_MAX = 60;
 const BEHIND_SECONDS_MAX = 600;
 const CHECK_MS = 1000;
 const STALLED = "The client has stopped reading this answer.";
+
+/** The largest message that is copied for a client. A larger one is a long answer. */
+export function copyBytesMax({ isBehind }: Pick<Responder, "isBehind">): number {
+  return isBehind === true ? TINY_BYTES_MAX : SHORT_BYTES_MAX;
+}
 
 /** The call that an answer belongs to. */
 type Begun = { readonly who: Who; readonly begunAt: number };
@@ -64,6 +71,8 @@ export class LongAnswer implements Outflow {
   private first: Uint8Array | undefined;
   /** Since the client took a piece; undefined while it waits for us. */
   private idleSeconds: number | undefined = 0;
+  private progress: number | undefined;
+  private pulledBytesMax = PIECE_BYTES_MAX;
   /** Why it was cut off before it had a sink. */
   private lateFailure: string | undefined;
   /** Set if the log is to name the call when it is slow or cut off. */
@@ -97,9 +106,9 @@ export class LongAnswer implements Outflow {
 
   /** Answers a unary call: like any other, if the message turns out to be short and this turn has time for it. */
   reply(responder: Responder, stream: number): void {
-    if (responder.isBehind !== true && turnsOf(this.server).hasTime()) {
+    if (turnsOf(this.server).hasTime()) {
       piece.begin(2 * SHORT_BYTES_MAX);
-      const end = this.write(SHORT_BYTES_MAX);
+      const end = this.write(copyBytesMax(responder));
       if (typeof end === "object") {
         responder.fail(stream, end.status, end.text, end.trailers);
         return;
@@ -119,7 +128,8 @@ export class LongAnswer implements Outflow {
     this.idleSeconds = 0;
   }
 
-  pull(): void {
+  pull(bytesMax = PIECE_BYTES_MAX): void {
+    this.pulledBytesMax = bytesMax;
     this.idleSeconds = undefined;
     turnsOf(this.server).start(this.slice);
   }
@@ -133,9 +143,11 @@ export class LongAnswer implements Outflow {
 
   /** Once a second. */
   private readonly check = (): boolean => {
+    const progress = this.sink?.progress?.();
     if (this.idleSeconds !== undefined) {
-      this.idleSeconds++;
+      this.idleSeconds = progress === this.progress ? this.idleSeconds + 1 : 1;
     }
+    this.progress = progress;
     if ((this.idleSeconds ?? 0) > (this.sink === undefined ? BEHIND_SECONDS_MAX : STALL_SECONDS_MAX)) {
       this.cutOff(STALLED);
     }
@@ -158,7 +170,7 @@ export class LongAnswer implements Outflow {
       const { writer } = piece;
       const { open, piecesBytesMax } = this.answers;
       const share = Math.floor(piecesBytesMax() / open.checks.size);
-      piece.begin(Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, share)));
+      piece.begin(Math.min(this.pulledBytesMax, PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, share)));
       if (this.first !== undefined) {
         writer.copy(this.first);
         this.first = undefined;

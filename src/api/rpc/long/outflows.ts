@@ -36,13 +36,13 @@ export function outflowOf(bytes: Uint8Array, rest: Uint8Array = EMPTY_BYTES, hel
     begin: (sink) => {
       to = sink;
     },
-    pull: () => {
+    pull: (bytesMax = PIECE_BYTES) => {
       if (from === undefined) {
         from = 0;
         to?.take(messagePrefix(bytes.length + rest.length), false);
       } else if (from < bytes.length) {
-        from += PIECE_BYTES;
-        to?.take(bytes.subarray(from - PIECE_BYTES, from), false);
+        from += bytesMax;
+        to?.take(bytes.subarray(from - bytesMax, from), false);
       } else {
         close();
         to?.take(rest, true);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { TestClock } from "../../../../sim/testing/test-clock.js";
 import { folderLength } from "../../../base/folders.js";
+import type { CallPace } from "../../../grpc/call-pace.js";
 import { Deadlines } from "../../../grpc/deadlines.js";
 import type { Intake } from "../../../grpc/intake.js";
 import { OpenCalls } from "../../../grpc/open-calls.js";
@@ -24,7 +25,7 @@ const allWrites = ({ rows, others }: Ledger): number => [...rows.values()].reduc
 
 /** A connection, as far as counting sees it. */
 function connect(traffic: Traffic, address: string) {
-  const calls = new OpenCalls(new Deadlines(() => {}), { leave: () => {} } as unknown as Intake);
+  const calls = new OpenCalls(new Deadlines(() => {}), { leave: () => {} } as unknown as Intake, { clear: () => {} } as CallPace);
   const responder = {
     caller: { address },
     charge: calls.charge.bind(calls),
@@ -35,7 +36,7 @@ function connect(traffic: Traffic, address: string) {
   const count = traffic.counterOf("write");
   let next = 1;
   const begin = (user = "", key = "k"): number => {
-    calls.begin(next, { counts: new MethodCounts() } as RequestHead);
+    calls.begin(next, { counts: new MethodCounts(), isUrgent: true } as RequestHead, putOf(key));
     count(putOf(key), responder, next, user);
     return next++;
   };

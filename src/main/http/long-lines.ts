@@ -1,0 +1,72 @@
+/** Joins the slices of a stream's long answer into one text for each message, and splits a message only if memory leaves no choice. */
+import type { Clocked } from "../../api/rpc/per-server.js";
+import type { Carrier } from "./request.js";
+import { RESULT_END, RESULT_START } from "./result-lines.js";
+import { type Gatherer, wholeLinesOf } from "./whole-lines.js";
+
+/** While memory is tight, a longer message is split. */
+const WHOLE_BYTES_MAX = 4 * 1024 * 1024;
+
+type Out = { readonly hasRoom: boolean; write(text: Buffer, endsMessage: boolean): void };
+type Memory = Pick<Carrier, "isTight" | "hasSpare" | "answered" | "progress">;
+
+export class LongLines {
+  heldBytes = 0;
+  /** Whether a part of the current message has left. */
+  isSplit = false;
+  private readonly server: Clocked;
+  private readonly out: Out;
+  private readonly memory: Memory;
+  private readonly gatherer: Gatherer;
+  /** The text of the current message that is not written yet. */
+  private gathered = [RESULT_START];
+  private awaitsTurn = false;
+
+  /** `goOn` is called when there may be room. */
+  constructor(server: Clocked, out: Out, memory: Memory, goOn: () => void) {
+    this.server = server;
+    this.out = out;
+    this.memory = memory;
+    this.gatherer = { hasSpare: memory.hasSpare, goOn };
+  }
+
+  /** Whether the next slice may be printed. A message that has begun waits only for memory, because others may wait for it. */
+  hasRoom(): boolean {
+    if (this.heldBytes === 0) {
+      return this.out.hasRoom;
+    }
+    const turn = this.memory.isTight() ? wholeLinesOf(this.server).turnOf(this.gatherer) : undefined;
+    this.awaitsTurn = turn === "wait";
+    if (turn === "split" || (turn === "gather" && this.heldBytes > WHOLE_BYTES_MAX)) {
+      this.flush(false);
+      return this.out.hasRoom;
+    }
+    return !this.awaitsTurn;
+  }
+
+  /** See `OutflowSink.progress`. */
+  progress(): number {
+    return this.awaitsTurn ? this.server.clock.nowMicros() : (this.memory.progress?.() ?? 0);
+  }
+
+  write(text: Buffer, endsMessage: boolean): void {
+    this.gathered.push(text);
+    this.heldBytes += text.length;
+    this.memory.answered(text.length);
+    if (endsMessage || this.isSplit) {
+      this.flush(endsMessage);
+    }
+  }
+
+  close(): void {
+    this.heldBytes = 0;
+    wholeLinesOf(this.server).leave(this.gatherer);
+  }
+
+  private flush(endsMessage: boolean): void {
+    this.out.write(Buffer.concat(endsMessage ? [...this.gathered, RESULT_END] : this.gathered), endsMessage);
+    this.gathered = endsMessage ? [RESULT_START] : [];
+    this.isSplit = !endsMessage;
+    this.close();
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * Long messages of JSON streams, which are gathered in memory because clients decode each chunk by itself. While memory is tight they are
+ * gathered one at a time, whenever readers have made room. So a crowd waits for its turn, and is not cut off.
+ */
+import { perServer } from "../../api/rpc/per-server.js";
+import type { Clock, TimerHandle } from "../../core/ports/clock.js";
+
+/** Memory that readers release is not reported, so the first in line asks for it. */
+const POLL_MS = 10;
+/** After so many polls in vain, messages are split instead: clients that stall on purpose must not stop the others. */
+const POLLS_MAX = 1000;
+
+/** A message that is being gathered. */
+export type Gatherer = { readonly hasSpare: () => boolean; readonly goOn: () => void };
+
+class WholeLines {
+  private readonly clock: Clock;
+  /** Oldest first. */
+  private readonly gatherers = new Set<Gatherer>();
+  /** The one that may be gathered to its end. */
+  private chosen: Gatherer | undefined;
+  private polls = 0;
+  private timer: TimerHandle | undefined;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** What a message does while memory is tight. After "wait", its `goOn` is called. After any answer, it must `leave` at its end. */
+  turnOf(gatherer: Gatherer): "gather" | "wait" | "split" {
+    this.gatherers.add(gatherer);
+    if (this.chosen === undefined && this.timer === undefined) {
+      this.choose();
+    }
+    return this.chosen === gatherer ? "gather" : this.polls >= POLLS_MAX ? "split" : "wait";
+  }
+
+  leave(gatherer: Gatherer): void {
+    this.gatherers.delete(gatherer);
+    if (this.chosen === gatherer) {
+      this.chosen = undefined;
+      this.choose();
+    }
+  }
+
+  private choose(): void {
+    const [first] = this.gatherers;
+    this.timer = undefined;
+    if (first?.hasSpare() === false) {
+      this.timer = this.clock.after(POLL_MS, () => this.poll(), "background");
+      return;
+    }
+    this.polls = 0;
+    this.chosen = first;
+    if (first !== undefined) {
+      queueMicrotask(first.goOn);
+    }
+  }
+
+  private poll(): void {
+    if (++this.polls === POLLS_MAX) {
+      for (const { goOn } of this.gatherers) {
+        queueMicrotask(goOn);
+      }
+    }
+    this.choose();
+  }
+}
+
+export const wholeLinesOf = perServer((clock) => new WholeLines(clock));
