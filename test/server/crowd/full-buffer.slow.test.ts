@@ -1,0 +1,179 @@
+/**
+ * Clients ask a real server for three times its buffer `connections`. Those that read get everything, and the server stays within its
+ * memory. They use a Unix socket, whose buffers are small: those of TCP on one machine would take most of the answers.
+ */
+import { equal, match, ok } from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createConnection, createServer } from "node:net";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { sized } from "../../../src/base/testing/run-settings.js";
+import { ROOT } from "../../support/processes.js";
+import { Servers } from "../../support/stores.js";
+import { pause, until, within } from "../../support/wait.js";
+import { clear, DEMANDS, type Demand } from "./demands.js";
+import { type Answer, grpcReader, http1Reader, http2Reader, type Reader, valueBytesOf, webSocketReader } from "./readers.js";
+
+const MIB = 2 ** 20;
+type Size = { readonly memoryBytes: number; readonly totalBytes: number };
+const READING: Size = { memoryBytes: 256 * MIB, totalBytes: 3 * 22 * MIB };
+/** The replies of writes are also kept by the server's session, which the smallest server has no room for. */
+const WRITING: Size = { memoryBytes: 512 * MIB, totalBytes: 3 * 44 * MIB };
+const MANY = 200;
+/** The clients are busy for so long before they read. */
+const BUSY_MS = 300;
+const linuxOnly = { skip: process.platform !== "linux" && "reads the server's memory from /proc" };
+
+const PROTOCOLS = { gRPC: grpcReader, "JSON by HTTP/2": http2Reader, "JSON by HTTP/1": http1Reader, WebSocket: webSocketReader };
+type Row = readonly [protocol: keyof typeof PROTOCOLS, kind: keyof typeof DEMANDS, size: number, connections: number];
+
+/** Each of these fails on 0.7.0. */
+const SHORT: readonly Row[] = [
+  ["gRPC", "failed swap", 50_000, 1],
+  ["gRPC", "watch", 200_000, 1],
+  ["gRPC", "watch", 25_000, MANY],
+  ["JSON by HTTP/2", "resumed watch", 200_000, 1],
+  ["JSON by HTTP/1", "watch", 1_000_000, MANY],
+  ["WebSocket", "resumed watch", 200_000, MANY],
+];
+
+/** Whether the protocol can make such calls at once. */
+function isPossible([protocol, kind, , connections]: Row): boolean {
+  if (kind === "watchers of one stream") {
+    return connections === 1;
+  }
+  if (protocol === "JSON by HTTP/1" || protocol === "WebSocket") {
+    return connections > 1 && (protocol === "WebSocket" ? kind.includes("watch") : kind !== "range stream");
+  }
+  return protocol === "gRPC" || kind !== "range stream";
+}
+
+const FULL = Object.keys(PROTOCOLS)
+  .flatMap((protocol) => Object.keys(DEMANDS).map((kind) => [protocol, kind]))
+  .flatMap((row) => [100, 1900, 5000, 25_000, 50_000, 200_000, 1_000_000].map((size) => [...row, size]))
+  .flatMap((row) => [1, MANY].map((connections) => [...row, connections] as unknown as Row))
+  .filter(isPossible);
+
+/** `path` is its Unix socket. `SYNOD_PROGRAM` names another `bin/synod`. */
+async function start(t: TestContext, size: Size) {
+  const program = [process.execPath, process.env["SYNOD_PROGRAM"] ?? join(ROOT, "bin/synod"), "server"];
+  const servers = await Servers.create("Synod", { program, settings: { max_memory_bytes: size.memoryBytes } });
+  t.after(() => servers.close());
+  const path = join(servers.cluster.folder, "s");
+  program.push(`--client-listen=${servers.endpoint(0)},unix://${path}`);
+  servers.cluster.start();
+  await servers.leader();
+  return { servers, path, ...size };
+}
+
+function checkMemory({ servers: { pids }, memoryBytes }: Size & { readonly servers: Servers }): string {
+  const peakBytes = 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pids[0]}/status`, "utf8"))?.[1]);
+  const text = `the server took up to ${Math.round(peakBytes / MIB)} of ${memoryBytes / MIB} MiB`;
+  ok(peakBytes < 0.9 * memoryBytes, text);
+  return text;
+}
+
+/** Reads the values that are due, and the end of a call that has one. */
+async function read(answer: Answer, { call, bytes }: Demand): Promise<void> {
+  const ends = call.method.methodKind === "unary" || call.method.name === "RangeStream";
+  let got = 0;
+  while (ends || got < bytes) {
+    const next = await answer.next();
+    if (next.done === true) {
+      break;
+    }
+    got += valueBytesOf(next.value);
+  }
+  equal(got, bytes);
+}
+
+async function serve(readers: readonly Reader[], demand: Demand): Promise<void> {
+  const answers = Array.from({ length: demand.count }, (_, i) => (readers[i % readers.length] as Reader).open(demand.call));
+  if (demand.cause !== undefined) {
+    for (const answer of answers.flatMap((one) => demand.call.requests.map(() => one))) {
+      await answer.next();
+    }
+    await demand.cause();
+  }
+  await pause(BUSY_MS);
+  await within("all answers", Promise.all(answers.map((answer) => read(answer, demand))));
+}
+
+const rows = sized({ short: SHORT, full: FULL });
+for (const [protocol, kind] of new Map(rows.map((row) => [`${row[0]} ${row[1]}`, row])).values()) {
+  test(`${kind} by ${protocol}: clients that read get three times the buffer`, linuxOnly, async (t) => {
+    const server = await start(t, kind === "failed swap" ? WRITING : READING);
+    const { servers, path, totalBytes } = server;
+    for (const [, , size, connections] of rows.filter((row) => row[0] === protocol && row[1] === kind)) {
+      await t.test(`of ${size} bytes, on ${connections === 1 ? "one connection" : "many connections"}`, async (row) => {
+        const callsMax = protocol === "JSON by HTTP/1" || protocol === "WebSocket" ? connections : Number.POSITIVE_INFINITY;
+        await clear(servers);
+        const demand = await DEMANDS[kind]({ servers, size, totalBytes, callsMax });
+        const readers = Array.from({ length: Math.min(connections, demand.count) }, () => PROTOCOLS[protocol](path));
+        row.after(() => readers.map((reader) => reader.close()));
+        await serve(readers, demand);
+        row.diagnostic(checkMemory(server));
+      });
+    }
+  });
+}
+
+test(
+  "clients that never read, that trickle or that leave a stream unread hold up nobody, and only the first kind is ended",
+  linuxOnly,
+  async (t) => {
+    const server = await start(t, WRITING);
+    const { servers, path, totalBytes } = server;
+    const scene = { servers, size: 50_000, totalBytes, callsMax: Number.POSITIVE_INFINITY };
+    const [list, swaps] = [await DEMANDS.list(scene), await DEMANDS["failed swap"](scene)];
+    const [deaf, trickler] = [await throttled(t, path), await throttled(t, path)];
+    const [deafReader, tricklingReader, busy] = [grpcReader(deaf.path), grpcReader(trickler.path), grpcReader(path)];
+    t.after(() => [deafReader, tricklingReader, busy].map((reader) => reader.close()));
+    const unread = busy.open(list.call);
+    await pause(BUSY_MS);
+    for (let i = 0; i < swaps.count; i++) {
+      deafReader.open(swaps.call);
+    }
+    const trickled = serve([tricklingReader], swaps);
+    const trickle = setInterval(() => trickler.pass(10_000), 100);
+    t.after(() => clearInterval(trickle));
+
+    await serve([busy], swaps);
+    const endings = (): readonly string[] => servers.cluster.server(0).log.match(/Its connection was ended.*/g) ?? [];
+    equal(endings().length, 0, "the busy client was served while the others held their memory");
+    await until("the end of the deaf client", () => endings()[0] ?? null);
+    match(endings().join(), /^Its connection was ended: it took no bytes for 10 s/);
+    trickler.pass(Number.POSITIVE_INFINITY);
+    await Promise.all([trickled, read(unread, list)]);
+    checkMemory(server);
+  },
+);
+
+/** A way to the server at `path` for one client, which gets only as many bytes as `pass` allows. */
+async function throttled(t: TestContext, path: string): Promise<{ readonly path: string; pass(bytes: number): void }> {
+  const server = createConnection(path).on("error", () => {});
+  let allowed = 0;
+  let flow = (): void => {};
+  const listener = createServer((client) => {
+    client.on("error", () => {}).pipe(server);
+    flow = () => {
+      for (let chunk = allowed > 0 && server.read(); chunk; chunk = allowed > 0 && server.read()) {
+        allowed -= chunk.length;
+        client.write(chunk);
+      }
+    };
+    server.on("readable", flow).on("close", () => client.destroy());
+  });
+  const own = `${path}${randomUUID().slice(0, 4)}`;
+  await once(listener.listen(own), "listening");
+  t.after(() => [listener.close(), server.destroy()]);
+  return {
+    path: own,
+    pass: (bytes) => {
+      allowed += bytes;
+      flow();
+    },
+  };
+}
