@@ -190,6 +190,9 @@ export class HttpStream {
     this.isPaced = this.handler.isUrgent?.(fieldOf(this.head.fields, ":path") ?? "") !== true;
     if (!this.isPaced || this.host.pace.enters(this.stream, EMPTY_BYTES)) {
       this.enter();
+    } else {
+      this.whole &&= Buffer.from(this.whole); // it was gathered in a larger array
+      this.hold(this.whole?.length ?? 0);
     }
   }
 
