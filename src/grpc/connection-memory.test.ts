@@ -1,5 +1,5 @@
 /** The rule for the memory of all connections, on figures alone. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, fail } from "node:assert/strict";
 import { test } from "node:test";
 import { ConnectionMemory, FREE_BYTES, STALLED_CHECKS_MAX } from "./connection-memory.js";
 import { DEFAULT_LIMITS } from "./limits.js";
@@ -30,15 +30,20 @@ test("a crowd in which each has one piece under way is neither slowed nor ended"
   deepEqual(checked(Array(5000).fill({ stalledChecks: 100 })), { ended: [], share: Number.POSITIVE_INFINITY, hasSpare: true });
 });
 
-test("a stalled connection is ended only while memory is tight, and only above its share", () => {
-  const stalledChecks = STALLED_CHECKS_MAX;
-  deepEqual(checked([{ answers: 4, stalledChecks }]).ended, []);
-  const mixed = [
-    { answers: 3, stalledChecks: stalledChecks - 1 },
-    { answers: 2, stalledChecks },
-    { answers: 0.1, stalledChecks },
-  ];
-  deepEqual(checked(mixed).ended, [1]);
+test("stalled connections are ended early only while answers have no room, the heaviest first and no more than needed", () => {
+  const { full, tight } = STALLED_CHECKS_MAX;
+  const endedOf = (...connections: readonly (readonly [answers: number, stalledChecks: number])[]) =>
+    checked(connections.map(([answers, stalledChecks]) => ({ answers, stalledChecks }))).ended;
+  deepEqual(endedOf([4, tight]), []);
+  deepEqual(endedOf([3, tight - 1], [2, tight], [0.1, tight]), [1]);
+  deepEqual(endedOf([4, full - 1], [2, full], [3, full]), [2]);
+});
+
+test("a connection is not ended while refusing more of its calls would do", () => {
+  const holder = { held: 20 * MIB, unsent: 0, expected: 0, stalledChecks: 0, end: () => fail("it was ended") };
+  const shed = (bytes: number) => (holder.held -= Math.ceil(bytes * 0.99));
+  new ConnectionMemory({ ...DEFAULT_LIMITS, heldBytesMax: 16 * MIB }, () => [Object.assign(holder, { shed })]).check();
+  equal(holder.held, 16 * MIB);
 });
 
 test("above the limit the heaviest connections are ended, until the rest fits", () => {

@@ -1,14 +1,14 @@
 /**
  * Bounds the memory of all connections of a server. Answers may take half of what requests leave. From half of that on, memory is tight:
  * answers are made only as fast as clients take them, and a connection above its share begins no further call.
- * It ends a connection that keeps memory tight and takes nothing, and the heaviest ones if a flood fills all memory nevertheless.
+ * It ends a connection that holds more than its share and takes nothing, and the heaviest ones if a flood fills all memory nevertheless.
  */
 import type { GrpcLimits } from "./terms/limits.js";
 
 /** A connection is not charged for so many bytes of answers, so that each client of a crowd can have a piece under way. */
 export const FREE_BYTES = 32 * 1024;
-/** While memory is tight, a connection above its share ends after so many checks in which its client took nothing. */
-export const STALLED_CHECKS_MAX = 10;
+/** A connection above its share ends after so many checks in which its client took nothing: if answers have no room left, or else. */
+export const STALLED_CHECKS_MAX = { full: 10, tight: 60 } as const;
 /** The minimum growth between two counts, as a share of the limit. The limit can be exceeded by that much. */
 const GROWTH_SHARE = 1 / 16;
 
@@ -69,13 +69,13 @@ export class ConnectionMemory {
   /** Once a second. */
   check(): void {
     this.free();
-    const stalled = [...this.holders()].filter(({ stalledChecks }) => stalledChecks >= STALLED_CHECKS_MAX);
-    const above = stalled.map((holder) => ({ holder, bytes: holder.unsent })).filter(({ bytes }) => bytes > this.shareBytes);
-    for (const { holder, bytes } of above) {
-      holder.end(`it took no bytes for ${STALLED_CHECKS_MAX} s, while ${bytes} bytes waited for it and the server needed the memory`);
-    }
-    if (above.length > 0) {
-      this.count();
+    const stalled = [...this.holders()].filter(({ stalledChecks }) => stalledChecks >= STALLED_CHECKS_MAX.full);
+    for (const holder of stalled.sort((one, other) => other.unsent - one.unsent)) {
+      const { unsent, stalledChecks } = holder;
+      if (unsent > this.shareBytes && (this.spareBytes <= 0 || stalledChecks >= STALLED_CHECKS_MAX.tight)) {
+        holder.end(`it took no bytes for ${stalledChecks} s, while ${unsent} bytes waited for it and the server needed the memory`);
+        this.count();
+      }
     }
   }
 
@@ -109,8 +109,7 @@ export class ConnectionMemory {
       if (left <= 0) {
         break;
       }
-      holder.shed(left);
-      const kept = weightOf(holder).bytes;
+      const kept = shedUntil(holder, bytes - left);
       left -= bytes - kept;
       if (left > 0 && kept >= (heaviestFirst[at + 1]?.bytes ?? 0)) {
         left -= kept;
@@ -120,6 +119,18 @@ export class ConnectionMemory {
     this.excessBytes = 0;
     this.isFreeing = false;
   }
+}
+
+/** Returns the weight that is left. Refusals take a little memory themselves, so one round may fall short. */
+function shedUntil(holder: Holder, bytesMax: number): number {
+  let before = Number.POSITIVE_INFINITY;
+  let { bytes } = weightOf(holder);
+  while (bytes > bytesMax && bytes < before) {
+    before = bytes;
+    holder.shed(bytes - bytesMax);
+    bytes = weightOf(holder).bytes;
+  }
+  return bytes;
 }
 
 function weightOf(holder: Holder): Weight {
