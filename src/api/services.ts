@@ -10,7 +10,9 @@ import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/terms/servi
 import { SharedIntake } from "../grpc/terms/shared-intake.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { etcdServices } from "./etcd/services.js";
+import { Election } from "./gen/etcd/election_pb.js";
 import { Health } from "./gen/etcd/health_pb.js";
+import { Lock } from "./gen/etcd/lock_pb.js";
 import { KeyValueStore, MultiPaxos } from "./gen/keyvaluestore_pb.js";
 import { type Admission, type BarOptions, barAt } from "./rpc/access.js";
 import type { Users } from "./rpc/auth/users.js";
@@ -164,6 +166,11 @@ export function clientRpcs({
   ];
 }
 
+/** Calls that wait for a lock must not take the room of others, and a lock must not stay held for lack of room. */
+const URGENT: ReadonlySet<string> = new Set(
+  [Health.method.check, ...Lock.methods, Election.method.campaign, Election.method.resign].map(pathOf),
+);
+
 /** The services on my_addr. */
 export function clientServices(options: ServicesOptions): ClientServices {
   const {
@@ -193,7 +200,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
     rpcs,
     onLimit: clients.onLimit,
     counts: new CallCounts(config.metricsDetail === "extensive" ? () => server.nowMicros() : undefined),
-    urgent: new Set([pathOf(Health.method.check)]),
+    urgent: URGENT,
     intake: new SharedIntake(heldBytesMax / 8),
     limits: {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,

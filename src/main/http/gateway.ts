@@ -14,7 +14,7 @@ import {
 } from "node:http";
 import type { Socket } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
-import { Lease, Watch } from "../../api/gen/etcd/rpc_pb.js";
+import { Watch } from "../../api/gen/etcd/rpc_pb.js";
 import { type Rpc, routesOf } from "../../api/rpc/rpc.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
 import type { Server } from "../../core/server/server.js";
@@ -133,7 +133,8 @@ export class Gateway implements HttpHandler {
 
   isUrgent(url: string): boolean {
     const [path] = targetOf({ url });
-    return PROBE.test(path) || this.routes.get(path) === Lease.method.leaseKeepAlive;
+    const method = this.routes.get(path);
+    return method === undefined ? PROBE.test(path) : method.methodKind !== "unary" || this.services.urgent?.has(pathOf(method)) === true;
   }
 
   onStream(stream: HttpStream, body: Buffer | null): void {
