@@ -8,6 +8,8 @@ import { Intake } from "./intake.js";
 /** About what a running answer holds. */
 const FLOW_BYTES = 256 * 1024;
 const RUNNING_MAX = 16;
+/** The same while memory is tight. Then no more run than fit into the connection's share. */
+const TIGHT_FLOW_BYTES = 32 * 1024;
 
 export class HttpFlows {
   private readonly port: SessionPort;
@@ -28,7 +30,8 @@ export class HttpFlows {
   begin(stream: number, heldBytes: () => number, start: () => void): void {
     this.flows.set(stream, heldBytes);
     this.grew(heldBytes());
-    this.places.whenIn(stream, FLOW_BYTES, start);
+    const running = Math.min(RUNNING_MAX, (this.port.shareBytes?.() ?? Number.POSITIVE_INFINITY) / TIGHT_FLOW_BYTES);
+    this.places.whenIn(stream, Math.floor((RUNNING_MAX * FLOW_BYTES) / Math.max(1, running)), start);
   }
 
   grew(bytes: number): void {

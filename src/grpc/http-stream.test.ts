@@ -1,5 +1,5 @@
 /** Requests that are not gRPC, with frames written and read by hand: their limits, and how they end. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { HttpStream } from "./http-stream.js";
@@ -43,6 +43,29 @@ test("reading rests while many requests wait for their turns", () => {
   equal(client.connection.session.congested, true);
   client.port.runDeferred();
   equal(client.connection.session.congested, false);
+});
+
+test("a request that waits for room keeps its Grpc-Timeout, and little memory", () => {
+  const { client, seen, ends } = connect();
+  Object.assign(client.port, { shareBytes: () => 0 });
+  client.send(...Array.from({ length: 8 }, (_, i) => client.headers(2 * i + 1, HTTP_FIELDS, WHOLE)));
+  client.port.runDeferred();
+  const before = client.connection.held;
+  for (const [stream, timeout] of [
+    [17, "100m"],
+    [19, "500m"],
+  ] as const) {
+    client.send(client.headers(stream, [...HTTP_FIELDS, "grpc-timeout", timeout]), dataFrame(stream, u32(1), true));
+  }
+  ok(client.connection.held - before < 2 * 1400);
+  client.advance(200);
+  deepEqual(ends(), [[17, "504"]]);
+  client.connection.check();
+  client.port.runDeferred();
+  deepEqual(
+    seen.slice(8).map(({ stream, remainingMs }) => [stream, remainingMs]),
+    [[19, 300]],
+  );
 });
 
 test("a request must be complete in time, but its answer need not", () => {

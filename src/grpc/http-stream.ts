@@ -5,6 +5,7 @@
 
 import { EMPTY_BYTES } from "../base/bytes.js";
 import type { CallPace } from "./call-pace.js";
+import { TIMEOUT_MS_MAX } from "./deadlines.js";
 import { Gzipped } from "./gzipped.js";
 import type { HttpFlows } from "./http-flows.js";
 import { ERROR } from "./http2/frames.js";
@@ -19,6 +20,7 @@ import type { Caller } from "./terms/caller.js";
 import { fieldOf } from "./terms/metadata.js";
 import type { GrpcServices } from "./terms/service.js";
 import { GRPC_STATUS } from "./terms/status.js";
+import { parseTimeout } from "./timeout.js";
 
 /** The memory charged for a request besides headers and body, and for its handler's objects. */
 const REQUEST_BYTES = 1024;
@@ -51,6 +53,8 @@ export class HttpStream {
   /** Whether a long answer waits for its place. The callback of `onDrain` follows. */
   isHeldBack = false;
   hasResponded = false;
+  /** What is left of its Grpc-Timeout, if it has waited for room. */
+  remainingMs: number | undefined;
   readonly flows: HttpFlows;
   private readonly host: HttpHost;
   private readonly handler: HttpHandler;
@@ -193,12 +197,22 @@ export class HttpStream {
     } else {
       this.whole &&= Buffer.from(this.whole); // it was gathered in a larger array
       this.hold(this.whole?.length ?? 0);
+      this.awaitRoom();
+    }
+  }
+
+  private awaitRoom(): void {
+    const timeoutMs = parseTimeout(fieldOf(this.head.fields, "grpc-timeout") ?? "");
+    if (timeoutMs !== undefined && timeoutMs <= TIMEOUT_MS_MAX) {
+      this.host.deadlines.set(this.stream, this.host.now() + timeoutMs);
     }
   }
 
   /** The connection has room for the answer. */
   enter(): void {
-    const { intake, backlog } = this.host;
+    const { intake, backlog, deadlines } = this.host;
+    this.remainingMs = this.host.deadlineMs(this.stream);
+    deadlines.delete(this.stream);
     const queue = (): void => backlog.add(() => this.handle());
     if (this.whole !== null && fieldOf(this.head.fields, "content-encoding") === "gzip") {
       intake.leave(this.stream); // a share for the compressed bytes
@@ -218,7 +232,7 @@ export class HttpStream {
   /** The request is late, or the server shuts down. */
   abort({ status }: End): void {
     if (this.state === "receiving" || this.state === "waiting") {
-      this.refuse(status === GRPC_STATUS.DEADLINE_EXCEEDED ? "408" : "503");
+      this.refuse(status === GRPC_STATUS.DEADLINE_EXCEEDED ? (this.state === "waiting" ? "504" : "408") : "503");
     } else {
       this.destroy();
     }

@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import type { HttpStream } from "../../grpc/http-stream.js";
 import type { HeaderFields } from "../../grpc/http2/hpack-decoder.js";
+import { formatTimeout } from "../../grpc/timeout.js";
 import type { Carrier, Exchange, HttpResponse, ResponseHeaders } from "./request.js";
 
 /** With this much unsent, a long answer waits for its client. */
@@ -12,6 +13,9 @@ const HIGH_WATER_BYTES = 64 * 1024;
 export function exchangeOf(stream: HttpStream, body: Buffer | null): Exchange {
   const { ":method": method = "", ":path": url = "", ":authority": authority, ":scheme": _, ...others } = headersOf(stream.head.fields);
   const headers: IncomingHttpHeaders = authority === undefined ? others : { ...others, host: authority };
+  if (stream.remainingMs !== undefined) {
+    headers["grpc-timeout"] = formatTimeout(stream.remainingMs);
+  }
   const connection: Carrier = {
     caller: stream.caller,
     isTight: () => stream.isTight(),
