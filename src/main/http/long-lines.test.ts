@@ -5,15 +5,15 @@ import { TestClock } from "../../../sim/testing/test-clock.js";
 import { LongLines } from "./long-lines.js";
 
 /** Streams that have each printed the first slice of a message, while memory is tight. */
-function begun(count: number, hasSpare: boolean) {
+function begun(count: number, hasSpare: boolean, bytes = 20_000) {
   const clock = new TestClock();
   const server = { clock };
   const state = { hasSpare, woken: new Set<number>(), written: [] as string[] };
   const memory = { isTight: () => true, hasSpare: () => state.hasSpare, answered: () => {} };
-  const out = { hasRoom: true, write: (text: Buffer) => void state.written.push(String(text)) };
+  const out = { hasRoom: true, write: (text: Buffer) => void state.written.push(String(text).trim().replaceAll(" ", "")) };
   const streams = Array.from({ length: count }, (_, i) => new LongLines(server, out, memory, () => state.woken.add(i)));
   for (const [i, lines] of streams.entries()) {
-    lines.write(Buffer.from(`[${i}`), false);
+    lines.write(Buffer.from(`[${i}`.padEnd(bytes)), false);
   }
   return { clock, state, streams, rooms: () => streams.map((lines) => lines.hasRoom()) };
 }
@@ -23,7 +23,7 @@ test("one message is gathered at a time, and the next one when readers have made
   deepEqual(rooms(), [true, false, false]);
   state.hasSpare = false;
   streams[0]?.write(Buffer.from("]"), true);
-  deepEqual([rooms().slice(1), state.written], [[false, false], ['{"result":[0]}\n']]);
+  deepEqual([rooms().slice(1), state.written], [[false, false], ['{"result":[0]}']]);
   state.hasSpare = true;
   clock.advance(10);
   await null;
@@ -31,6 +31,10 @@ test("one message is gathered at a time, and the next one when readers have made
   streams[1]?.close();
   await null;
   deepEqual([rooms()[2], state.woken.has(2)], [true, true]);
+});
+
+test("a message within the bytes that are free waits for nobody", () => {
+  deepEqual(begun(2, false, 16_000).rooms(), [true, true]);
 });
 
 test("after 10 s without room, messages are split", async () => {
@@ -47,5 +51,5 @@ test("after 10 s without room, messages are split", async () => {
   await pass(10);
   deepEqual([rooms(), state.woken.size], [[true, true], 2]);
   streams[1]?.write(Buffer.from("]"), true);
-  deepEqual(state.written, ['{"result":[0', '{"result":[1', "]}\n"]);
+  deepEqual(state.written, ['{"result":[0', '{"result":[1', "]}"]);
 });

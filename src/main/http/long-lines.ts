@@ -1,5 +1,7 @@
 /** Joins the slices of a stream's long answer into one text for each message, and splits a message only if memory leaves no choice. */
 import type { Clocked } from "../../api/rpc/per-server.js";
+import { FREE_BYTES } from "../../grpc/connection-memory.js";
+import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.js";
 import type { Carrier } from "./request.js";
 import { RESULT_END, RESULT_START } from "./result-lines.js";
 import { type Gatherer, wholeLinesOf } from "./whole-lines.js";
@@ -35,7 +37,8 @@ export class LongLines {
     if (this.heldBytes === 0) {
       return this.out.hasRoom;
     }
-    const turn = this.memory.isTight() ? wholeLinesOf(this.server).turnOf(this.gatherer) : undefined;
+    const isCharged = this.heldBytes + 2 * TIGHT_PIECE_BYTES > FREE_BYTES; // with the next piece and its text
+    const turn = isCharged && this.memory.isTight() ? wholeLinesOf(this.server).turnOf(this.gatherer) : undefined;
     this.awaitsTurn = turn === "wait";
     if (turn === "split" || (turn === "gather" && this.heldBytes > WHOLE_BYTES_MAX)) {
       this.flush(false);

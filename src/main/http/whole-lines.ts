@@ -7,7 +7,7 @@ import type { Clock, TimerHandle } from "../../core/ports/clock.js";
 
 /** Memory that readers release is not reported, so the first in line asks for it. */
 const POLL_MS = 10;
-/** After so many polls in vain, messages are split instead: clients that stall on purpose must not stop the others. */
+/** A message that has waited for so many polls is split instead: slow clients must not stop the others. */
 const POLLS_MAX = 1000;
 
 /** A message that is being gathered. */
@@ -15,8 +15,8 @@ export type Gatherer = { readonly hasSpare: () => boolean; readonly goOn: () => 
 
 class WholeLines {
   private readonly clock: Clock;
-  /** Oldest first. */
-  private readonly gatherers = new Set<Gatherer>();
+  /** Oldest first, each with the poll at which it has waited enough. */
+  private readonly gatherers = new Map<Gatherer, number>();
   /** The one that may be gathered to its end. */
   private chosen: Gatherer | undefined;
   private polls = 0;
@@ -28,11 +28,12 @@ class WholeLines {
 
   /** What a message does while memory is tight. After "wait", its `goOn` is called. After any answer, it must `leave` at its end. */
   turnOf(gatherer: Gatherer): "gather" | "wait" | "split" {
-    this.gatherers.add(gatherer);
+    const lastPoll = this.gatherers.get(gatherer) ?? this.polls + POLLS_MAX;
+    this.gatherers.set(gatherer, lastPoll);
     if (this.chosen === undefined && this.timer === undefined) {
       this.choose();
     }
-    return this.chosen === gatherer ? "gather" : this.polls >= POLLS_MAX ? "split" : "wait";
+    return this.chosen === gatherer ? "gather" : this.polls >= lastPoll ? "split" : "wait";
   }
 
   leave(gatherer: Gatherer): void {
@@ -44,13 +45,12 @@ class WholeLines {
   }
 
   private choose(): void {
-    const [first] = this.gatherers;
+    const [first] = this.gatherers.keys();
     this.timer = undefined;
     if (first?.hasSpare() === false) {
       this.timer = this.clock.after(POLL_MS, () => this.poll(), "background");
       return;
     }
-    this.polls = 0;
     this.chosen = first;
     if (first !== undefined) {
       queueMicrotask(first.goOn);
@@ -58,10 +58,12 @@ class WholeLines {
   }
 
   private poll(): void {
-    if (++this.polls === POLLS_MAX) {
-      for (const { goOn } of this.gatherers) {
-        queueMicrotask(goOn);
+    this.polls++;
+    for (const [{ goOn }, lastPoll] of this.gatherers) {
+      if (lastPoll > this.polls) {
+        break;
       }
+      queueMicrotask(goOn);
     }
     this.choose();
   }

@@ -21,7 +21,7 @@ const KEY = btoa("k/0");
 const PREFIX = { key: btoa("k/"), range_end: btoa("k0") };
 
 const unary = (method: Call["method"], route: string, one: JsonObject): Call => ({ method, route, requests: [one] });
-const watch = (fields: JsonObject, watchers = 1): Call => ({
+export const watch = (fields: JsonObject, watchers = 1): Call => ({
   method: Watch.method.watch,
   route: "/v3/watch",
   requests: Array(watchers).fill({ create_request: { ...PREFIX, ...fields } }),

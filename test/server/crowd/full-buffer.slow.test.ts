@@ -13,7 +13,7 @@ import { sized } from "../../../src/base/testing/run-settings.js";
 import { ROOT } from "../../support/processes.js";
 import { Servers } from "../../support/stores.js";
 import { pause, until, within } from "../../support/wait.js";
-import { clear, DEMANDS, type Demand } from "./demands.js";
+import { clear, DEMANDS, type Demand, watch } from "./demands.js";
 import { type Answer, grpcReader, http1Reader, http2Reader, type Reader, valueBytesOf, webSocketReader } from "./readers.js";
 
 const MIB = 2 ** 20;
@@ -22,6 +22,8 @@ const READING: Size = { memoryBytes: 256 * MIB, totalBytes: 3 * 22 * MIB };
 /** The replies of writes are also kept by the server's session, which the smallest server has no room for. */
 const WRITING: Size = { memoryBytes: 512 * MIB, totalBytes: 3 * 44 * MIB };
 const MANY = 200;
+/** An event of a megabyte for each of them leaves answers no room. */
+const DEAF_WATCHERS = 30;
 /** The clients are busy for so long before they read. */
 const BUSY_MS = 300;
 const linuxOnly = { skip: process.platform !== "linux" && "reads the server's memory from /proc" };
@@ -136,15 +138,24 @@ test(
     for (let i = 0; i < swaps.count; i++) {
       deafReader.open(swaps.call);
     }
+    const deafWatchers = Array.from({ length: DEAF_WATCHERS }, () => http1Reader(path));
+    t.after(() => deafWatchers.map((reader) => reader.close()));
+    await Promise.all(deafWatchers.map((reader) => reader.open(watch({ key: btoa("large"), range_end: "" })).next()));
+    await servers.ask(0, "kv/put", { key: btoa("large"), value: btoa("v".repeat(1_000_000)) });
     const trickled = serve([tricklingReader], swaps);
     const trickle = setInterval(() => trickler.pass(10_000), 100);
     t.after(() => clearInterval(trickle));
 
     await serve([busy], swaps);
+    const watcher = http1Reader(path);
+    t.after(() => watcher.close());
+    const small = { key: btoa("small"), value: btoa("v".repeat(5000)) };
+    const cause = () => servers.ask(0, "kv/put", small);
+    await serve([watcher], { call: watch({ key: small.key, range_end: "" }), count: 1, bytes: 5000, cause });
     const endings = (): readonly string[] => servers.cluster.server(0).log.match(/Its connection was ended.*/g) ?? [];
-    equal(endings().length, 0, "the busy client was served while the others held their memory");
-    await until("the end of the deaf client", () => endings()[0] ?? null);
-    match(endings().join(), /^Its connection was ended: it took no bytes for 10 s/);
+    equal(endings().length, 0, "both were served while the others held their memory");
+    await until("the end of a deaf client", () => endings()[0] ?? null);
+    match(endings().join(), /^Its connection was ended: it took no bytes for 1\d s/);
     trickler.pass(Number.POSITIVE_INFINITY);
     await Promise.all([trickled, read(unread, list)]);
     checkMemory(server);
