@@ -7,7 +7,10 @@
 export const REFERENCE_BYTES_MIN = 16 * 1024;
 const INITIAL_BYTES = 2048;
 /** The buffer is sealed and a new one begun rather than grown beyond. */
-const BUFFER_BYTES_MAX = 64 * 1024;
+const BUFFER_BYTES_MAX = 65 * 1024;
+/** Full buffers that have been written serve any connection again: new ones for each piece of a long answer keep the collector busy. */
+const pool: Buffer[] = [];
+const POOLED_MAX = 32;
 
 const NONE = Buffer.alloc(0);
 
@@ -30,6 +33,9 @@ export class Output {
   /** The buffer of the write under way, and one that is free for the next. */
   private inFlight: Buffer | undefined;
   private spare: Buffer | undefined;
+  /** The buffers that were filled before `bytes`, and before `inFlight`. */
+  private readonly filled: Buffer[] = [];
+  private filledInFlight: Buffer[] = [];
   private readonly owner: OutputOwner;
 
   constructor(owner: OutputOwner) {
@@ -63,11 +69,7 @@ export class Output {
   /** Appends `piece`: a copy of a small one, a large one itself, which must not change any more. */
   append(piece: Uint8Array): void {
     if (piece.length < REFERENCE_BYTES_MIN) {
-      if (piece.length > 0) {
-        const at = this.reserve(piece.length); // may replace `bytes`, so it comes first
-        this.bytes.set(piece, at);
-      }
-      return;
+      return this.copy(piece);
     }
     const empty = this.size === 0;
     this.seal();
@@ -78,6 +80,13 @@ export class Output {
     }
   }
 
+  copy(piece: Uint8Array): void {
+    if (piece.length > 0) {
+      const at = this.reserve(piece.length); // may replace `bytes`, so it comes first
+      this.bytes.set(piece, at);
+    }
+  }
+
   /** Everything that waits, in order, for one gathered write; until `giveBack` the arrays must not be written to. */
   take(): readonly Uint8Array[] {
     this.seal();
@@ -85,6 +94,9 @@ export class Output {
     this.parts = [];
     this.partBytes = 0;
     this.inFlight = this.bytes;
+    if (this.filled.length > 0) {
+      this.filledInFlight = this.filled.splice(0);
+    }
     this.bytes = NONE;
     this.used = 0;
     this.sealedFrom = 0;
@@ -95,6 +107,9 @@ export class Output {
   giveBack(): void {
     this.spare = this.inFlight;
     this.inFlight = undefined;
+    if (this.filledInFlight.length > 0) {
+      pool.push(...this.filledInFlight.splice(0).slice(0, POOLED_MAX - pool.length));
+    }
   }
 
   private seal(): void {
@@ -113,6 +128,9 @@ export class Output {
     const held = this.used - from;
     if (held + count > BUFFER_BYTES_MAX) {
       this.seal();
+      if (previous.length === BUFFER_BYTES_MAX) {
+        this.filled.push(previous);
+      }
       this.startBuffer(Math.max(BUFFER_BYTES_MAX, count));
       return;
     }
@@ -127,7 +145,7 @@ export class Output {
     if (spare !== undefined && spare.length >= bytesMin) {
       this.bytes = spare;
     } else {
-      this.bytes = Buffer.allocUnsafeSlow(bytesMin);
+      this.bytes = (bytesMin === BUFFER_BYTES_MAX ? pool.pop() : undefined) ?? Buffer.allocUnsafeSlow(bytesMin);
       this.owner.grew(bytesMin);
     }
     this.used = 0;

@@ -4,6 +4,7 @@
  */
 
 import { assert, present } from "../../base/assert.js";
+import { EMPTY_BYTES } from "../../base/bytes.js";
 import { MESSAGE_PREFIX_BYTES, messagePrefix } from "../../base/message-prefix.js";
 import {
   copySmall,
@@ -248,7 +249,7 @@ export class Sender {
     this.settle(queue);
   }
 
-  /** A source's answer to `pull`. `piece` may be empty, and is kept. */
+  /** A source's answer to `pull`. `piece` may be empty. What cannot leave now is copied. */
   supply(queue: SendQueue, piece: Uint8Array, isLast: boolean): void {
     assert(this.fed === queue && this.isPulling, "a source supplies once for each pull");
     this.isPulling = false;
@@ -257,7 +258,8 @@ export class Sender {
       this.dropSource(queue);
     }
     this.suppliedBytes += piece.length;
-    this.write(queue, piece);
+    const copied = this.copyOut(queue, piece);
+    this.write(queue, copied === piece.length ? EMPTY_BYTES : new Uint8Array(piece.subarray(copied)));
   }
 
   /** Lets END_STREAM follow the last byte: on the last DATA frame or, where nothing waits, on an empty one. */
@@ -404,6 +406,22 @@ export class Sender {
     this.onFrame();
   }
 
+  /** Copies as much of `bytes` into the output as may leave now, and returns how much that is. One long write costs less than many parts. */
+  private copyOut(queue: SendQueue, bytes: Uint8Array): number {
+    let at = 0;
+    while (queue.bytes === 0 && this.waiting.size === 0 && this.hasOutputRoom()) {
+      const count = Math.min(bytes.length - at, queue.window, this.window, FRAME_BYTES_DEFAULT);
+      if (count <= 0) {
+        break;
+      }
+      this.frameHeader(queue.stream, count, 0);
+      this.output.copy(bytes.subarray(at, at + count));
+      this.countFrame(queue, count);
+      at += count;
+    }
+    return at;
+  }
+
   private flushQueue(queue: SendQueue): void {
     // While others wait for the connection, this one takes its turn behind them.
     if (this.waiting.size === 0) {
@@ -420,6 +438,10 @@ export class Sender {
     this.frameHeader(queue.stream, count, last ? FLAG.END_STREAM : 0);
     queue.moveTo(this.output, count);
     this.queued -= count;
+    this.countFrame(queue, count);
+  }
+
+  private countFrame(queue: SendQueue, count: number): void {
     this.sentBytes += count;
     queue.window -= count;
     this.window -= count;

@@ -28,7 +28,7 @@ export interface Outflow {
 }
 
 export interface OutflowSink {
-  /** The answer to one `pull`. `piece` may be empty, and may be kept. */
+  /** The answer to one `pull`. `piece` may be empty, and is valid only until this returns. */
   take(piece: Uint8Array, isLast: boolean): void;
   /** The outflow has given up, perhaps in the middle of a message: the call must end. */
   fail(status: GrpcStatus, message: string, trailers: Metadata): void;

@@ -46,7 +46,7 @@ export class JsonFlow {
     this.printer = new JsonPrinter(schema);
     outflow.begin({
       take: (piece, isLast) => {
-        this.printer.add(piece);
+        this.printer.add(Buffer.from(piece));
         this.hasLastPiece = isLast;
         turnsOf(this.server).start(this.slice);
       },

@@ -88,7 +88,7 @@ function outcomeOf(answer: Outcome | Outflow, between: (outflow: Outflow) => voi
     };
     answer.begin({
       take: (piece, isLast) => {
-        pieces.push(piece);
+        pieces.push(piece.slice());
         isLast ? resolve(concatBytes(pieces).subarray(MESSAGE_PREFIX_BYTES)) : pull();
       },
       fail: (status, text, trailers) => resolve({ status, text, trailers }),

@@ -6,7 +6,6 @@
 
 import { assert, present } from "../../../base/assert.js";
 import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.js";
-import { uncleared } from "../../../base/native.js";
 import type { Pin } from "../../../core/kv/model.js";
 import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
@@ -180,8 +179,7 @@ export class LongAnswer implements Outflow {
         this.sink.fail(end.status, end.text, end.trailers);
         return true;
       }
-      const bytes = uncleared(writer.at);
-      bytes.set(writer.written());
+      const bytes = writer.written();
       this.idleSeconds = 0;
       this.sentBytes += bytes.length;
       this.sink.take(bytes, end);

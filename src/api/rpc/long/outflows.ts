@@ -57,7 +57,7 @@ export function gather(outflow: Outflow, done: (message: Uint8Array) => void, fa
   const pieces: Uint8Array[] = [];
   outflow.begin({
     take: (piece, isLast) => {
-      pieces.push(piece);
+      pieces.push(new Uint8Array(piece));
       isLast ? done(concatBytes(pieces).subarray(MESSAGE_PREFIX_BYTES)) : outflow.pull();
     },
     fail,
