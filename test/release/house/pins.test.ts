@@ -14,7 +14,7 @@ test("the table of clients has each pinned one with its version", () => {
   const page = readFileSync(join(root, "docs/etcd/compatibility.md"), "utf8");
   const rows = page.split("\n").map((line) => line.split(" | "));
   const pins: readonly Pin[] = Object.keys(PIN_FILES).flatMap((file) => (file.startsWith("test/client/languages/") ? pinsOf(file) : []));
-  assert.equal(pins.length, 6);
+  assert.equal(pins.length, 7);
   for (const { name, version } of pins) {
     assert.equal(rows.find(([client]) => client?.startsWith("|") && client.includes(`\`${name}\``))?.[1], version.replace(/^v/, ""), name);
   }
