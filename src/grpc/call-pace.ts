@@ -7,6 +7,8 @@ import type { SessionPort } from "./http2/session.js";
 
 /** About what an answer takes while memory is tight: it is then either tiny, or made as its client reads. */
 const ANSWER_BYTES = 4096;
+/** An answer by HTTP also has the objects of its handler and of its printing. */
+export const HTTP_ANSWERS = 3;
 /** The memory of a request that waits, besides its bytes. */
 const REQUEST_BYTES = 128;
 
@@ -22,7 +24,7 @@ export class CallPace {
   held = 0;
   private readonly port: Pick<SessionPort, "defer" | "grew" | "shareBytes">;
   private readonly connection: PacedConnection;
-  private readonly waiting = new Map<number, Uint8Array>();
+  private readonly waiting = new Map<number, { readonly request: Uint8Array; readonly answers: number }>();
   /** The unanswered calls above stream `oldUpTo`. Older ones do not count: they may wait for a lock that a later call releases. */
   private young = 0;
   private oldUpTo = 0;
@@ -48,22 +50,22 @@ export class CallPace {
     return [...this.waiting.keys()].reverse();
   }
 
-  /** Whether the call may begin now. If not, it waits with a copy of `request`. */
-  enters(stream: number, request: Uint8Array): boolean {
+  /** Whether the call may begin now. If not, it waits with a copy of `request`. It counts as so many `answers`. */
+  enters(stream: number, request: Uint8Array, answers = 1): boolean {
     if (this.waiting.size === 0 && this.hasRoom()) {
-      this.count(stream);
+      this.count(stream, answers);
       return true;
     }
-    this.waiting.set(stream, new Uint8Array(request));
+    this.waiting.set(stream, { request: new Uint8Array(request), answers });
     this.held += REQUEST_BYTES + request.length;
     this.port.grew(REQUEST_BYTES + request.length);
     return false;
   }
 
   /** A call that has entered or waits is over. */
-  leave(stream: number): void {
+  leave(stream: number, answers = 1): void {
     if (!this.forget(stream) && stream > this.oldUpTo) {
-      this.young--;
+      this.young -= answers;
     }
     this.wake();
   }
@@ -91,12 +93,12 @@ export class CallPace {
 
   private next(): void {
     this.isDue = false;
-    for (const [stream, request] of this.waiting) {
+    for (const [stream, { request, answers }] of this.waiting) {
       if (!this.hasRoom()) {
         return;
       }
       this.forget(stream);
-      this.count(stream);
+      this.count(stream, answers);
       this.connection.handle(stream, request);
     }
   }
@@ -106,17 +108,17 @@ export class CallPace {
     return bytes < FREE_BYTES || bytes < (this.port.shareBytes?.() ?? Number.POSITIVE_INFINITY);
   }
 
-  private count(stream: number): void {
+  private count(stream: number, answers: number): void {
     this.newest = Math.max(this.newest, stream);
-    this.young += stream > this.oldUpTo ? 1 : 0;
+    this.young += stream > this.oldUpTo ? answers : 0;
     if (this.expected > FREE_BYTES) {
-      this.port.grew(ANSWER_BYTES);
+      this.port.grew(answers * ANSWER_BYTES);
     }
   }
 
   /** False if the call did not wait. */
   private forget(stream: number): boolean {
-    const request = this.waiting.size === 0 ? undefined : this.waiting.get(stream);
+    const request = this.waiting.size === 0 ? undefined : this.waiting.get(stream)?.request;
     if (request !== undefined) {
       this.waiting.delete(stream);
       this.held -= REQUEST_BYTES + request.length;

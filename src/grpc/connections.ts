@@ -131,7 +131,7 @@ export class Connections {
   }
 
   /** The callbacks through which an added connection reports growth and floods. */
-  watch(socket: Socket): LinkWatcher {
+  watch(socket: Socket): LinkWatcher & Pick<ConnectionMemory, "hasSpare"> {
     const origin = originOf(socket);
     const entry = this.entries.get(socket);
     const { memory } = this;

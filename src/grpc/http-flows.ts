@@ -5,33 +5,47 @@
 import type { SessionPort } from "./http2/session.js";
 import { Intake } from "./intake.js";
 
-/** About what a running answer holds. */
-const FLOW_BYTES = 256 * 1024;
+/** About what a running answer holds while memory is tight. */
+const FLOW_BYTES = 32 * 1024;
 const RUNNING_MAX = 16;
-/** The same while memory is tight. Then no more run than fit into the connection's share. */
-const TIGHT_FLOW_BYTES = 32 * 1024;
+/** While memory is tight. With two, one that stalls holds up no other. */
+const TIGHT_RUNNING_MAX = 2;
 
 export class HttpFlows {
   private readonly port: SessionPort;
   private readonly places: Intake;
   /** The memory of each answer, running or waiting, by stream. */
   private readonly flows = new Map<number, () => number>();
+  private readonly running = new Set<number>();
 
   constructor(port: SessionPort) {
     this.port = port;
-    this.places = new Intake(RUNNING_MAX * FLOW_BYTES, port);
+    this.places = new Intake(() => FLOW_BYTES * (Number.isFinite(port.shareBytes?.()) ? TIGHT_RUNNING_MAX : RUNNING_MAX), port);
   }
 
   get held(): number {
     return [...this.flows.values()].reduce((sum, heldBytes) => sum + heldBytes(), 0);
   }
 
+  /** The answers that wait for a place. */
+  get waitingCount(): number {
+    return this.flows.size - this.running.size;
+  }
+
+  /** See `Holder.expected`. Thousands can begin before the first has printed anything. */
+  get expected(): number {
+    return Math.max(0, this.running.size - TIGHT_RUNNING_MAX) * FLOW_BYTES;
+  }
+
   /** Calls `start` when the answer may run: now, or later. */
   begin(stream: number, heldBytes: () => number, start: () => void): void {
     this.flows.set(stream, heldBytes);
     this.grew(heldBytes());
-    const running = Math.min(RUNNING_MAX, (this.port.shareBytes?.() ?? Number.POSITIVE_INFINITY) / TIGHT_FLOW_BYTES);
-    this.places.whenIn(stream, Math.floor((RUNNING_MAX * FLOW_BYTES) / Math.max(1, running)), start);
+    this.places.whenIn(stream, FLOW_BYTES, () => {
+      this.running.add(stream);
+      this.grew(FLOW_BYTES);
+      start();
+    });
   }
 
   grew(bytes: number): void {
@@ -40,6 +54,7 @@ export class HttpFlows {
 
   end(stream: number): void {
     this.flows.delete(stream);
+    this.running.delete(stream);
     this.places.leave(stream);
   }
 

@@ -48,7 +48,7 @@ test("reading rests while many requests wait for their turns", () => {
 test("a request that waits for room keeps its Grpc-Timeout, and little memory", () => {
   const { client, seen, ends } = connect();
   Object.assign(client.port, { shareBytes: () => 0 });
-  client.send(...Array.from({ length: 8 }, (_, i) => client.headers(2 * i + 1, HTTP_FIELDS, WHOLE)));
+  client.send(...Array.from({ length: 3 }, (_, i) => client.headers(2 * i + 1, HTTP_FIELDS, WHOLE)));
   client.port.runDeferred();
   const before = client.connection.held;
   for (const [stream, timeout] of [
@@ -63,7 +63,7 @@ test("a request that waits for room keeps its Grpc-Timeout, and little memory", 
   client.connection.check();
   client.port.runDeferred();
   deepEqual(
-    seen.slice(8).map(({ stream, remainingMs }) => [stream, remainingMs]),
+    seen.slice(3).map(({ stream, remainingMs }) => [stream, remainingMs]),
     [[19, 300]],
   );
 });

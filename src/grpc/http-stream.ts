@@ -4,7 +4,7 @@
  */
 
 import { EMPTY_BYTES } from "../base/bytes.js";
-import type { CallPace } from "./call-pace.js";
+import { type CallPace, HTTP_ANSWERS } from "./call-pace.js";
 import { TIMEOUT_MS_MAX } from "./deadlines.js";
 import { Gzipped } from "./gzipped.js";
 import type { HttpFlows } from "./http-flows.js";
@@ -101,10 +101,6 @@ export class HttpStream {
     return this.host.session.sender.isTight;
   }
 
-  hasSpare(): boolean {
-    return this.host.hasSpare();
-  }
-
   /** See `OutflowSink.progress`. */
   progress(): number {
     return this.host.session.sender.progressOf(this.queue);
@@ -188,15 +184,16 @@ export class HttpStream {
       return this.violate(ERROR.PROTOCOL_ERROR);
     }
     this.state = "waiting";
+    const { capacity } = this.body;
     const body = this.body.take();
-    this.whole = body.length === this.receivedBytes ? body : null;
+    const isLoose = body.length < capacity / 2;
+    this.whole = body.length !== this.receivedBytes ? null : isLoose ? Buffer.from(body) : body;
+    this.hold(isLoose ? body.length : capacity);
     this.host.deadlines.delete(this.stream);
     this.isPaced = this.handler.isUrgent?.(fieldOf(this.head.fields, ":path") ?? "") !== true;
-    if (!this.isPaced || this.host.pace.enters(this.stream, EMPTY_BYTES)) {
+    if (!this.isPaced || this.host.pace.enters(this.stream, EMPTY_BYTES, HTTP_ANSWERS)) {
       this.enter();
     } else {
-      this.whole &&= Buffer.from(this.whole); // it was gathered in a larger array
-      this.hold(this.whole?.length ?? 0);
       this.awaitRoom();
     }
   }
@@ -303,7 +300,7 @@ export class HttpStream {
     this.flows.end(this.stream);
     if (this.isPaced) {
       this.isPaced = false;
-      this.host.pace.leave(this.stream);
+      this.host.pace.leave(this.stream, HTTP_ANSWERS);
     }
     this.host.session.sender.forget(this.queue);
     this.host.callOver(this, isUnread);

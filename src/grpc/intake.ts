@@ -14,7 +14,7 @@ export const SHARED_WAIT_MS_MAX = 5000;
 type Waiting = { readonly bytes: number; readonly since: number; readonly letIn: () => void };
 
 export class Intake {
-  private readonly bytesMax: number;
+  private readonly bytesMax: () => number;
   private readonly port: Pick<SessionPort, "now" | "defer" | "wakeAt">;
   private readonly shared: SharedIntake | undefined;
   /** The requests that were let in and are not answered, by stream. */
@@ -24,7 +24,7 @@ export class Intake {
   private enteredAt = 0;
   private isDue = false;
 
-  constructor(bytesMax: number, port: Intake["port"], shared?: SharedIntake) {
+  constructor(bytesMax: () => number, port: Intake["port"], shared?: SharedIntake) {
     this.shared = shared;
     this.bytesMax = bytesMax;
     this.port = port;
@@ -95,7 +95,7 @@ export class Intake {
   }
 
   private takeShare(stream: number, bytes: number, isOverdue = false): boolean {
-    if (this.bytes > 0 && this.bytes + bytes > this.bytesMax) {
+    if (this.bytes > 0 && this.bytes + bytes > this.bytesMax()) {
       return false;
     }
     const share = { bytes, at: this.port.now() };

@@ -38,7 +38,6 @@ export interface CallHost extends HalfMessageHost {
   readonly deadlines: Deadlines;
   /** What the peer may send on a stream before it is granted more. */
   readonly streamWindow: number;
-  hasSpare(): boolean;
   deadlineMs(stream: number): number | undefined;
   drain(why: string): void;
   /** A stream with more bytes queued takes no further message now. */

@@ -7,7 +7,7 @@
 import { assert } from "../base/assert.js";
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { Backlog } from "./backlog.js";
-import { CallPace } from "./call-pace.js";
+import { CallPace, HTTP_ANSWERS } from "./call-pace.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
 import { HttpFlows } from "./http-flows.js";
 import { HttpStream, type PortServices } from "./http-stream.js";
@@ -100,7 +100,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       this.leaveIfIdle();
     });
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
-    this.intake = new Intake(limits.intakeBytesMax, port, services.intake);
+    this.intake = new Intake(() => limits.intakeBytesMax, port, services.intake);
     this.backlog = new Backlog(port);
     this.flows = new HttpFlows(port);
     this.keepAlive = new KeepAlive(this.session, limits);
@@ -138,11 +138,11 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   }
 
   get expected(): number {
-    return this.pace.expected;
+    return this.pace.expected + this.flows.expected;
   }
 
   get unsentReplies(): number {
-    return this.replies.size;
+    return this.replies.size + this.flows.waitingCount * HTTP_ANSWERS;
   }
 
   get awaitsClient(): boolean {
@@ -408,10 +408,6 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
 
   queueBytesMax(): number {
     return this.session.sender.isTight ? 0 : this.limits.streamQueueBytesMax;
-  }
-
-  hasSpare(): boolean {
-    return this.port.hasSpare?.() !== false;
   }
 
   now(): number {

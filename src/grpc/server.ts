@@ -42,8 +42,9 @@ export type Newcomer = {
   readonly caller: Caller;
   /** To be told of bytes that are held for this connection from now on. */
   readonly grew: (bytes: number) => void;
-  /** See `SessionPort`. */
+  /** See `SessionPort.shareBytes`. */
   readonly shareBytes: () => number;
+  /** See `ConnectionMemory`. */
   readonly hasSpare: () => boolean;
 };
 

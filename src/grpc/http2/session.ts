@@ -40,8 +40,6 @@ export interface SessionPort extends OutputOwner {
   flooded(reason: string): void;
   /** The bytes of answers that this connection may hold. While that is finite, memory is tight, and the sender queues as little as it can. */
   shareBytes?(): number;
-  /** See `ConnectionMemory.hasSpare`. */
-  hasSpare?(): boolean;
   /** The session may no longer be congested. */
   readOn?(): void;
   /** Runs `callback` soon, in a turn of the event loop of its own. */

@@ -18,8 +18,8 @@ export interface LinkEvents {
 }
 
 /** The callbacks that enforce the limits over all connections; see `SessionPort`. */
-export type LinkWatcher = Required<Pick<SessionPort, "grew" | "flooded" | "shareBytes" | "hasSpare">>;
-const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {}, shareBytes: () => Number.POSITIVE_INFINITY, hasSpare: () => true };
+export type LinkWatcher = Required<Pick<SessionPort, "grew" | "flooded" | "shareBytes">>;
+const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {}, shareBytes: () => Number.POSITIVE_INFINITY };
 
 export class SocketLink implements SessionPort {
   readonly socket: Socket;
@@ -81,10 +81,6 @@ export class SocketLink implements SessionPort {
 
   shareBytes(): number {
     return this.watcher.shareBytes();
-  }
-
-  hasSpare(): boolean {
-    return this.watcher.hasSpare();
   }
 
   readOn(): void {

@@ -12,7 +12,7 @@ function world() {
   const shared = new SharedIntake(LARGE);
   const port = { now: () => clock.now, defer: (work: () => void) => work(), wakeAt: () => {} };
   const connection = (name: string) => {
-    const intake = new Intake(Number.POSITIVE_INFINITY, port, shared);
+    const intake = new Intake(() => Number.POSITIVE_INFINITY, port, shared);
     const letIn = (): void => void entered.push(name);
     const send = (stream: number): void => (intake.enters(stream, LARGE) ? letIn() : intake.wait(stream, LARGE, letIn));
     return { intake, send };

@@ -19,7 +19,7 @@ export class LongLines {
   private readonly server: Clocked;
   private readonly out: Out;
   private readonly memory: Memory;
-  private readonly gatherer: Gatherer;
+  private readonly gatherer: Gatherer | undefined;
   /** The text of the current message that is not written yet. */
   private gathered = [RESULT_START];
   private awaitsTurn = false;
@@ -29,7 +29,7 @@ export class LongLines {
     this.server = server;
     this.out = out;
     this.memory = memory;
-    this.gatherer = { hasSpare: memory.hasSpare, goOn };
+    this.gatherer = memory.hasSpare && { hasSpare: memory.hasSpare, goOn };
   }
 
   /** Whether the next slice may be printed. A message that has begun waits only for memory, because others may wait for it. */
@@ -37,8 +37,7 @@ export class LongLines {
     if (this.heldBytes === 0) {
       return this.out.hasRoom;
     }
-    const isCharged = this.heldBytes + 2 * TIGHT_PIECE_BYTES > FREE_BYTES; // with the next piece and its text
-    const turn = isCharged && this.memory.isTight() ? wholeLinesOf(this.server).turnOf(this.gatherer) : undefined;
+    const turn = this.memory.isTight() ? this.turn() : undefined;
     this.awaitsTurn = turn === "wait";
     if (turn === "split" || (turn === "gather" && this.heldBytes > WHOLE_BYTES_MAX)) {
       this.flush(false);
@@ -63,7 +62,17 @@ export class LongLines {
 
   close(): void {
     this.heldBytes = 0;
-    wholeLinesOf(this.server).leave(this.gatherer);
+    if (this.gatherer !== undefined) {
+      wholeLinesOf(this.server).leave(this.gatherer);
+    }
+  }
+
+  private turn(): "gather" | "wait" | "split" {
+    if (this.gatherer === undefined) {
+      return "split";
+    }
+    const isFree = this.heldBytes + 2 * TIGHT_PIECE_BYTES <= FREE_BYTES; // with the next piece and its text
+    return isFree ? "gather" : wholeLinesOf(this.server).turnOf(this.gatherer);
   }
 
   private flush(endsMessage: boolean): void {

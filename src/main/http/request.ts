@@ -29,7 +29,9 @@ export interface HttpResponse extends EventEmitter {
 }
 
 /** What carries a request and counts its memory: a connection in HTTP/1, a stream in HTTP/2. */
-export type Carrier = Pick<HttpConnection, "caller" | "isTight" | "hasSpare" | "answered" | "pours" | "poured" | "shutDown"> & {
+export type Carrier = Pick<HttpConnection, "caller" | "isTight" | "answered" | "pours" | "poured" | "shutDown"> & {
+  /** Only in HTTP/1, where a client can see whether a message was split. */
+  readonly hasSpare?: () => boolean;
   /** See `OutflowSink.progress`. */
   readonly progress?: () => number;
 };
