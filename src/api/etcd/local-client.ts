@@ -19,6 +19,7 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Call, REQUEST_MS_MAX } from "../rpc/calls.js";
 import type { CallOptions } from "../rpc/handlers.js";
 import { checkLapse } from "../rpc/lapse.js";
+import type { LongAnswer } from "../rpc/long/long-answer.js";
 import { type ColdOptions, cold, type Rpc } from "../rpc/rpc.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/terms/etcd-errors.js";
 import type { Failure } from "../rpc/terms/failure.js";
@@ -36,8 +37,8 @@ export function inSteps(options: LocalOptions) {
   return <In extends DescMessage, Out extends DescMessage>(
     method: DescMethodUnary<In, Out>,
     door: ColdOptions<NoInfer<In>>,
-    serve: (request: MessageShape<In>, client: LocalClient) => NoInfer<Promise<MessageInitShape<Out>>>,
-  ): Rpc => cold(method, door, (request, call) => serve(request, clientOf(options, call)));
+    serve: (request: MessageShape<In>, client: LocalClient, call: Call) => NoInfer<Promise<MessageInitShape<Out> | LongAnswer>>,
+  ): Rpc => cold(method, door, (request, call) => serve(request, clientOf(options, call), call));
 }
 
 function clientOf(options: LocalOptions, { responder, stream, who }: Call): LocalClient {

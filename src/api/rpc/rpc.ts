@@ -6,6 +6,7 @@ import type { Rule } from "./access.js";
 import type { About } from "./audit/writes.js";
 import type { Call, RawHandler, RawStreamHandler } from "./calls.js";
 import { fail, failureOf } from "./handlers.js";
+import { LongAnswer } from "./long/long-answer.js";
 import { decode, encode } from "./messages.js";
 import type { Who } from "./who.js";
 
@@ -57,7 +58,7 @@ export type ColdOptions<In extends DescMessage> = RpcOptions & { readonly audit?
 export function cold<In extends DescMessage, Out extends DescMessage>(
   method: DescMethodUnary<In, Out>,
   { audit, ...options }: ColdOptions<NoInfer<In>>,
-  serve: (request: MessageShape<In>, call: Call) => NoInfer<MessageInitShape<Out> | Promise<MessageInitShape<Out>>>,
+  serve: (request: MessageShape<In>, call: Call) => NoInfer<MessageInitShape<Out> | Promise<MessageInitShape<Out> | LongAnswer>>,
 ): Rpc {
   const named = audit && { about: (message: Uint8Array) => ({ target: audit(decode(method.input, message)) }) };
   return raw(method, { ...options, ...named }, (message, call) => {
@@ -85,9 +86,10 @@ class ColdAnswer<Out extends DescMessage> {
     this.call = call;
   }
 
-  readonly reply = (response: MessageInitShape<Out>): void => {
+  readonly reply = (response: MessageInitShape<Out> | LongAnswer): void => {
+    const { responder, stream } = this.call;
     this.record("ok");
-    this.call.responder.reply(this.call.stream, encode(this.output, response));
+    response instanceof LongAnswer ? response.reply(responder, stream) : responder.reply(stream, encode(this.output, response));
   };
 
   readonly refuse = (error: unknown): void => {

@@ -2,10 +2,18 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { assert } from "../../base/assert.js";
+import { isUtf8 } from "../../base/native.js";
 import type { Compare, TxnRequest } from "../../core/kv/model.js";
 import type { Reply } from "../../core/kv/operations/reply.js";
 import { CompareAndSetResponseSchema } from "../gen/keyvaluestore_pb.js";
+import { valuesIn } from "../rpc/long/forms.js";
+import { LongAnswer } from "../rpc/long/long-answer.js";
+import { items, message } from "../rpc/long/parts.js";
 import { LENIENT } from "../rpc/messages.js";
+import type { Clocked } from "../rpc/per-server.js";
+
+/** The field of a CompareAndSetResponse. */
+const CURRENT = valuesIn(2);
 
 /** Stores `value` if the key has `expected`, or does not exist where that is undefined; otherwise reads its current value. */
 export function compareAndSetTxn(key: Uint8Array, expected: Uint8Array | undefined, value: Uint8Array): TxnRequest {
@@ -20,10 +28,13 @@ export function compareAndSetTxn(key: Uint8Array, expected: Uint8Array | undefin
  * The response for the reply to such a transaction.
  * A value that is not valid text, written by other means, is shown with replacement characters.
  */
-export function encodeCompareAndSet(reply: Reply): Uint8Array {
+export function encodeCompareAndSet(reply: Reply, server: Clocked, copyBytesMax: number): Uint8Array | LongAnswer {
   assert(reply.kind === "txn", "the reply to a transaction is one of a transaction");
   const [result] = reply.results;
-  const found = result?.kind === "range" ? result.pairs[0] : undefined;
+  const { pairs: [found] = [], list } = result?.kind === "range" ? result : {};
+  if (found !== undefined && list !== undefined && found.value.length > copyBytesMax && isUtf8(found.value)) {
+    return new LongAnswer(server, { pin: list.pin(), memoryBytes: list.memoryBytes }, message([items(() => [list], CURRENT)]));
+  }
   const current = found === undefined ? {} : { current: LENIENT.decode(found.value) };
   return toBinary(CompareAndSetResponseSchema, create(CompareAndSetResponseSchema, { swapped: reply.succeeded, ...current }));
 }

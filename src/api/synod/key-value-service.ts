@@ -42,7 +42,11 @@ export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits
   const tokens = new SessionTokens(server);
   /** Submits the command of a valid write, and refuses any other. */
   const write =
-    (hasValue: boolean, commandOf: (request: KeyValue) => Command | ApiError, encode: (reply: Reply) => Uint8Array): RawHandler =>
+    (
+      hasValue: boolean,
+      commandOf: (request: KeyValue) => Command | ApiError,
+      encode: (reply: Reply, call: Call) => Uint8Array | LongAnswer,
+    ): RawHandler =>
     (message, call) => {
       const request = parse(message, { limits, hasValue });
       if ("status" in request) {
@@ -70,7 +74,7 @@ export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits
     },
     put: write(true, ({ key, value }) => ({ kind: "put", key, value }), encodeNothing),
     del: write(false, ({ key }) => ({ kind: "deleteRange", key }), encodeNothing),
-    compareAndSet: write(true, compareAndSet, encodeCompareAndSet),
+    compareAndSet: write(true, compareAndSet, (reply, { responder }) => encodeCompareAndSet(reply, server, copyBytesMax(responder))),
   };
 }
 

@@ -2,6 +2,7 @@
 import type { JsonObject } from "@bufbuild/protobuf";
 import { Election } from "../../../src/api/gen/etcd/election_pb.js";
 import { KV, Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
+import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.js";
 import type { Servers, Status } from "../../support/stores.js";
 import type { Call } from "./readers.js";
 
@@ -47,6 +48,9 @@ function crowdOf({ size, totalBytes, callsMax }: Scene): { readonly watchers: nu
   return { watchers, keys: Math.ceil(totalBytes / size / watchers) };
 }
 
+/** These have no route in JSON. */
+export const GRPC_ONLY: readonly string[] = ["range stream", "GetValue", "failed CompareAndSet"];
+
 const listed = ({ size }: Scene): number => Math.ceil(LIST_BYTES / size);
 const get = { request_range: { key: KEY } };
 
@@ -59,6 +63,9 @@ export const DEMANDS = {
     const swap = { compare: [{ key: KEY, target: "VERSION", version: 0 }], success: [{ request_put: { key: KEY } }], failure: [get] };
     return ofKeys(scene, 1, unary(KV.method.txn, "/v3/kv/txn", swap));
   },
+  leader: (scene) => ofKeys(scene, 1, unary(Election.method.leader, "/v3/election/leader", { name: btoa("k") })),
+  GetValue: (scene) => ofKeys(scene, 1, unary(KeyValueStore.method.getValue, "", { key: "k/0" })),
+  "failed CompareAndSet": (scene) => ofKeys(scene, 1, unary(KeyValueStore.method.compareAndSet, "", { key: "k/0", value: "new" })),
   watch: async (scene) => {
     const { watchers, keys } = crowdOf(scene);
     return { call: watch({}), count: watchers, bytes: keys * scene.size, cause: () => fill(scene, keys) };

@@ -13,7 +13,7 @@ import { sized } from "../../../src/base/testing/run-settings.js";
 import { ROOT } from "../../support/processes.js";
 import { Servers } from "../../support/stores.js";
 import { pause, until, within } from "../../support/wait.js";
-import { clear, DEMANDS, type Demand, watch } from "./demands.js";
+import { clear, DEMANDS, type Demand, GRPC_ONLY, watch } from "./demands.js";
 import { type Answer, grpcReader, http1Reader, http2Reader, type Reader, valueBytesOf, webSocketReader } from "./readers.js";
 
 const MIB = 2 ** 20;
@@ -47,9 +47,9 @@ function isPossible([protocol, kind, , connections]: Row): boolean {
     return connections === 1;
   }
   if (protocol === "JSON by HTTP/1" || protocol === "WebSocket") {
-    return connections > 1 && (protocol === "WebSocket" ? kind.includes("watch") : kind !== "range stream");
+    return connections > 1 && (protocol === "WebSocket" ? kind.includes("watch") : !GRPC_ONLY.includes(kind));
   }
-  return protocol === "gRPC" || kind !== "range stream";
+  return protocol === "gRPC" || !GRPC_ONLY.includes(kind);
 }
 
 const FULL = Object.keys(PROTOCOLS)
@@ -106,7 +106,7 @@ async function serve(readers: readonly Reader[], demand: Demand): Promise<void> 
 const rows = sized({ short: SHORT, full: FULL });
 for (const [protocol, kind] of new Map(rows.map((row) => [`${row[0]} ${row[1]}`, row])).values()) {
   test(`${kind} by ${protocol}: clients that read get three times the buffer`, linuxOnly, async (t) => {
-    const server = await start(t, kind === "failed swap" ? WRITING : READING);
+    const server = await start(t, kind.startsWith("failed") ? WRITING : READING);
     const { servers, path, totalBytes } = server;
     for (const [, , size, connections] of rows.filter((row) => row[0] === protocol && row[1] === kind)) {
       await t.test(`of ${size} bytes, on ${connections === 1 ? "one connection" : "many connections"}`, async (row) => {

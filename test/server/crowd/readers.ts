@@ -21,11 +21,12 @@ export interface Reader {
   close(): void;
 }
 
-/** The bytes of all values in a message. */
+/** The bytes of all values in a message. A value consists of the letter v. */
 export function valueBytesOf(message: object): number {
   return Object.entries(message).reduce((sum, [name, field]) => {
     if (field instanceof Uint8Array || typeof field === "string") {
-      return sum + (name !== "value" ? 0 : typeof field === "string" ? Buffer.byteLength(field, "base64") : field.length);
+      const isBase64 = typeof field === "string" && !field.startsWith("v");
+      return sum + (name !== "value" && name !== "current" ? 0 : isBase64 ? Buffer.byteLength(field, "base64") : field.length);
     }
     return sum + (typeof field === "object" && field !== null ? valueBytesOf(field) : 0);
   }, 0);

@@ -3,6 +3,7 @@
  * A waiting call must never keep a value, which may be large.
  */
 
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../core/kv/model.js";
 import type { Reply } from "../../../core/kv/operations/reply.js";
 import type { ServerStream } from "../../../grpc/terms/service.js";
@@ -64,14 +65,14 @@ export function electionService(options: ElectionOptions): readonly Rpc[] {
     const { revision } = await asLeader(client, leader, ({ key }) => ({ kind: "deleteRange", key }));
     return { header: headerOf(server, revision) };
   });
-  const leader = declare(Election.method.leader, lockDoor("election/leader"), async ({ name }, client) => {
+  const leader = declare(Election.method.leader, lockDoor("election/leader"), async ({ name }, client, { responder }) => {
     const queue = new LockQueue(client, name);
     await queue.admit("observer");
     const { pair, revision } = await queue.holder();
     if (pair === undefined) {
       throw lockRefusal("election: no leader");
     }
-    return { header: headerOf(server, revision), kv: keyValueOf(pair) };
+    return leaderResponse(server, pair, revision, copyBytesMax(responder));
   });
   const observing = serverStream((message, stream, who) => observe(options, message, stream, who));
   return [campaign, proclaim, resign, leader, streaming(Election.method.observe, lockDoor("election/observe"), observing)];
@@ -86,15 +87,28 @@ function asLeader(client: LocalClient, leader: LeaderKey | undefined, operation:
   return applied(client, { kind: "txn", compares, success: [operation(leader)], failure: [] });
 }
 
-/** False if the stream has no room. A large value leaves from the store, unless it has been compacted. */
-function sendLeader(server: ElectionOptions["server"], stream: ServerStream, pair: Pair, revision: number): boolean {
+/** A value above `bytesMax` leaves from the store, unless it has been compacted. */
+function leaderResponse(
+  server: ElectionOptions["server"],
+  pair: Pair,
+  revision: number,
+  bytesMax: number,
+): MessageInitShape<typeof LeaderResponseSchema> | LongAnswer {
   const header = headerOf(server, revision);
-  const range = pair.value.length > copyBytesMax(stream) ? server.store.pinRange({ key: pair.key, revision }) : undefined;
+  const range = pair.value.length > bytesMax ? server.store.pinRange({ key: pair.key, revision }) : undefined;
   if (range === undefined || "kind" in range) {
-    return stream.send(encode(LeaderResponseSchema, { header, kv: keyValueOf(pair) }));
+    return { header, kv: keyValueOf(pair) };
   }
   const parts = [fixed(encode(LeaderResponseSchema, { header })), items(() => range.slices(), LEADER_PAIR)];
-  const answer = new LongAnswer(server, range, longMessage(parts));
+  return new LongAnswer(server, range, longMessage(parts));
+}
+
+/** False if the stream has no room. */
+function sendLeader(server: ElectionOptions["server"], stream: ServerStream, pair: Pair, revision: number): boolean {
+  const answer = leaderResponse(server, pair, revision, copyBytesMax(stream));
+  if (!(answer instanceof LongAnswer)) {
+    return stream.send(encode(LeaderResponseSchema, answer));
+  }
   const isTaken = stream.sendLong(answer);
   if (!isTaken) {
     answer.close();
