@@ -60,7 +60,7 @@ const FULL = Object.keys(PROTOCOLS)
 
 /** `path` is its Unix socket. `SYNOD_PROGRAM` names another `bin/synod`. */
 async function start(t: TestContext, size: Size) {
-  const program = [process.execPath, process.env["SYNOD_PROGRAM"] ?? join(ROOT, "bin/synod"), "server"];
+  const program = ["sh", process.env["SYNOD_PROGRAM"] ?? join(ROOT, "bin/synod"), "server"];
   const servers = await Servers.create("Synod", { program, settings: { max_memory_bytes: size.memoryBytes } });
   t.after(() => servers.close());
   const path = join(servers.cluster.folder, "s");

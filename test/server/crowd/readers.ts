@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { Agent, request } from "node:http";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { createConnection } from "node:net";
-import type { Readable } from "node:stream";
+import { PassThrough, pipeline, type Readable } from "node:stream";
 import { type DescMethod, fromBinary, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
 import { createWebSocketStream, WebSocket } from "ws";
 import { grpcMessage } from "../../../src/grpc/testing/wire.js";
@@ -37,6 +37,11 @@ function sessionAt(path: string): ClientHttp2Session {
   return connect("http://localhost", options).on("error", () => {}); // its calls fail too
 }
 
+/** Node 24 cannot iterate over a stream of HTTP/2 that has closed before its first read. */
+function buffered(stream: Readable): Readable {
+  return pipeline(stream, new PassThrough({ highWaterMark: 1 }), () => {});
+}
+
 export function grpcReader(path: string): Reader {
   const session = sessionAt(path);
   return {
@@ -50,8 +55,9 @@ export function grpcReader(path: string): Reader {
       stream.on("response", note).on("trailers", note);
       const bytes = Buffer.concat(requests.map((one) => grpcMessage(toBinary(method.input, fromJson(method.input, one)))));
       method.methodKind === "bidi_streaming" ? stream.write(bytes) : stream.end(bytes);
+      const body = buffered(stream);
       return (async function* () {
-        for await (const message of grpcMessages(stream)) {
+        for await (const message of grpcMessages(body)) {
           yield fromBinary(method.output, message);
         }
         if (status.code !== "0") {
@@ -87,7 +93,8 @@ export function http2Reader(path: string): Reader {
     open: (call) => {
       const stream = session.request({ ":method": "POST", ":path": call.route }).on("error", () => {});
       stream.end(bodyOf(call));
-      return jsonMessages(async () => stream, call);
+      const body = buffered(stream);
+      return jsonMessages(async () => body, call);
     },
     close: () => session.destroy(),
   };
