@@ -200,6 +200,15 @@ test("a head, the chunks in order, an end; nothing is opened before the read is 
   assert.deepEqual([stream.status, server.closed], [GRPC_STATUS.OK, 1]);
 });
 
+test("each chunk of a backup is announced as garbage, so that the collector does not sleep until the next heartbeat", () => {
+  const announced = new Set<number>();
+  const server = new FakeServer(3);
+  handlerOf(Object.assign(server, { expectGarbage: () => announced.add(server.handedOut) }))(new FakeStream());
+  server.reads[0]?.answer();
+  pass(MANY_MS);
+  assert.deepEqual([...announced], [0, 1, 2, 3]);
+});
+
 test("a backup that is due in the middle of a large batch waits for its end", () => {
   const server = new FakeServer(1);
   const stream = new FakeStream();

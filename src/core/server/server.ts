@@ -377,6 +377,11 @@ export class Server {
     return this.parts.meter.observe(after, this.parts.writes.waiting);
   }
 
+  /** See `MemoryLimit.watch`. */
+  expectGarbage(): void {
+    this.parts.memoryLimit?.watch();
+  }
+
   /** The memory that this server may use now. */
   get memoryBytes(): number {
     return this.parts.memory.ownBytes;

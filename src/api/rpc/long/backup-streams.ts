@@ -33,6 +33,7 @@ export type BackupSource = Pick<Backup, keyof Backup>;
 export type BackupServer = Pick<Server, "read" | "readStale" | "clock" | "nowMicros"> & {
   readonly store: Pick<KvStore, "busy">;
   openBackup(withBeats: boolean): BackupSource;
+  expectGarbage?(): void;
 };
 /** Each step is one slice of work, and yields a message if one is ready. */
 export type Messages = Generator<Uint8Array | undefined, void>;
@@ -174,6 +175,7 @@ class BackupCall implements ReadWaiter {
     if (open === undefined) {
       return;
     }
+    this.streams.server.expectGarbage?.();
     const next = held === undefined ? open.messages.next() : ({ done: false, value: held } as const);
     if (next.done === true || stream.closed) {
       stream.end();
