@@ -58,10 +58,16 @@ const FULL = Object.keys(PROTOCOLS)
   .flatMap((row) => [1, MANY].map((connections) => [...row, connections] as unknown as Row))
   .filter(isPossible);
 
-/** `path` is its Unix socket. `SYNOD_PROGRAM` names another `bin/synod`. */
+/** `path` is its Unix socket. The launcher fits the heap to the variable, as to a container. `SYNOD_PROGRAM` names another `bin/synod`. */
 async function start(t: TestContext, size: Size) {
-  const program = ["sh", process.env["SYNOD_PROGRAM"] ?? join(ROOT, "bin/synod"), "server"];
-  const servers = await Servers.create("Synod", { program, settings: { max_memory_bytes: size.memoryBytes } });
+  const program = [
+    "env",
+    `SYNOD_MAX_MEMORY_BYTES=${size.memoryBytes}`,
+    "sh",
+    process.env["SYNOD_PROGRAM"] ?? join(ROOT, "bin/synod"),
+    "server",
+  ];
+  const servers = await Servers.create("Synod", { program });
   t.after(() => servers.close());
   const path = join(servers.cluster.folder, "s");
   program.push(`--client-listen=${servers.endpoint(0)},unix://${path}`);
