@@ -37,8 +37,8 @@ export function inSteps(options: LocalOptions) {
   return <In extends DescMessage, Out extends DescMessage>(
     method: DescMethodUnary<In, Out>,
     door: ColdOptions<NoInfer<In>>,
-    serve: (request: MessageShape<In>, client: LocalClient, call: Call) => NoInfer<Promise<MessageInitShape<Out> | LongAnswer>>,
-  ): Rpc => cold(method, door, (request, call) => serve(request, clientOf(options, call), call));
+    serve: (request: MessageShape<In>, client: LocalClient) => NoInfer<Promise<MessageInitShape<Out> | LongAnswer>>,
+  ): Rpc => cold(method, door, (request, call) => serve(request, clientOf(options, call)));
 }
 
 function clientOf(options: LocalOptions, { responder, stream, who }: Call): LocalClient {

@@ -276,8 +276,11 @@ export interface KvStore {
   pinRange(request: RangeRequest): PinnedRange | KvError;
   /** A transaction that has passed `checkTxn` and cannot write (txn.ts: `mayWrite`), as a read that compaction cannot end. */
   pinTxn(txn: TxnRequest): PinnedTxn;
-  /** The result of such a transaction, which is cheaper than pinning it; undefined unless it reads so little that it takes no time. */
-  readShortTxn(txn: TxnRequest): OperationResult | KvError | undefined;
+  /**
+   * The result of such a transaction, which is cheaper than pinning it; undefined unless it reads so little that it takes no time.
+   * Pairs above `copyBytesMax`, which is at least 2 KiB, are only in its lists.
+   */
+  readShortTxn(txn: TxnRequest, copyBytesMax?: number): OperationResult | KvError | undefined;
   /** Whether the reads of a transaction may find more pairs than a reply can name. Deleted keys count until they are compacted. */
   listsTooMuch(txn: TxnRequest): boolean;
   /**

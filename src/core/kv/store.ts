@@ -294,9 +294,9 @@ export class Store implements KvStore {
     return new PinnedTxnRead(this.mvcc, txn);
   }
 
-  readShortTxn(txn: TxnRequest): OperationResult | KvError | undefined {
+  readShortTxn(txn: TxnRequest, copyBytesMax = Number.POSITIVE_INFINITY): OperationResult | KvError | undefined {
     assert(!mayWrite(txn), "a transaction that may write goes through the log");
-    return readShortTxn(this.mvcc, txn, this.context.quota);
+    return readShortTxn(this.mvcc, txn, this.context.quota, copyBytesMax);
   }
 
   listsTooMuch(txn: TxnRequest): boolean {

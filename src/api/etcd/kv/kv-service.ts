@@ -225,7 +225,7 @@ class KvService {
     }
     const { server } = this;
     const { responder, stream } = call;
-    const short = server.store.readShortTxn(txn);
+    const short = server.store.readShortTxn(txn, copyBytesMax(responder));
     if (short !== undefined && isKvError(short)) {
       fail(call, ofKvError(short));
       return 0;

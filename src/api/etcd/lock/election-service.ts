@@ -23,6 +23,8 @@ import { applied, type Holder, LockQueue, lockDoor, lockRefusal, type Place, typ
 import { type LockOptions, leaseOrNew } from "./lock-service.js";
 
 type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
+type Backend = ElectionOptions["server"];
+type Leader = { readonly pair: Pair; readonly revision: number };
 
 /** The field `kv` of a LeaderResponse. */
 const LEADER_PAIR = pairsIn(2);
@@ -65,14 +67,11 @@ export function electionService(options: ElectionOptions): readonly Rpc[] {
     const { revision } = await asLeader(client, leader, ({ key }) => ({ kind: "deleteRange", key }));
     return { header: headerOf(server, revision) };
   });
-  const leader = declare(Election.method.leader, lockDoor("election/leader"), async ({ name }, client, { responder }) => {
+  const leader = declare(Election.method.leader, lockDoor("election/leader"), async ({ name }, client) => {
     const queue = new LockQueue(client, name);
     await queue.admit("observer");
-    const { pair, revision } = await queue.holder();
-    if (pair === undefined) {
-      throw lockRefusal("election: no leader");
-    }
-    return leaderResponse(server, pair, revision, copyBytesMax(responder));
+    const { pair, revision } = leaderIn(await queue.holder({ keysOnly: true }));
+    return pinnedLeader(server, pair.key, revision) ?? copiedLeader(server, leaderIn(await queue.holder()));
   });
   const observing = serverStream((message, stream, who) => observe(options, message, stream, who));
   return [campaign, proclaim, resign, leader, streaming(Election.method.observe, lockDoor("election/observe"), observing)];
@@ -87,27 +86,32 @@ function asLeader(client: LocalClient, leader: LeaderKey | undefined, operation:
   return applied(client, { kind: "txn", compares, success: [operation(leader)], failure: [] });
 }
 
-/** A value above `bytesMax` leaves from the store, unless it has been compacted. */
-function leaderResponse(
-  server: ElectionOptions["server"],
-  pair: Pair,
-  revision: number,
-  bytesMax: number,
-): MessageInitShape<typeof LeaderResponseSchema> | LongAnswer {
-  const header = headerOf(server, revision);
-  const range = pair.value.length > bytesMax ? server.store.pinRange({ key: pair.key, revision }) : undefined;
-  if (range === undefined || "kind" in range) {
-    return { header, kv: keyValueOf(pair) };
+function leaderIn({ pair, revision }: Holder): Leader {
+  if (pair === undefined) {
+    throw lockRefusal("election: no leader");
   }
-  const parts = [fixed(encode(LeaderResponseSchema, { header })), items(() => range.slices(), LEADER_PAIR)];
-  return new LongAnswer(server, range, longMessage(parts));
+  return { pair, revision };
+}
+
+function copiedLeader(server: Backend, { pair, revision }: Leader): MessageInitShape<typeof LeaderResponseSchema> {
+  return { header: headerOf(server, revision), kv: keyValueOf(pair) };
+}
+
+/** A LeaderResponse that leaves from the store; undefined if its revision has been compacted. */
+function pinnedLeader(server: Backend, key: Uint8Array, revision: number): LongAnswer | undefined {
+  const range = server.store.pinRange({ key, revision });
+  if ("kind" in range) {
+    return undefined;
+  }
+  const head = encode(LeaderResponseSchema, { header: headerOf(server, revision) });
+  return new LongAnswer(server, range, longMessage([fixed(head), items(() => range.slices(), LEADER_PAIR)]));
 }
 
 /** False if the stream has no room. */
-function sendLeader(server: ElectionOptions["server"], stream: ServerStream, pair: Pair, revision: number): boolean {
-  const answer = leaderResponse(server, pair, revision, copyBytesMax(stream));
-  if (!(answer instanceof LongAnswer)) {
-    return stream.send(encode(LeaderResponseSchema, answer));
+function sendLeader(server: Backend, stream: ServerStream, pair: Pair, revision: number): boolean {
+  const answer = pair.value.length > copyBytesMax(stream) ? pinnedLeader(server, pair.key, revision) : undefined;
+  if (answer === undefined) {
+    return stream.send(encode(LeaderResponseSchema, copiedLeader(server, { pair, revision })));
   }
   const isTaken = stream.sendLong(answer);
   if (!isTaken) {

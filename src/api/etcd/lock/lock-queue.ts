@@ -124,8 +124,8 @@ export class LockQueue {
   }
 
   /** A linearizable read. */
-  async holder(): Promise<Holder> {
-    const { pairs, revision } = await this.client.range({ ...this.keys, sortTarget: "create", sortOrder: "ascend", limit: 1 });
+  async holder({ keysOnly = false } = {}): Promise<Holder> {
+    const { pairs, revision } = await this.client.range({ ...this.keys, sortTarget: "create", sortOrder: "ascend", limit: 1, keysOnly });
     return { pair: pairs[0], revision };
   }
 

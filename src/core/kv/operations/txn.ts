@@ -150,8 +150,10 @@ export function mayWrite(txn: TxnRequest): boolean {
 }
 
 /** See `KvStore.readShortTxn`. A read that is given up leaves no trace. */
-export function readShortTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota): OpenResult | KvError | undefined {
+export function readShortTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, copyBytesMax: number): OpenResult | KvError | undefined {
   const items = txn.compares.length + txn.success.length + txn.failure.length;
   const budget = { left: Math.min(FEW_UNITS + items * KEY_READ_UNITS, SLICE_UNITS) };
-  return runTxn(new WriteSet(mvcc, budget), txn, quota).next().value;
+  const writes = new WriteSet(mvcc, budget);
+  writes.copyBytesMax = copyBytesMax;
+  return runTxn(writes, txn, quota).next().value;
 }

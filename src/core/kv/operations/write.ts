@@ -39,6 +39,8 @@ export class WriteSet {
   readonly budget: Budget;
   /** The revision that the writes get. */
   readonly revision: number;
+  /** A larger pair is not copied for the reply, even as the first of its operation. */
+  copyBytesMax = Number.POSITIVE_INFINITY;
   private readonly firstEvent: number;
   private readonly refusesLongReplies: boolean;
   /** The lowest revision whose pairs the reply may name. */
@@ -191,7 +193,7 @@ export class WriteSet {
     if (this.replyBytes > REPLY_BYTES_MAX) {
       return this.refusesLongReplies ? kvError("reply-too-large", REPLY_BYTES_MAX, this.replyBytes) : undefined;
     }
-    if (index === 0 || (this.replyPairs <= COPIES_MAX && this.replyBytes <= COPIED_BYTES_MAX)) {
+    if (bytes <= this.copyBytesMax && (index === 0 || (this.replyPairs <= COPIES_MAX && this.replyBytes <= COPIED_BYTES_MAX))) {
       copies.push(rows.pairAt(index));
       this.budget.left -= 0.6 + bytes / 4096;
     }
