@@ -6,7 +6,7 @@ import { fileOf } from "../../src/core/etcd-file/testing/files.js";
 import { leaseId, NO_LEASE, type Pair } from "../../src/core/kv/model.js";
 import { Store } from "../../src/core/kv/store.js";
 import { usersVersion } from "../../src/tools/archive/format/object.js";
-import { Compacted, type RevisionEvents, type Source, type SourceCluster } from "../../src/tools/common/follow/cluster.js";
+import { Compacted, type RevisionSlice, type Source, type SourceCluster } from "../../src/tools/common/follow/cluster.js";
 import type { History } from "./history.js";
 import type { World } from "./world.js";
 
@@ -70,6 +70,7 @@ export class SimCluster {
     const versionIn = ({ listing }: History): number => usersVersion(listing.revision, listing.isEnabled);
     return {
       endpoint: "model",
+      receivedBytes: 0,
       read: () => this.answer(caller, read, isOpen),
       users: () => this.answer(caller, (history) => ({ ...positionIn(history), version: versionIn(history) })),
       changes: (startRevision) => this.changes(caller, startRevision, isOpen),
@@ -83,7 +84,7 @@ export class SimCluster {
   }
 
   /** Like etcd, it checks rights only at its start. */
-  private async *changes(caller: Caller, startRevision: number, isOpen: () => boolean): AsyncGenerator<RevisionEvents> {
+  private async *changes(caller: Caller, startRevision: number, isOpen: () => boolean): AsyncGenerator<RevisionSlice> {
     const history = await this.answer(caller, (now) => now, isOpen);
     const eventOf = ({ key, createRevision, modRevision, version, value, lease }: Pair): Uint8Array =>
       encodeFields([Number(version === 0), encodeFields([key, createRevision, modRevision, version, value, lease])]);
@@ -96,7 +97,19 @@ export class SimCluster {
         await new Promise<void>((resolve) => this.watchers.push(resolve));
         await caller.pause(this.world.chance(0.02) ? this.world.int(100, 1500) : this.world.int(1, 20));
       } else {
-        yield { revision: revision++, events: pairs.map(eventOf), leases: pairs.flatMap(({ lease }) => (lease === NO_LEASE ? [] : lease)) };
+        // Every third revision comes event by event, and the watch may break between two.
+        const slices = revision % 3 === 0 ? pairs.map((pair) => [pair]) : [pairs];
+        for (const slice of slices) {
+          if (slice !== slices[0]) {
+            await caller.pause(this.world.int(1, 20));
+            if (!isOpen() || this.isDown) {
+              return;
+            }
+          }
+          const leases = slice.flatMap(({ lease }) => (lease === NO_LEASE ? [] : lease));
+          yield { revision, events: slice.map(eventOf), leases, isLast: slice === slices.at(-1) };
+        }
+        revision++;
       }
     }
   }

@@ -58,6 +58,11 @@ export class FieldReader {
     return true;
   }
 
+  /** How many bytes of the input were read. */
+  get position(): number {
+    return this.at;
+  }
+
   /** The number of the current field. */
   get field(): number {
     return this.tag >>> FIELD_SHIFT;

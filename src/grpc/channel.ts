@@ -46,6 +46,8 @@ export interface ClientStreamEvents {
   readonly onHeaders?: (metadata: Metadata) => void;
   /** Each message as it is complete. It may be kept, at the price of holding the socket chunk it came in (up to 64 KiB). */
   readonly onMessage: (message: Uint8Array) => void;
+  /** If given, it replaces `onMessage`, and gets the bytes as they arrive, with the prefixes of the messages. They may be kept. */
+  readonly onBytes?: (bytes: Uint8Array) => void;
   /** After a refused `send`, once the queue is half empty. */
   readonly onDrain?: () => void;
   /** The call's end, once, always the last one called; UNAVAILABLE where the connection was lost. */

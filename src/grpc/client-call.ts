@@ -159,7 +159,7 @@ export class ClientCall implements ClientStream {
       return this.giveUp(localEnd(GRPC_STATUS.INTERNAL, "the server sent DATA before headers"), ERROR.PROTOCOL_ERROR, false);
     }
     this.receiveWindow -= flowBytes;
-    const fault = this.reader.push(data);
+    const fault = this.events.onBytes === undefined ? this.reader.push(data) : void this.events.onBytes(data);
     if (fault !== undefined) {
       return this.giveUp(localEnd(fault.status, fault.message), ERROR.CANCEL, false);
     }

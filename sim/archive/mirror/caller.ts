@@ -4,7 +4,7 @@ import { StoreError } from "../../../src/client/error.js";
 import { KV } from "../../../src/client/wire/etcd.js";
 import { encode, type Message, type Method } from "../../../src/client/wire/protobuf.js";
 import { FIRST_KEY } from "../../../src/core/kv/model.js";
-import { Compacted, type RevisionEvents, type Source } from "../../../src/tools/common/follow/cluster.js";
+import { Compacted, type RevisionSlice, type Source } from "../../../src/tools/common/follow/cluster.js";
 import type { Calls } from "../../../src/tools/mirror/ports.js";
 import type { World } from "../world.js";
 import { ANSWERS, LOCAL, type Request } from "./answers.js";
@@ -78,7 +78,7 @@ export class SimCaller implements Calls {
     const snapshot = (): never => {
       throw new Error("the mirror takes no snapshot");
     };
-    return { endpoint, read, users, changes, snapshot, close: () => ending.abort(), avoid: () => this.avoid(endpoint) };
+    return { endpoint, receivedBytes: 0, read, users, changes, snapshot, close: () => ending.abort(), avoid: () => this.avoid(endpoint) };
   }
 
   private avoid(endpoint: string): void {
@@ -142,7 +142,7 @@ export class SimCaller implements Calls {
     }
   }
 
-  private async *changes(endpoint: string, from: number, signal: AbortSignal): AsyncGenerator<RevisionEvents> {
+  private async *changes(endpoint: string, from: number, signal: AbortSignal): AsyncGenerator<RevisionSlice> {
     const { world, network, pause, count } = this.host;
     await pause(world.int(1, 6));
     const member = network.at(endpoint);
@@ -167,7 +167,10 @@ export class SimCaller implements Calls {
         throw new Compacted(store.compacted);
       } else {
         revision++;
-        yield change;
+        if (change.events.length > 1) {
+          yield { ...change, events: change.events.slice(0, 1), isLast: false };
+        }
+        yield { ...change, events: change.events.slice(Number(change.events.length > 1)) };
       }
     }
   }

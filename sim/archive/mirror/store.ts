@@ -10,12 +10,12 @@ import type { Command } from "../../../src/core/kv/operations/command.js";
 import type { Reply } from "../../../src/core/kv/operations/reply.js";
 import { Store } from "../../../src/core/kv/store.js";
 import { eventsOf, keysOfLease, run } from "../../../src/core/kv/testing/kit.js";
-import type { RevisionEvents } from "../../../src/tools/common/follow/cluster.js";
+import type { RevisionSlice } from "../../../src/tools/common/follow/cluster.js";
 import type { World } from "../world.js";
 
 export type Author = "client" | "mirror" | "expiry";
 /** `text` is the same for the same events, in whatever order. */
-export type Revision = RevisionEvents & { readonly text: string; readonly atMs: number; readonly by: Author };
+export type Revision = RevisionSlice & { readonly text: string; readonly atMs: number; readonly by: Author };
 export type SimLease = { readonly ttl: number; readonly grantedAtMs: number; endsAtMs: number };
 
 export const FENCED = "etcdserver: corrupt cluster";
@@ -139,7 +139,7 @@ export class SimStore {
     }
   }
 
-  private eventsOf(revision: number): RevisionEvents & { readonly text: string } {
+  private eventsOf(revision: number): RevisionSlice & { readonly text: string } {
     const reader = this.machine.history(revision);
     const events = eventsOf(reader).map((event) =>
       encode(Event, event.kind === "put" ? { kv: event.pair } : { type: 1, kv: { key: event.key, modRevision: revision } }),
@@ -149,6 +149,7 @@ export class SimStore {
       revision,
       events,
       leases: [],
+      isLast: true,
       text: events
         .map((event) => Buffer.from(event).toString("hex"))
         .sort()

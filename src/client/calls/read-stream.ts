@@ -10,8 +10,9 @@ import { fromCallStatus } from "./call-error.js";
 import { boundsOf, type Caller, type CallOptions } from "./caller.js";
 import type { Connection } from "./connection.js";
 
-/** `silenceMs`: how long each response may take. */
+/** `silenceMs`: how long the server may send no byte. */
 type Limits = { readonly silenceMs: number; readonly signal?: AbortSignal | undefined };
+export type StreamOptions = Limits & { readonly metadata?: Metadata | undefined };
 
 /** The responses of the first server that sends one. A later failure ends the loop: another server's responses would not fit. */
 export async function* streamFromAny<I, O>(
@@ -41,13 +42,25 @@ export async function* streamFromAny<I, O>(
   }
 }
 
-/** Yields the responses, each of which may take `silenceMs`. Leaving the loop ends the call. */
+/** Yields the responses. Leaving the loop ends the call. */
 export async function* readStream<I, O>(
   connection: Connection,
   method: Method<I, O>,
   request: I,
-  { silenceMs, signal, metadata }: Limits & { readonly metadata?: Metadata | undefined },
+  options: StreamOptions,
 ): AsyncGenerator<O, void> {
+  for await (const message of readUndecoded(connection, method, request, options)) {
+    yield connection.decode(method, message);
+  }
+}
+
+/** Yields the bytes of each response, or with `isRaw` those of the stream as they arrive, prefixes included. */
+export async function* readUndecoded<I>(
+  connection: Connection,
+  method: Method<I, unknown>,
+  request: I,
+  { silenceMs, signal, metadata, isRaw = false }: StreamOptions & { readonly isRaw?: boolean },
+): AsyncGenerator<Uint8Array, void> {
   const { endpoint } = connection;
   const message = method.encode(request);
   connection.checkSize(message);
@@ -61,12 +74,15 @@ export async function* readStream<I, O>(
   const onArrival = (listener: () => void): void => {
     wake = listener;
   };
-  const { stream } = await keepAlive(connection.open(method.path, { onMessage: arrive, onEnd: arrive }, bounds(), metadata));
+  const events = { onMessage: arrive, onEnd: arrive, ...(isRaw && { onBytes: arrive }) };
+  const { stream } = await keepAlive(connection.open(method.path, events, bounds(), metadata));
   try {
     stream.send(message);
     stream.halfClose();
     for (;;) {
-      if (arrived.length === 0) {
+      // On a thin link a response may take longer than the silence.
+      for (let seenBytes = -1; arrived.length === 0 && stream.partialBytes > seenBytes && signal?.aborted !== true; ) {
+        seenBytes = stream.partialBytes;
         stream.resume();
         await keepAlive(waitFor(bounds(), onArrival));
         stream.pause();
@@ -77,7 +93,7 @@ export async function* readStream<I, O>(
         throw new StoreError(`${endpoint} sent nothing for ${silenceMs} ms`, { code: "timeout", endpoint });
       }
       if (item instanceof Uint8Array) {
-        yield connection.decode(method, item);
+        yield item;
       } else if (item.status === GRPC_STATUS.OK) {
         return;
       } else {

@@ -1,33 +1,19 @@
 /** Reads the source's revisions, from any of its servers. It must never skip one, nor join two histories. */
 import { StoreError } from "../../client/error.js";
 import { linkedTo } from "../../client/waiting.js";
-import { EVENT_TYPE, Event, type KeyValue, KV } from "../../client/wire/etcd.js";
+import { type Event, type KeyValue, KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY } from "../../client/wire/keys.js";
-import { decode } from "../../client/wire/protobuf.js";
-import type { RevisionEvents, Source } from "../common/follow/cluster.js";
+import { type Source, whileReceiving } from "../common/follow/cluster.js";
 import { UnbrokenWatch } from "../common/follow/unbroken-watch.js";
+import { type Change, ChangeBuilder, isPut } from "./change.js";
 import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
 import { stop } from "./stops.js";
 
 /** A longer backlog stays in the source. */
 const PENDING_BYTES_MAX = 32 * 1024 * 1024;
-/** About the memory of a decoded event, without its bytes. */
-const EVENT_BYTES = 500;
-
-/** All that one revision wrote, in its order. */
-export type Change = { readonly revision: number; readonly events: readonly Event[]; readonly bytes: number };
-
-export function changeOf({ revision, events }: RevisionEvents): Change {
-  const bytes = events.reduce((sum, event) => sum + event.length + EVENT_BYTES, 0);
-  return { revision, events: events.map((event) => decode(Event, event)), bytes };
-}
-
-export function isPut({ type }: Event): boolean {
-  return type === EVENT_TYPE.put;
-}
 
 /** Undefined stands for a key that is absent. */
-export function isSamePair(a: KeyValue | undefined, b: KeyValue | undefined): boolean {
+function isSamePair(a: KeyValue | undefined, b: KeyValue | undefined): boolean {
   if (a === undefined || b === undefined) {
     return a === b;
   }
@@ -43,13 +29,14 @@ export class Feed {
   onChange = (): void => {};
   private readonly mirror: Mirror;
   private readonly clusterId: string;
-  private last: Pick<Change, "revision" | "events">;
+  /** The last revision that was read, and its last event. */
+  private last: { readonly revision: number; readonly event?: Event };
   private pendingBytes = 0;
 
   constructor(mirror: Mirror, clusterId: string) {
     this.mirror = mirror;
     this.clusterId = clusterId;
-    this.last = { revision: mirror.status.revision, events: [] };
+    this.last = { revision: mirror.status.revision };
   }
 
   /** The target has the first `count` pending revisions. */
@@ -67,7 +54,13 @@ export class Feed {
       try {
         await this.checkHistory(server);
         const watch = new UnbrokenWatch(server, this.last.revision, this.mirror.clock);
-        const taken = watch.run((events) => this.take(changeOf(events), ending.signal));
+        const builder = new ChangeBuilder();
+        const taken = watch.run(async (slice) => {
+          const change = builder.add(slice);
+          if (change !== undefined) {
+            await this.take(change, ending.signal);
+          }
+        });
         return await Promise.race([taken, this.checkProgress(server, watch, ending.signal)]);
       } catch (error) {
         const isClosed = error instanceof Error && error.name === "AbortError";
@@ -80,12 +73,11 @@ export class Feed {
 
   /** The read at the last revision also fails if the next one was compacted, whose deletions an old etcd drops without a word. */
   private async checkHistory(server: Source): Promise<void> {
-    const { revision, events } = this.last;
+    const { revision, event } = this.last;
     const now = await server.read();
     if (now.clusterId !== this.clusterId || now.revision < revision) {
       throw stop("source-changed", `${server.endpoint} is of another cluster than before, or has lost revision ${revision}`);
     }
-    const event = events.at(-1);
     const { kvs } = await this.mirror.source.caller.at(server.endpoint, KV.range, { key: event?.kv.key ?? FIRST_KEY, revision });
     if (event !== undefined && !isSamePair(kvs[0], isPut(event) ? event.kv : undefined)) {
       throw stop("source-changed", `${server.endpoint} has another revision ${revision} than before`);
@@ -98,7 +90,7 @@ export class Feed {
     if (status.fence !== undefined && change.revision > status.fence) {
       throw stop("fence-lifted", `the source made revision ${change.revision} after its fence at ${status.fence}`);
     }
-    this.last = change;
+    this.last = { revision: change.revision, event: change.events.at(change.events.length - 1) };
     this.pending.push(change);
     this.pendingBytes += change.bytes;
     status.sourceRevision = Math.max(status.sourceRevision, change.revision);
@@ -113,7 +105,7 @@ export class Feed {
     let goal = { revision: 0, askedMs: status.inStepMs };
     return every(CHECK_MS, { clock, signal }, async () => {
       const askedMs = clock.steadyMs();
-      const { revision } = await server.read();
+      const { revision } = await whileReceiving(server, () => server.read());
       status.sourceRevision = Math.max(status.sourceRevision, revision);
       if (status.revision >= goal.revision) {
         status.inStepMs = goal.askedMs;

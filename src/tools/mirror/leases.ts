@@ -4,7 +4,7 @@ import { hasServerCode } from "../../client/calls/call-error.js";
 import { hasCode } from "../../client/checks.js";
 import { Lease } from "../../client/wire/etcd.js";
 import { hexId } from "../compare/inventory.js";
-import type { Change } from "./feed.js";
+import type { Change } from "./change.js";
 import { type Mirror, pause } from "./mirror.js";
 import type { Side } from "./side.js";
 import { LATER_REMEDIES, stop } from "./stops.js";
@@ -86,14 +86,14 @@ export class Leases {
 
   /** Grants the leases that these revisions are the first to name. */
   async provideFor(changes: readonly Change[]): Promise<void> {
-    const ids = new Set(changes.flatMap(({ events }) => events.map(({ kv }) => kv.lease).filter((id) => id !== 0n && !this.held.has(id))));
+    const ids = new Set(changes.flatMap(({ puts }) => puts.map(({ lease }) => lease).filter((id) => id !== 0n && !this.held.has(id))));
     await inGroups([...ids], async (id) => this.grant(id, (await ttlOf(this.mirror.source, id)) || GONE_TTL_SECONDS));
   }
 
   /** The target lacks one of the leases of this revision. */
-  forget({ events }: Change): void {
-    for (const { kv } of events) {
-      this.held.delete(kv.lease);
+  forget({ puts }: Change): void {
+    for (const { lease } of puts) {
+      this.held.delete(lease);
     }
   }
 

@@ -5,7 +5,7 @@ import { type Compare, type Event, KV, Lease, RequestOp, ResponseOp, TxnRequest,
 import { FIRST_KEY, idOf } from "../../client/wire/keys.js";
 import { type Decoded, type Init, message, method } from "../../client/wire/protobuf.js";
 import { printable, textOf } from "../../terminal/output/text.js";
-import { type Change, isPut } from "./feed.js";
+import { type Change, type EventList, isPut } from "./change.js";
 import type { Calls } from "./ports.js";
 import { stop } from "./stops.js";
 
@@ -38,13 +38,13 @@ export function chainOf(changes: readonly Change[]): readonly Request[] {
   let after: readonly Compare[] = [];
   let bytes = 0;
   for (const change of changes) {
-    const { events } = change;
-    if (events.length > OPERATIONS_MAX || bytes > CHAIN_BYTES_MAX) {
+    if (change.events.length > OPERATIONS_MAX || bytes > CHAIN_BYTES_MAX) {
       break;
     }
+    const events = [...change.events];
     chain.push({ compare: [...after, notYet(change)], success: events.map(operationOf) });
     bytes += change.bytes;
-    const put = events.find(isPut)?.kv;
+    const [put] = change.puts;
     if (put === undefined && events.some(({ kv }) => lastPut !== undefined && Buffer.compare(kv.key, lastPut.key) === 0)) {
       break; // the target may now look as it did before that put
     }
@@ -59,9 +59,9 @@ export function chainOf(changes: readonly Change[]): readonly Request[] {
 
 /** The lease whose keys are exactly those that `change` deletes. The target must be at the revision before it. */
 export async function leaseEndedBy(target: Calls, change: Change): Promise<bigint | undefined> {
-  const id = change.events.some(isPut) ? 0n : (await target.read(KV.range, { key: firstOf(change).kv.key })).kvs[0]?.lease;
+  const id = change.puts.length > 0 ? 0n : (await target.read(KV.range, { key: firstOf(change).kv.key })).kvs[0]?.lease;
   const keys = new Set(id ? (await target.read(Lease.timeToLive, { id, keys: true })).keys.map(idOf) : []);
-  return keys.size === change.events.length && change.events.every(({ kv }) => keys.has(idOf(kv.key))) ? id : undefined;
+  return keys.size === change.events.length && change.events.find(({ kv }) => !keys.has(idOf(kv.key))) === undefined ? id : undefined;
 }
 
 /**
@@ -72,14 +72,14 @@ export async function mergedOf(target: Calls, change: Change): Promise<Request> 
   const compare = [notYet(change)];
   const success: RequestOp[] = [];
   const { events } = change;
-  const puts = events.flatMap((event) => (isPut(event) ? [event.kv.key] : [])).sort(Buffer.compare);
+  const puts = change.puts.map(({ key }) => key).sort(Buffer.compare);
   for (let at = 0; at < events.length; ) {
-    const event = events[at] as Event;
+    const event = events.at(at);
     const { key } = event.kv;
     // A transaction may not put a key within a range that it deletes.
     const count = isPut(event) ? 1 : await neighbours(target, events, at, puts.find((put) => Buffer.compare(put, key) > 0) ?? FIRST_KEY);
     at += count;
-    const rangeEnd = Buffer.concat([(events[at - 1] as Event).kv.key, FIRST_KEY]);
+    const rangeEnd = Buffer.concat([events.at(at - 1).kv.key, FIRST_KEY]);
     success.push(count === 1 ? operationOf(event) : { requestDeleteRange: { key, rangeEnd } });
   }
   const groups = Array.from({ length: Math.ceil(success.length / GROUP_OPERATIONS) }, (_, at) => ({
@@ -89,12 +89,11 @@ export async function mergedOf(target: Calls, change: Change): Promise<Request> 
 }
 
 /** How many events from `from` on delete keys that follow each other in the target, below `rangeEnd`. At least 1. */
-async function neighbours(target: Calls, events: readonly Event[], from: number, rangeEnd: Uint8Array): Promise<number> {
+async function neighbours(target: Calls, events: EventList, from: number, rangeEnd: Uint8Array): Promise<number> {
   let count = 0;
-  for await (const { pairs } of readPages(target, { key: (events[from] as Event).kv.key, rangeEnd, keysOnly: true }, {})) {
+  for await (const { pairs } of readPages(target, { key: events.at(from).kv.key, rangeEnd, keysOnly: true }, {})) {
     for (const { key } of pairs) {
-      const event = events[from + count];
-      if (event === undefined || Buffer.compare(event.kv.key, key) !== 0) {
+      if (from + count === events.length || Buffer.compare(events.at(from + count).kv.key, key) !== 0) {
         return Math.max(1, count);
       }
       count++;
@@ -105,8 +104,10 @@ async function neighbours(target: Calls, events: readonly Event[], from: number,
 
 /** The guard against making `change` a second time. Throws if no request can make it at all. */
 function notYet(change: Change): Compare {
+  // No key is deleted twice without a put between.
+  const written = new Set(change.puts.map(({ key }) => idOf(key)));
   const seen = new Set<string>();
-  const twice = change.events.find(({ kv }) => seen.size === seen.add(idOf(kv.key)).size);
+  const twice = change.events.find(({ kv }) => written.has(idOf(kv.key)) && seen.size === seen.add(idOf(kv.key)).size);
   if (twice !== undefined) {
     throw stop("key-twice", `revision ${change.revision} writes the key ${printable(textOf(twice.kv.key))} twice`);
   }
@@ -120,5 +121,5 @@ function operationOf(event: Event): RequestOp {
 }
 
 function firstOf({ events }: Change): Event {
-  return events[0] as Event;
+  return events.at(0);
 }

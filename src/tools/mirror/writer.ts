@@ -7,8 +7,9 @@ import { StoreError } from "../../client/error.js";
 import { within } from "../../client/waiting.js";
 import { Empty } from "../../client/wire/etcd.js";
 import { method } from "../../client/wire/protobuf.js";
-import type { Source } from "../common/follow/cluster.js";
-import { type Change, changeOf, type Feed, isPut, isSamePair } from "./feed.js";
+import { type Source, whileReceiving } from "../common/follow/cluster.js";
+import { type Change, ChangeBuilder, hashOf } from "./change.js";
+import type { Feed } from "./feed.js";
 import type { Leases } from "./leases.js";
 import { GLANCE_MS, type Mirror, pause } from "./mirror.js";
 import type { Calls } from "./ports.js";
@@ -19,6 +20,7 @@ import { stop } from "./stops.js";
 const WINDOW = 128;
 /** The cheapest call of an etcd: it needs no lock, disk or peer. */
 const HEALTH = method("/grpc.health.v1.Health/Check", Empty, Empty);
+/** The history of the target is given up after this long without a byte. */
 const READ_BACK_MS = 30_000;
 
 export class Writer {
@@ -124,9 +126,10 @@ export class Writer {
     const revision = await target.revision();
     const changes = this.feed.pending.filter((change) => change.revision <= revision);
     if (changes.length > 0) {
-      await target.atOneServer((server) =>
-        within(readBack(server, changes), { endsAt: clock.steadyMs() + READ_BACK_MS, clock }, "its history"),
-      );
+      await target.atOneServer((server) => {
+        const reading = readBack(server, changes);
+        return whileReceiving(server, () => within(reading, { endsAt: clock.steadyMs() + READ_BACK_MS, clock }, "its history"));
+      });
       this.feed.confirm(changes.length);
     }
     if (revision === status.revision && (isOutwaited || revision >= revisionLast)) {
@@ -170,13 +173,16 @@ function hasMade({ succeeded, header, responses }: Answer, { revision, events }:
 
 /** The number of a revision proves nothing: a stray write may have taken it. */
 async function readBack(target: Source, changes: readonly Change[]): Promise<void> {
-  const sorted = ({ events }: Change) => events.toSorted((a, b) => Buffer.compare(a.kv.key, b.kv.key));
+  const builder = new ChangeBuilder();
   let at = 0;
-  for await (const events of target.changes((changes[0] as Change).revision)) {
+  for await (const slice of target.changes((changes[0] as Change).revision)) {
     const change = changes[at] as Change;
-    const [ours, theirs] = [sorted(change), sorted(changeOf(events))];
-    if (ours.length !== theirs.length || ours.some(({ kv }, index) => !isSamePair(kv, theirs[index]?.kv))) {
-      const cause = theirs.some(isPut) ? "a client wrote there" : "a client deleted keys there, or a lease ran out";
+    const theirs = builder.add(slice);
+    if (theirs === undefined) {
+      continue;
+    }
+    if (hashOf(theirs) !== hashOf(change)) {
+      const cause = theirs.puts.length > 0 ? "a client wrote there" : "a client deleted keys there, or a lease ran out";
       throw stop("target-written", `the target's revision ${change.revision} is not the source's: ${cause}`);
     }
     if (++at === changes.length) {

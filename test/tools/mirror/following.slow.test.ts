@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Caller } from "../../../src/client/calls/caller.js";
 import { etcdCluster } from "../../../src/tools/common/follow/etcd-cluster.js";
-import { type Change, changeOf } from "../../../src/tools/mirror/feed.js";
+import { type Change, ChangeBuilder } from "../../../src/tools/mirror/change.js";
 import { chainOf, TXN } from "../../../src/tools/mirror/requests.js";
 import { LACKS_ETCD } from "../../support/etcd.js";
 import { eachOf } from "../../support/wait.js";
@@ -27,8 +27,8 @@ const CASES: Record<string, (source: Store, target: Store) => Promise<void>> = {
     await using from = new Caller(source.servers.endpoints);
     await using to = new Caller(target.servers.endpoints);
     const changes: Change[] = [];
-    for await (const events of (await etcdCluster(from).find(new AbortController().signal)).changes(2)) {
-      if (changes.push(changeOf(events)) === 12) {
+    for await (const slice of (await etcdCluster(from).find(new AbortController().signal)).changes(2)) {
+      if (changes.push(new ChangeBuilder().add(slice) as Change) === 12) {
         break;
       }
     }

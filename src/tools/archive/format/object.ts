@@ -21,7 +21,7 @@ const NEWLINE = 0x0a;
 /** Twice a piece. The size that a gzip states is not checked until it is unpacked. */
 const CHUNK_BYTES_MAX = 16 * 2 ** 20;
 
-/** The digest of a timeline's history up to a revision: see `nextDigest`. */
+/** The digest of a timeline's history up to a revision: see `beginDigest`. */
 export type Link = readonly [revision: number, digest: string];
 
 /** Why a timeline began: see `CAUSES`. */
@@ -118,6 +118,11 @@ export class NewerFormat extends Error {
 /** `compress` gives gzip. */
 export type Packing = { readonly compress?: (content: Uint8Array) => Promise<Uint8Array>; readonly encrypt?: Encrypt | undefined };
 
+/** A stretch of a body that is gzipped already. A gzip may have several members, whose contents follow each other. */
+export type Zipped = { readonly zipped: Uint8Array };
+/** The content of a body, in stretches. */
+export type Content = readonly (Uint8Array | Zipped)[];
+
 export { UNKNOWN_USERS, usersVersion } from "../../common/follow/cluster.js";
 
 export function hasAuth(version: number): boolean {
@@ -129,13 +134,36 @@ function gzipFast(content: Uint8Array): Promise<Uint8Array> {
   return promisify(gzip)(content, { level: 1, chunkSize: 256 * 1024 });
 }
 
+/** Each run of plain stretches becomes one member. */
+export async function zip(content: Content, { compress = gzipFast }: Packing): Promise<Zipped> {
+  const members: Uint8Array[] = [];
+  let plain: Uint8Array[] = [];
+  for (const [at, stretch] of content.entries()) {
+    if (!(stretch instanceof Uint8Array)) {
+      members.push(stretch.zipped);
+      continue;
+    }
+    plain.push(stretch);
+    if (!(content[at + 1] instanceof Uint8Array)) {
+      members.push(await compress(joined(plain)));
+      plain = [];
+    }
+  }
+  return { zipped: joined(members) };
+}
+
+function joined(pieces: readonly Uint8Array[]): Uint8Array {
+  return pieces.length === 1 ? (pieces[0] as Uint8Array) : Buffer.concat(pieces);
+}
+
 export async function encodeObject(
   name: string,
   header: Header,
-  content?: Uint8Array,
-  { compress = gzipFast, encrypt }: Packing = {},
+  content?: Content,
+  packing: Packing = {},
 ): Promise<{ readonly bytes: Uint8Array; readonly checksum: string }> {
-  const zipped = content === undefined ? new Uint8Array() : await compress(content);
+  const { encrypt } = packing;
+  const { zipped } = await zip(content ?? [], packing);
   const isEncrypted = content !== undefined && encrypt !== undefined;
   const body = isEncrypted ? await encrypt(zipped) : zipped;
   const line = Buffer.from(`${JSON.stringify({ format: FORMAT, name, isEncrypted, ...header })}\n`);
@@ -184,11 +212,11 @@ export async function unpack({ isEncrypted, body }: Checked, decrypt: Decrypt): 
 
 /**
  * Room for the whole content, whose size ends a gzip. After each full chunk the thread pool would wait for the main thread, which would
- * also have to join the chunks.
+ * also have to join the chunks. A gzip of several members states only the size of its last.
  */
 function chunkBytesFor(zipped: Uint8Array): number {
   const statedBytes = zipped.length < 4 ? 0 : new ByteReader(zipped.subarray(-4)).u32();
-  return Math.min(statedBytes + constants.Z_MIN_CHUNK, CHUNK_BYTES_MAX);
+  return Math.min(Math.max(statedBytes, zipped.length) + constants.Z_MIN_CHUNK, CHUNK_BYTES_MAX);
 }
 
 /** A line of JSON, which a checksum has vouched for, and what follows it. */

@@ -1,10 +1,10 @@
 /** The content of a part of the log: one line of JSON with leases and times, then etcd's `Event` messages, each as a field 1. */
-import { createHash } from "node:crypto";
+import { createHash, type Hash } from "node:crypto";
 import { EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
 import { bytesTag, FieldReader, numberTag } from "../../../base/field-reader.js";
 import { FieldWriter, fieldBytes } from "../../../base/field-writer.js";
 import { type LeaseId, leaseId, NO_LEASE, type Pair, revision } from "../../../core/kv/model.js";
-import { splitLine } from "./object.js";
+import { type Content, splitLine } from "./object.js";
 
 /** The digest before a timeline's first revision. */
 export const FIRST_DIGEST = "";
@@ -42,8 +42,8 @@ export type PartFacts = Marks & {
   readonly leases: ReadonlyMap<LeaseId, number>;
 };
 
-/** `events` are encoded, in the order of the watch: see `pairOf`. */
-export type PartContent = PartFacts & { readonly events: readonly Uint8Array[] };
+/** `framed` has the events in the order of the watch: see `eventsIn`. */
+export type PartContent = PartFacts & { readonly framed: Uint8Array };
 
 /** Events as a part holds them. */
 export function frameEvents(events: readonly Uint8Array[]): Uint8Array {
@@ -54,34 +54,40 @@ export function frameEvents(events: readonly Uint8Array[]): Uint8Array {
   return writer.written();
 }
 
-/** Each of `framed` is from `frameEvents`. */
-export function encodePart({ salt, leases, arrivals, reads }: PartFacts, framed: readonly Uint8Array[]): Uint8Array {
+/** `framed` is from `frameEvents`. */
+export function encodePart({ salt, leases, arrivals, reads }: PartFacts, framed: Content): Content {
   const line = JSON.stringify({ salt, leases: [...leases].map(([id, ttl]) => [String(id), ttl]), arrivals, reads });
-  return Buffer.concat([Buffer.from(`${line}\n`), ...framed]);
+  return [Buffer.from(`${line}\n`), ...framed];
 }
 
-/** The events are views of `content`. Throws MalformedBytes. */
+/** `framed` is a view of `content`. Throws MalformedBytes. */
 export function decodePart(content: Uint8Array): PartContent {
   const { line, rest } = splitLine<Marks & { salt: string; leases: [string, number][] }>(content);
-  const events: Uint8Array[] = [];
-  for (const reader = new FieldReader().begin(rest); reader.next(); ) {
+  for (const reader = new FieldReader().begin(rest); reader.next(); reader.skip()) {
     if (reader.tag !== bytesTag(EVENT)) {
       throw new MalformedBytes("it holds something other than events");
     }
-    events.push(reader.bytes());
   }
-  return { ...line, leases: new Map(line.leases.map(([id, ttl]) => [leaseId(BigInt(id)), ttl])), events };
+  return { ...line, leases: new Map(line.leases.map(([id, ttl]) => [leaseId(BigInt(id)), ttl])), framed: rest };
+}
+
+/** The encoded events of a part, as views: see `pairOf`. One revision may have millions, so nobody should keep them. */
+export function* eventsIn({ framed }: PartContent): Generator<Uint8Array, void> {
+  for (const reader = new FieldReader().begin(framed); reader.next(); ) {
+    yield reader.bytes();
+  }
 }
 
 /**
- * The digest of a history after one more revision, whose events are `framed`. Digests are in the clear, so the salt, which is not,
- * keeps a reader of the bucket from testing guesses of a value.
+ * Begins the digest of a history after one more revision, which is to get that revision's framed events. Digests are in the clear, so
+ * the salt, which is not, keeps a reader of the bucket from testing guesses of a value.
  */
-export function nextDigest(salt: string, digest: string, framed: Uint8Array): string {
-  return createHash("sha256")
-    .update(salt + digest)
-    .update(framed)
-    .digest("base64url");
+export function beginDigest(salt: string, digest: string): Hash {
+  return createHash("sha256").update(salt + digest);
+}
+
+export function endDigest(hash: Hash): string {
+  return hash.digest("base64url");
 }
 
 const reader = new FieldReader();

@@ -31,7 +31,7 @@ export async function* changesOf(archive: ArchiveReader, timeline: Timeline, fil
     try {
       for await (const { part, pairs } of replay(archive, { timeline, from, last: timeline.last })) {
         from = part.last;
-        const changes = timed(summed(pairs.filter(({ key }) => hasPrefix(key, filter.prefix))), part, clock);
+        const changes = timed(summed(pairs, filter.prefix), part, clock);
         yield changes.filter(({ afterMs, writtenMs }) => writtenMs >= filter.sinceMs && (afterMs ?? writtenMs) <= filter.untilMs);
         onProgress(from - start, timeline.last - start);
         if ((clock.afterMs ?? 0) > filter.untilMs) {
@@ -54,9 +54,12 @@ export async function* changesOf(archive: ArchiveReader, timeline: Timeline, fil
 
 type Sum = { revision: number; puts: number; deletes: number; prefix: Uint8Array };
 
-function summed(pairs: readonly Pair[]): readonly Sum[] {
+function summed(pairs: Iterable<Pair>, prefix: Uint8Array): readonly Sum[] {
   const sums: Sum[] = [];
   for (const { key, modRevision, version } of pairs) {
+    if (!hasPrefix(key, prefix)) {
+      continue;
+    }
     if (sums.at(-1)?.revision !== modRevision) {
       sums.push({ revision: modRevision, puts: 0, deletes: 0, prefix: key });
     }

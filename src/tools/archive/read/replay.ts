@@ -1,7 +1,7 @@
 /** Reads a stretch of a timeline's log. It must never skip a revision, nor mix two histories. */
 import type { Pair } from "../../../core/kv/model.js";
 import type { Timeline } from "../format/catalog.js";
-import { frameEvents, nextDigest, pairOf } from "../format/part.js";
+import { beginDigest, endDigest, eventsIn, frameEvents, pairOf } from "../format/part.js";
 import { type ArchiveReader, Damage, type OpenPart } from "./reader.js";
 
 /** The revisions above `from`, up to `last`. */
@@ -39,8 +39,7 @@ export async function* replay(archive: ArchiveReader, { timeline, from, last }: 
       checkAgreement(leading, part, Math.min(reached, part.last));
     }
     if (Math.min(part.last, last) > reached) {
-      const pairs: readonly Pair[] = part.events.map(pairOf).filter(({ modRevision }) => modRevision > reached && modRevision <= last);
-      yield { part, pairs };
+      yield { part, pairs: pairsOf(part, reached, last) };
       [leading, reached] = [part, Math.min(part.last, last)];
     }
   }
@@ -50,6 +49,15 @@ export async function* replay(archive: ArchiveReader, { timeline, from, last }: 
   }
   for (const { damage } of damaged) {
     archive.warn(`${damage.message}. Other parts hold the same revisions.`);
+  }
+}
+
+function* pairsOf(part: OpenPart, from: number, last: number): Generator<Pair, void> {
+  for (const event of eventsIn(part)) {
+    const pair = pairOf(event);
+    if (pair.modRevision > from && pair.modRevision <= last) {
+      yield pair;
+    }
   }
 }
 
@@ -67,17 +75,18 @@ function digestAt(part: OpenPart, revision: number): string | undefined {
 }
 
 /** By revision, from `first` - 1 on. */
-function digestsOf({ first, header, salt, events }: OpenPart): ReadonlyMap<number, string> {
-  const revisions = events.map((event) => pairOf(event).modRevision);
-  const digests = new Map([[first - 1, header.before]]);
-  let digest = header.before;
-  let from = 0;
-  for (const [at, revision] of revisions.entries()) {
-    if (revisions[at + 1] !== revision) {
-      digest = nextDigest(salt, digest, frameEvents(events.slice(from, at + 1)));
+function digestsOf(part: OpenPart): ReadonlyMap<number, string> {
+  const digests = new Map([[part.first - 1, part.header.before]]);
+  let revision = part.first;
+  let hash = beginDigest(part.salt, part.header.before);
+  for (const event of eventsIn(part)) {
+    const { modRevision } = pairOf(event);
+    if (modRevision !== revision) {
+      const digest = endDigest(hash);
       digests.set(revision, digest);
-      from = at + 1;
+      [revision, hash] = [modRevision, beginDigest(part.salt, digest)];
     }
+    hash.update(frameEvents([event]));
   }
-  return digests;
+  return part.first > part.last ? digests : digests.set(revision, endDigest(hash));
 }

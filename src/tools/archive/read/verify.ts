@@ -131,7 +131,10 @@ async function checkContents(archive: ArchiveReader, timeline: Timeline, report:
 
 async function readThrough(archive: ArchiveReader, timeline: Timeline, from: number, last: number): Promise<void> {
   const onProgress = archive.progress("Reading the log");
-  for await (const { part } of replay(archive, { timeline, from, last })) {
+  for await (const { part, pairs } of replay(archive, { timeline, from, last })) {
+    while (pairs.next().done !== true) {
+      // Each event must be readable.
+    }
     onProgress(part.last - from, last - from);
   }
 }

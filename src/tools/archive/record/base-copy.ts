@@ -29,7 +29,7 @@ export async function copySnapshot(source: Source, options: CopyOptions): Promis
   const header = { kind: "manifest" as const, pieces: [] as string[], pieceBytes: [] as number[], fileBytes: 0, ...users };
   let extent: Extent | undefined;
   const write = async (name: string, content: Uint8Array): Promise<void> => {
-    const { checksum, bytes } = await options.objects.put(name, { kind: "piece" }, content);
+    const { checksum, bytes } = await options.objects.put(name, { kind: "piece" }, [content]);
     header.pieces.push(checksum);
     header.pieceBytes.push(bytes);
     header.fileBytes += content.length;

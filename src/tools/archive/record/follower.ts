@@ -4,12 +4,12 @@
  */
 import { hasCode } from "../../../client/checks.js";
 import { waitFor } from "../../../client/waiting.js";
-import { Compacted, type RevisionEvents, type Source } from "../../common/follow/cluster.js";
+import { Compacted, type RevisionSlice, type Source, whileReceiving } from "../../common/follow/cluster.js";
 import { UnbrokenWatch } from "../../common/follow/unbroken-watch.js";
 import { parseTimeline } from "../format/names.js";
 import { hasAuth, type Link } from "../format/object.js";
-import { frameEvents, nextDigest } from "../format/part.js";
 import type { ArchiveClock } from "./clock.js";
+import { type IncomingOptions, IncomingRevision } from "./incoming.js";
 import type { LogWriter } from "./log-writer.js";
 import { hasOlderUsers, otherCluster, type Reading, readCluster } from "./reading.js";
 import type { Start } from "./start.js";
@@ -33,9 +33,9 @@ export class Moved extends Error {
   override readonly name = "Moved";
 }
 
-export type FollowerOptions = {
+export type FollowerOptions = IncomingOptions & {
   readonly clock: ArchiveClock;
-  readonly salt: string;
+  readonly stop: AbortSignal;
   readonly everyMs: number;
   readonly signal: AbortSignal;
   readonly isCopying: () => boolean;
@@ -53,8 +53,8 @@ export class Follower {
   private readonly log: LogWriter;
   private readonly options: FollowerOptions;
   private readonly changes: UnbrokenWatch;
-  /** Of the revisions that the timeline has already, as the watch has delivered them. */
-  private digest: Link[1];
+  /** The revision after `position`. */
+  private incoming: IncomingRevision;
   private readonly waiting = new Set<{ readonly revision: number; wake(): void }>();
 
   constructor(source: Source, start: Start, log: LogWriter, options: FollowerOptions) {
@@ -62,7 +62,9 @@ export class Follower {
     this.start = start;
     this.log = log;
     this.options = options;
-    [this.position, this.digest] = start.links[0] as Link;
+    const [position, digest] = start.links[0] as Link;
+    this.position = position;
+    this.incoming = new IncomingRevision(digest, options);
     this.changes = new UnbrokenWatch(source, this.position, options.clock);
     this.usersVersion = start.reading.users[3];
   }
@@ -85,21 +87,23 @@ export class Follower {
 
   watch(): Promise<never> {
     return this.changes
-      .run((change) => this.take(change))
+      .run((slice) => this.take(slice))
       .catch((error) => {
         this.noteIfLockedOut(error);
         throw error;
       });
   }
 
-  private async take(change: RevisionEvents): Promise<void> {
-    const [{ log, start }, { revision }] = [this, change];
-    const [end, expected] = start.links.at(-1) as Link;
-    if (revision <= end) {
-      this.digest = nextDigest(this.options.salt, this.digest, frameEvents(change.events));
+  private async take(slice: RevisionSlice): Promise<void> {
+    if (!slice.isLast) {
+      return await this.incoming.add(slice);
     }
+    const [{ log, start }, { revision }] = [this, slice];
+    const [end, expected] = start.links.at(-1) as Link;
+    const change = this.incoming.end(slice);
+    this.incoming = new IncomingRevision(change.digest, this.options);
     if (revision === end) {
-      if (this.digest !== expected) {
+      if (change.digest !== expected) {
         // An old etcd drops a deletion at the revision of a compaction, so that revision proves nothing.
         const first = (start.links[0] as Link)[0] + 1;
         throw first === start.oldest ? new Compacted(first + 1) : new Diverged(`has other writes up to revision ${end}`);
@@ -147,7 +151,7 @@ export class Follower {
     const { position, source, usersVersion } = this;
     for (let timeouts = 0; ; timeouts++) {
       try {
-        const reading = await readCluster(source, this.options.clock);
+        const reading = await whileReceiving(source, () => readCluster(source, this.options.clock), this.options.stop);
         if (reading.clusterId !== this.start.reading.clusterId || reading.revision < position || hasOlderUsers(reading, usersVersion)) {
           throw otherCluster(source);
         }

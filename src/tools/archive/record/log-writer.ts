@@ -2,11 +2,11 @@
 
 import { createHash } from "node:crypto";
 import { type LeaseId, leaseId } from "../../../core/kv/model.js";
-import type { RevisionEvents } from "../../common/follow/cluster.js";
 import { partName } from "../format/names.js";
-import type { Cause, Link, PartHeader, Totals, UsersMark } from "../format/object.js";
-import { encodePart, frameEvents, type Mark, nextDigest } from "../format/part.js";
+import type { Cause, Content, Link, PartHeader, Totals, UsersMark } from "../format/object.js";
+import { encodePart, type Mark } from "../format/part.js";
 import type { ArchiveClock, Moment } from "./clock.js";
+import type { WholeRevision } from "./incoming.js";
 import type { ObjectWriter } from "./object-writer.js";
 
 /** With this many full parts unwritten, the archiver takes no more. */
@@ -50,7 +50,7 @@ export type Complete = Pick<Moment, "timeMs" | "writer"> & { readonly revision: 
 
 type Draft = {
   readonly before: Link;
-  readonly framed: Uint8Array[];
+  readonly framed: Content[number][];
   readonly leases: Map<LeaseId, Promise<number | undefined>>;
   readonly arrivals: Mark[];
   bytes: number;
@@ -136,18 +136,17 @@ export class LogWriter {
   }
 
   /** The next revision, which has just arrived. True if a part is complete, which `drain` writes. */
-  add({ revision, events, leases }: RevisionEvents): boolean {
+  add({ revision, digest, framed, bytes, leases }: WholeRevision): boolean {
     const { timeMs } = this.now();
     const { draft } = this;
-    const framed = frameEvents(events);
     this.revision = revision;
-    this.digest = nextDigest(this.options.salt, this.digest, framed);
+    this.digest = digest;
     this.digests.set(revision, this.digest).delete(revision - ANCHOR_DISTANCES[0] - 1);
-    draft.framed.push(framed);
-    draft.bytes += framed.length + REVISION_BYTES;
-    this.logBytes += framed.length;
+    draft.framed.push(...framed);
+    draft.bytes += bytes + REVISION_BYTES;
+    this.logBytes += bytes;
     // Each part asks anew, since an id may be granted again with another time.
-    for (const lease of leases.map(leaseId)) {
+    for (const lease of Array.from(leases, leaseId)) {
       if (!draft.leases.has(lease)) {
         draft.leases.set(lease, this.options.ttlOf(lease));
         draft.bytes += LEASE_BYTES;

@@ -2,7 +2,7 @@
 import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
 import { HEAD } from "../format/names.js";
-import { encodeObject, type Header, type HeadHeader, type Packing, readIfWhole } from "../format/object.js";
+import { type Content, encodeObject, type Header, type HeadHeader, type Packing, readIfWhole } from "../format/object.js";
 import type { ArchiveClock } from "./clock.js";
 import type { RunStatus } from "./status.js";
 
@@ -37,7 +37,7 @@ export class ObjectWriter {
   }
 
   /** Nobody else writes `name`. So if the bucket refuses it and has it, an earlier attempt arrived, and only its answer was lost. */
-  async put(name: string, header: Header, content?: Uint8Array): Promise<Written> {
+  async put(name: string, header: Header, content?: Content): Promise<Written> {
     const { bucket, status } = this.options;
     const { bytes, checksum } = await encodeObject(name, header, content, this.options);
     try {

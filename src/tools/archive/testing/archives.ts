@@ -8,8 +8,8 @@ import { Store } from "../../../core/kv/store.js";
 import type { Bucket } from "../bucket/open.js";
 import type { Encrypt } from "../format/encryption.js";
 import { type Extent, HEAD, manifestName, partName, pieceName, timelineName } from "../format/names.js";
-import { encodeObject, type Header } from "../format/object.js";
-import { encodePart, FIRST_DIGEST, frameEvents, type Mark, nextDigest } from "../format/part.js";
+import { type Content, encodeObject, type Header } from "../format/object.js";
+import { beginDigest, encodePart, endDigest, FIRST_DIGEST, frameEvents, type Mark } from "../format/part.js";
 import { snapshotOf } from "../read/extract.js";
 
 const START_MS = Date.UTC(2026, 2, 1);
@@ -79,8 +79,8 @@ export class Story {
       ),
     );
     const pieces = [
-      await this.put(pieceName(extent, 1), { kind: "piece" }, file.subarray(0, 10_000)),
-      await this.put(pieceName(extent, 2), { kind: "piece" }, file.subarray(10_000)),
+      await this.put(pieceName(extent, 1), { kind: "piece" }, [file.subarray(0, 10_000)]),
+      await this.put(pieceName(extent, 2), { kind: "piece" }, [file.subarray(10_000)]),
     ];
     await this.put(manifestName(extent), { kind: "manifest", pieces, fileBytes: file.length, ...users });
     return manifestName(extent);
@@ -121,7 +121,7 @@ export class Story {
     return { timeline: this.timeline, first, last, timeMs: this.msAt(last + 0.5 + (this.options.lagSeconds ?? 0)), writer };
   }
 
-  private async put(name: string, header: Header, content?: Uint8Array): Promise<string> {
+  private async put(name: string, header: Header, content?: Content): Promise<string> {
     const { bytes, checksum } = await encodeObject(name, header, content, { encrypt: this.options.encrypt });
     await this.bucket.put(name, bytes);
     return checksum;
@@ -136,7 +136,7 @@ export class Story {
   private digestAt(last: number): string {
     let digest = FIRST_DIGEST;
     for (let at = 2; at <= last; at++) {
-      digest = nextDigest(SALT, digest, this.framed(at));
+      digest = endDigest(beginDigest(SALT, digest).update(this.framed(at)));
     }
     return digest;
   }

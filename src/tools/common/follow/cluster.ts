@@ -1,10 +1,16 @@
 /** The port through which the archiver and the exact mirror see a cluster. Nothing here writes. Calls reject with a `StoreError`. */
+import { hasCode } from "../../../client/checks.js";
 
 /** `clusterId` has 16 hexadecimal digits. */
 export type Position = { readonly clusterId: string; readonly revision: number };
 
-/** All that one revision wrote, and the leases that it names. */
-export type RevisionEvents = { readonly revision: number; readonly events: Uint8Array[]; readonly leases: bigint[] };
+/** The next events of a revision, and the leases that they name. A large revision comes in many slices, of which one `isLast`. */
+export type RevisionSlice = {
+  readonly revision: number;
+  readonly events: readonly Uint8Array[];
+  readonly leases: readonly bigint[];
+  readonly isLast: boolean;
+};
 
 export type SourceCluster = {
   /** A server that has a quorum. `signal` ends only the search. */
@@ -16,12 +22,14 @@ export type SourceCluster = {
 /** One server. It never fails over: only an unbroken watch shows that its answers are about one history. */
 export type Source = {
   readonly endpoint: string;
+  /** The bytes that its watches and snapshots have received. */
+  readonly receivedBytes: number;
   /** A linearizable read. */
   read(): Promise<Position>;
   /** The `usersVersion` that the cluster has at the revision that it names. It also works after `close`. */
   users(): Promise<Position & { readonly version: number }>;
-  /** Whole revisions from `startRevision` on. Throws `Compacted` if the cluster does not have them. */
-  changes(startRevision: number): AsyncIterable<RevisionEvents>;
+  /** The revisions from `startRevision` on. Throws `Compacted` if the cluster does not have them. */
+  changes(startRevision: number): AsyncIterable<RevisionSlice>;
   /** The last blob is the SHA-256 of the others. Only Synod tells the revision; etcd's is 0. */
   snapshot(): AsyncIterable<{ readonly header: { readonly revision: number }; readonly blob: Uint8Array }>;
   /** Ends its calls. */
@@ -29,6 +37,20 @@ export type Source = {
   /** Makes the next search prefer another server. */
   avoid(): void;
 };
+
+/** Repeats `ask` after each timeout during which `source` has received bytes: on a thin link the answer waits behind those. */
+export async function whileReceiving<T>(source: Source, ask: () => Promise<T>, stop?: AbortSignal): Promise<T> {
+  for (;;) {
+    const before = source.receivedBytes;
+    try {
+      return await ask();
+    } catch (error) {
+      if (!hasCode(error, "timeout") || source.receivedBytes === before || stop?.aborted === true) {
+        throw error;
+      }
+    }
+  }
+}
 
 /** The version of the users of etcd 3.4, which does not tell it. */
 export const UNKNOWN_USERS = 0;

@@ -1,17 +1,19 @@
 /** A `SourceCluster` by etcd's API. */
 import { codeOfText } from "../../../client/calls/call-error.js";
 import type { Caller } from "../../../client/calls/caller.js";
-import { readStream } from "../../../client/calls/read-stream.js";
+import type { Connection } from "../../../client/calls/connection.js";
+import { readStream, readUndecoded, type StreamOptions } from "../../../client/calls/read-stream.js";
 import { NEEDS_LEADER } from "../../../client/calls/session.js";
 import { hasCode } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
 import { header, KeyValue, KV, Lease } from "../../../client/wire/etcd.js";
 import { FIRST_KEY } from "../../../client/wire/keys.js";
-import { decode, type Method, message, method } from "../../../client/wire/protobuf.js";
+import { type Decoded, decode, type Init, message, method } from "../../../client/wire/protobuf.js";
 import { Authentication } from "../wire.js";
-import { Compacted, type Position, type RevisionEvents, type Source, type SourceCluster, UNKNOWN_USERS, usersVersion } from "./cluster.js";
+import { Compacted, type Position, type RevisionSlice, type Source, type SourceCluster, UNKNOWN_USERS, usersVersion } from "./cluster.js";
+import { ResponseSlicer } from "./response-slices.js";
 
-/** Its events stay encoded. With `fragment`, a server splits what would be too large for one message. */
+/** Its events stay encoded. With `fragment`, a server splits a large response into several messages. */
 const WATCH = method(
   "/etcdserverpb.Watch/Watch",
   message({ create: [1, message({ key: [1, "bytes"], rangeEnd: [2, "bytes"], startRevision: [3, "number"], fragment: [8, "bool"] })] }),
@@ -25,8 +27,11 @@ const WATCH = method(
 );
 const SNAPSHOT = method("/etcdserverpb.Maintenance/Snapshot", message({}), message({ header, blob: [3, "bytes"] }));
 const EventHead = message({ kv: [2, message({ modRevision: KeyValue.fields.modRevision, lease: KeyValue.fields.lease })] });
-/** A snapshot is given up after this long without a message. */
+/** A snapshot is given up after this long without a byte. */
 const SILENCE_MS = 60_000;
+
+/** `endsRevision`: no more events of the last revision follow. */
+type WatchSlice = Decoded<typeof WATCH.response> & { readonly endsRevision: boolean };
 
 export function etcdCluster(caller: Caller): SourceCluster {
   return {
@@ -40,6 +45,7 @@ export function etcdCluster(caller: Caller): SourceCluster {
 
 class EtcdSource implements Source {
   readonly endpoint: string;
+  receivedBytes = 0;
   private readonly caller: Caller;
   private readonly ending = new AbortController();
   private readonly signal = this.ending.signal;
@@ -73,11 +79,37 @@ class EtcdSource implements Source {
     }
   }
 
-  async *changes(startRevision: number): AsyncGenerator<RevisionEvents, void> {
+  /**
+   * It asks for fragments only after a response was too large for one message. etcd measures a fragment again for each event that it
+   * adds, so fragments of small events cost it minutes.
+   */
+  async *changes(startRevision: number): AsyncGenerator<RevisionSlice, void> {
+    let from = startRevision;
+    try {
+      for await (const slice of this.watch(from, false)) {
+        from = slice.revision + 1;
+        yield slice;
+      }
+    } catch (error) {
+      if (!hasCode(error, "too-large")) {
+        throw error;
+      }
+      yield* this.watch(from, true);
+    }
+  }
+
+  async *snapshot(): AsyncGenerator<{ readonly header: { readonly revision: number }; readonly blob: Uint8Array }, void> {
+    for await (const response of readStream(this.connection, SNAPSHOT, {}, this.streamOptions(SILENCE_MS))) {
+      this.receivedBytes += response.blob.length;
+      yield response;
+    }
+  }
+
+  private async *watch(startRevision: number, fragment: boolean): AsyncGenerator<RevisionSlice, void> {
     const { endpoint } = this;
-    const create = { key: FIRST_KEY, rangeEnd: FIRST_KEY, startRevision, fragment: true };
-    let change: RevisionEvents | undefined;
-    for await (const response of this.stream(WATCH, { create }, Number.POSITIVE_INFINITY)) {
+    // Only what follows it tells whether a slice is the last of its revision.
+    let held: { readonly revision: number; readonly events: Uint8Array[]; readonly leases: bigint[] } | undefined;
+    for await (const response of this.responses({ key: FIRST_KEY, rangeEnd: FIRST_KEY, startRevision, fragment })) {
       if (response.compactRevision > 0) {
         throw new Compacted(Math.max(response.compactRevision, startRevision + 1));
       }
@@ -87,32 +119,50 @@ class EtcdSource implements Source {
       }
       for (const event of response.events) {
         const { modRevision, lease } = decode(EventHead, event).kv;
-        if (change !== undefined && change.revision !== modRevision) {
-          yield change;
-          change = undefined;
+        if (held !== undefined && (held.revision !== modRevision || event === response.events[0])) {
+          yield { ...held, isLast: held.revision !== modRevision };
+          held = undefined;
         }
-        change ??= { revision: modRevision, events: [], leases: [] };
-        change.events.push(event);
+        held ??= { revision: modRevision, events: [], leases: [] };
+        held.events.push(event);
         if (lease !== 0n) {
-          change.leases.push(lease);
+          held.leases.push(lease);
         }
       }
-      if (change !== undefined && response.events.length > 0 && !response.fragment) {
-        yield change;
-        change = undefined;
+      if (held !== undefined && response.endsRevision) {
+        yield { ...held, isLast: true };
+        held = undefined;
       }
     }
   }
 
-  snapshot(): AsyncGenerator<{ readonly header: { readonly revision: number }; readonly blob: Uint8Array }, void> {
-    return this.stream(SNAPSHOT, {}, SILENCE_MS);
+  /** The responses of a watch in slices, since etcd puts up to 1,000 revisions into one. */
+  private async *responses(create: Init<typeof WATCH.request>["create"]): AsyncGenerator<WatchSlice, void> {
+    const { connection } = this;
+    const slicer = new ResponseSlicer();
+    const options = { ...this.streamOptions(Number.POSITIVE_INFINITY), isRaw: true };
+    let [hasEvents, isFragment] = [false, false];
+    for await (const bytes of readUndecoded(connection, WATCH, { create }, options)) {
+      this.receivedBytes += bytes.length;
+      for (const slice of slicer.push(bytes)) {
+        const response = connection.decode(WATCH, slice.bytes);
+        hasEvents ||= response.events.length > 0;
+        isFragment ||= response.fragment;
+        yield { ...response, endsRevision: slice.isLast && hasEvents && !isFragment };
+        if (slice.isLast) {
+          [hasEvents, isFragment] = [false, false];
+        }
+      }
+    }
   }
 
-  /** It follows a read, which has renewed the token. */
-  private stream<I, O>(called: Method<I, O>, request: I, silenceMs: number): AsyncGenerator<O, void> {
-    const { caller, endpoint, signal } = this;
-    const metadata = [...(caller.login?.token.value ?? []), ...NEEDS_LEADER];
-    return readStream(caller.servers.connectionTo(endpoint), called, request, { silenceMs, signal, metadata });
+  private get connection(): Connection {
+    return this.caller.servers.connectionTo(this.endpoint);
+  }
+
+  /** A stream follows a read, which has renewed the token. */
+  private streamOptions(silenceMs: number): StreamOptions {
+    return { silenceMs, signal: this.signal, metadata: [...(this.caller.login?.token.value ?? []), ...NEEDS_LEADER] };
   }
 }
 

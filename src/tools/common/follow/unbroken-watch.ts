@@ -1,18 +1,20 @@
 /** A watch of all keys at one server. It fails rather than skip a revision, and tells when it hangs. */
 import { StoreError } from "../../../client/error.js";
 import type { Clock } from "../../../client/runtime.js";
-import { Compacted, type RevisionEvents, type Source } from "./cluster.js";
+import { Compacted, type RevisionSlice, type Source } from "./cluster.js";
 
-/** A watch that is behind and does not move for this long is given up. */
+/** A watch that is behind is given up if its server sends no byte for this long. */
 const STALL_MS = 30_000;
 
 export class UnbrokenWatch {
   private readonly source: Source;
   private readonly clock: Pick<Clock, "steadyMs">;
-  /** The last revision that has arrived. */
+  /** The last revision that has arrived whole. */
   private revision: number;
   /** Since when it has waited for the server, and may have been behind. Undefined while its reader is busy. */
   private waitsSinceMs: number | undefined;
+  /** The source's count at the last `stallAt`. */
+  private receivedBytes = 0;
 
   /** It begins with the revision that follows `after`. */
   constructor(source: Source, after: number, clock: Pick<Clock, "steadyMs">) {
@@ -21,16 +23,17 @@ export class UnbrokenWatch {
     this.clock = clock;
   }
 
-  /** Hands each revision to `take`, and reads on when that has finished. */
-  async run(take: (change: RevisionEvents) => Promise<void>): Promise<never> {
+  /** Hands each slice to `take`, and reads on when that has finished. */
+  async run(take: (slice: RevisionSlice) => Promise<void>): Promise<never> {
     const { source, clock } = this;
     this.waitsSinceMs = clock.steadyMs();
-    for await (const change of source.changes(this.revision + 1)) {
-      if (change.revision !== this.revision + 1) {
-        throw new Compacted(change.revision); // a jump, or a compaction that an old etcd does not report
+    for await (const slice of source.changes(this.revision + 1)) {
+      if (slice.revision !== this.revision + 1) {
+        throw new Compacted(slice.revision); // a jump, or a compaction that an old etcd does not report
       }
-      [this.revision, this.waitsSinceMs] = [change.revision, undefined];
-      await take(change);
+      this.revision = slice.isLast ? slice.revision : this.revision;
+      this.waitsSinceMs = undefined;
+      await take(slice);
       this.waitsSinceMs = clock.steadyMs();
     }
     throw new StoreError(`${source.endpoint} ended the watch`, { code: "unavailable", endpoint: source.endpoint });
@@ -38,10 +41,11 @@ export class UnbrokenWatch {
 
   /** Takes each revision that a read at the server shows, and gives an error once the watch hangs. A watch that is cut off stays silent. */
   stallAt(revision: number): StoreError | undefined {
-    const [{ endpoint }, nowMs] = [this.source, this.clock.steadyMs()];
-    if (this.waitsSinceMs !== undefined && this.revision >= revision) {
+    const [{ endpoint, receivedBytes }, nowMs] = [this.source, this.clock.steadyMs()];
+    if (this.waitsSinceMs !== undefined && (this.revision >= revision || receivedBytes > this.receivedBytes)) {
       this.waitsSinceMs = nowMs;
     }
+    this.receivedBytes = receivedBytes;
     return nowMs - (this.waitsSinceMs ?? nowMs) > STALL_MS
       ? new StoreError(`the watch at ${endpoint} hangs at revision ${this.revision}`, { code: "timeout", endpoint })
       : undefined;
