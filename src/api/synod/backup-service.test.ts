@@ -41,6 +41,7 @@ function handlerOf(server: FakeServer) {
 class FakeServer implements BackupServer {
   readonly reads: ReadWaiter[] = [];
   readonly store = { busy: false };
+  isShortOfMemory = false;
   opened = 0;
   closed = 0;
   handedOut = 0;
@@ -222,8 +223,9 @@ test("a backup that is due in the middle of a large batch waits for its end", ()
   assert.deepEqual([server.opened, stream.status], [1, GRPC_STATUS.OK]);
 });
 
-test("a client that takes no more is waited for with one part in hand, and after a while given up", () => {
+test("a client that takes no more is waited for with one part in hand, and given up if memory is short", () => {
   const server = new FakeServer(5);
+  server.isShortOfMemory = true;
   const stream = new FakeStream(2);
   handlerOf(server)(stream);
   server.reads[0]?.answer();
@@ -236,6 +238,29 @@ test("a client that takes no more is waited for with one part in hand, and after
   assert.deepEqual([stream.status, server.closed], [GRPC_STATUS.ABORTED, 1]);
   assert.match(stream.text, /stopped reading/);
 });
+
+for (const next of ["the client reads on", "memory runs short", "another backup is asked for"]) {
+  test(`a backup whose client pauses for long stays open until ${next}`, () => {
+    const server = new FakeServer(5);
+    const [handler, stream, other] = [handlerOf(server), new FakeStream(2), new FakeStream()];
+    handler(stream);
+    server.reads[0]?.answer();
+    pass(100 * STALL_MS);
+    assert.deepEqual([stream.status, server.closed], [null, 0]);
+    if (next === "the client reads on") {
+      stream.take(100);
+    } else if (next === "memory runs short") {
+      server.isShortOfMemory = true;
+    } else {
+      handler(other);
+      server.reads[1]?.answer();
+    }
+    pass(2 * MANY_MS);
+    assert.equal(stream.status, next === "the client reads on" ? GRPC_STATUS.OK : GRPC_STATUS.ABORTED);
+    assert.equal(other.status, next === "another backup is asked for" ? GRPC_STATUS.OK : null);
+    assert.equal(server.closed, server.opened);
+  });
+}
 
 test("the end waits for room as well, and is said once", () => {
   const server = new FakeServer(1);

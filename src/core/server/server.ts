@@ -377,6 +377,12 @@ export class Server {
     return this.parts.meter.observe(after, this.parts.writes.waiting);
   }
 
+  /** Whether writes wait or are refused until history is freed. */
+  get isShortOfMemory(): boolean {
+    const { holdsWrites, refusesPuts } = this.parts.memoryGuard;
+    return holdsWrites || refusesPuts;
+  }
+
   /** See `MemoryLimit.watch`. */
   expectGarbage(): void {
     this.parts.memoryLimit?.watch();

@@ -1,7 +1,7 @@
 /**
  * Streams the whole state, in slices between the requests, as fast as its client takes it. Each API gives it the form of its messages.
- * A server runs one backup at a time, since each delays the reclaiming of memory. A backup is ended if its client stops
- * reading, or as the last resort of a server that is short of memory.
+ * A server runs one backup at a time, since each delays the reclaiming of memory. A backup whose client has stopped reading
+ * is ended once it is in the way of another or of writes. Any other is ended only as the last resort of a server that is short of memory.
  */
 
 import { LONG_SLICE_UNITS } from "../../../base/slices.js";
@@ -22,9 +22,11 @@ import type { Who } from "../who.js";
 const PAUSE_MS = 1;
 /** How often a waiting backup checks whether it is its turn. */
 const TURN_POLL_MS = 50;
-/** A backup is ended if its client reads nothing for this long, ms. */
+/** A client that reads nothing for this long has stopped reading. It may still be uploading what it has read. */
 const STALL_MS = 30_000;
-const STALLED = "The backup was aborted: its client stopped reading.";
+/** How often a stalled backup checks whether writes wait for it. */
+const STALL_POLL_MS = 1000;
+const STALLED = "The backup was aborted: its client stopped reading";
 const ABORTED = "The backup was aborted.";
 
 /** The public part of a Backup. */
@@ -34,6 +36,7 @@ export type BackupServer = Pick<Server, "read" | "readStale" | "clock" | "nowMic
   readonly store: Pick<KvStore, "busy">;
   openBackup(withBeats: boolean): BackupSource;
   expectGarbage?(): void;
+  readonly isShortOfMemory?: boolean;
 };
 /** Each step is one slice of work, and yields a message if one is ready. */
 export type Messages = Generator<Uint8Array | undefined, void>;
@@ -99,6 +102,7 @@ class BackupCall implements ReadWaiter {
   private timer: TimerHandle | undefined;
   private ended = false;
   private isStale = false;
+  private isStalled = false;
   private turnDeadline: Micros | undefined;
 
   constructor(streams: BackupStreams, stream: ServerStream, order: BackupOrder) {
@@ -114,6 +118,9 @@ class BackupCall implements ReadWaiter {
   read(): void {
     const { server } = this.streams;
     this.isStale = this.order.mayBeStale();
+    if (this.streams.newest?.isStalled === true) {
+      this.streams.newest.giveUp(`${STALLED}, and another backup was asked for.`);
+    }
     if (this.streams.isSending) {
       this.awaitTurn();
     } else if (this.isStale) {
@@ -182,10 +189,20 @@ class BackupCall implements ReadWaiter {
       this.finish();
     } else if (next.value === undefined || stream.send(next.value)) {
       this.held = undefined;
+      this.isStalled = false;
       this.after(PAUSE_MS, () => this.step());
     } else {
       this.held = next.value;
-      this.after(this.streams.stallMs, () => this.giveUp(STALLED));
+      this.after(this.streams.stallMs, () => this.stall());
+    }
+  }
+
+  private stall(): void {
+    this.isStalled = true;
+    if (this.streams.server.isShortOfMemory === true) {
+      this.giveUp(`${STALLED}, and this server is short of memory.`);
+    } else {
+      this.after(STALL_POLL_MS, () => this.stall());
     }
   }
 
@@ -202,6 +219,7 @@ class BackupCall implements ReadWaiter {
 
   private finish(): void {
     this.ended = true;
+    this.isStalled = false;
     this.timer?.cancel();
     this.open?.view.close();
     this.open = undefined;
