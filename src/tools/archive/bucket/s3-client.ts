@@ -136,6 +136,9 @@ function hintOf<Output>({ code }: Failure, { isWrite }: Call<Output>, { encrypti
         : "if the bucket's policy demands encryption: SYNOD_S3_SSE=AES256, or SYNOD_S3_SSE_KMS_KEY_ID",
     );
   }
+  if (isWrite && code === "AccessDenied") {
+    remedies.push("if the bucket has reached its quota: more room, or a shorter --keep");
+  }
   if (hasProxy && /^(E[A-Z_]+|HTTP \d+)$/.test(code)) {
     remedies.push("checking the proxy, or NO_PROXY with the host of S3");
   }

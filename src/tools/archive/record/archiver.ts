@@ -51,6 +51,10 @@ export type RunOptions = StartOptions &
     readonly sizes?: typeof SIZES;
   };
 
+function adviceOf({ hint }: BucketFailure): string {
+  return hint === undefined ? "" : ` If it stays so, try ${hint.replaceAll("\n", "; ")}.`;
+}
+
 export class Archiver {
   readonly status = newStatus();
   private readonly options: RunOptions;
@@ -60,6 +64,7 @@ export class Archiver {
   /** The failures since `sinceMs`: how often each text came. */
   private recent = { sinceMs: 0, counts: new Map<string, number>() };
   private lack: Recording["lack"] = "writes";
+  private hasReadArchive = false;
 
   constructor(options: RunOptions) {
     const clock = new ArchiveClock(options.clock, options.random);
@@ -170,11 +175,10 @@ export class Archiver {
     checkEndTimelines(this.options.endTimelines, names);
     const newest = names.length === 0 ? undefined : await readTail(bucket, names.at(-1) as string, { head, manifests, isWhole });
     this.status.completeMs ||= head?.completeMs ?? 0;
-    return await findStart({ names, newest }, await readCluster(source, clock), {
-      ...this.options,
-      ...this.findings,
-      recorded: this.status.timeline,
-    });
+    const known = { ...this.options, ...this.findings, recorded: this.status.timeline };
+    const start = await findStart({ names, newest }, await readCluster(source, clock), known);
+    this.hasReadArchive ||= newest !== undefined;
+    return start;
   }
 
   /** The next recording needs the bucket. While that is down, this one follows another server, so that writes keep their times. */
@@ -272,13 +276,15 @@ export class Archiver {
     const count = (this.recent.counts.get(kind) ?? 0) + 1;
     this.recent.counts.set(kind, count);
     this.status.failures++;
-    if ((isRefusal(error) || hasCode(error, "permission-denied", "unauthenticated", "unsupported")) && count >= REFUSALS_MAX) {
+    // A full bucket, or a proxy without its S3, answers just as wrong settings do. Only an archive shows that the settings were right.
+    const isBucketWrong = isRefusal(error) && !this.hasReadArchive && this.status.writtenBytes === 0;
+    if ((isBucketWrong || hasCode(error, "permission-denied", "unauthenticated", "unsupported")) && count >= REFUSALS_MAX) {
       throw error;
     }
     if (count === 1) {
       // It writes no key, so an unknown outcome needs no warning.
       const { message } = error instanceof StoreError && error.outcome !== "unknown" ? explainRequest(error) : error;
-      this.options.warn(`${message.replace(/\.$/, "")}. Trying again.`);
+      this.options.warn(`${message.replace(/\.$/, "")}. Trying again.${isRefusal(error) && !isBucketWrong ? adviceOf(error) : ""}`);
     }
   }
 
