@@ -16,7 +16,7 @@ import { ArchiverProcess } from "../test/support/archiver.js";
 import { flagsOf, numberOf } from "../test/support/flags.js";
 import { measuredSynod } from "../test/support/measured.js";
 import { MACHINE_TEXT, tableOf } from "../test/support/page.js";
-import { ROOT, spawnSynod } from "../test/support/processes.js";
+import { launchSynod, ROOT } from "../test/support/processes.js";
 import { type Servers, withServers } from "../test/support/stores.js";
 import { eachOf, pause, until } from "../test/support/wait.js";
 import { longListing } from "./long-listing.js";
@@ -48,7 +48,7 @@ function report(what: string, kibibytes: number): void {
 }
 
 async function peakOf(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<number> {
-  const child = spawnSynod(["archive", ...args], { env: { ...env, NODE_OPTIONS: REPORT_PEAK } });
+  const child = launchSynod(["archive", ...args], { env: { ...env, NODE_OPTIONS: REPORT_PEAK } });
   child.stdout.resume();
   const [text, status] = await Promise.all([child.stderr.toArray(), new Promise((resolve) => child.on("close", resolve))]);
   assert.equal(status, 0, text.join(""));

@@ -1,7 +1,7 @@
 /** `synod archive run` as a process of its own, observed through its metrics. */
 import assert from "node:assert/strict";
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
-import { ending, freePorts, spawnSynod } from "./processes.js";
+import { ending, freePorts, launchSynod } from "./processes.js";
 import { Hopeless, until, within } from "./wait.js";
 
 export class ArchiverProcess {
@@ -28,7 +28,7 @@ export class ArchiverProcess {
   }
 
   start(...more: readonly string[]): this {
-    this.child = spawnSynod(["archive", "run", ...this.args, ...more, "--metrics", this.address], { env: this.env });
+    this.child = launchSynod(["archive", "run", ...this.args, ...more, "--metrics", this.address], { env: this.env });
     this.child.stderr.setEncoding("utf8").on("data", (text: string) => {
       this.log += text;
     });

@@ -3,7 +3,7 @@
  * machine's own network is never touched. Only as root on a Linux that lets namespaces be made; elsewhere skipped, and the reason said.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -34,6 +34,18 @@ export async function networkTest(url: string, title: string, limits: Limits, bo
       process.stdin.destroy();
     }
   }
+}
+
+/** Inside a `networkTest`: brings the loopback interface up. The function that it gives limits what flows to or from a port. */
+export function shapedLoopback(): (way: "to" | "from", port: number, rate: string) => void {
+  const tc = (kind: string, words: string): void => void execFileSync("tc", [kind, "add", "dev", "lo", ...words.split(" ")]);
+  execFileSync("ip", ["link", "set", "lo", "up", "mtu", "1500"]);
+  tc("qdisc", "root handle 1: htb");
+  return (way, port, rate) => {
+    tc("class", `parent 1: classid 1:1 htb rate ${rate}`);
+    tc("qdisc", "parent 1:1 bfifo limit 64k");
+    tc("filter", `parent 1: protocol ip u32 match ip ${way === "to" ? "dport" : "sport"} ${port} 0xffff flowid 1:1`);
+  };
 }
 
 async function runInside(url: string, title: string): Promise<void> {

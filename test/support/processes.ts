@@ -7,7 +7,7 @@ import { type ChildProcess, type ChildProcessWithoutNullStreams, type SpawnOptio
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { commandTimeouts } from "./timeouts.js";
 
@@ -107,6 +107,11 @@ async function run(child: ChildProcessWithoutNullStreams, options: RunOptions): 
 /** Starts `synod ARGS` with pipes. */
 export function spawnSynod(args: readonly string[], options: Pick<RunOptions, "env" | "cwd"> = {}) {
   return spawnProgram(process.execPath, [SYNOD, ...args], options);
+}
+
+/** As `spawnSynod`, through the launcher, which sizes the heap as it does for users. */
+export function launchSynod(args: readonly string[], { env }: Pick<RunOptions, "env"> = {}) {
+  return spawnProgram("sh", [SYNOD, ...args], { env: { PATH: `${dirname(process.execPath)}:${process.env["PATH"]}`, ...env } });
 }
 
 /** Starts another program with pipes. */

@@ -120,7 +120,7 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     assert.deepEqual(spans, [last, lost + 1], archiver.log);
   },
 
-  async "a revision in fragments stays whole, and a bucket that comes back loses nothing"(stage) {
+  async "a revision of megabytes stays whole, and a bucket that comes back loses nothing"(stage) {
     const { archiver, client, url } = stage;
     await archiver.start().caughtUp();
     for (let batch = 0; batch < 3; batch++) {

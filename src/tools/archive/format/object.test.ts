@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MalformedBytes } from "../../../base/bytes.js";
-import { unpack } from "./object.js";
+import { unpack, zip } from "./object.js";
 
 function contentOf(body: Uint8Array): Promise<Uint8Array> {
   return unpack({ header: { kind: "piece" }, isEncrypted: false, body, checksum: "", bytes: body.length }, () => assert.fail());
@@ -14,6 +14,12 @@ test("a body is unpacked whole, from an empty one to one that is larger than a c
     const content = Buffer.alloc(bytes, "content");
     assert.ok(content.equals(await contentOf(gzipSync(content))), `${bytes} bytes`);
   }
+});
+
+test("a body with stretches that were zipped before is unpacked whole", async () => {
+  const [a, b, c, d] = [Buffer.from("line\n"), Buffer.alloc(2 ** 20, "large"), Buffer.from("c"), Buffer.from("d")];
+  const { zipped } = await zip([a, await zip([b], {}), await zip([c, b], {}), c, d], {});
+  assert.ok(Buffer.concat([a, b, c, b, c, d]).equals(await contentOf(zipped)));
 });
 
 test("a body that is cut short, or states a wrong size, is damaged", async () => {
