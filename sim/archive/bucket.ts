@@ -1,4 +1,4 @@
-/** A bucket that is slow, fails, loses answers, and may refuse to replace objects or keep their versions. */
+/** A bucket that is slow or full, fails, loses answers, and may refuse to replace objects or keep their versions. */
 import type { Bucket } from "../../src/tools/archive/bucket/bucket.js";
 import { BucketFailure } from "../../src/tools/archive/bucket/failure.js";
 import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.js";
@@ -20,6 +20,8 @@ export class SimBucket {
   readonly kind: "plain" | "write-once" | "versioned";
   /** The share of calls that fail: before they take effect, or after. */
   failureRate = 0;
+  /** It refuses every new object, as at its quota. */
+  isFull = false;
   /** The longest time of a request, and of its answer. */
   travelMsMax = TRAVEL_MS_MAX;
   readonly counts = { heads: 0, deletes: 0 };
@@ -48,6 +50,9 @@ export class SimBucket {
     const put = async (name: string, bytes: Uint8Array) => {
       if (kind === "write-once" && store.objects.has(name)) {
         throw new BucketFailure("refused", `${name} exists`);
+      }
+      if (this.isFull && !store.objects.has(name)) {
+        throw new BucketFailure("refused", "the quota is reached");
       }
       counts.heads += Number(name === "head");
       onPut(name, bytes);

@@ -108,6 +108,15 @@ const CASES: Record<string, Case> = {
     /access is denied/,
     (stage) => restart(stage, () => (stage.bucket.store.folders = () => Promise.reject(new BucketFailure("refused", "access is denied")))),
   ],
+  "a new archive that cannot be written": [
+    6,
+    /quota is reached/,
+    (stage) =>
+      restart(stage, () => {
+        stage.bucket.store.objects.clear();
+        stage.bucket.isFull = true;
+      }),
+  ],
   "a missing login": [
     1,
     /user name is empty/,

@@ -285,6 +285,19 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     bucket.failureRate = 0;
   },
 
+  async "the bucket is full"(stage) {
+    const { world, bucket } = stage;
+    stage.disturb();
+    bucket.isFull = true;
+    await world.pause(world.int(1, 4 * MINUTE_MS));
+    if (world.chance(0.5)) {
+      stage.kill();
+      stage.start();
+      await world.pause(world.int(1, MINUTE_MS));
+    }
+    bucket.isFull = false;
+  },
+
   async "the bucket is slow"(stage) {
     const { world, bucket } = stage;
     stage.disturb();
