@@ -6,11 +6,12 @@ import { NO_LEASE, type Pair } from "../../src/core/kv/model.js";
 import { CliError } from "../../src/terminal/errors.js";
 import { UNKNOWN_TTL_SECONDS } from "../../src/tools/archive/format/part.js";
 import { completeMsOf, readLastHeaders } from "../../src/tools/archive/read/age.js";
+import { doubtMsOf } from "../../src/tools/archive/read/doubt.js";
 import { nextExpiry } from "../../src/tools/archive/read/expiry.js";
 import { snapshotOf } from "../../src/tools/archive/read/extract.js";
-import { resolvePoint, type Wanted } from "../../src/tools/archive/read/point.js";
+import { type Point, resolvePoint, type Wanted } from "../../src/tools/archive/read/point.js";
 import { type ArchiveReader, openArchive } from "../../src/tools/archive/read/reader.js";
-import { readKeys } from "../../src/tools/archive/read/state.js";
+import { hasPrefix, readKeys } from "../../src/tools/archive/read/state.js";
 import { chooseUsers } from "../../src/tools/archive/read/users.js";
 import { verifyArchive } from "../../src/tools/archive/read/verify.js";
 import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.js";
@@ -19,6 +20,8 @@ import { CALM_MS, type Sight, type Stage } from "./stage.js";
 
 /** The archiver knows the moment of a jump only as well as it looks at its clock. */
 const JUMP_DOUBT_MS = 2000;
+/** The manual's bound. */
+const UNDONE_MS_MAX = 3000;
 
 /** How often each kind of answer was checked. */
 export type Tally = Map<string, number>;
@@ -117,8 +120,29 @@ export async function checkArchive(stage: Stage, count: number, tally: Tally): P
   for (const sight of new Set(
     [nearJumps, sights].flatMap((list) => (list.length === 0 ? [] : Array.from({ length: 5 * count }, () => world.pick(list)))),
   )) {
-    note(checkTime(stage, sight, await orRefusal(extract(archive, { timeMs: sight.clockMs }))));
+    const file = await orRefusal(extract(archive, { timeMs: sight.clockMs }));
+    const answer = checkTime(stage, sight, file);
+    note(answer);
+    if (answer === "time may lack writes" && !(file instanceof CliError)) {
+      note(await checkRevert(archive, sight, file.point, stage));
+    }
   }
+}
+
+/** A revert to that time either is refused, or undoes no write of its prefix that is more than a few seconds older. */
+async function checkRevert(archive: ArchiveReader, sight: Sight, point: Point, { world }: Stage): Promise<string> {
+  const { history } = sight;
+  const { key } = world.pick(history.writes.flat());
+  const prefix = key.subarray(0, world.pick([0, key.length]));
+  const undone = history.writes.slice(point.revision - 1, sight.revision - 1).flat();
+  const oldest = undone.find((pair) => hasPrefix(pair.key, prefix));
+  if ((await doubtMsOf(archive, point, prefix)) > 0) {
+    assert.ok(!sight.isCalm || world.steps.length > 0, `a revert to the calm time ${new Date(sight.clockMs).toISOString()} is refused`);
+    return "revert refused";
+  }
+  const ageMs = oldest === undefined ? 0 : sight.trueMs - history.writtenMsOf(oldest.modRevision);
+  assert.ok(ageMs <= UNDONE_MS_MAX, `a revert undoes revision ${oldest?.modRevision}, which is ${ageMs} ms older than its time`);
+  return "revert allowed";
 }
 
 function orRefusal(work: Promise<File>): Promise<File | CliError> {
@@ -174,6 +198,10 @@ function checkTime(stage: Stage, sight: Sight, file: File | CliError): string {
   // Nobody can tell which moment is meant if the clock also showed that time while no archiver looked.
   if (!sight.isCalm && world.timesShown(sight.clockMs).length > 1) {
     return "time shown twice in a fault";
+  }
+  // Once all before it has expired, a run whose clock was behind from its start looks like an early run and a long downtime.
+  if (sight.trueMs < stage.keptSinceMs && file.point.writtenMs < (stage.sights[0]?.clockMs ?? 0) - CALM_MS) {
+    return "expired time after a run with a wrong clock";
   }
   assert.equal(stage.owners.get(timeline.name), sight.history, `${where} is of another history`);
   assert.ok(revision <= sight.revision, `${where} has the later revision ${revision}`);

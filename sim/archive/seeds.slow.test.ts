@@ -10,7 +10,16 @@ import { Stage } from "./stage.js";
 const range = (first: number, last: number): readonly number[] => Array.from({ length: last - first + 1 }, (_, at) => first + at);
 const FIXED = range(1, sized({ short: 4, full: 40 }));
 const SEEDS = [...(SEED > 1 ? range(SEED, SEED + 9) : []), ...FIXED];
-const ANSWERS = ["users same", "users newer", "users older", "time exact", "time may lack writes", "time refused for the clock"];
+const ANSWERS = [
+  "users same",
+  "users newer",
+  "users older",
+  "time exact",
+  "time may lack writes",
+  "time refused for the clock",
+  "revert refused",
+  "revert allowed",
+];
 const MEETINGS = ["write-once bucket", "versioned bucket", "stop in trouble, status 0", "stop in trouble, failed", "timeline expired"];
 
 test("each point that list offers extracts to the model's keys, leases and users", async (t) => {

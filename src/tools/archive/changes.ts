@@ -6,14 +6,13 @@ import { type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
 import { note, print } from "../../terminal/output/print.js";
 import { clearProgress } from "../../terminal/output/progress.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
+import type { Timeline } from "./format/catalog.js";
 import { openFor } from "./open.js";
 import { timeFlag } from "./options.js";
 import { type Change, changesOf } from "./read/changes.js";
+import { DOUBT_MS_MAX, describeGap, gapsOf, periodOf } from "./read/gaps.js";
 import { isoTime, timelinesNamed } from "./read/point.js";
 import { BrokenLog } from "./read/replay.js";
-
-/** While the archiver keeps up, it knows the time of a write better than this. */
-const VAGUE_MS = 15_000;
 
 export async function runChanges([url = "", prefix = ""]: readonly string[], flags: Flags): Promise<number> {
   const [sinceMs = 0, untilMs = Number.POSITIVE_INFINITY] = [timeFlag(flags, "since"), timeFlag(flags, "until")];
@@ -45,21 +44,41 @@ export async function runChanges([url = "", prefix = ""]: readonly string[], fla
     }
   }
   clearProgress();
+  const gaps = gapsOf(timelines).filter((gap) => gap.untilMs >= sinceMs && gap.fromMs <= untilMs);
+  for (const gap of gaps) {
+    archive.warn(describeGap(gap));
+  }
   if (breaks.length > 0) {
     throw new CliError(breaks.join("; "), { exitCode: EXIT.io, hint: "synod archive verify, which lists all that is wrong" });
   }
-  if (shown === undefined) {
-    const end = timelines.at(-1)?.spans.at(-1);
-    note(
-      `No archived revision matches.${end === undefined ? "" : ` The archive ends at revision ${end.last}, as of ${isoTime(end.lastMs)}.`}`,
-    );
+  if (shown === undefined && gaps.length > 0) {
+    throw new CliError("no archived revision matches, but one may be lost in a gap", {
+      exitCode: EXIT.io,
+      hint: "synod archive extract --rev for the states before and after the gap, which synod archive list shows",
+    });
+  }
+  const remarks = [...(shown === undefined ? ["No archived revision matches."] : []), ...describeEnds(timelines, sinceMs, untilMs)];
+  if (remarks.length > 0) {
+    note(remarks.join(" "));
   }
   return EXIT.ok;
 }
 
+/** Where the time that was asked for reaches beyond the archive. */
+function describeEnds(timelines: readonly Timeline[], sinceMs: number, untilMs: number): readonly string[] {
+  const periods = timelines.flatMap((timeline) => periodOf(timeline) ?? []);
+  const [first, last] = [periods[0], periods.at(-1)];
+  if (first === undefined || last === undefined) {
+    return [];
+  }
+  const begin = `The archive begins at ${isoTime(first.fromMs)}.`;
+  const end = `The archive ends at revision ${timelines.at(-1)?.last}, as of ${isoTime(last.untilMs)}.`;
+  return [...(sinceMs > 0 && sinceMs < first.fromMs ? [begin] : []), ...(untilMs > last.untilMs ? [end] : [])];
+}
+
 function lineOf({ revision, afterMs, writtenMs, puts, deletes, prefix }: Change): string {
   const doubtMs = writtenMs - (afterMs ?? writtenMs);
-  const doubt = afterMs === undefined ? "  (or earlier)" : doubtMs > VAGUE_MS ? `  (up to ${formatDuration(doubtMs)} earlier)` : "";
+  const doubt = afterMs === undefined ? "  (or earlier)" : doubtMs > DOUBT_MS_MAX ? `  (up to ${formatDuration(doubtMs)} earlier)` : "";
   // What several keys have in common may end inside a character.
   const keys = puts + deletes === 1 ? printable(textOf(prefix)) : `${printable(textOf(prefix).replace(/[\udc80-\udcff]+$/u, ""))}*`;
   return columns(String(revision), isoTime(writtenMs), String(puts || "-"), String(deletes || "-"), keys + doubt);

@@ -31,7 +31,7 @@ const run: Command = {
     "--end-timeline <names...>": "let the last state of this ended timeline expire after --keep; may be repeated",
   },
   notes: `It only reads from the cluster, as root if there are users. It waits for servers or a bucket that are down, and resumes
-after a crash. It exits on what waiting cannot mend, such as missing rights or another cluster's archive.
+after a crash. It exits on what waiting cannot mend, such as a wrong login or another cluster's archive.
 At SIGTERM it writes what is left; status 0 then means that the archive has every write and user from before the signal.`,
   connects: true,
   run: async ({ args: [url = ""], flags }) => (await import("./run.js")).runArchive(url, flags),

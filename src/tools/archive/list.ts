@@ -11,6 +11,7 @@ import { durationFlag } from "./options.js";
 import { completeMsOf, readLastHeaders } from "./read/age.js";
 import { repeatedTimes } from "./read/clock.js";
 import { formatKeep, keptTimelines, nextExpiry } from "./read/expiry.js";
+import { downtimesOf } from "./read/gaps.js";
 import { describeCause, isoTime } from "./read/point.js";
 
 const STALE_AFTER_MS = 5 * 60_000;
@@ -34,7 +35,10 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
   const beginnings = timelines.flatMap((timeline, at) => (timeline.number > 1 ? describeCause(timeline, causes[at]) : []));
   const table = (): string => renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd();
   const result = {
-    simple: () => (spans.length === 0 ? [] : [table(), ...beginnings, ...describeRetention(archive.catalog), ...(age ? [age] : [])]),
+    simple: () =>
+      spans.length === 0
+        ? []
+        : [table(), ...beginnings, ...describeDowntimes(spans), ...describeRetention(archive.catalog), ...(age ? [age] : [])],
     json: () => ({
       url: archive.bucket.url,
       revision: newest?.last,
@@ -69,6 +73,17 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
     throw new CliError(problem, { exitCode: EXIT.unhealthy, hint: "the log of synod archive run; start it if it does not run" });
   }
   return EXIT.ok;
+}
+
+function describeDowntimes(spans: readonly Span[]): readonly string[] {
+  const downtimes = spans.flatMap(downtimesOf);
+  const last = downtimes.at(-1);
+  if (last === undefined) {
+    return [];
+  }
+  const allMs = downtimes.reduce((sum, { fromMs, untilMs }) => sum + untilMs - fromMs, 0);
+  const often = downtimes.length === 1 ? "" : ` ${downtimes.length} times, for ${formatDuration(allMs)} in all, last`;
+  return [`The archiver was down${often} from ${isoTime(last.fromMs)} to ${isoTime(last.untilMs)}. The states of such a time need --rev.`];
 }
 
 function describeRetention(catalog: Catalog): readonly string[] {
@@ -114,6 +129,7 @@ function jsonOf({ name, clusterId, spans, unfinished, losses }: Timeline): objec
       to: isoTime(span.lastMs),
       bases: span.bases.map(({ last, timeMs, bytes }) => ({ revision: last, time: isoTime(timeMs), bytes })),
       bytes: span.bytes,
+      downtimes: downtimesOf(span).map(({ fromMs, untilMs }) => ({ from: isoTime(fromMs), to: isoTime(untilMs) })),
       repeatedTimes: repeatedTimes(span).map(({ firstMs, lastMs }) => ({ from: isoTime(firstMs), to: isoTime(lastMs) })),
     })),
     unfinishedBases: unfinished.length,

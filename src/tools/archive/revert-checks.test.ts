@@ -1,7 +1,7 @@
 /** What `synod archive revert` refuses before it reads a key. test/tools/archive has the command on real servers. */
 import { throws } from "node:assert/strict";
 import { test } from "node:test";
-import { checkArguments, checkCluster, checkDoubt } from "./revert-checks.js";
+import { checkArguments, checkCluster } from "./revert-checks.js";
 
 test("it needs a point, and either a prefix or --all", () => {
   checkArguments("app/", { rev: "7" });
@@ -19,11 +19,4 @@ test("a state of another cluster, or from this one's future, needs the id of the
   checkCluster(point, { clusterId: 0xabn, revision: 6 }, "ab");
   throws(() => checkCluster(point, { clusterId: 0xcdn, revision: 9 }, "ab"), /but this is the cluster 0+cd/);
   throws(() => checkCluster(point, { clusterId: 0xabn, revision: 6 }, undefined), /only at 6/);
-});
-
-test("a time at which the archiver was down is refused, and its revision is not", () => {
-  const point = { revision: 7, writtenMs: 1000, completeMs: 3_600_000 };
-  checkDoubt({ ...point, askedMs: 3_601_000 });
-  checkDoubt({ ...point, askedMs: undefined });
-  throws(() => checkDoubt({ ...point, askedMs: 7_200_000 }), { message: /writes of the 1 h before/, hint: /^--rev 7 / });
 });

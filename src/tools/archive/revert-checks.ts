@@ -5,10 +5,9 @@ import { badArgument } from "../../terminal/errors.js";
 import { type Flags, isSet } from "../../terminal/flags.js";
 import { namesCluster } from "./format/names.js";
 import { pointFlag } from "./options.js";
+import { doubtMsOf } from "./read/doubt.js";
 import type { Point } from "./read/point.js";
-
-/** An archiver that runs knows the time of a write to about a second. */
-const DOUBT_MS_MAX = 60_000;
+import type { ArchiveReader } from "./read/reader.js";
 
 type Header = { readonly clusterId: bigint; readonly revision: number };
 
@@ -52,11 +51,12 @@ function hexOf(clusterId: bigint): string {
 }
 
 /** A time at which the archiver was down gives the state from before that, and the revert would undo the good writes in between. */
-export function checkDoubt(point: Pick<Point, "revision" | "askedMs" | "writtenMs" | "completeMs">): void {
-  const { revision, askedMs = 0, writtenMs, completeMs = writtenMs } = point;
-  if (askedMs - completeMs > DOUBT_MS_MAX) {
+export async function checkDoubt(archive: ArchiveReader, point: Point, prefix: Uint8Array): Promise<void> {
+  const { revision } = point;
+  const doubtMs = await doubtMsOf(archive, point, prefix);
+  if (doubtMs > 0) {
     throw badArgument(
-      `the archiver was not recording at that time, so revision ${revision} may lack the writes of the ${formatDuration(askedMs - completeMs)} before`,
+      `the archiver was down or behind at that time, so revision ${revision} may lack the writes of the ${formatDuration(doubtMs)} before`,
       `--rev ${revision} in place of --at, to undo those too\nor a later revision, which synod archive changes shows`,
     );
   }

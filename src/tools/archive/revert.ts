@@ -39,7 +39,7 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
   const readHeader = async () => (await caller.read(KV.range, { key: span.key, countOnly: true })).header;
   const archive = await openFor(url, flags);
   const point = await pointFor(archive, flags);
-  checkDoubt(point);
+  await checkDoubt(archive, point, bytesOf(prefix));
   const [header, named] = [await readHeader(), textFlag(flags, "newCluster")];
   checkCluster(point, header, named);
   const read = (revision: number) => readState(archive, { ...point, revision }, bytesOf(prefix));

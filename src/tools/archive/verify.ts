@@ -6,6 +6,7 @@ import { type Flags, textFlag } from "../../terminal/flags.js";
 import { show } from "../../terminal/output/print.js";
 import { clearProgress } from "../../terminal/output/progress.js";
 import { openFor, warnOfStrays } from "./open.js";
+import { describeGap, gapsOf } from "./read/gaps.js";
 import { timelinesNamed } from "./read/point.js";
 import { Damage } from "./read/reader.js";
 import { hasExpiredSince, verifyArchive } from "./read/verify.js";
@@ -27,6 +28,9 @@ export async function runVerify([url = ""]: readonly string[], flags: Flags): Pr
   };
   await show(result, textFlag(flags, "writeOut"));
   warnOfStrays(archive);
+  for (const gap of gapsOf(timelines)) {
+    archive.warn(describeGap(gap));
+  }
   if (worst !== undefined) {
     const damage = new Damage(`the archive has ${counted(problems.size, "problem")}`, worst.damage.cause);
     const next = "synod archive run --base-every 1m, until it has written a new base";

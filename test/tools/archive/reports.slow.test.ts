@@ -1,0 +1,78 @@
+/** What each command that reads an archive says of a downtime of the archiver, and of a gap. One real server, and the real archiver. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ArchiverProcess } from "../../support/archiver.js";
+import { synod } from "../../support/processes.js";
+import { withServers } from "../../support/stores.js";
+import { pause } from "../../support/wait.js";
+
+/** More than the doubt of a running archiver. */
+const DOWN_MS = 3100;
+
+test("no command passes over a downtime or a gap in silence", (t) =>
+  withServers("Synod", {}, async (servers) => {
+    const [url, endpoints] = [join(servers.cluster.folder, "archive"), `--endpoints=${servers.endpoint(0)}`];
+    const archiver = await ArchiverProcess.create([url, endpoints, "--every=100ms"]);
+    t.after(() => archiver.end("SIGKILL"));
+    const record = async (): Promise<void> => {
+      await archiver.start().caughtUp();
+      assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+    };
+    const put = (key: string) => servers.ask<{ header: { revision: string } }>(0, "kv/put", { key: btoa(key) });
+    const remove = (key: string) => servers.ask(0, "kv/deleterange", { key: btoa(key), range_end: btoa(`${key}\xff`) });
+    const run = async (status: number, command: string, ...args: readonly string[]): Promise<string> => {
+      const result = await synod(["archive", command, url, ...args]);
+      assert.equal(result.status, status, result.stdout + result.stderr);
+      return result.stdout + result.stderr;
+    };
+    const now = (): string => new Date().toISOString();
+
+    await put("app/old");
+    await put("other/old");
+    await record();
+    await put("app/good");
+    const soon = now();
+    await pause(DOWN_MS);
+    const late = now();
+    await remove("app/old");
+    await archiver.start().caughtUp();
+    const running = now();
+    await archiver.caughtUp();
+    await remove("other/old");
+    assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+
+    await t.test("revert refuses a time at which the archiver was down, if its prefix was written then", async () => {
+      for (const time of [soon, late]) {
+        assert.match(await run(128, "revert", "app/", `--at=${time}`, "--yes", endpoints), /down or behind at that time.*\ntry: --rev 3 /);
+      }
+      assert.match(await run(0, "revert", "other/", `--at=${late}`, "--dry-run", endpoints), /1 key to restore/);
+      assert.match(await run(0, "revert", "--all", `--at=${running}`, "--dry-run", endpoints), /Dry run: 1 key would change/);
+    });
+
+    await t.test("list, extract and changes tell of the downtime", async () => {
+      assert.match(await run(0, "list"), /^The archiver was down from \S+ to \S+\. /m);
+      const [{ from, to }] = JSON.parse(await run(0, "list", "-w", "json")).timelines[0].spans[0].downtimes;
+      assert.ok(from <= soon && late <= to);
+      assert.match(await run(0, "extract", `${url}.db`, `--at=${late}`), /may lack those of the \S+ s before/);
+      assert.match(await run(0, "changes", "app/good"), /app\/good {2}\(up to \S+ s earlier\)\n.*The archive ends at revision 6,/s);
+    });
+
+    await remove("app/");
+    await put("lost");
+    await servers.ask(0, "kv/compaction", { revision: (await put("after")).header.revision });
+    const inGap = now();
+    await record();
+
+    await t.test("changes, verify, list, extract and revert tell of the gap", async () => {
+      const gap = /The archive has a gap from \S+ to \S+, before timeline 000002/;
+      assert.match(await run(6, "changes", "app/", `--since=${running}`), gap);
+      assert.match(await run(0, "changes", "app/"), gap);
+      assert.doesNotMatch(await run(0, "changes", "none/", `--until=${running}`), /gap|ends/);
+      assert.match(await run(0, "changes", "--since=1h ago", `--until=${running}`), /The archive begins at /);
+      assert.match(await run(0, "verify"), gap);
+      assert.match(await run(0, "list"), /\(gap of /);
+      assert.match(await run(6, "extract", `${url}.gap.db`, `--at=${inGap}`), /in a gap/);
+      assert.match(await run(6, "revert", "app/", `--at=${inGap}`, "--yes", endpoints), /in a gap/);
+    });
+  }));
