@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- archive-memory`: the peak memory of `synod archive` where the data is small and its history is not. 500 values of
- * 4 KB are updated `--gigabytes` long, and the archive is then given `--days` of earlier parts.
+ * 4 KB are updated `--gigabytes` long, and the archive is then given `--days` of earlier parts. Another server loses `--keys` to one delete.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,6 +13,7 @@ import { partName } from "../src/tools/archive/format/names.js";
 import { encodeObject } from "../src/tools/archive/format/object.js";
 import { ApiClient } from "../test/support/api-client.js";
 import { ArchiverProcess } from "../test/support/archiver.js";
+import { fill } from "../test/support/fill.js";
 import { flagsOf, numberOf } from "../test/support/flags.js";
 import { measuredSynod } from "../test/support/measured.js";
 import { MACHINE_TEXT, tableOf } from "../test/support/page.js";
@@ -35,11 +36,13 @@ const REPORT_PEAK = `--import=data:text/javascript,${encodeURIComponent('process
 
 const options = {
   gigabytes: { type: "string", default: "1,10" },
-  days: { type: "string", default: "365" },
+  days: { type: "string", default: "30,300" },
+  keys: { type: "string", default: "500000,5000000" },
 } as const;
-const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- archive-memory --gigabytes 1 --days 30");
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- archive-memory --gigabytes 1 --days 30 --keys 100000");
 const sizes = flags.gigabytes.split(",").map((text) => numberOf("gigabytes", text, { min: 0.02, max: 100, isWhole: false }));
-const days = numberOf("days", flags.days, { min: 1, max: 3650, isWhole: true });
+const ages = flags.days.split(",").map((text) => numberOf("days", text, { min: 1, max: 3650, isWhole: true }));
+const deletes = flags.keys.split(",").map((text) => numberOf("keys", text, { min: 1, max: 1e8, isWhole: true }));
 const rows: string[][] = [];
 
 function report(what: string, kibibytes: number): void {
@@ -87,7 +90,7 @@ async function measureExtract(url: string, gigabytes: number): Promise<void> {
 }
 
 /** The newest base loses the field that spares the archiver most of the listing, as in an archive of 0.3.0. */
-async function measureAge(servers: Servers, url: string): Promise<void> {
+async function measureAge(servers: Servers, url: string, days: number): Promise<void> {
   const args = [`--endpoints=${servers.endpoint(0)}`, "--every=100ms"];
   const first = (await ArchiverProcess.create([url, ...args])).start();
   await first.caughtUp(WAIT_MS).finally(() => first.end("SIGKILL"));
@@ -123,6 +126,26 @@ async function measureAge(servers: Servers, url: string): Promise<void> {
   }
 }
 
+/** The archiver takes the base of the full store, and then the delete. */
+async function measureDelete(servers: Servers, keys: number): Promise<void> {
+  const url = join(servers.cluster.folder, "archive");
+  const client = new ApiClient(servers.endpoint(0));
+  await fill(servers.endpoint(0), { keyBytes: 58, valueBytes: 4, putsAtOnce: 125 }, { most: keys });
+  const archiver = (await ArchiverProcess.create([url, `--endpoints=${servers.endpoint(0)}`, "--every=100ms", "--keep=forever"])).start();
+  const what = `one delete of ${numberText(keys)} keys`;
+  try {
+    await archiver.caughtUp(WAIT_MS);
+    await client.call(KV.method.deleteRange, { key: Buffer.from("k"), rangeEnd: Buffer.from("l") }, WAIT_MS);
+    await archiver.caughtUp(WAIT_MS);
+    assert.equal(await archiver.metric("timeline"), 1, archiver.log);
+    report(`the archiver, through ${what}`, peakNow(archiver));
+  } finally {
+    client.close();
+    await archiver.end("SIGKILL");
+  }
+  report(`\`verify\` after ${what}`, await peakOf(["verify", url]));
+}
+
 await withServers("Synod", { size: 1, settings: { history_max_bytes: 8 * ROUND_BYTES } }, async (servers) => {
   const client = new ApiClient(servers.endpoint(0));
   for (const gigabytes of sizes) {
@@ -138,6 +161,11 @@ await withServers("Synod", { size: 1, settings: { history_max_bytes: 8 * ROUND_B
     await measureExtract(url, gigabytes);
   }
   client.close();
-  await measureAge(servers, join(servers.cluster.folder, "old"));
+  for (const days of ages) {
+    await measureAge(servers, join(servers.cluster.folder, `old-${days}`), days);
+  }
 });
+for (const keys of deletes) {
+  await withServers("Synod", { size: 1 }, (servers) => measureDelete(servers, keys));
+}
 console.log(`${tableOf(["", "peak memory, MB"], rows)}\n\nSynod ${measuredSynod(ROOT).commit}. ${MACHINE_TEXT}`);

@@ -21,7 +21,7 @@ const PROGRAMS = {
     move: ["dist/test/tools/real/move-pause.js", "the pause of writes when a mirror moves a cluster"],
     waits: ["dist/bench/waits.js", "a restart with a long log, and a restore"],
     archive: ["dist/bench/archive.js", "continuous backup"],
-    "archive-memory": ["dist/bench/archive-memory.js", "its memory after a long log, and with a year of parts"],
+    "archive-memory": ["dist/bench/archive-memory.js", "its memory after a long log, with many parts, and through a large delete"],
     command: ["dist/bench/command.js", "the time of synod get, beside Node.js alone"],
     transfer: ["dist/bench/transfer.js", "export, import, make-mirror and the like, beside etcdctl"],
     client: ["dist/bench/client/main.js", "synod-client beside etcd3"],
