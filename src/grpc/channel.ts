@@ -45,8 +45,8 @@ export interface ClientStreamEvents {
   /** The response's headers came: the server has taken the call. */
   readonly onHeaders?: (metadata: Metadata) => void;
   /** Each message as it is complete. It may be kept, at the price of holding the socket chunk it came in (up to 64 KiB). */
-  readonly onMessage: (message: Uint8Array) => void;
-  /** If given, it replaces `onMessage`, and gets the bytes as they arrive, with the prefixes of the messages. They may be kept. */
+  readonly onMessage?: (message: Uint8Array) => void;
+  /** The bytes as they arrive, with the prefixes of the messages. They may be kept. Without `onMessage`, no message is gathered. */
   readonly onBytes?: (bytes: Uint8Array) => void;
   /** After a refused `send`, once the queue is half empty. */
   readonly onDrain?: () => void;

@@ -159,7 +159,8 @@ export class ClientCall implements ClientStream {
       return this.giveUp(localEnd(GRPC_STATUS.INTERNAL, "the server sent DATA before headers"), ERROR.PROTOCOL_ERROR, false);
     }
     this.receiveWindow -= flowBytes;
-    const fault = this.events.onBytes === undefined ? this.reader.push(data) : void this.events.onBytes(data);
+    this.events.onBytes?.(data);
+    const fault = this.events.onMessage === undefined ? undefined : this.reader.push(data);
     if (fault !== undefined) {
       return this.giveUp(localEnd(fault.status, fault.message), ERROR.CANCEL, false);
     }
@@ -220,7 +221,7 @@ export class ClientCall implements ClientStream {
   }
 
   private deliver(message: Uint8Array): boolean {
-    this.events.onMessage(message);
+    this.events.onMessage?.(message);
     return !this.over;
   }
 

@@ -12,7 +12,8 @@ import type { Connection } from "./connection.js";
 
 /** `silenceMs`: how long the server may send no byte. */
 type Limits = { readonly silenceMs: number; readonly signal?: AbortSignal | undefined };
-export type StreamOptions = Limits & { readonly metadata?: Metadata | undefined };
+/** `onProgress` is told of each byte that arrives, also while the reader is busy. */
+export type StreamOptions = Limits & { readonly metadata?: Metadata | undefined; readonly onProgress?: (bytes: number) => void };
 
 /** The responses of the first server that sends one. A later failure ends the loop: another server's responses would not fit. */
 export async function* streamFromAny<I, O>(
@@ -59,7 +60,7 @@ export async function* readUndecoded<I>(
   connection: Connection,
   method: Method<I, unknown>,
   request: I,
-  { silenceMs, signal, metadata, isRaw = false }: StreamOptions & { readonly isRaw?: boolean },
+  { silenceMs, signal, metadata, onProgress, isRaw = false }: StreamOptions & { readonly isRaw?: boolean },
 ): AsyncGenerator<Uint8Array, void> {
   const { endpoint } = connection;
   const message = method.encode(request);
@@ -74,7 +75,13 @@ export async function* readUndecoded<I>(
   const onArrival = (listener: () => void): void => {
     wake = listener;
   };
-  const events = { onMessage: arrive, onEnd: arrive, ...(isRaw && { onBytes: arrive }) };
+  const onBytes = (bytes: Uint8Array): void => {
+    onProgress?.(bytes.length);
+    if (isRaw) {
+      arrive(bytes);
+    }
+  };
+  const events = { onBytes, onEnd: arrive, ...(!isRaw && { onMessage: arrive }) };
   const { stream } = await keepAlive(connection.open(method.path, events, bounds(), metadata));
   try {
     stream.send(message);

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { StoreError } from "../../../client/error.js";
 import { isBolt } from "../../../core/etcd-file/bolt-reader.js";
 import { CliError, EXIT } from "../../../terminal/errors.js";
-import type { Source } from "../../common/follow/cluster.js";
+import { type Source, whileReceiving } from "../../common/follow/cluster.js";
 import { type Extent, pieceName } from "../format/names.js";
 import { hasAuth, type ManifestHeader } from "../format/object.js";
 import type { ArchiveClock } from "./clock.js";
@@ -23,8 +23,9 @@ export type CopyOptions = {
 };
 
 export async function copySnapshot(source: Source, options: CopyOptions): Promise<Copied> {
-  const { version } = await source.users();
-  const before = await source.read();
+  const read = () => whileReceiving(source, () => source.read());
+  const { version } = await whileReceiving(source, () => source.users());
+  const before = await read();
   const users = { authRevision: Math.floor(version / 2), hasAuth: hasAuth(version) };
   const header = { kind: "manifest" as const, pieces: [] as string[], pieceBytes: [] as number[], fileBytes: 0, ...users };
   let extent: Extent | undefined;
@@ -42,7 +43,7 @@ export async function copySnapshot(source: Source, options: CopyOptions): Promis
       if (extent === undefined) {
         await checkFormat(content);
         // The snapshot was taken between the two reads.
-        const [first, last] = revision > 0 ? [revision, revision] : [before.revision, (await source.read()).revision];
+        const [first, last] = revision > 0 ? [revision, revision] : [before.revision, (await read()).revision];
         const { writer, timeMs } = options.clock.now();
         extent = { timeline: options.timeline, writer, first, last, timeMs };
         options.onBegin(extent);

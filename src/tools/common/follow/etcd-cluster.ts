@@ -98,11 +98,8 @@ class EtcdSource implements Source {
     }
   }
 
-  async *snapshot(): AsyncGenerator<{ readonly header: { readonly revision: number }; readonly blob: Uint8Array }, void> {
-    for await (const response of readStream(this.connection, SNAPSHOT, {}, this.streamOptions(SILENCE_MS))) {
-      this.receivedBytes += response.blob.length;
-      yield response;
-    }
+  snapshot(): AsyncGenerator<{ readonly header: { readonly revision: number }; readonly blob: Uint8Array }, void> {
+    return readStream(this.connection, SNAPSHOT, {}, this.streamOptions(SILENCE_MS));
   }
 
   private async *watch(startRevision: number, fragment: boolean): AsyncGenerator<RevisionSlice, void> {
@@ -143,7 +140,6 @@ class EtcdSource implements Source {
     const options = { ...this.streamOptions(Number.POSITIVE_INFINITY), isRaw: true };
     let [hasEvents, isFragment] = [false, false];
     for await (const bytes of readUndecoded(connection, WATCH, { create }, options)) {
-      this.receivedBytes += bytes.length;
       for (const slice of slicer.push(bytes)) {
         const response = connection.decode(WATCH, slice.bytes);
         hasEvents ||= response.events.length > 0;
@@ -162,7 +158,11 @@ class EtcdSource implements Source {
 
   /** A stream follows a read, which has renewed the token. */
   private streamOptions(silenceMs: number): StreamOptions {
-    return { silenceMs, signal: this.signal, metadata: [...(this.caller.login?.token.value ?? []), ...NEEDS_LEADER] };
+    const metadata = [...(this.caller.login?.token.value ?? []), ...NEEDS_LEADER];
+    const onProgress = (bytes: number): void => {
+      this.receivedBytes += bytes;
+    };
+    return { silenceMs, signal: this.signal, metadata, onProgress };
   }
 }
 
