@@ -25,7 +25,14 @@ export type Call<Output> = {
 };
 /** What the library has read from an answer, and the answer's bytes. */
 type Success<Output> = { readonly output: Output; readonly body: Buffer };
-type Failure = { readonly code: string; readonly text: string; readonly isPassing: boolean; readonly region?: string | undefined };
+/** `isOfS3`: the answer has an error code, which a proxy does not give. */
+type Failure = {
+  readonly code: string;
+  readonly text: string;
+  readonly isPassing: boolean;
+  readonly isOfS3?: boolean;
+  readonly region?: string | undefined;
+};
 
 /** The pauses between them double from `PAUSE_MS`, and add up to 3 s at most. */
 const ATTEMPTS = 5;
@@ -80,7 +87,7 @@ export class S3Client {
         throw new BucketFailure(
           outcome.isPassing ? "unavailable" : "refused",
           `cannot ${call.what} at ${url.origin}${proxy ? ` through the proxy ${proxy}` : ""}: ${withoutCredentials(outcome.text, keys)}`,
-          { hint: hintOf(outcome, call, settings, proxy !== undefined) },
+          { hint: hintOf(outcome, call, settings, proxy !== undefined), deniesReading: outcome.isOfS3 === true && call.isWrite !== true },
         );
       }
       if (outcome.isPassing) {
@@ -137,7 +144,7 @@ function hintOf<Output>({ code }: Failure, { isWrite }: Call<Output>, { encrypti
     );
   }
   if (isWrite && code === "AccessDenied") {
-    remedies.push("if the bucket has reached its quota: more room, or a shorter --keep");
+    remedies.push("if the bucket has reached its quota: more room");
   }
   if (hasProxy && /^(E[A-Z_]+|HTTP \d+)$/.test(code)) {
     remedies.push("checking the proxy, or NO_PROXY with the host of S3");
@@ -210,6 +217,7 @@ function failureOf(error: AwsError, { status, headers }: Answer): Failure {
     code,
     text: hasMessage ? `${code}: ${error.message}` : code,
     isPassing: (status >= 500 && code !== "NotImplemented") || status === 408 || isThrottlingError(error) || PASSING.test(code),
+    isOfS3: error.Code !== undefined,
     region: headers["x-amz-bucket-region"]?.toString() ?? (code === "AuthorizationHeaderMalformed" ? error.Region : undefined),
   };
 }

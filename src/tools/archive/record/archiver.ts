@@ -34,7 +34,9 @@ const RECENT_MS = 300_000;
 /** How long a part waits for the time to live of a lease while the cluster does not answer. */
 const LEASE_MS = 30_000;
 /** While the rest of a recording cannot be written, retention runs at the first failure and then after this many. */
-const FAILURES_PER_RETENTION = 1000;
+const FAILURES_PER_RETENTION = 60;
+/** Each of those attempts uploads a part again, so the pause between them doubles up to this. */
+const PAUSE_MS_MAX = 10_000;
 /** The longest wait for a sign of another archiver. */
 const OTHER_ARCHIVER_MS_MAX = 70_000;
 const NO_FINDINGS: Findings = { oldest: 0 };
@@ -234,7 +236,7 @@ export class Archiver {
         if (failures % FAILURES_PER_RETENTION === 0) {
           await retention.apply(stop).catch((cause) => stop.aborted || this.reportOrThrow(cause));
         }
-        await clock.pause(PAUSE_MS);
+        await clock.pause(Math.min(PAUSE_MS * 2 ** failures, PAUSE_MS_MAX), stop);
       }
     }
   }
@@ -277,7 +279,7 @@ export class Archiver {
     this.recent.counts.set(kind, count);
     this.status.failures++;
     // A full bucket, or a proxy without its S3, answers just as wrong settings do. Only an archive shows that the settings were right.
-    const isBucketWrong = isRefusal(error) && !this.hasReadArchive && this.status.writtenBytes === 0;
+    const isBucketWrong = isRefusal(error) && (error.deniesReading || (!this.hasReadArchive && this.status.writtenBytes === 0));
     if ((isBucketWrong || hasCode(error, "permission-denied", "unauthenticated", "unsupported")) && count >= REFUSALS_MAX) {
       throw error;
     }
