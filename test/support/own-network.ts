@@ -38,13 +38,13 @@ export async function networkTest(url: string, title: string, limits: Limits, bo
 
 /** Inside a `networkTest`: brings the loopback interface up. The function that it gives limits what flows to or from a port. */
 export function shapedLoopback(): (way: "to" | "from", port: number, rate: string) => void {
-  const tc = (kind: string, words: string): void => void execFileSync("tc", [kind, "add", "dev", "lo", ...words.split(" ")]);
+  const tc = (kind: string, words: string): void => void execFileSync("tc", [kind, "replace", "dev", "lo", ...words.split(" ")]);
   // With the usual packets of 64 KiB, the queue would drop so many that a sixth of the rate is left.
   execFileSync("ip", ["link", "set", "lo", "up", "mtu", "1500", "gso_max_segs", "1"]);
   tc("qdisc", "root handle 1: htb");
   return (way, port, rate) => {
     tc("class", `parent 1: classid 1:1 htb rate ${rate}`);
-    tc("qdisc", "parent 1:1 bfifo limit 64k");
+    tc("qdisc", "parent 1:1 handle 2: bfifo limit 64k");
     tc("filter", `parent 1: protocol ip u32 match ip ${way === "to" ? "dport" : "sport"} ${port} 0xffff flowid 1:1`);
   };
 }

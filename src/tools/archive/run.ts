@@ -54,6 +54,7 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
     log(`Stopped. ${bucket.url} reaches revision ${archiver.status.revision}.`);
     return EXIT.ok;
   } finally {
+    giveUp.abort();
     server?.close().closeAllConnections();
     await caller.close();
   }

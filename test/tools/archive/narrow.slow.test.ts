@@ -61,6 +61,43 @@ await networkTest(import.meta.url, "a base arrives in a bucket at 1 Mbit/s", { t
   }).finally(() => garage.stop());
 });
 
+await networkTest(
+  import.meta.url,
+  "a stop does not wait for a base that a slow bucket takes",
+  { timeout: TEST_MS, skip: LACKS_GARAGE },
+  async () => {
+    const limit = shapedLoopback();
+    const garage = await Garage.start();
+    await withServers("Synod", {}, async (servers) => {
+      await putRandom(servers, "random/", 10);
+      await withArchiver(servers, garage.url, garage.env, async (archiver) => {
+        await archiver.caughtUp();
+        await archiver.end("SIGKILL");
+        limit("to", Number(new URL(garage.env.AWS_ENDPOINT_URL).port), "1mbit");
+        await archiver.start("--base-every=1s").caughtUp();
+        await putRandom(servers, "last/", 0.1);
+        await archiver.caughtUp();
+        assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+      });
+    }).finally(() => garage.stop());
+  },
+);
+
+await networkTest(import.meta.url, "a base arrives from a Synod at 1 Mbit/s", TEST_MS, async () => {
+  const limit = shapedLoopback();
+  await withServers("Synod", {}, async (servers) => {
+    await putRandom(servers, "random/", 13);
+    await fill(servers.endpoint(0), { keyBytes: 11, valueBytes: 1, putsAtOnce: 1 }, { most: 20 });
+    const port = Number(servers.endpoint(0).split(":")[1]);
+    limit("from", port, "1mbit");
+    await withArchiver(servers, join(servers.cluster.folder, "archive"), {}, async (archiver) => {
+      await archiver.caughtUp(WAIT_MS);
+      assert.doesNotMatch(archiver.log, /Warning/);
+      limit("from", port, "10gbit");
+    });
+  });
+});
+
 for (const kind of KINDS) {
   const title = `a revision that takes 45 s at 1 Mbit/s arrives from ${kind}`;
   await networkTest(import.meta.url, title, { timeout: TEST_MS, skip: lacks(kind) }, async () => {
@@ -79,6 +116,18 @@ for (const kind of KINDS) {
 }
 
 if (process.env["TEST_OWN_NETWORK"] === undefined) {
+  test("keys that are revoked end the archiver, so that its service can start it with new ones", { skip: LACKS_GARAGE }, async (t) => {
+    const garage = await Garage.start();
+    t.after(() => garage.stop());
+    await withServers("Synod", {}, async (servers) => {
+      const archiver = await ArchiverProcess.create([garage.url, `--endpoints=${servers.endpoint(0)}`, "--every=100ms"], garage.env);
+      t.after(() => archiver.end("SIGKILL"));
+      await archiver.start().caughtUp();
+      await garage.command("key", "delete", "--yes", garage.env.AWS_ACCESS_KEY_ID);
+      await until("its end", () => /^Error: cannot read/m.test(archiver.log) || assert.fail(archiver.log));
+    });
+  });
+
   test("recording goes on by itself after the bucket was full, also through a restart", { skip: LACKS_GARAGE }, async (t) => {
     const garage = await Garage.start();
     t.after(() => garage.stop());

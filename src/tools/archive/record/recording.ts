@@ -96,7 +96,9 @@ export class Recording {
       this.ending.abort();
       this.source.close();
       wake();
-      await Promise.allSettled([...tasks, ...this.running.values()]);
+      // At a stop, a piece that is on its way to a slow bucket must not use up the time for the rest of the log.
+      const jobs = this.options.stop.aborted ? [this.running.get("flush")] : this.running.values();
+      await Promise.allSettled([...tasks, ...jobs]);
     }
   }
 
