@@ -4,11 +4,13 @@ import { importOf } from "../../src/core/etcd-file/testing/files.js";
 import type { UserListing } from "../../src/core/kv/auth/model.js";
 import { NO_LEASE, type Pair } from "../../src/core/kv/model.js";
 import { CliError } from "../../src/terminal/errors.js";
+import type { Timeline } from "../../src/tools/archive/format/catalog.js";
 import { UNKNOWN_TTL_SECONDS } from "../../src/tools/archive/format/part.js";
 import { completeMsOf, readLastHeaders } from "../../src/tools/archive/read/age.js";
 import { doubtMsOf } from "../../src/tools/archive/read/doubt.js";
 import { nextExpiry } from "../../src/tools/archive/read/expiry.js";
 import { snapshotOf } from "../../src/tools/archive/read/extract.js";
+import { type Gap, gapsOf } from "../../src/tools/archive/read/gaps.js";
 import { type Point, resolvePoint, type Wanted } from "../../src/tools/archive/read/point.js";
 import { type ArchiveReader, openArchive } from "../../src/tools/archive/read/reader.js";
 import { hasPrefix, readKeys } from "../../src/tools/archive/read/state.js";
@@ -101,6 +103,7 @@ export async function checkArchive(stage: Stage, count: number, tally: Tally): P
     [],
     "verify finds only the damage that was done",
   );
+  checkGaps(stage, gapsOf(timelines, await readLastHeaders(archive)), timelines, note);
   for (const { timeline, first, last } of timelines.flatMap(({ spans }) => spans)) {
     for (const revision of new Set([first, last, ...Array.from({ length: count }, () => world.int(first, last + 1))])) {
       const file = await orRefusal(extract(archive, { timeline, revision }));
@@ -125,6 +128,19 @@ export async function checkArchive(stage: Stage, count: number, tally: Tally): P
     note(answer);
     if (answer === "time may lack writes" && !(file instanceof CliError)) {
       note(await checkRevert(archive, sight, file.point, stage));
+    }
+  }
+}
+
+/** Each revision between two timelines of one history was written in a gap that the commands name. */
+function checkGaps({ owners, world }: Stage, gaps: readonly Gap[], timelines: readonly Timeline[], note: (what: string) => void): void {
+  for (const [at, { name, log }] of timelines.entries()) {
+    const [before, history] = [timelines[at - 1], owners.get(name)];
+    if (before?.log.first !== undefined && history === owners.get(before.name) && (log.first ?? 0) > before.last + 1) {
+      const gap = gaps.find(({ after }) => after.name === name) ?? assert.fail(`no gap is named before ${name}`);
+      const [fromMs = 0] = world.timesShown(gap.fromMs);
+      assert.ok(fromMs <= (history?.writtenMsOf(before.last + 1) ?? 0), `the gap before ${name} is said to begin after its first write`);
+      note("gap named");
     }
   }
 }

@@ -121,6 +121,23 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     stage.start();
   },
 
+  async "a backlog meets a slow bucket"(stage) {
+    const { world, bucket, cluster } = stage;
+    stage.disturb();
+    stage.kill();
+    stage.write(600);
+    await world.pause(20_000);
+    bucket.travelMsMax = 1500;
+    stage.start();
+    await world.pause(world.int(10_000, MINUTE_MS));
+    if (world.chance(0.5)) {
+      stage.kill();
+      cluster.history.compacted = cluster.history.revision;
+      stage.start();
+    }
+    bucket.travelMsMax = TRAVEL_MS_MAX;
+  },
+
   async "stops and kills meet other troubles"(stage) {
     const { world } = stage;
     const trouble = async (): Promise<void> => {

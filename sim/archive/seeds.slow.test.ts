@@ -19,6 +19,7 @@ const ANSWERS = [
   "time refused for the clock",
   "revert refused",
   "revert allowed",
+  "gap named",
 ];
 const MEETINGS = ["write-once bucket", "versioned bucket", "stop in trouble, status 0", "stop in trouble, failed", "timeline expired"];
 

@@ -6,12 +6,14 @@ import { type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
 import { note, print } from "../../terminal/output/print.js";
 import { clearProgress } from "../../terminal/output/progress.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import type { Timeline } from "./format/catalog.js";
+import { newestTimeline, type Timeline } from "./format/catalog.js";
 import { openFor } from "./open.js";
 import { timeFlag } from "./options.js";
+import { completeMsOf, type LastHeaders, readLastHeaders } from "./read/age.js";
 import { type Change, changesOf } from "./read/changes.js";
-import { DOUBT_MS_MAX, describeGap, gapsOf, periodOf } from "./read/gaps.js";
+import { DOUBT_MS_MAX, describeGap, gapsOf, mayOverlap, type Period, periodOf } from "./read/gaps.js";
 import { isoTime, timelinesNamed } from "./read/point.js";
+import type { ArchiveReader } from "./read/reader.js";
 import { BrokenLog } from "./read/replay.js";
 
 export async function runChanges([url = "", prefix = ""]: readonly string[], flags: Flags): Promise<number> {
@@ -44,7 +46,8 @@ export async function runChanges([url = "", prefix = ""]: readonly string[], fla
     }
   }
   clearProgress();
-  const gaps = gapsOf(timelines).filter((gap) => gap.untilMs >= sinceMs && gap.fromMs <= untilMs);
+  const [headers, asked] = [await readLastHeaders(archive), { fromMs: sinceMs, untilMs }];
+  const gaps = gapsOf(timelines, headers).filter((gap) => mayOverlap(gap, asked));
   for (const gap of gaps) {
     archive.warn(describeGap(gap));
   }
@@ -57,7 +60,7 @@ export async function runChanges([url = "", prefix = ""]: readonly string[], fla
       hint: "synod archive extract --rev for the states before and after the gap, which synod archive list shows",
     });
   }
-  const remarks = [...(shown === undefined ? ["No archived revision matches."] : []), ...describeEnds(timelines, sinceMs, untilMs)];
+  const remarks = [...(shown === undefined ? ["No archived revision matches."] : []), ...describeEnds(archive, timelines, headers, asked)];
   if (remarks.length > 0) {
     note(remarks.join(" "));
   }
@@ -65,15 +68,16 @@ export async function runChanges([url = "", prefix = ""]: readonly string[], fla
 }
 
 /** Where the time that was asked for reaches beyond the archive. */
-function describeEnds(timelines: readonly Timeline[], sinceMs: number, untilMs: number): readonly string[] {
-  const periods = timelines.flatMap((timeline) => periodOf(timeline) ?? []);
-  const [first, last] = [periods[0], periods.at(-1)];
+function describeEnds(archive: ArchiveReader, timelines: readonly Timeline[], headers: LastHeaders, asked: Period): readonly string[] {
+  const periods = timelines.flatMap((timeline) => periodOf(timeline, headers) ?? []);
+  const [first, last, newest] = [periods[0], periods.at(-1), timelines.at(-1)];
   if (first === undefined || last === undefined) {
     return [];
   }
+  const endMs = (newest === newestTimeline(archive.catalog) ? completeMsOf(archive, headers) : undefined) ?? last.untilMs;
   const begin = `The archive begins at ${isoTime(first.fromMs)}.`;
-  const end = `The archive ends at revision ${timelines.at(-1)?.last}, as of ${isoTime(last.untilMs)}.`;
-  return [...(sinceMs > 0 && sinceMs < first.fromMs ? [begin] : []), ...(untilMs > last.untilMs ? [end] : [])];
+  const end = `The archive ends at revision ${newest?.last}, as of ${isoTime(endMs)}.`;
+  return [...(asked.fromMs > 0 && asked.fromMs < first.fromMs ? [begin] : []), ...(asked.untilMs > endMs ? [end] : [])];
 }
 
 function lineOf({ revision, afterMs, writtenMs, puts, deletes, prefix }: Change): string {

@@ -11,7 +11,7 @@ import { durationFlag } from "./options.js";
 import { completeMsOf, readLastHeaders } from "./read/age.js";
 import { repeatedTimes } from "./read/clock.js";
 import { formatKeep, keptTimelines, nextExpiry } from "./read/expiry.js";
-import { downtimesOf } from "./read/gaps.js";
+import { downtimesOf, type Gap, gapsOf } from "./read/gaps.js";
 import { describeCause, isoTime } from "./read/point.js";
 
 const STALE_AFTER_MS = 5 * 60_000;
@@ -33,7 +33,13 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
   const age = newest && `The newest revision is ${newest.last}${asOf}.`;
   const causes = timelines.map((timeline) => headers.get(timeline)?.cause);
   const beginnings = timelines.flatMap((timeline, at) => (timeline.number > 1 ? describeCause(timeline, causes[at]) : []));
-  const table = (): string => renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd();
+  const gaps = gapsOf(timelines, headers);
+  const table = (): string =>
+    renderTable(
+      HEADINGS,
+      spans.flatMap((_, at) => rowsOf(spans, at, gaps)),
+      [4, 5],
+    ).trimEnd();
   const result = {
     simple: () =>
       spans.length === 0
@@ -82,8 +88,8 @@ function describeDowntimes(spans: readonly Span[]): readonly string[] {
     return [];
   }
   const allMs = downtimes.reduce((sum, { fromMs, untilMs }) => sum + untilMs - fromMs, 0);
-  const often = downtimes.length === 1 ? "" : ` ${downtimes.length} times, for ${formatDuration(allMs)} in all, last`;
-  return [`The archiver was down${often} from ${isoTime(last.fromMs)} to ${isoTime(last.untilMs)}. The states of such a time need --rev.`];
+  const often = downtimes.length === 1 ? "" : ` It is the last of ${downtimes.length} such times, ${formatDuration(allMs)} in all.`;
+  return [`No archiver is known to have run from ${isoTime(last.fromMs)} to ${isoTime(last.untilMs)}, so that time needs --rev.${often}`];
 }
 
 function describeRetention(catalog: Catalog): readonly string[] {
@@ -110,9 +116,10 @@ function retentionJsonOf(catalog: Catalog): object {
 }
 
 /** With a row for the gap before it. */
-function rowsOf(span: Span, at: number, spans: readonly Span[]): readonly (readonly string[])[] {
+function rowsOf(spans: readonly Span[], at: number, gaps: readonly Gap[]): readonly (readonly string[])[] {
+  const span = spans[at] as Span;
   const { timeline, first, last, firstMs, lastMs, bases } = span;
-  const endMs = Math.max(...spans.slice(0, at).map((one) => one.lastMs));
+  const endMs = gaps.find(({ after }) => after.spans[0] === span)?.fromMs ?? Math.max(...spans.slice(0, at).map((one) => one.lastMs));
   const gap = [`(gap of ${formatDuration(firstMs - endMs)})`, "", isoTime(Math.max(0, endMs)), isoTime(firstMs)];
   const row = [timeline, `${first} to ${last}`, isoTime(firstMs), isoTime(lastMs), String(bases.length), formatBytes(span.bytes)];
   return at > 0 && firstMs > endMs ? [gap, row] : [row];

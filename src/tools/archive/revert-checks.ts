@@ -55,8 +55,9 @@ export async function checkDoubt(archive: ArchiveReader, point: Point, prefix: U
   const { revision } = point;
   const doubtMs = await doubtMsOf(archive, point, prefix);
   if (doubtMs > 0) {
+    const lack = Number.isFinite(doubtMs) ? `the writes of the ${formatDuration(doubtMs)} before` : "earlier writes";
     throw badArgument(
-      `the archiver was down or behind at that time, so revision ${revision} may lack the writes of the ${formatDuration(doubtMs)} before`,
+      `no archiver is known to have kept up at that time, so revision ${revision} may lack ${lack}`,
       `--rev ${revision} in place of --at, to undo those too\nor a later revision, which synod archive changes shows`,
     );
   }

@@ -6,6 +6,7 @@ import { type Flags, textFlag } from "../../terminal/flags.js";
 import { show } from "../../terminal/output/print.js";
 import { clearProgress } from "../../terminal/output/progress.js";
 import { openFor, warnOfStrays } from "./open.js";
+import { readLastHeaders } from "./read/age.js";
 import { describeGap, gapsOf } from "./read/gaps.js";
 import { timelinesNamed } from "./read/point.js";
 import { Damage } from "./read/reader.js";
@@ -28,7 +29,7 @@ export async function runVerify([url = ""]: readonly string[], flags: Flags): Pr
   };
   await show(result, textFlag(flags, "writeOut"));
   warnOfStrays(archive);
-  for (const gap of gapsOf(timelines)) {
+  for (const gap of gapsOf(timelines, await readLastHeaders(archive))) {
     archive.warn(describeGap(gap));
   }
   if (worst !== undefined) {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { ArchiverProcess } from "../../support/archiver.js";
 import { synod } from "../../support/processes.js";
 import { withServers } from "../../support/stores.js";
@@ -15,8 +16,8 @@ test("no command passes over a downtime or a gap in silence", (t) =>
     const [url, endpoints] = [join(servers.cluster.folder, "archive"), `--endpoints=${servers.endpoint(0)}`];
     const archiver = await ArchiverProcess.create([url, endpoints, "--every=100ms"]);
     t.after(() => archiver.end("SIGKILL"));
-    const record = async (): Promise<void> => {
-      await archiver.start().caughtUp();
+    const record = async (...flags: readonly string[]): Promise<void> => {
+      await archiver.start(...flags).caughtUp();
       assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
     };
     const put = (key: string) => servers.ask<{ header: { revision: string } }>(0, "kv/put", { key: btoa(key) });
@@ -44,14 +45,14 @@ test("no command passes over a downtime or a gap in silence", (t) =>
 
     await t.test("revert refuses a time at which the archiver was down, if its prefix was written then", async () => {
       for (const time of [soon, late]) {
-        assert.match(await run(128, "revert", "app/", `--at=${time}`, "--yes", endpoints), /down or behind at that time.*\ntry: --rev 3 /);
+        assert.match(await run(128, "revert", "app/", `--at=${time}`, "--yes", endpoints), /kept up at that time.*\ntry: --rev 3 /);
       }
       assert.match(await run(0, "revert", "other/", `--at=${late}`, "--dry-run", endpoints), /1 key to restore/);
       assert.match(await run(0, "revert", "--all", `--at=${running}`, "--dry-run", endpoints), /Dry run: 1 key would change/);
     });
 
     await t.test("list, extract and changes tell of the downtime", async () => {
-      assert.match(await run(0, "list"), /^The archiver was down from \S+ to \S+\. /m);
+      assert.match(await run(0, "list"), /^No archiver is known to have run from \S+ to \S+, /m);
       const [{ from, to }] = JSON.parse(await run(0, "list", "-w", "json")).timelines[0].spans[0].downtimes;
       assert.ok(from <= soon && late <= to);
       assert.match(await run(0, "extract", `${url}.db`, `--at=${late}`), /may lack those of the \S+ s before/);
@@ -65,7 +66,7 @@ test("no command passes over a downtime or a gap in silence", (t) =>
     await record();
 
     await t.test("changes, verify, list, extract and revert tell of the gap", async () => {
-      const gap = /The archive has a gap from \S+ to \S+, before timeline 000002/;
+      const gap = /The archive has a gap from \S+ to \S+, between revision 6 and timeline 000002/;
       assert.match(await run(6, "changes", "app/", `--since=${running}`), gap);
       assert.match(await run(0, "changes", "app/"), gap);
       assert.doesNotMatch(await run(0, "changes", "none/", `--until=${running}`), /gap|ends/);
@@ -74,5 +75,12 @@ test("no command passes over a downtime or a gap in silence", (t) =>
       assert.match(await run(0, "list"), /\(gap of /);
       assert.match(await run(6, "extract", `${url}.gap.db`, `--at=${inGap}`), /in a gap/);
       assert.match(await run(6, "revert", "app/", `--at=${inGap}`, "--yes", endpoints), /in a gap/);
+    });
+
+    await t.test("a new timeline that goes on from the same revision leaves no gap", async () => {
+      await record(`--recipient=${await identityToRecipient(await generateIdentity())}`);
+      const output = await run(0, "verify");
+      assert.equal(output.match(/has a gap/g)?.length, 1, output);
+      assert.match(await run(0, "list"), /^000003/m);
     });
   }));

@@ -10,9 +10,12 @@ import { hasPrefix } from "./state.js";
 /** A revision after the point that may have written under the prefix. Without `writtenMs`, the archive lacks it. */
 type NextWrite = { readonly revision: number; readonly writtenMs?: number | undefined };
 
-/** For how long before the time that was asked for `point` may lack writes under `prefix`. 0 if it is as exact as a running archiver makes it. */
+/**
+ * For how long before the time that was asked for `point` may lack writes under `prefix`. It is 0 if the point is as exact as a running
+ * archiver makes it, and infinite if nothing tells.
+ */
 export async function doubtMsOf(archive: ArchiveReader, point: Point, prefix: Uint8Array): Promise<number> {
-  const { timeline, askedMs, completeMs = point.writtenMs } = point;
+  const { timeline, askedMs, completeMs = Number.NEGATIVE_INFINITY } = point;
   const span = timeline.spans.find(({ last }) => last >= point.revision);
   if (askedMs === undefined || completeMs >= askedMs || span === undefined) {
     return 0;
@@ -22,7 +25,7 @@ export async function doubtMsOf(archive: ArchiveReader, point: Point, prefix: Ui
     return 0;
   }
   const before = await resolvePoint(archive, { revision: next.revision - 1, timeline: timeline.name });
-  const afterMs = Math.max(completeMs, before.completeMs ?? 0);
+  const afterMs = Math.max(completeMs, before.completeMs ?? completeMs);
   const wasRecording = span.eras.some((era) => covers(era, askedMs)) && (next.writtenMs ?? askedMs) - afterMs <= DOUBT_MS_MAX;
   return wasRecording ? 0 : Math.max(0, askedMs - afterMs);
 }

@@ -53,7 +53,12 @@ export async function resolvePoint(archive: ArchiveReader, wanted: Wanted): Prom
   for (const loss of timeline.losses) {
     archive.warn(`The archive is incomplete: ${loss}.`);
   }
-  const reads = place.reads.filter(([at, ms]) => at <= place.revision && ms > 0);
+  const upToPlace = (marks: readonly Mark[]): readonly Mark[] => marks.filter(([at, ms]) => at <= place.revision && ms > 0);
+  // The parts of an archiver that catches up have no read, but their headers tell of the last one before them.
+  const earlierReads = parts.map(
+    ({ last, timeMs: partMs, header: { completeMs = 0 } }): Mark => [last, completeMs < partMs ? completeMs : 0],
+  );
+  const reads = upToPlace(place.reads).length > 0 ? upToPlace(place.reads) : upToPlace(earlierReads);
   return {
     ...{ timeline, revision: place.revision, clusterId: timeline.clusterId, askedMs: timeMs },
     writtenMs: await arrivalOf(archive, place),
