@@ -23,11 +23,12 @@ export type LifeOptions = {
   /** See `UsersOptions`. */
   readonly appliedBefore: number;
   readonly fragmentBytesMax?: number | undefined;
+  readonly noteEveryMs?: number | undefined;
   /** Gets the lines of the audit log, if `config` names one. */
   readonly onAudit: (lines: string) => void;
 };
 
-export function startServices({ server, config, random, log, appliedBefore, onAudit, fragmentBytesMax }: LifeOptions): ClientServices {
+export function startServices({ server, config, random, log, appliedBefore, onAudit, ...tuning }: LifeOptions): ClientServices {
   const { clock } = server;
   const crypto = new SimCrypto(clock);
   const passwords = new Passwords({ cost: config.bcryptCost, clock, random, crypto });
@@ -37,7 +38,7 @@ export function startServices({ server, config, random, log, appliedBefore, onAu
   // These tokens have the claims of a JWT, and take the same way through the server.
   const jwt = config.jwtMethod === "none" ? null : spareTokens({ secrets, ttlMs: config.tokenTtlMs, clock, crypto });
   const users = startUsers({ server, config, random, crypto, passwords, audit, jwt, secrets, appliedBefore });
-  return clientServices({ server, config, random, users, fragmentBytesMax, memoryBytes: () => 0, call: callPeer, trial: null });
+  return clientServices({ server, config, random, users, ...tuning, memoryBytes: () => 0, call: callPeer, trial: null });
 }
 
 /** Only moving the coordinator needs this, which the nemesis does in the server's process. */

@@ -111,6 +111,8 @@ export class Machine {
   onQuarantined: (server: Server) => void = () => {};
   /** Settings that a test has changed for the next start. */
   overrides: Partial<ServerConfig> = {};
+  /** Stretches the timers that no setting governs: the check of free space, and the notes of revisions. */
+  pollMs: number | undefined;
 
   constructor(options: MachineOptions) {
     this.options = options;
@@ -245,6 +247,7 @@ export class Machine {
       directory: DIRECTORY,
       segmentBytes: config.segmentBytes,
       reserveBytes: 1024,
+      pollMs: this.pollMs,
       isLean: true,
       follower: replay,
       onFailure: (failure) => host.alive && this.fail(host, failure),
@@ -353,6 +356,7 @@ export class Machine {
       appliedBefore,
       onAudit,
       fragmentBytesMax: this.options.limits?.fragmentBytesMax,
+      noteEveryMs: this.pollMs,
     });
     this.ownListeners = server.rights.listeners;
     this.port = new ClientPort({ engine, host, clock: server.clock, services, fail: (error) => monitor.fail(error) });

@@ -65,6 +65,8 @@ export type ServicesOptions = {
   readonly proofs?: Proofs;
   /** See `WatchOptions`. */
   readonly fragmentBytesMax?: number | undefined;
+  /** How often the newest revision is noted. Only simulations of many days set it. */
+  readonly noteEveryMs?: number | undefined;
   /** Whether the store is in the folder `member` of the data directory. */
   readonly isInMember?: boolean | undefined;
 };
@@ -145,6 +147,7 @@ export function clientRpcs({
   proofs,
   isInMember,
   fragmentBytesMax,
+  noteEveryMs,
 }: ServicesOptions): readonly Rpc[] {
   const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
   const { method } = KeyValueStore;
@@ -161,7 +164,7 @@ export function clientRpcs({
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),
     ...clientsService(server),
-    ...keyspaceService({ server, times: noteTimes(server) }),
+    ...keyspaceService({ server, times: noteTimes(server, noteEveryMs) }),
     ...trialService(trial),
   ];
 }

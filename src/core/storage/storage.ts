@@ -49,6 +49,8 @@ export type StorageOptions = {
   readonly ballastBytes?: number;
   /** Space is low below this many free bytes, default 64 MiB. */
   readonly reserveBytes?: number;
+  /** See `SpaceOptions`. Only simulations of many days set it. */
+  readonly pollMs?: number | undefined;
   /** Whether old decided commands are left on disk, as `stored` batches, for the caller to read piece by piece. Default false. */
   readonly isLean?: boolean;
   /** Is shown the commands that are left on disk. */
@@ -82,7 +84,7 @@ export type Storage = {
   close(): Promise<void>;
 };
 
-type Settings = Required<Omit<StorageOptions, "onFailure">> & { readonly onFailure: (failure: StorageFailure) => void };
+type Settings = Required<Omit<StorageOptions, "pollMs">> & Pick<StorageOptions, "pollMs">;
 
 /** Opens the directory. Rejects with a StorageFailure of any kind; then nothing is held. */
 export async function openStorage(options: StorageOptions): Promise<Storage> {

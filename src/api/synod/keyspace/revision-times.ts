@@ -43,7 +43,7 @@ export class RevisionTimes {
 }
 
 /** Takes notes of `server` until it ends, except while it is behind the others: then it learns of writes too late. */
-export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store" | "clock">): RevisionTimes {
+export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store" | "clock">, everyMs = NOTE_EVERY_MS): RevisionTimes {
   const times = new RevisionTimes();
   const look = (): void => {
     const { coordinator, highestKnownDecided } = server.replicaStatus();
@@ -51,6 +51,6 @@ export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store
       times.note(server.store.revision, server.clock.wallMillis());
     }
   };
-  const timer = every(server.clock, NOTE_EVERY_MS, () => (server.life.phase === "ended" ? timer.cancel() : look()));
+  const timer = every(server.clock, everyMs, () => (server.life.phase === "ended" ? timer.cancel() : look()));
   return times;
 }

@@ -21,6 +21,8 @@ export type SpaceOptions = {
   readonly ballastBytes: number;
   /** Below this many free bytes space is low. */
   readonly reserveBytes: number;
+  /** The time between two checks. Default: SPACE_POLL_MS. */
+  readonly pollMs?: number | undefined;
   readonly onFailure: (failure: StorageFailure) => void;
   /** Called after each check of the disk. */
   readonly onCheck: () => void;
@@ -143,7 +145,7 @@ export class SpaceKeeper {
       this.gone = true;
     }
     if (!this.closed) {
-      this.timer = this.options.clock.after(SPACE_POLL_MS, () => {
+      this.timer = this.options.clock.after(this.options.pollMs ?? SPACE_POLL_MS, () => {
         this.looking = this.look();
       });
     }
