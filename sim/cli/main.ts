@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { CliError, EXIT, renderError } from "../../src/terminal/errors.js";
 import { runClient } from "./client.js";
 import { runExhaustive } from "./exhaustive.js";
+import { runLong } from "./long.js";
 import { runSim } from "./run.js";
 import { runSearch } from "./search.js";
 import { SIM } from "./simulator.js";
@@ -27,6 +28,7 @@ Examples:
   ${SIM} --faults network --servers 5
   ${SIM} --search --minutes 5         five minutes of rare schedules of the agreement
   ${SIM} --client --seeds 100         the npm client amid troubles
+  ${SIM} --long --seed 1 --days 30    a quiet month
   ${SIM} --demo partition             two halves that accept different writes, and why Synod does not
 `;
 
@@ -55,6 +57,8 @@ const flags = new Command(SIM)
   .option("--exhaustive [family]", "every schedule of small cases: ballots, tie-break, changes, wipes, crashes, reads (default all)")
   .option("--search", "search the agreement alone for schedules that do harm; --minutes is then the CPU time for all seeds")
   .option("--client", "seeds in which the npm client runs programs, checked against the promises of its manual")
+  .option("--long", "quiet seeds that last for days, checked for retention, expiry, reported times and growth")
+  .option("--days <d>", "with --long: virtual days of each seed (default 12)")
   .option("--mutant <name>", "plant a bug on purpose, to see it caught (sim/mutants/MUTANTS.md)")
   .option("--json", "one line of JSON for each seed, and one for all")
   .addHelpText("after", HELP)
@@ -63,7 +67,8 @@ const flags = new Command(SIM)
   .opts();
 
 process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
-const run = "client" in flags ? runClient : "search" in flags ? runSearch : "exhaustive" in flags ? runExhaustive : runSim;
+const modes = { long: runLong, client: runClient, search: runSearch, exhaustive: runExhaustive };
+const run = Object.entries(modes).find(([flag]) => flag in flags)?.[1] ?? runSim;
 const exitCode = await run(flags).catch((error: unknown) => {
   if (!(error instanceof CliError)) {
     throw error;

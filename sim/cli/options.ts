@@ -36,6 +36,7 @@ export type SimOptions = {
   readonly seeds: number;
   /** Null if the seed decides. */
   readonly minutes: number | null;
+  readonly days: number | null;
   readonly servers: number | null;
   readonly faults: readonly FaultKind[] | null;
   readonly policy: PolicyMode | null;
@@ -61,6 +62,7 @@ const SEED_DEFAULT = 1;
 const SEEDS_DEFAULT = 10;
 const SEEDS_MAX = 1_000_000_000;
 const MINUTES_MAX = 1000;
+const DAYS_MAX = 366;
 const SERVERS_MAX = 7;
 
 /** Families that --faults takes in place of their kinds. */
@@ -80,6 +82,7 @@ export function simOptions(flags: Flags): SimOptions {
     seed: integer(flags, "seed", { min: 0, max: Number.MAX_SAFE_INTEGER }) ?? SEED_DEFAULT,
     seeds: integer(flags, "seeds", { min: 1, max: SEEDS_MAX }) ?? SEEDS_DEFAULT,
     minutes: minutes(flags),
+    days: integer(flags, "days", { min: 1, max: DAYS_MAX }),
     servers: integer(flags, "servers", { min: 1, max: SERVERS_MAX }),
     faults: faultKinds(textFlag(flags, "faults")),
     policy: oneOf(flags, "policy", POLICY_MODES),
@@ -105,7 +108,10 @@ function isGiven(flags: Flags, name: string): boolean {
   return flags[name] !== undefined;
 }
 
-function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace, html }: SimOptions): void {
+function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace, html, days }: SimOptions): void {
+  if (days !== null && !isGiven(flags, "long")) {
+    throw badArgument("--days goes with --long: other seeds last for --minutes", `${SIM} --long --days ${days}`);
+  }
   if (pulse && trace === null && html === null) {
     throw badArgument("--pulse goes with --trace or --html: it says what the file holds", `${SIM} --seed 1 --trace run.txt --pulse`);
   }
