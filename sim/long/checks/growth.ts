@@ -30,10 +30,10 @@ const BOUNDS: Readonly<Record<string, number>> = {
   "AuthTable.tokensByDigest": TOKENS_MAX,
   "AuthTable.tokensByUser[]": TOKENS_A_USER_MAX,
   "Happenings.kept": HAPPENINGS_MAX,
-  "Housekeeping.samples": 1200,
   "LeaseClock.buckets": 256,
   "Logins.known": REMEMBERED_MAX,
   "OwnSession.window": SESSION_OUTSTANDING_MAX,
+  "Samples.kept": 1600,
   "Server.parts.replica.pingsSent": 610,
   "Server.parts.replica.prefix": SLOTS_MAX,
   // One for each hour of a token's time, which is a third of the longest run at most.

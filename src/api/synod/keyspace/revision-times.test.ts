@@ -28,3 +28,15 @@ test("a day of writes: true for all, exact for the last hours", () => {
     ok(second < day - 3600 || beforeMs - afterMs === 1000);
   }
 });
+
+test("a week of writes: no time is vague by more than a thousandth of its age", () => {
+  const times = new RevisionTimes();
+  const week = 7 * 86_400;
+  for (let second = 1; second <= week; second++) {
+    times.note(second, second * 1000);
+  }
+  for (let second = 2; second < week - 3600; second += 1000) {
+    const { afterMs, beforeMs } = times.spanOf(second);
+    ok(beforeMs - afterMs <= week - second, `the write of second ${second} is put between ${afterMs} and ${beforeMs} ms`);
+  }
+});

@@ -1,44 +1,42 @@
 /**
  * Estimates when each revision was written. Revisions carry no time, so this server notes the newest one every second, by its own wall
- * clock. The notes are not part of the replicated state, and end with the process. They are bounded: old ones get further apart.
+ * clock. The notes are not part of the replicated state, and end with the process. Old ones get further apart.
  */
 
 import { partitionPoint } from "../../../base/arrays.js";
+import { Samples } from "../../../base/samples.js";
 import type { Server } from "../../../core/server/server.js";
 import { every } from "../../rpc/terms/timers.js";
 
 const NOTE_EVERY_MS = 1000;
 /** A server that is further behind applies writes noticeably later than they were made. */
 const LAG_SLOTS_MAX = 100;
-/** A day of continuous writes makes 86,400 notes. They are thinned out to this many. */
-const NOTES_MAX = 16_384;
+/** A time may be vague by this share of its age, so the last hour is exact. A year of continuous writes then leaves about 28,000 notes. */
+const VAGUE_SHARE = 1 / 1800;
 
 /** The write came between the two, in milliseconds since 1970. `afterMs` is 0 where no note is that old, `beforeMs` where none is that new. */
 export type Span = { readonly afterMs: number; readonly beforeMs: number };
 
-/** The first and the last time at which `revision` was seen to be the newest. */
-type Note = { readonly revision: number; readonly firstMs: number; lastMs: number };
+/** The first and the last time at which `revision` was seen to be the newest, in milliseconds since 1970. */
+type Note = { readonly revision: number; readonly at: number; lastMs: number };
 
 export class RevisionTimes {
-  private notes: Note[] = [];
+  private readonly notes = new Samples<Note>(VAGUE_SHARE);
 
   /** At `atMs`, `revision` is the newest. */
   note(revision: number, atMs: number): void {
-    const newest = this.notes.at(-1);
+    const newest = this.notes.all.at(-1);
     if (newest?.revision === revision) {
       newest.lastMs = atMs;
       return;
     }
-    if (this.notes.length === NOTES_MAX) {
-      // The older a write, the less exactly its time matters: of the older half every second note goes.
-      this.notes = this.notes.filter((_, index) => index >= NOTES_MAX / 2 || index % 2 === 0);
-    }
-    this.notes.push({ revision, firstMs: atMs, lastMs: atMs });
+    this.notes.add({ revision, at: atMs, lastMs: atMs });
   }
 
   spanOf(revision: number): Span {
-    const low = partitionPoint(this.notes, (note) => note.revision < revision);
-    return { afterMs: this.notes[low - 1]?.lastMs ?? 0, beforeMs: this.notes[low]?.firstMs ?? 0 };
+    const notes = this.notes.all;
+    const low = partitionPoint(notes, (note) => note.revision < revision);
+    return { afterMs: notes[low - 1]?.lastMs ?? 0, beforeMs: notes[low]?.at ?? 0 };
   }
 }
 

@@ -5,6 +5,7 @@
  */
 
 import { LEVEL_MIN } from "../../../base/levels.js";
+import { Samples } from "../../../base/samples.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { currentLevel } from "../../../paxos/replica.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
@@ -20,8 +21,8 @@ import type { Retention } from "./retention.js";
 
 /** How often the coordinator checks, which is also the precision of ages. */
 export const CHECK_INTERVAL_MS = 1000;
-/** Samples of (time, revision) kept; older ones are thinned out, so that they span any age. */
-export const SAMPLES_MAX = 1200;
+/** History and sessions may stay this share of their time longer, because old samples are thinned. A year then needs about 1,500. */
+const LATE_SHARE = 1 / 20;
 /** A session that was not used for this long expires: a server that stopped leaves one behind at each start. */
 export const SESSION_IDLE_MS = 3_600_000;
 /** Sessions are not expired until this many slots were used, so that an idle cluster writes nothing. */
@@ -45,7 +46,7 @@ type Sample = { readonly at: Micros; readonly revision: number; readonly slot: n
 
 export class Housekeeping {
   private readonly options: HousekeepingOptions;
-  private samples: Sample[] = [];
+  private samples = new Samples<Sample>(LATE_SHARE);
   private active = false;
   /** The last slot that earlier coordinators may have decided. */
   private inherited = 0;
@@ -65,7 +66,7 @@ export class Housekeeping {
     const { decided, coordinator } = this.options.driver.replica;
     this.active = active;
     this.inherited = Math.max(decided, coordinator?.recovered ?? 0);
-    this.samples = [];
+    this.samples = new Samples(LATE_SHARE);
     this.compactingTo = 0;
     this.repeatAt = 0;
     this.nextCheck = 0;
@@ -110,14 +111,11 @@ export class Housekeeping {
   }
 
   private sample(sample: Sample): void {
-    const last = this.samples.at(-1);
+    const last = this.samples.all.at(-1);
     if (last !== undefined && last.revision === sample.revision && last.slot === sample.slot) {
       return; // nothing was written: the older sample says more
     }
-    this.samples.push(sample);
-    if (this.samples.length > SAMPLES_MAX) {
-      this.samples = this.samples.filter((_, i) => i % 2 === 0 || i === this.samples.length - 1);
-    }
+    this.samples.add(sample);
   }
 
   private compact(now: Micros, store: KvStore): void {
@@ -138,12 +136,12 @@ export class Housekeeping {
   /** Keeps the newest revision that is known to be older than the limit: whatever it superseded has been history for as long. */
   private targetByAge(now: Micros): number {
     const horizon = now - this.options.config.historyMaxAgeMs * MICROS_A_MILLI;
-    return (this.samples.findLast(({ at }) => at <= horizon)?.revision ?? 1) - 1;
+    return (this.samples.at(horizon)?.revision ?? 1) - 1;
   }
 
   private expireSessions(now: Micros, store: KvStore): void {
     const horizon = now - SESSION_IDLE_MS * MICROS_A_MILLI;
-    const below = this.samples.findLast(({ at }) => at <= horizon)?.slot ?? 0;
+    const below = this.samples.at(horizon)?.slot ?? 0;
     if (below - this.expiredBelow >= SESSION_EXPIRY_SLOTS_MIN && store.stats().sessions > 0) {
       this.expiredBelow = below;
       this.propose({ kind: "expireSessions", usedBelowSlot: below });
