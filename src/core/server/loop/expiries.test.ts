@@ -41,6 +41,23 @@ test("history ends at history_max_age", SLOW, async () => {
   ok(cluster.server(1).store.compactedRevision > before);
 });
 
+test("history ends at history_max_age although the coordinator changes more often, and not before", SLOW, async () => {
+  const cluster = await TestCluster.started(3, { historyMaxAgeMs: 15_000 });
+  for (const value of ["a", "b", "c"]) {
+    await cluster.outcomeOf(cluster.put(0, "k", value));
+  }
+  const compacted = [];
+  for (const successor of [1, 2, 0, 1, 2]) {
+    for (const index of [0, 1, 2]) {
+      cluster.server(index).elect(cluster.server(successor).address);
+    }
+    await cluster.run(4500);
+    equal(cluster.server(0).coordinator, cluster.server(successor).address);
+    compacted.push(cluster.server(0).store.compactedRevision);
+  }
+  deepEqual(compacted, [0, 0, 0, 3, 3]);
+});
+
 test("the session that a restart leaves behind ends after SESSION_IDLE_MS", SLOW, async () => {
   const cluster = await TestCluster.started(1);
   await cluster.outcomeOf(cluster.put(0, "k", "v"));

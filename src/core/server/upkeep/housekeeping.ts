@@ -1,7 +1,8 @@
 /**
  * The commands that the coordinator proposes by itself: compaction of history that is too old or too large, the quota, and the
- * expiry of sessions nobody used for long. Every replica then does the same at the same slot. Times are the coordinator's
- * monotonic clock, and its samples begin afresh with each coordinator: history may be kept longer, never shorter.
+ * expiry of sessions nobody used for long. Every replica then does the same at the same slot. Every server samples what it has
+ * applied, by its monotonic clock, so that an election loses no ages. It applies nothing before that is decided, so a server that lags,
+ * replays its log or installs a snapshot takes revisions for younger than they are: history may be kept longer, never shorter.
  */
 
 import { LEVEL_MIN } from "../../../base/levels.js";
@@ -19,7 +20,7 @@ import type { ServerConfig } from "../terms/config.js";
 import { quotaWithin } from "../terms/memory.js";
 import type { Retention } from "./retention.js";
 
-/** How often the coordinator checks, which is also the precision of ages. */
+/** How often the coordinator checks. */
 export const CHECK_INTERVAL_MS = 1000;
 /** History and sessions may stay this share of their time longer, because old samples are thinned. A year then needs about 1,500. */
 const LATE_SHARE = 1 / 20;
@@ -46,7 +47,7 @@ type Sample = { readonly at: Micros; readonly revision: number; readonly slot: n
 
 export class Housekeeping {
   private readonly options: HousekeepingOptions;
-  private samples = new Samples<Sample>(LATE_SHARE);
+  private readonly samples = new Samples<Sample>(LATE_SHARE);
   private active = false;
   /** The last slot that earlier coordinators may have decided. */
   private inherited = 0;
@@ -61,12 +62,10 @@ export class Housekeeping {
     this.options = options;
   }
 
-  /** Discards the samples when the coordinator or its ballot changes. */
   onCoordination(active: boolean): void {
     const { decided, coordinator } = this.options.driver.replica;
     this.active = active;
     this.inherited = Math.max(decided, coordinator?.recovered ?? 0);
-    this.samples = new Samples(LATE_SHARE);
     this.compactingTo = 0;
     this.repeatAt = 0;
     this.nextCheck = 0;
@@ -74,6 +73,7 @@ export class Housekeeping {
 
   tick(now: Micros): void {
     const store = this.options.applier.store;
+    this.sample(now, store);
     // Until it has applied what its predecessors decided, a coordinator sees an old quota and an old size.
     if (!this.active || store.appliedSlot < this.inherited) {
       return;
@@ -85,7 +85,6 @@ export class Housekeeping {
       return;
     }
     this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
-    this.sample({ at: now, revision: store.revision, slot: store.appliedSlot });
     if (now >= this.repeatAt || (this.awaitsMemory && this.options.memory.isKnown)) {
       this.repeatAt = now + REPEAT_MS * MICROS_A_MILLI;
       this.compactingTo = 0;
@@ -110,12 +109,12 @@ export class Housekeeping {
     }
   }
 
-  private sample(sample: Sample): void {
+  private sample(now: Micros, { revision, appliedSlot: slot }: KvStore): void {
     const last = this.samples.all.at(-1);
-    if (last !== undefined && last.revision === sample.revision && last.slot === sample.slot) {
+    if (last?.revision === revision && last.slot === slot) {
       return; // nothing was written: the older sample says more
     }
-    this.samples.add(sample);
+    this.samples.add({ at: now, revision, slot });
   }
 
   private compact(now: Micros, store: KvStore): void {
