@@ -35,8 +35,6 @@ export class Stage {
   readonly cluster: Cluster;
   readonly api: ApiClient;
   readonly story: string[] = [];
-  /** When any process started. */
-  readonly starts: number[] = [];
   /** When a server last ended or was cut off. The cluster may have had no coordinator for some ticks after that. */
   lossAt = 0;
   private readonly lives: Life[] = [];
@@ -102,7 +100,6 @@ export class Stage {
     return {
       started: (_at, index) => {
         this.lives[index] = { startedAt: this.now, presentSince: this.now, loggedAt: [] };
-        this.starts.push(this.now);
       },
       ended: (_at, index) => this.lose(index),
       logged: (_at, index) => void this.lifeOf(index).loggedAt.push(this.now),

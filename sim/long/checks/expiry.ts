@@ -1,6 +1,7 @@
 /** Abandoned sessions, tokens and leases last as long as the manual says, and then end. The coordinator's state is judged. */
 import { formatDuration } from "../../../src/base/quantities.js";
-import { leaseId } from "../../../src/core/kv/model.js";
+import type { KvStore } from "../../../src/core/kv/kv-store.js";
+import { leaseId, sessionId } from "../../../src/core/kv/model.js";
 import { SESSION_EXPIRY_SLOTS_MIN, SESSION_IDLE_MS } from "../../../src/core/server/upkeep/housekeeping.js";
 import { type Creation, ELECTION_MS, type Grant, type Load } from "../load.js";
 import { BEAT_MS, TICK_MS } from "../plan.js";
@@ -19,16 +20,26 @@ function countPossiblyAfter(creations: readonly Creation[], time: number): numbe
   return creations.filter(({ endedAt }) => endedAt >= time).length;
 }
 
+/** The servers' own sessions have no secret. Their number is unknown, since a server repeats its registration until it has applied one. */
+function countClientSessions(store: KvStore): number {
+  let count = 0;
+  for (let id = 1; ; id++) {
+    const secret = store.sessionSecret(sessionId(id));
+    if (secret === "unseen") {
+      return count;
+    }
+    count += Number(secret !== "gone" && secret.length > 0);
+  }
+}
+
 export function demandSessions(stage: Stage, { sessions }: Load, slots: Timeline, { name, server, life }: Member): void {
-  const count = server.store.stats().sessions;
+  const count = countClientSessions(server.store);
   const least = countSurelyAfter(sessions, stage.now - SESSION_IDLE_MS);
   stage.demand("sessions last their time", count >= least, () => `${name} has ${count} sessions, but ${least} began within the hour`);
   const horizon = stage.now - LATE_FACTOR * SESSION_IDLE_MS - 2 * TICK_MS;
   if (life.presentSince <= horizon) {
     const from = slots.timeOf(slots.valueAt(horizon) - SESSION_EXPIRY_SLOTS_MIN);
-    // Each process of a server has a session too.
-    const own = stage.plan.servers + stage.starts.filter((at) => at >= from).length;
-    const most = countPossiblyAfter(sessions, from) + own;
+    const most = countPossiblyAfter(sessions, from);
     stage.demand("sessions end", count <= most, () => `${name} has ${count} sessions, of which at most ${most} are not overdue`);
   }
 }
