@@ -3,11 +3,13 @@
  * collection needs no registration unless it is large. What only a closure or a WeakMap holds is not found.
  */
 import { REMEMBERED_MAX } from "../../../src/api/rpc/auth/remember.js";
+import { present } from "../../../src/base/assert.js";
 import { formatBytes } from "../../../src/base/quantities.js";
 import { TOKENS_A_USER_MAX, TOKENS_MAX } from "../../../src/core/kv/auth/model.js";
 import { SESSION_OUTSTANDING_MAX } from "../../../src/core/kv/limits.js";
 import { HAPPENINGS_MAX } from "../../../src/core/server/recording/happenings.js";
 import { BLOCK_BYTES } from "../../../src/core/storage/limits.js";
+import { DIRECTORY } from "../../cluster/machine.js";
 import { SimDisk } from "../../disk/sim-disk.js";
 import { SimFileSystem } from "../../disk/sim-file-system.js";
 import { Engine } from "../../engine/engine.js";
@@ -45,10 +47,12 @@ const LOG_BYTES_MAX = SLOTS_MAX * 2 * BLOCK_BYTES;
 /** A snapshot, the one before it, and what they take more than the data counts. */
 const SNAPSHOTS_MAX = 3;
 
-export function demandLevelDisk(stage: Stage, { name, server }: Member): void {
-  const { diskBytes, store } = server.status();
-  const most = LOG_BYTES_MAX + SNAPSHOTS_MAX * store.dataBytes;
-  const flaw = (): string => `${name} has ${formatBytes(diskBytes)} on disk for ${formatBytes(store.dataBytes)} of data`;
+export function demandLevelDisk(stage: Stage, { index, name, server }: Member): void {
+  const files = present(stage.cluster.machine(index).disk.copy().get(DIRECTORY), "a server has its directory");
+  const diskBytes = [...files.values()].reduce((sum, file) => sum + file.length, 0);
+  const { dataBytes } = server.store.stats();
+  const most = LOG_BYTES_MAX + SNAPSHOTS_MAX * dataBytes;
+  const flaw = (): string => `${name} has ${formatBytes(diskBytes)} on disk for ${formatBytes(dataBytes)} of data`;
   stage.demand("the disk levels off", diskBytes <= most, flaw);
 }
 
