@@ -16,6 +16,8 @@ const script = fileURLToPath(import.meta.url);
 const root = join(dirname(script), "..");
 const page = join(root, "sim", "mutants", "MUTANTS.md");
 const SEEDS_MAX = 2000;
+const LONG_SEEDS_MAX = 20;
+const LONG_DAYS = 2;
 /** Ends a hunt whose bug makes the run hang. */
 const HUNT_MS_MAX = 1_800_000;
 
@@ -47,8 +49,8 @@ These bugs test the tests. Each is [planted](README.md) in a copy of the program
 must catch it. Every implemented invariant of [PROTOCOL §7.1](../../docs/internals/protocol.md) has at least one.
 The files in \`sim/mutants\` say in a sentence what each does wrong.
 
-\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\`, \`--search\` or \`--client\` if
-the seed says so.
+\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\`, \`--search\`, \`--client\` or
+\`--long --days ${LONG_DAYS}\` if the seed says so.
 \`npm run mutants\` tries them all and writes this page. The column "caught by" names the first check that fails, which
 may belong to another invariant.
 
@@ -126,11 +128,29 @@ async function runClient(path, { seed: recorded, breaks, isOnly }) {
   process.disconnect();
 }
 
+/** The same for a bug that takes hours to show. */
+async function runLong(path, { seed: recorded, breaks, isOnly }) {
+  const { runLongSeed } = await import(pathToFileURL(path).href);
+  for (const seed of new Set([recorded || 1, ...Array.from({ length: isOnly ? 0 : LONG_SEEDS_MAX }, (_, i) => i + 1)])) {
+    const { violation } = await runLongSeed({ seed, days: LONG_DAYS, servers: null }, drain);
+    if (isOnly ? violation !== null : violation?.invariant === breaks) {
+      process.send({ by: "that check", seed, schedule: "long" });
+      break;
+    }
+  }
+  process.disconnect();
+}
+
 /** The hunts that do not run ordinary seeds, by the schedule in their record. */
-const HUNTS = { search: { entry: "sim/search/search.ts", run: runSearch }, client: { entry: "sim/client/run.ts", run: runClient } };
+const HUNTS = {
+  search: { entry: "sim/search/search.ts", run: runSearch },
+  client: { entry: "sim/client/run.ts", run: runClient },
+  long: { entry: "sim/long/run.ts", run: runLong },
+};
 
 async function huntBySeeds(bug, record) {
-  const before = bug?.file.endsWith("/client.txt") ? { ...record, schedule: "client", breaks: bug.breaks } : record;
+  const schedule = ["client", "long"].find((name) => bug?.file.endsWith(`/${name}.txt`));
+  const before = schedule === undefined ? record : { ...record, schedule, breaks: bug.breaks };
   const path = await bundle(bug, HUNTS[before.schedule]?.entry);
   return new Promise((resolve) => {
     const child = fork(script, ["--seeds", path, JSON.stringify(before)], { timeout: HUNT_MS_MAX, killSignal: "SIGKILL" });

@@ -133,3 +133,11 @@ test("--client: a planted bug breaks its promise, and flags that it cannot obey 
   assert.match(stdout, /^seed 1 breaks "observe is told of each request".*--client --seed 1 --mutant npm-success-unobserved/s);
   assert.match((await sim(["--client", "--storm"])).stderr, /--storm does not go with --client/);
 });
+
+test("--long: a planted bug fails its check, the output says how to see it again, and other flags are refused", async () => {
+  const { code, stdout } = await sim(["--long", "--seed", "9", "--days", "2", "--mutant", "long-uptime-wraps"]);
+  assert.equal(code, 1);
+  assert.match(stdout, /reported times are true: n1 is off by .*--long --seed 9 --days 2 --servers 1 --mutant long-uptime-wraps/s);
+  assert.match((await sim(["--long", "--storm"])).stderr, /--storm does not go with --long/);
+  assert.match((await sim(["--days", "2"])).stderr, /--days goes with --long/);
+});

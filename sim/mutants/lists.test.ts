@@ -5,6 +5,7 @@ import { deepEqual, ok } from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { PROMISES } from "../client/promises.js";
+import { CHECKS } from "../long/checks/names.js";
 import { loadPlanter, REPOSITORY } from "../testing/planter.js";
 
 const { readBugs, testFileOf } = await loadPlanter();
@@ -30,6 +31,10 @@ test("each invariant that is built has a bug that breaks it", () => {
 
 test("each check of the client has a bug that breaks it", () => {
   deepEqual(new Set(bugs.filter(({ name }) => name.startsWith("npm-")).map(({ breaks }) => breaks)), new Set(PROMISES));
+});
+
+test("each check of the long seeds has a bug that breaks it", () => {
+  deepEqual(new Set(bugs.filter(({ name }) => name.startsWith("long-")).map(({ breaks }) => breaks)), new Set(CHECKS));
 });
 
 test("sim/mutants/MUTANTS.md says what caught each of them", () => {

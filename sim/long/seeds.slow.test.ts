@@ -1,0 +1,25 @@
+// Only in a full run.
+/** Fixed long seeds of two days, for the cases that the gate's seeds and a drawn month may lack. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { drain } from "../testing/drain.js";
+import { CHECKS } from "./checks/names.js";
+import { runLongSeed } from "./run.js";
+
+test("three servers pass every check, although one is away for so long that it needs a snapshot", async () => {
+  const { violation, tally } = await runLongSeed({ seed: 4, days: 2, servers: 3 }, drain);
+  equal(violation, null);
+  deepEqual(
+    [...CHECKS, "snapshot installed"].filter((name) => tally.of(name) === 0),
+    [],
+  );
+});
+
+test("a retention by revisions is kept, and the seed repeats", async () => {
+  const wish = { seed: 5, days: 2, servers: 1 };
+  const first = await runLongSeed(wish, drain);
+  equal(first.violation, null);
+  equal(first.plan.mode, "revision");
+  ok(first.tally.of("history is as long as asked") > 0);
+  deepEqual(await runLongSeed(wish, drain), first);
+});
