@@ -34,7 +34,7 @@ test("each check of the client has a bug that breaks it", () => {
 });
 
 test("each check of the long seeds has a bug that breaks it", () => {
-  deepEqual(new Set(bugs.filter(({ name }) => name.startsWith("long-")).map(({ breaks }) => breaks)), new Set(CHECKS));
+  deepEqual(new Set(bugs.filter(({ file }) => file.endsWith("/long.txt")).map(({ breaks }) => breaks)), new Set(CHECKS));
 });
 
 test("sim/mutants/MUTANTS.md says what caught each of them", () => {

@@ -12,7 +12,7 @@ export type Planter = {
   readonly plantedSimulator: <Module = typeof simulator>(name: string | null, entry?: string) => Promise<Module>;
 };
 /** `breaks`: an invariant, or in words what else. `test`: what hunts it in place of the simulator. */
-export type Bug = { readonly name: string; readonly breaks: string; readonly test: string | null };
+export type Bug = { readonly name: string; readonly file: string; readonly breaks: string; readonly test: string | null };
 
 /** The root of the checkout. */
 export const REPOSITORY = new URL("../../../", import.meta.url);

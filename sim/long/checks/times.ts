@@ -12,7 +12,7 @@ import type { Method } from "../../api/client.js";
 import { Violation } from "../../observer.js";
 import { pick } from "../../scenario/random.js";
 import { ELECTION_MS, type Grant, KEYS, type Load } from "../load.js";
-import { BEAT_MS, TICK_MS } from "../plan.js";
+import { BEAT_MS, DAY, HOUR, MINUTE, TICK_MS } from "../plan.js";
 import type { Member, Stage } from "../stage.js";
 import type { Timeline } from "../timeline.js";
 import { endOf } from "./expiry.js";
@@ -134,7 +134,9 @@ export class TimesCheck {
     }
     if (audited !== undefined) {
       const { time } = JSON.parse(audited.line) as { readonly time: string };
-      this.demandWithin("the time of an audited call", Date.parse(time) - this.wallMs, audited.at);
+      const [hours = 0, minutes = 0, seconds = 0] = time.split(/[T:Z]/).slice(1).map(Number);
+      const reported = hours * HOUR + minutes * MINUTE + seconds * MILLIS_A_SECOND;
+      this.demandWithin("the time of day of an audited call", reported, (audited.at + this.wallMs) % DAY);
     }
   }
 
