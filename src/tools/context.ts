@@ -5,8 +5,9 @@ import type { Flags } from "../terminal/flags.js";
 import { print } from "../terminal/output/print.js";
 import { renderTextTable } from "../terminal/output/table.js";
 import { interruption } from "../terminal/signals.js";
+import { openCertificates } from "./common/connect/certificates.js";
 import { CONTEXT_SETTINGS, type Context, type Contexts, changeContexts, contextNamed, readContexts } from "./common/connect/contexts.js";
-import { CONNECTION_FLAGS, flagLookup, parseEndpoints, tlsOf } from "./common/connect/options.js";
+import { CONNECTION_FLAGS, flagLookup, parseEndpoints, switchOf } from "./common/connect/options.js";
 import type { Command, Group } from "./common/frame/command.js";
 
 const FILES = ["cacert", "cert", "key"];
@@ -81,7 +82,8 @@ Example:
 function contextOf(flags: Flags): Context {
   const lookup = flagLookup(flags);
   parseEndpoints(lookup("endpoints") ?? { text: "", where: "--endpoints" });
-  tlsOf(lookup);
+  openCertificates(lookup);
+  switchOf(lookup("insecure-skip-tls-verify"));
   if (lookup("user")?.text.includes(":")) {
     throw badArgument("a context does not store a password", "--user NAME\ncommands then ask for the password, or read ETCDCTL_PASSWORD");
   }

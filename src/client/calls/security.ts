@@ -8,20 +8,25 @@ import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import { checkFields, TLS } from "../fields.js";
 
-/** Undefined means plain text. A function is asked for each new connection. */
-export type SecuritySource = Security | undefined | (() => Promise<Security>);
+/** Undefined means plain text. A function is asked for each new connection; `last` is its newest answer, if it keeps that. */
+export type SecuritySource = Security | undefined | ((() => Promise<Security>) & { readonly last?: Security });
+
+/** The files behind the options `tls` and `secret`. Each function counts only beside its option, and gives that anew for a connection. */
+export type ProofFiles = { readonly readTls?: (() => TlsOptions) | undefined; readonly readSecret?: (() => string) | undefined };
+
+/** The code of a connection that was not dialled, because one of the `ProofFiles` is missing, or does not fit the others. */
+export const UNUSABLE_FILE = "EUNUSABLEFILE";
 
 /** Throws a `StoreError` if the secret or a certificate cannot be used. A secret wins over certificates. */
-export function securityOf(tls: ConnectOptions["tls"], secret?: string): SecuritySource {
+export function securityOf(tls: ConnectOptions["tls"], secret: string | undefined, { readTls, readSecret }: ProofFiles): SecuritySource {
   if (secret !== undefined) {
-    const secrets = parseSecrets(secret);
-    if (typeof secrets === "string") {
-      throw unusable(`secret is not the text of a secret file: ${secrets}`);
-    }
-    return { kind: "secret", secrets };
+    return readSecret === undefined ? bySecret(secret) : rereading(secret, readSecret, bySecret);
+  }
+  if (tls === undefined) {
+    return undefined;
   }
   if (typeof tls !== "function") {
-    return tls === undefined ? undefined : byCertificate(tls);
+    return readTls === undefined ? byCertificate(tls) : rereading(tls, readTls, byCertificate);
   }
   return async () => {
     try {
@@ -31,6 +36,33 @@ export function securityOf(tls: ConnectOptions["tls"], secret?: string): Securit
       throw new StoreError(`the tls function failed: ${messageOf(error)}`, { code: "connection" }, error);
     }
   };
+}
+
+/** Unchanged files give the same object again: by that, a handshake in TLS 1.3 remembers which of several secrets it has tried. */
+function rereading<T>(first: T, read: () => T, convert: (content: T) => Security): SecuritySource {
+  let known = JSON.stringify(first);
+  const source = async (): Promise<Security> => {
+    try {
+      const content = read();
+      if (JSON.stringify(content) !== known) {
+        source.last = convert(content);
+        known = JSON.stringify(content);
+      }
+      return source.last;
+    } catch (error) {
+      throw new StoreError(messageOf(error), { code: "connection" }, { code: UNUSABLE_FILE, cause: error });
+    }
+  };
+  source.last = convert(first);
+  return source;
+}
+
+function bySecret(text: string): Security {
+  const secrets = parseSecrets(text);
+  if (typeof secrets === "string") {
+    throw unusable(`secret is not the text of a secret file: ${secrets}`);
+  }
+  return { kind: "secret", secrets };
 }
 
 function byCertificate(options: TlsOptions): Security {

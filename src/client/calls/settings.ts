@@ -6,7 +6,7 @@ import { TIMEOUT_MS_MAX } from "../../grpc/deadlines.js";
 import type { ClientEvent, ConnectOptions } from "../api.js";
 import { invalid } from "../checks.js";
 import { StoreError } from "../error.js";
-import { type SecuritySource, securityOf } from "./security.js";
+import { type ProofFiles, type SecuritySource, securityOf } from "./security.js";
 
 /** Default of `ConnectOptions.timeoutMs`. */
 export const DEFAULT_TIMEOUT_MS = 5000;
@@ -28,6 +28,8 @@ export type CallerOptions = Omit<ConnectOptions, "login"> & {
   readonly responseBytesMax?: number | undefined;
   /** The text of the cluster's secret file, for calls that operate servers. */
   readonly secret?: string | undefined;
+  /** Where `tls` and `secret` came from, if they are to be read again. */
+  readonly files?: ProofFiles | undefined;
   /** Gives up once every server has failed, instead of asking again until the timeout. Repeatable writes still go on. */
   readonly failsFast?: boolean | undefined;
   /** For endpoints that the user has not named: as `discover`, but all servers must be of one cluster, by default the first that answers. */
@@ -67,7 +69,7 @@ export function settingsOf(endpoints: string | readonly string[], options: Calle
     timeoutMs: checkMs("timeoutMs", options.timeoutMs ?? DEFAULT_TIMEOUT_MS),
     dialTimeoutMs: checkMs("dialTimeoutMs", options.dialTimeoutMs ?? DEFAULT_DIAL_TIMEOUT_MS),
     silenceMs: checkMs("silenceMs", options.silenceMs ?? DEFAULT_SILENCE_MS, SILENCE_MS_MIN),
-    security: securityOf(options.tls ?? (given.some(asksForTls) ? {} : undefined), options.secret),
+    security: securityOf(options.tls ?? (given.some(asksForTls) ? {} : undefined), options.secret, options.files ?? {}),
     failsFast: options.failsFast === true,
     requestBytesMax: options.requestBytesMax ?? MESSAGE_BYTES_MAX,
     responseBytesMax: options.responseBytesMax ?? MESSAGE_BYTES_MAX,

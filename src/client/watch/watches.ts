@@ -4,9 +4,10 @@
  */
 import { onAbort } from "../../grpc/abort.js";
 import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import { hasServerCode } from "../calls/call-error.js";
+import { failedBy, hasServerCode } from "../calls/call-error.js";
 import type { Caller } from "../calls/caller.js";
 import { withDenial } from "../calls/denial.js";
+import { UNUSABLE_FILE } from "../calls/security.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
@@ -31,13 +32,15 @@ export type FollowOptions = {
 };
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
+/** What the watches wait for. */
+type Outage = "servers" | "files";
 
 const ALWAYS: Expiry = { steady: NEVER, wall: NEVER };
 
 export class Watches {
-  /** Told once when no server takes the watches, and without an error when one has taken them again. */
+  /** Told when no server takes the watches, again if `Outage` changes, and without an error when one has taken them again. */
   onOutage: ((error?: StoreError) => void) | undefined;
-  private hasToldOutage = false;
+  private toldOutage: Outage | undefined;
   private readonly caller: Caller;
   private readonly closing: AbortSignal;
   private readonly watchers = new Set<Watcher>();
@@ -140,13 +143,16 @@ export class Watches {
     }
     this.isRunning = false;
     this.currentUntil = ALWAYS;
-    this.hasToldOutage = false;
+    this.toldOutage = undefined;
   }
 
   private onNoServer(error: unknown): never {
-    if (error instanceof StoreError && isPassing(error) && !this.hasToldOutage && this.watchers.size > 0) {
-      this.hasToldOutage = true;
-      this.onOutage?.(error);
+    if (error instanceof StoreError && isPassing(error) && this.watchers.size > 0) {
+      const outage = failedBy(error, UNUSABLE_FILE) ? "files" : "servers";
+      if (outage !== this.toldOutage) {
+        this.toldOutage = outage;
+        this.onOutage?.(error);
+      }
     }
     throw error;
   }
@@ -248,8 +254,8 @@ export class Watches {
       const { endpoint } = this.stream;
       this.caller.settings.observe?.({ kind: "watch-resumed", endpoint, after: watcher.next - 1, silentForMs: runtime.steadyMs() - since });
     }
-    if (this.hasToldOutage) {
-      this.hasToldOutage = false;
+    if (this.toldOutage !== undefined) {
+      this.toldOutage = undefined;
       this.onOutage?.();
     }
     this.silentSince.delete(watcher);

@@ -1,44 +1,70 @@
 /** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never silently use a file that others can read. */
 
 import { parseSecrets } from "../../grpc/tls/secret.js";
-import { badArgument, badInput, reasonOf } from "../../terminal/errors.js";
+import { badArgument, badInput, type CliError, reasonOf } from "../../terminal/errors.js";
 import { type Environment, type Flags, textFlag, variable } from "../../terminal/flags.js";
 import { readPath } from "../../terminal/input/path.js";
+import { isRereadable } from "../../terminal/input/rereadable.js";
 import { warn } from "../../terminal/output/print.js";
 import { isOpenToOthers, opennessText, readSecretText, SECRET_VARIABLE, usualSecretFile } from "./secret-file.js";
+
+/** `readSecret` reads the file again, if the secret has one that allows it. It throws a `CliError`. */
+export type OperatorSecret = { readonly secret?: string; readonly readSecret?: () => string };
 
 /**
  * The secret for an operator's command, from --secret-file, SYNOD_SECRET, SYNOD_SECRET_FILE or the default file. Undefined if none was
  * named and the default file is missing; the server's refusal then explains the remedy.
  */
 export function operatorSecret(flags: Flags, environment: Environment): string | undefined {
+  return openOperatorSecret(flags, environment).secret;
+}
+
+/** As `operatorSecret`, for a command that may outlive a rotation. */
+export function openOperatorSecret(flags: Flags, environment: Environment): OperatorSecret {
   const flag = textFlag(flags, "secretFile");
   const text = flag === undefined ? variable(environment, SECRET_VARIABLE) : undefined;
   if (text !== undefined) {
-    return checked(text, SECRET_VARIABLE);
+    return { secret: checked(text, SECRET_VARIABLE) };
   }
   const named = flag ?? variable(environment, "SYNOD_SECRET_FILE");
   const where = flag === undefined ? "SYNOD_SECRET_FILE" : "--secret-file";
   const path = named === undefined ? usualSecretFile() : readPath(named, where, warn);
-  let content: string;
+  const shown = named === undefined ? `'${path}'` : `'${named}' (${where})`;
+  let hasWarned = false;
+  const admit = (content: string): string => {
+    if (!hasWarned && isOpenToOthers(path)) {
+      if (named === undefined) {
+        throw badArgument(`other users of this machine may read the secret file '${path}'`, `chmod 600 ${path}`);
+      }
+      warn(opennessText(path));
+      hasWarned = true;
+    }
+    return checked(content, `the secret file '${path}'`);
+  };
+  let first: string;
   try {
-    content = readSecretText(path);
+    first = readSecretText(path);
   } catch (error) {
     if (named === undefined) {
-      return undefined;
+      return {};
     }
-    throw badArgument(
-      `the secret file '${named}' (${where}) cannot be read: ${reasonOf(error)}`,
-      "the file of a server's user, or a copy of it",
-    );
+    throw unreadable(shown, error);
   }
-  if (isOpenToOthers(path)) {
-    if (named === undefined) {
-      throw badArgument(`other users of this machine may read the secret file '${path}'`, `chmod 600 ${path}`);
-    }
-    warn(opennessText(path));
+  const secret = admit(first);
+  return isRereadable(path) ? { secret, readSecret: () => admit(rereadSecret(path, shown)) } : { secret };
+}
+
+/** The text of a secret file that has worked before. `shown` names it in the `CliError`. */
+export function rereadSecret(path: string, shown = `'${path}'`): string {
+  try {
+    return readSecretText(path);
+  } catch (error) {
+    throw unreadable(shown, error);
   }
-  return checked(content, `the secret file '${path}'`);
+}
+
+function unreadable(shown: string, error: unknown): CliError {
+  return badArgument(`the secret file ${shown} cannot be read: ${reasonOf(error)}`, "the file of a server's user, or a copy of it");
 }
 
 function checked(text: string, source: string): string {

@@ -37,7 +37,8 @@ export async function connectionTo(member: Member, service: Service): Promise<Co
   if (options.endpoints.length > 1) {
     throw refusal("--endpoints names several servers", "only this member's address, or leaving the flag out");
   }
-  return { ...options, secret: namesSecretFile(member) ? undefined : secretFor(options, member) };
+  // A move reads no file again: it changes its user and its directory meanwhile.
+  return { ...options, files: undefined, secret: namesSecretFile(member) ? undefined : secretFor(options, member) };
 }
 
 /** Call it as the service's user: root must not send a file that the service has only named. */

@@ -6,9 +6,9 @@ import { badArgument, CliError } from "../../terminal/errors.js";
 import { camelCase, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { note, print } from "../../terminal/output/print.js";
 import { interruption } from "../../terminal/signals.js";
-import { destinationLookup, destinationOf } from "../common/connect/destination.js";
+import { destinationLookup, destinationOptions } from "../common/connect/destination.js";
 import { flagsAgain } from "../common/connect/flags-again.js";
-import { flagLookup, type Lookup, settingLookup } from "../common/connect/options.js";
+import { type ConnectionOptions, flagLookup, type Lookup, settingLookup } from "../common/connect/options.js";
 import { serveMetrics } from "../common/follow/metrics.js";
 import type { Job } from "../common/job.js";
 import { mirrorExactly } from "./exact.js";
@@ -26,9 +26,10 @@ export async function runExactMirror(job: Job): Promise<void> {
   }
   const wait = textFlag(job.flags, "restartWait");
   const pace = wait === undefined ? PACE : { ...PACE, restartMs: parseTimeout(wait, "--restart-wait", 15_000) };
+  const destination = await destinationOptions(job);
   // The mirror waits by itself.
-  await using target = await destinationOf({ ...job, connection: { ...job.connection, waitForStartMs: 0 } });
-  await using successor = successorOf(job, target);
+  await using target = new Caller(destination.endpoints, { ...destination, waitForStartMs: 0 });
+  await using successor = successorOf(job, destination);
   const ports = realPorts(job.caller, target, successor);
   const status = newMirrorStatus();
   const address = textFlag(job.flags, "metrics");
@@ -45,9 +46,8 @@ export async function runExactMirror(job: Job): Promise<void> {
 }
 
 /** The target has the source's users, so the source's login does, and the target's never goes to an old address. It is not sent without TLS. */
-function successorOf({ connection: { endpoints, login } }: Job, { settings: { security } }: Caller): Caller {
-  const hasTls = typeof security === "object" && security.kind === "certificate";
-  return new Caller(endpoints, hasTls ? { tls: { ca: security.ca, ...security.own }, login } : {});
+function successorOf({ connection: { endpoints, login } }: Job, { tls, files }: ConnectionOptions): Caller {
+  return new Caller(endpoints, tls === undefined ? {} : { tls, files, login });
 }
 
 /** Completes the commands in a hint. The target's addresses are those that are dialled: they may have got their port from the source. */

@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { Caller } from "../../client/calls/caller.js";
 import type { AdminOptions } from "../../main/client-entry/admin-client.js";
 import { readVersion } from "../../main/package.js";
+import { rereadSecret } from "../../main/settings/operator-secret.js";
 import { openSecretFile, readSecretText, usualSecretFile } from "../../main/settings/secret-file.js";
 import { resolveServerConfig, showSettings } from "../../main/settings/server-config.js";
 import { checkFilesExist } from "../../main/settings/sources/named-files.js";
@@ -49,6 +50,11 @@ export async function prepareAccess({ servers }: UpPlan, saved: Protection | und
   return secret === null
     ? { secret: openSecret(secretFile), secretFile, plainText, protection }
     : { secret, secretFile: undefined, plainText, protection };
+}
+
+/** The options of a client that follows a rotation of the secret, as the servers do. */
+export function secretOptions({ secret, secretFile }: Access): Pick<AdminOptions, "secret" | "files"> {
+  return secretFile === undefined ? { secret } : { secret, files: { readSecret: () => rereadSecret(secretFile) } };
 }
 
 /** Whether users are on. In doubt they are not: the answer only completes a hint. */

@@ -19,7 +19,7 @@ import { Interpreter } from "../prompt/interpreter.js";
 import { runPiped } from "../prompt/piped.js";
 import { Prompt } from "../prompt/prompt.js";
 import { openStore } from "../prompt/store.js";
-import { type Access, clientFlags, hasUsers, prepareAccess } from "./access.js";
+import { type Access, clientFlags, hasUsers, prepareAccess, secretOptions } from "./access.js";
 import { waitForAgreement } from "./agreement.js";
 import { Cluster, describeReady, describeReturn, describeServerEnding } from "./cluster.js";
 import { adviceAtPrompt, clusterCommands } from "./commands.js";
@@ -68,7 +68,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
       ended.abort();
     }
   });
-  const options = { endpoints: plan.servers.map((server) => server.clientAddress), secret: access.secret };
+  const options = { endpoints: plan.servers.map((server) => server.clientAddress), ...secretOptions(access) };
   const url = `${access.plainText ? "http" : "https"}://${options.endpoints[0]}`;
   const trial = new Trial(cluster, options, url);
   cluster.answer = trial.answer;

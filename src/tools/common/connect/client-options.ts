@@ -3,9 +3,10 @@
  * It must never look for local servers if the user has named any.
  */
 
+import type { OperatorSecret } from "../../../main/settings/operator-secret.js";
 import { type Flags, textFlag } from "../../../terminal/flags.js";
 import { DEFAULT_CLIENT_PORT, endpointsOfUp, findLocalServers } from "./local-cluster.js";
-import { type ConnectionOptions, connectionOptions, settingLookup, tlsOf } from "./options.js";
+import { type ConnectionOptions, connectionOptions, settingLookup } from "./options.js";
 
 /** `address` is the argument of `synod client`, and stands in for --endpoints. Throws a `CliError` with status 128. */
 export async function clientOptions(flags: Flags, address?: string, isOperator = false): Promise<ConnectionOptions> {
@@ -14,10 +15,11 @@ export async function clientOptions(flags: Flags, address?: string, isOperator =
   const named = address === undefined ? lookup("endpoints") : { text: address, where: "the address" };
   const options = await connectionOptions((name) => (name === "endpoints" ? named : lookup(name)), DEFAULT_CLIENT_PORT);
   // If the servers of `synod up` demand TLS, its user's secret gets in without any certificate.
-  const lacksCertificates = options.tls !== undefined && tlsOf(lookup) === undefined;
+  const lacksCertificates = options.tls !== undefined && options.files === undefined;
   const isOfUp = ofUp !== undefined && named === ofUp;
   const usesSecret = isOperator || textFlag(flags, "secretFile") !== undefined || (isOfUp && lacksCertificates);
-  const secured = { ...options, secret: usesSecret ? await readSecret(flags) : undefined };
+  const { secret, readSecret }: OperatorSecret = usesSecret ? await openSecret(flags) : {};
+  const secured = { ...options, secret, files: { ...options.files, readSecret } };
   if (options.typedEndpoints === undefined) {
     const { endpoints, clusterId } = await findLocalServers(DEFAULT_CLIENT_PORT, secured);
     return { ...secured, endpoints, follows: { clusterId } };
@@ -30,6 +32,6 @@ export function operatorOptions(flags: Flags): Promise<ConnectionOptions> {
   return clientOptions(flags, undefined, true);
 }
 
-async function readSecret(flags: Flags): Promise<string | undefined> {
-  return (await import("../../../main/settings/operator-secret.js")).operatorSecret(flags, process.env);
+async function openSecret(flags: Flags): Promise<OperatorSecret> {
+  return (await import("../../../main/settings/operator-secret.js")).openOperatorSecret(flags, process.env);
 }

@@ -3,7 +3,7 @@ import { splitAddress } from "../../../base/address.js";
 import { Caller } from "../../../client/calls/caller.js";
 import { Lease } from "../../../client/wire/etcd.js";
 import type { Job } from "../job.js";
-import { connectionOptions, flagLookup, type Lookup } from "./options.js";
+import { type ConnectionOptions, connectionOptions, flagLookup, type Lookup } from "./options.js";
 
 const PROBE_TTL_SECONDS = 60;
 
@@ -23,10 +23,16 @@ export function destinationLookup({ args: [text = ""], flags }: Job): Lookup {
 }
 
 /** The destination shares the timeouts of the source, but never its certificates or its login. */
-export async function destinationOf(job: Job): Promise<Caller> {
+export async function destinationOptions(job: Job): Promise<ConnectionOptions> {
   const { timeoutMs, dialTimeoutMs, waitForStartMs } = job.connection;
   const options = await connectionOptions(destinationLookup(job), splitAddress(job.caller.endpoint).port);
-  return new Caller(options.endpoints, { ...options, timeoutMs, dialTimeoutMs, waitForStartMs });
+  return { ...options, timeoutMs, dialTimeoutMs, waitForStartMs };
+}
+
+/** A caller with the `destinationOptions`. */
+export async function destinationOf(job: Job): Promise<Caller> {
+  const options = await destinationOptions(job);
+  return new Caller(options.endpoints, options);
 }
 
 /** Looks for a new lease of the destination at the source. Cluster ids prove nothing: etcd clusters with equal flags have equal ids. */

@@ -4,9 +4,10 @@
  */
 
 import { asksForTls, parseAddress, splitAddresses } from "../../../base/address.js";
+import type { TlsOptions } from "../../../client/api.js";
 import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SILENCE_MS_MIN } from "../../../client/calls/settings.js";
 import type { StoreError } from "../../../client/error.js";
-import { badArgument, reasonOf } from "../../../terminal/errors.js";
+import { badArgument } from "../../../terminal/errors.js";
 import {
   camelCase,
   type Environment,
@@ -17,11 +18,10 @@ import {
   variable,
   wholeNumber,
 } from "../../../terminal/flags.js";
-import { decodeText } from "../../../terminal/input/decode.js";
-import { readPath } from "../../../terminal/input/path.js";
-import { note, warn } from "../../../terminal/output/print.js";
+import { note } from "../../../terminal/output/print.js";
 import { printable } from "../../../terminal/output/text.js";
 import { readPassword } from "../../../terminal/stdin.js";
+import { openCertificates } from "./certificates.js";
 import { CONTEXT_SETTINGS, contextNamed, readContexts } from "./contexts.js";
 import { discover } from "./discovery.js";
 import type { Given, Lookup } from "./lookup.js";
@@ -120,7 +120,7 @@ export async function connectionOptions(lookup: Lookup, defaultPort: number): Pr
     mayWaitForEver: !logsIn && lookup("command-timeout") === undefined,
     onWait: waitNotes(),
     silenceMs: Math.max(SILENCE_MS_MIN, duration("keepalive-time", KEEPALIVE.timeMs) + duration("keepalive-timeout", KEEPALIVE.timeoutMs)),
-    tls: found?.tls === undefined ? (tlsOf(lookup) ?? (wantsTls ? {} : undefined)) : { ...tlsOf(lookup), ...found.tls },
+    ...tlsOf(lookup, wantsTls, found?.tls),
     login: await loginOf(lookup),
     requestBytesMax: limitOf(lookup("max-request-bytes")),
     responseBytesMax: limitOf(lookup("max-recv-bytes")),
@@ -170,23 +170,15 @@ export function splitUser(text: string): readonly [name: string, password?: stri
   return colon < 0 ? [text] : [text.slice(0, colon), text.slice(colon + 1)];
 }
 
-/** The certificates that the settings name, if any. */
-export function tlsOf(lookup: Lookup): CallerOptions["tls"] {
-  const [ca, cert, key] = ["cacert", "cert", "key"].map(lookup).map((given) => (given?.text ? readPem(given) : undefined));
-  if ((cert === undefined) !== (key === undefined)) {
-    const [given, missing] = cert === undefined ? ["--key", "--cert"] : ["--cert", "--key"];
-    throw badArgument(`${given} is given without ${missing}; a certificate needs its private key`, `${missing} FILE`);
-  }
+/** The options for TLS with the certificates that the settings name. `discovered` is what the SRV records demand. */
+function tlsOf(lookup: Lookup, wantsTls: boolean, discovered: TlsOptions | undefined): Pick<CallerOptions, "tls" | "files"> {
+  const read = openCertificates(lookup);
   const insecureSkipVerify = switchOf(lookup("insecure-skip-tls-verify"));
-  return ca === undefined && cert === undefined && !insecureSkipVerify ? undefined : { ca, cert, key, insecureSkipVerify };
-}
-
-function readPem({ text, where }: Given): string {
-  try {
-    return decodeText(process.getBuiltinModule("node:fs").readFileSync(readPath(text, where, warn)), "the file");
-  } catch (error) {
-    throw badArgument(`the file '${text}' (${where}) cannot be read: ${reasonOf(error)}`, "a file in PEM form that this user may read");
+  if (read === undefined && !insecureSkipVerify) {
+    return { tls: discovered ?? (wantsTls ? {} : undefined) };
   }
+  const readTls = (): TlsOptions => ({ ...read?.(), insecureSkipVerify, ...discovered });
+  return { tls: readTls(), files: { readTls } };
 }
 
 /** As in etcdctl, a token wins over a user. */

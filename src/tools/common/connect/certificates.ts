@@ -1,0 +1,34 @@
+/** The files of --cacert, --cert and --key. A command keeps their paths, so that renewed files need no restart. */
+import type { TlsOptions } from "../../../client/api.js";
+import { badArgument, reasonOf } from "../../../terminal/errors.js";
+import { decodeText } from "../../../terminal/input/decode.js";
+import { readPath } from "../../../terminal/input/path.js";
+import { isRereadable } from "../../../terminal/input/rereadable.js";
+import { warn } from "../../../terminal/output/print.js";
+import type { Given, Lookup } from "./lookup.js";
+
+type Certificates = Pick<TlsOptions, "ca" | "cert" | "key">;
+
+/** Gives a function that reads the files which the settings name; undefined if they name none. Both throw a `CliError`. */
+export function openCertificates(lookup: Lookup): (() => Certificates) | undefined {
+  const [ca, cert, key] = ["cacert", "cert", "key"].map(lookup).map((given) => (given?.text ? openPem(given) : undefined));
+  if ((cert === undefined) !== (key === undefined)) {
+    const [given, missing] = cert === undefined ? ["--key", "--cert"] : ["--cert", "--key"];
+    throw badArgument(`${given} is given without ${missing}; a certificate needs its private key`, `${missing} FILE`);
+  }
+  return ca === undefined && cert === undefined ? undefined : () => ({ ca: ca?.(), cert: cert?.(), key: key?.() });
+}
+
+function openPem({ text, where }: Given): () => string {
+  const attempt = <T>(work: () => T): T => {
+    try {
+      return work();
+    } catch (error) {
+      throw badArgument(`the file '${text}' (${where}) cannot be read: ${reasonOf(error)}`, "a file in PEM form that this user may read");
+    }
+  };
+  const path = attempt(() => readPath(text, where, warn));
+  const read = (): string => attempt(() => decodeText(process.getBuiltinModule("node:fs").readFileSync(path), "the file"));
+  const first = read();
+  return isRereadable(path) ? read : () => first;
+}
