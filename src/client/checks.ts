@@ -31,7 +31,12 @@ export function hasCode(error: unknown, ...codes: readonly StoreErrorCode[]): bo
 
 /** Whether another server, or the same one later, may do better. */
 export function isPassing(error: unknown): boolean {
-  return hasCode(error, "connection", "unavailable", "timeout", "busy");
+  return hasCode(error, "connection", "unavailable", "timeout", "busy") && !isRefusedByAll(error);
+}
+
+/** Whether the handshake with every server was refused. Only a client with the option `endsIfRefused` reports that. */
+export function isRefusedByAll(error: unknown): boolean {
+  return error instanceof StoreError && Object(error.cause).isByAll === true;
 }
 
 /** Also for Node's own promises, which are not `instanceof Promise` under Jest. */

@@ -2,6 +2,7 @@
  * The servers that a client may ask, and the failover from one to the next. It must never send a write a second time unless that is safe:
  * the write is repeatable, or the first attempt provably had no effect.
  */
+import { NOT_PROVED } from "../../grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { type Outcome, StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
@@ -119,7 +120,7 @@ export class Servers {
         }
       }
       if (outcome === "not-applied" && this.givesUp(kind, failures)) {
-        throw lastWord(failures);
+        throw this.isRefusedByAll(failures) ? refusalOfAll(failures) : lastWord(failures);
       }
       await backOff(round, bounds);
     }
@@ -145,12 +146,22 @@ export class Servers {
     return !isLookingUp && (isNobodyThere || (this.settings.failsFast && kind !== "repeatable"));
   }
 
+  /** One server with a wrong certificate must not end a command that the others may take again. */
+  private isRefusedByAll(failures: readonly StoreError[]): boolean {
+    return this.settings.endsIfRefused && failures.every((failure) => failedBy(failure, NOT_PROVED));
+  }
+
   /** A server may be frozen, so it gets half of the time left and the next one still has some. */
   private shareOf(bounds: Bounds): Bounds {
     const now = runtime.steadyMs();
     const halfMs = (bounds.endsAt - now) / 2;
     return this.order.length === 1 || halfMs < ATTEMPT_MS_MIN ? bounds : { endsAt: now + halfMs, signal: bounds.signal };
   }
+}
+
+function refusalOfAll(failures: readonly StoreError[]): StoreError {
+  const error = combine(failures, "not-applied");
+  return new StoreError(error.message, error, { code: NOT_PROVED, isByAll: true });
 }
 
 /** If no server of ours is left and another cluster has one of their addresses, ours was replaced: nothing should wait for it. */

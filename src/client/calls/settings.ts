@@ -32,6 +32,8 @@ export type CallerOptions = Omit<ConnectOptions, "login"> & {
   readonly files?: ProofFiles | undefined;
   /** Gives up once every server has failed, instead of asking again until the timeout. Repeatable writes still go on. */
   readonly failsFast?: boolean | undefined;
+  /** A failure does not count as passing if the handshake with every server was refused. So watches end, and do not wait. */
+  readonly endsIfRefused?: boolean | undefined;
   /** For endpoints that the user has not named: as `discover`, but all servers must be of one cluster, by default the first that answers. */
   readonly follows?: { readonly clusterId?: bigint | undefined } | undefined;
   /** Told of each failure that `waitForStartMs` waits out. */
@@ -47,6 +49,7 @@ export type Settings = {
   readonly silenceMs: number;
   readonly security: SecuritySource;
   readonly failsFast: boolean;
+  readonly endsIfRefused: boolean;
   readonly requestBytesMax: number;
   readonly responseBytesMax: number;
   readonly observe?: ((event: ClientEvent) => void) | undefined;
@@ -71,6 +74,7 @@ export function settingsOf(endpoints: string | readonly string[], options: Calle
     silenceMs: checkMs("silenceMs", options.silenceMs ?? DEFAULT_SILENCE_MS, SILENCE_MS_MIN),
     security: securityOf(options.tls ?? (given.some(asksForTls) ? {} : undefined), options.secret, options.files ?? {}),
     failsFast: options.failsFast === true,
+    endsIfRefused: options.endsIfRefused === true,
     requestBytesMax: options.requestBytesMax ?? MESSAGE_BYTES_MAX,
     responseBytesMax: options.responseBytesMax ?? MESSAGE_BYTES_MAX,
     // Deferred, so that an observer that throws or calls the client never meets it halfway through a change.

@@ -1,5 +1,5 @@
 /** `watch`: prints changes until Ctrl-C ends the process. It must print each change once, whichever servers fail. */
-import { hasCode, isPassing } from "../../client/checks.js";
+import { hasCode, isPassing, isRefusedByAll } from "../../client/checks.js";
 import { StoreError } from "../../client/error.js";
 import type { Event, WatchResponse } from "../../client/wire/etcd.js";
 import { badArgument, badInput, type CliError, EXIT, refusal } from "../../terminal/errors.js";
@@ -82,7 +82,7 @@ async function follow(job: Job, { args, flags, afterDashes }: Input, takeQuestio
     if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted")) {
       await job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags));
     }
-    throw error instanceof StoreError && !isPassing(error) ? endedByServer(error) : error;
+    throw error instanceof StoreError && !isPassing(error) && !isRefusedByAll(error) ? endedByServer(error) : error;
   }
 }
 

@@ -2,11 +2,12 @@
 import { failedBy, hasServerCode } from "../../client/calls/call-error.js";
 import type { CallOptions } from "../../client/calls/caller.js";
 import { LOOKING_UP } from "../../client/calls/line.js";
-import { hasCode, isPassing, messageOf } from "../../client/checks.js";
+import { hasCode, isPassing, isRefusedByAll, messageOf } from "../../client/checks.js";
 import { StoreError } from "../../client/error.js";
 import { insist, NEVER } from "../../client/waiting.js";
 import { Maintenance, type ResponseHeader } from "../../client/wire/etcd.js";
 import type { Method } from "../../client/wire/protobuf.js";
+import { isCertificateRefused } from "../common/connect/refusals.js";
 import { Compacted, type Source } from "../common/follow/cluster.js";
 import { revisionOf } from "../compare/inventory.js";
 import type { Calls, Ports, StorePort } from "./ports.js";
@@ -89,7 +90,8 @@ export class Side {
   bear(error: unknown): true {
     const { signal, clock, say } = this.context;
     signal.throwIfAborted();
-    if (!mayPass(error)) {
+    // New servers with other certificates may take the addresses of a store that is leaving.
+    if (!mayPass(error) && !(this.isLeaving && isRefusedByAll(error))) {
       throw this.stopOf(error);
     }
     if (!this.isLeaving && clock.steadyMs() >= this.warnAt) {
@@ -107,7 +109,7 @@ export class Side {
       return error; // `readPages` then asks for less
     }
     const reason = `the ${this.name} refuses: ${error.message}`;
-    if (hasCode(error, "permission-denied", "unauthenticated")) {
+    if (hasCode(error, "permission-denied", "unauthenticated") && !isCertificateRefused(error)) {
       return stop("denied", reason, error);
     }
     return stop(this.name === "target" && error.code === "no-space" ? "target-full" : "refused", reason, error);

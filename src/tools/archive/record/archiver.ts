@@ -2,7 +2,7 @@
  * The archiver: one recording after another, until it is stopped. It remembers nothing that matters, since each recording finds its start
  * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
-import { hasCode, messageOf } from "../../../client/checks.js";
+import { messageOf } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
 import { insist } from "../../../client/waiting.js";
 import type { LeaseId } from "../../../core/kv/model.js";
@@ -10,6 +10,7 @@ import type { Clock } from "../../../core/ports/clock.js";
 import type { Random } from "../../../core/ports/random.js";
 import { badArgument, CliError, EXIT } from "../../../terminal/errors.js";
 import { explainRequest } from "../../common/connect/failures.js";
+import { isClusterRefusal } from "../../common/connect/refusals.js";
 import { Compacted, type Source, type SourceCluster } from "../../common/follow/cluster.js";
 import { BucketFailure } from "../bucket/failure.js";
 import { listTimelines, NEWER_RELEASE, readHead, readTail } from "../format/catalog.js";
@@ -280,7 +281,7 @@ export class Archiver {
     this.status.failures++;
     // A full bucket, or a proxy without its S3, answers just as wrong settings do. Only an archive shows that the settings were right.
     const isBucketWrong = isRefusal(error) && (error.deniesReading || (!this.hasReadArchive && this.status.writtenBytes === 0));
-    if ((isBucketWrong || hasCode(error, "permission-denied", "unauthenticated", "unsupported")) && count >= REFUSALS_MAX) {
+    if ((isBucketWrong || isClusterRefusal(error)) && count >= REFUSALS_MAX) {
       throw error;
     }
     if (count === 1) {

@@ -119,6 +119,7 @@ export async function connectionOptions(lookup: Lookup, defaultPort: number): Pr
     waitForStartMs: Math.max(timeoutMs, logsIn ? dialTimeoutMs : 0),
     mayWaitForEver: !logsIn && lookup("command-timeout") === undefined,
     onWait: waitNotes(),
+    endsIfRefused: true,
     silenceMs: Math.max(SILENCE_MS_MIN, duration("keepalive-time", KEEPALIVE.timeMs) + duration("keepalive-timeout", KEEPALIVE.timeoutMs)),
     ...tlsOf(lookup, wantsTls, found?.tls),
     login: await loginOf(lookup),

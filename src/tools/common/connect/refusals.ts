@@ -1,9 +1,14 @@
 /** Tells servers that do not let a command in from servers that are away. Waiting mends only the second. */
-import { failedBy } from "../../../client/calls/call-error.js";
+import { failedBy, hasServerCode } from "../../../client/calls/call-error.js";
 import { UNUSABLE_FILE } from "../../../client/calls/security.js";
-import { hasCode } from "../../../client/checks.js";
+import { hasCode, isRefusedByAll } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
 import { NOT_PROVED } from "../../../grpc/tls/client.js";
+
+/** Whether the cluster refuses this caller or this call, so that a repeat would fail in the same way. */
+export function isClusterRefusal(error: unknown): boolean {
+  return hasCode(error, "permission-denied", "unauthenticated", "unsupported") || isRefusedByAll(error);
+}
 
 /** Whether a handshake has failed, because one side did not accept the secret or certificate of the other. */
 export function isHandshakeRefused(error: unknown): boolean {
@@ -18,4 +23,9 @@ export function lacksFiles(error: unknown): boolean {
 /** Whether a server is down, silent or out of reach. */
 export function isServerAway(error: unknown): boolean {
   return hasCode(error, "connection", "timeout") && !isHandshakeRefused(error) && !lacksFiles(error);
+}
+
+/** Whether a server has refused the certificate of an open connection, and no login. Only a new connection can show another. */
+export function isCertificateRefused(error: unknown): boolean {
+  return hasCode(error, "unauthenticated") && !hasServerCode(error, "user-empty", "auth-failed", "invalid-auth-token", "auth-revision-old");
 }
