@@ -1,4 +1,5 @@
 /** `make-mirror`: copies keys to another cluster, then follows their changes. It must never skip a change or reorder two revisions. */
+
 import type { Caller } from "../../client/calls/caller.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { readPages } from "../../client/store/reads.js";
@@ -11,7 +12,8 @@ import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { note, print } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
-import { DESTINATION_FLAGS, destinationOf, isSameCluster } from "../common/connect/destination.js";
+import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.js";
+import { lacksFiles } from "../common/connect/refusals.js";
 import { storeCommand } from "../common/job.js";
 import { batchesOf, readEach } from "../keys/changes.js";
 
@@ -102,17 +104,25 @@ export const makeMirror = storeCommand({
 
 /**
  * Repeats a write that timed out, since a proxy may have given it to a frozen server. That needs a session, which shuts the first
- * attempt out. At etcd it could still undo later changes.
+ * attempt out. At etcd it could still undo later changes. It also waits for certificates that are being replaced.
  */
 function insisting(destination: Caller): Pick<Caller, "write"> {
-  const mayRepeat = (error: unknown): boolean => {
-    const isSafe = hasCode(error, "timeout") && destination.hasSession;
-    if (isSafe) {
-      note(`Waiting for the destination: ${messageOf(error)}`);
-    }
-    return isSafe;
+  return {
+    write(method, request) {
+      let told = "";
+      const mayRepeat = (error: unknown): boolean => {
+        const isSafe = lacksFiles(error) || (hasCode(error, "timeout") && destination.hasSession);
+        if (isSafe && messageOf(error) !== told) {
+          told = messageOf(error);
+          note(`Waiting for the destination: ${told}`);
+        }
+        return isSafe;
+      };
+      return keepAlive(insist(() => destination.write(method, request), { endsAt: NEVER }, mayRepeat)).catch((error: unknown) =>
+        Promise.reject(explainAtDestination(error)),
+      );
+    },
   };
-  return { write: (method, request) => keepAlive(insist(() => destination.write(method, request), { endsAt: NEVER }, mayRepeat)) };
 }
 
 function destinationPrefix(flags: Flags): string | undefined {

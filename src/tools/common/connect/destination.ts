@@ -1,9 +1,13 @@
 /** The second store of a command that uses two. */
 import { splitAddress } from "../../../base/address.js";
 import { Caller } from "../../../client/calls/caller.js";
+import { StoreError } from "../../../client/error.js";
 import { Lease } from "../../../client/wire/etcd.js";
+import { CliError } from "../../../terminal/errors.js";
 import type { Job } from "../job.js";
+import { explainRequest } from "./failures.js";
 import { type ConnectionOptions, connectionOptions, flagLookup, type Lookup } from "./options.js";
+import { isClusterRefusal } from "./refusals.js";
 
 const PROBE_TTL_SECONDS = 60;
 
@@ -33,6 +37,16 @@ export async function destinationOptions(job: Job): Promise<ConnectionOptions> {
 export async function destinationOf(job: Job): Promise<Caller> {
   const options = await destinationOptions(job);
   return new Caller(options.endpoints, options);
+}
+
+/** If the destination has refused us, the remedy names its flags, and not those of the source. Any other error stays as it is. */
+export function explainAtDestination(error: unknown): unknown {
+  if (!(error instanceof StoreError && isClusterRefusal(error))) {
+    return error;
+  }
+  const failure = explainRequest(error);
+  const hint = failure.hint?.replace(/--(cacert|cert|key|user)\b/g, "--dest-$1");
+  return new CliError(`the destination refuses: ${failure.message}`, { exitCode: failure.exitCode, hint, cause: error });
 }
 
 /** Looks for a new lease of the destination at the source. Cluster ids prove nothing: etcd clusters with equal flags have equal ids. */
