@@ -6,6 +6,7 @@ import type { Caller } from "../../client/calls/caller.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { methodOf } from "../../main/client-entry/admin-client.js";
 import { CliError, EXIT } from "../../terminal/errors.js";
+import { isHandshakeRefused, isServerAway } from "../common/connect/refusals.js";
 import { gatherStatus, type ServerRow } from "../common/operator/gather.js";
 import { GAP, type RateTable, type Reading, readingOf } from "../common/operator/traffic.js";
 import type { Sample, Source } from "./source.js";
@@ -19,8 +20,8 @@ const PATIENCE_MS = 1000;
 const GATHER_EVERY_MS = 10_000;
 
 type Request = { readonly depth: number; readonly keepMs: number };
-/** `isNew`: no sample has had the reading yet. */
-type Asked = { reading: Reading; isNew: boolean; pending: Promise<void> | undefined };
+/** `isNew`: no sample has had the reading yet. `failure`: why the last call failed, if it did. */
+type Asked = { reading: Reading; isNew: boolean; pending: Promise<void> | undefined; failure?: unknown };
 
 export class Counters implements Source {
   readonly kind = "counters";
@@ -54,6 +55,9 @@ export class Counters implements Source {
     const { servers } = this;
     const asked = servers.map(({ endpoint }) => (endpoint === "" ? undefined : this.ask(endpoint)));
     await Promise.race([Promise.all(asked.map((one) => one?.pending)), pause(PATIENCE_MS, undefined, { ref: false })]);
+    if (asked.every((one) => isRefusal(one?.failure))) {
+      throw asked[0]?.failure;
+    }
     // By the run of the server, which may have been asked under two names.
     const tables = new Map<string, RateTable>();
     const missing = servers.flatMap(({ endpoint, paxosAddress }, index) => {
@@ -80,10 +84,10 @@ export class Counters implements Source {
       asked.pending = this.caller
         .at(endpoint, TRAFFIC, this.request)
         .then(
-          (answer) => readingOf(answer, before),
-          (error: unknown) => ({ answer: before, gap: gapOf(error) }),
+          (answer) => ({ reading: readingOf(answer, before), failure: undefined }),
+          (failure: unknown) => ({ reading: { answer: before, gap: gapOf(failure) }, failure }),
         )
-        .then((reading) => void Object.assign(asked, { reading, isNew: true, pending: undefined }));
+        .then((result) => void Object.assign(asked, result, { isNew: true, pending: undefined }));
     }
     return asked;
   }
@@ -100,9 +104,14 @@ export class Counters implements Source {
   }
 }
 
+/** If every server refuses, no later sample can show anything. */
+function isRefusal(error: unknown): boolean {
+  return hasCode(error, "permission-denied", "unauthenticated") || isHandshakeRefused(error);
+}
+
 function gapOf(error: unknown): string {
   if (hasCode(error, "unsupported")) {
     return GAP.old;
   }
-  return hasCode(error, "connection", "timeout") ? GAP.silent : `gives no counts (${messageOf(error)})`;
+  return isServerAway(error) ? GAP.silent : `gives no counts (${messageOf(error)})`;
 }
