@@ -1,17 +1,23 @@
 /** `lock` and `elect`, in the same queues as those of etcdctl. It must never give a lock back while the user's command still runs. */
+import { EMPTY_BYTES } from "../base/bytes.js";
 import type { Lock } from "../client/api.js";
-import { messageOf } from "../client/checks.js";
+import { hasCode, messageOf } from "../client/checks.js";
 import { bytes } from "../client/codecs.js";
+import type { Core } from "../client/core.js";
+import { StoreError } from "../client/error.js";
 import { confirm } from "../client/hold/lock.js";
-import { OLDEST } from "../client/hold/queue.js";
+import { OLDEST, queueOf } from "../client/hold/queue.js";
+import { Scope } from "../client/scope.js";
 import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.js";
 import { KV } from "../client/wire/etcd.js";
-import { prefixSpan } from "../client/wire/keys.js";
+import type { Span } from "../client/wire/keys.js";
 import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.js";
 import { isSet, numberFlag } from "../terminal/flags.js";
 import { bytesOf, textOf } from "../terminal/output/text.js";
 import { superviseChild } from "../terminal/processes.js";
 import { interruption } from "../terminal/signals.js";
+import { explainRequest } from "./common/connect/failures.js";
+import { isClusterRefusal, isHandshakeRefused, lacksFiles } from "./common/connect/refusals.js";
 import { type Job, storeCommand } from "./common/job.js";
 import { FORMATS, rangeResult } from "./keys/results.js";
 
@@ -97,20 +103,41 @@ async function hold({ caller, flags, show }: Job, held: Lock, interrupted: Abort
   return EXIT.ok;
 }
 
-/** The library reports the leader's value. etcdctl prints the key as well, so each change is followed by a read. */
-async function listen({ caller, client, flags, show }: Job, name: string, signal: AbortSignal): Promise<void> {
-  const request = { ...prefixSpan(bytesOf(`${name}/`)), ...OLDEST };
+/** Reads the leader after each change of the queue. Unlike the library's `leaders`, it ends when the store refuses it. */
+async function listen({ caller, client: { core }, flags, show }: Job, name: string, signal: AbortSignal): Promise<never> {
+  const queue = queueOf(new Scope(core, EMPTY_BYTES, bytes), name);
+  const read = () => caller.read(KV.range, { ...queue, ...OLDEST }, { signal });
   let shownRevision = 0;
-  for await (const _ of client.as(bytes).leaders(name, { signal })) {
-    const { header, kvs } = await insist(() => caller.read(KV.range, request, { signal }), { endsAt: NEVER, signal });
+  for (let answer = await read(); ; answer = await insist(read, { endsAt: NEVER, signal })) {
+    const { header, kvs } = answer;
     if (kvs[0] !== undefined && kvs[0].modRevision !== shownRevision) {
       shownRevision = kvs[0].modRevision;
       await show(rangeResult({ header, kvs, more: false, count: 0 }, flags));
     }
+    await untilChanged(core, { ...queue, startRevision: header.revision + 1 }, signal);
   }
 }
 
-function lost(what: string, { signal }: Lock): CliError {
-  const hint = "the same command again; a longer --ttl survives longer outages";
-  return refusal(`${what} was lost: ${messageOf(signal.reason)}`, hint);
+/** Also resolves if the changes were compacted. */
+async function untilChanged({ watches }: Core, request: Span & { readonly startRevision: number }, signal: AbortSignal): Promise<void> {
+  try {
+    for await (const _ of watches.from(request, { signal })) {
+      return;
+    }
+  } catch (error) {
+    if (!hasCode(error, "compacted")) {
+      throw error;
+    }
+  }
+}
+
+/** Names the failure of the last renewal too, unless that was an outage. */
+function lost(what: string, { signal: { reason } }: Lock): CliError {
+  const text = `${what} was lost: ${messageOf(reason)}`;
+  const failure: unknown = reason.cause;
+  if (failure instanceof StoreError && (isClusterRefusal(failure) || isHandshakeRefused(failure) || lacksFiles(failure))) {
+    const { message, hint } = explainRequest(failure);
+    return new CliError(`${text}: ${message}`, { exitCode: EXIT.error, hint });
+  }
+  return refusal(text, "the same command again; a longer --ttl survives longer outages");
 }

@@ -56,6 +56,8 @@ export class HeldLease {
   private trustedUntilWall = 0;
   private expiry: Timer | undefined;
   private revoked: Promise<void> | undefined;
+  /** Why the last renewal failed, if it did. It becomes the cause of a loss. */
+  private failure: unknown;
 
   constructor(core: Core, { id, readableKey }: { readonly id: bigint; readonly readableKey: Uint8Array }, grant: Renewal) {
     this.id = id;
@@ -114,7 +116,7 @@ export class HeldLease {
 
   /** A write that was given the signal rejects with this reason, and may have been applied. */
   private abort(what: string): void {
-    this.controller.abort(new StoreError(`the lease ${leaseText(this.id)} ${what}`, { code: "lost", outcome: "unknown" }));
+    this.controller.abort(new StoreError(`the lease ${leaseText(this.id)} ${what}`, { code: "lost", outcome: "unknown" }, this.failure));
   }
 
   /** A revoke has no number, so the holder's writes could follow it, and overwrite those of the next holder. */
@@ -144,7 +146,11 @@ export class HeldLease {
     const { signal } = this.controller;
     for (let last = grant, failures = 0; !signal.aborted; ) {
       await waitFor({ endsAt: last.sentAt + last.ttlMs * RENEW_AFTER_SHARE, signal });
-      const renewal = await this.renew(grant.ttlMs).catch(() => undefined);
+      const renewal = await this.renew(grant.ttlMs).catch((error: unknown) => {
+        this.failure = error;
+        return undefined;
+      });
+      this.failure = renewal === undefined ? this.failure : undefined;
       if (renewal?.ttlMs === 0) {
         this.lose("the store does not have it any more");
       } else if (renewal !== undefined) {
