@@ -32,10 +32,8 @@ export async function runClient(address: string | undefined, tour: string | unde
   if (process.stdin.isTTY !== true) {
     const streams = { nextLine: readLine, output: process.stdout, errors: process.stderr };
     const piped = await runPiped(interpreter, streams, interrupted.signal);
-    if (!piped.isExit) {
-      await interpreter.watch?.ended;
-    }
-    return exitCode === EXIT.ok ? piped.exitCode : exitCode;
+    const ofWatch = piped.isExit ? undefined : await interpreter.watch?.ended;
+    return [exitCode, piped.exitCode, ofWatch].find((status) => status !== EXIT.ok) ?? EXIT.ok;
   }
   process.stdout.write(`Synod at ${options.endpoints.join(", ")}. HELP lists the commands, EXIT ends the prompt.\n`);
   const prompt = new Prompt(interpreter);

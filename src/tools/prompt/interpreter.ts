@@ -4,16 +4,17 @@
  */
 
 import { nearestCommand } from "../../base/suggest.js";
-import { hasCode } from "../../client/checks.js";
 import type { StoreClient } from "../../client/client.js";
 import { KV } from "../../client/wire/etcd.js";
 import { badInput, CliError, EXIT } from "../../terminal/errors.js";
 import type { Line } from "../../terminal/output/print.js";
 import { bytesOf, harmless, printable } from "../../terminal/output/text.js";
 import { outageText } from "../common/connect/failures.js";
+import { isServerAway } from "../common/connect/refusals.js";
 import { toCliError } from "../common/connect/synod-failures.js";
 import { levelLines, narrowedText, readLevel } from "../keys/browse.js";
 import { parseLine } from "./parse.js";
+import { hangUpIfRefused } from "./store.js";
 import { PromptWatch } from "./watch.js";
 
 /** A command of the prompt. */
@@ -92,6 +93,7 @@ export class Interpreter {
     try {
       return { ...NOTHING, output: await command.run(words, signal) };
     } catch (error) {
+      hangUpIfRefused(this.client, error);
       return { ...NOTHING, error: error === signal.reason ? interrupted(command) : this.advise(this.explain(error)) };
     }
   }
@@ -128,7 +130,7 @@ export class Interpreter {
     const { members, endpoints } = this.client.core.caller;
     const others = members.length > 1 ? members.filter((member) => !endpoints.includes(member)) : [];
     const hint = `synod client ${others.join()}\nopens a prompt at the other members of this cluster`;
-    return others.length > 0 && hasCode(error, "connection", "timeout") ? toCliError(error).with({ hint }) : toCliError(error);
+    return others.length > 0 && isServerAway(error) ? toCliError(error).with({ hint }) : toCliError(error);
   }
 
   private find(name: string): ReplCommand | undefined {

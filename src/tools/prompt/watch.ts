@@ -2,16 +2,18 @@
 import { EventEmitter, once } from "node:events";
 import type { StoreClient } from "../../client/client.js";
 import { prefixSpan } from "../../client/wire/keys.js";
+import { EXIT } from "../../terminal/errors.js";
 import { bytesOf, harmless } from "../../terminal/output/text.js";
 import { toCliError } from "../common/connect/synod-failures.js";
 import { readableLine } from "../keys/watch.js";
+import { hangUpIfRefused } from "./store.js";
 
 /** How long a write of the prompt waits for its own change to be shown. */
 const SHOWN_MS_MAX = 5000;
 
 export class PromptWatch {
-  /** Resolves when the watch is stopped or has failed. */
-  readonly ended: Promise<void>;
+  /** Resolves with an exit status when the watch is stopped or has failed. */
+  readonly ended: Promise<number>;
   private readonly prefix: string;
   private readonly stopped = new AbortController();
   private readonly progress = new EventEmitter();
@@ -37,7 +39,7 @@ export class PromptWatch {
     this.stopped.abort();
   }
 
-  private async follow(client: StoreClient, announce: (line: string) => void): Promise<void> {
+  private async follow(client: StoreClient, announce: (line: string) => void): Promise<number> {
     const { signal } = this.stopped;
     const request = { ...prefixSpan(bytesOf(this.prefix)), startRevision: this.revision + 1, prevKv: true };
     try {
@@ -50,9 +52,14 @@ export class PromptWatch {
       }
     } catch (error) {
       if (!signal.aborted && !client.core.closing.aborted) {
-        announce(`The watch has ended: ${harmless(toCliError(error).message)}`);
+        const { message, exitCode } = toCliError(error);
+        hangUpIfRefused(client, error);
+        announce(`The watch has ended: ${harmless(message)}`);
+        return exitCode;
       }
+    } finally {
+      this.stop();
     }
-    this.stop();
+    return EXIT.ok;
   }
 }
