@@ -121,10 +121,7 @@ export class Line {
 
   private async load(security: () => Promise<Security>, bounds: Bounds): Promise<Security> {
     const { closings } = this;
-    // With the endpoint, the failure takes the place of an earlier one at this server.
-    this.loading ??= security().catch((error: StoreError) => {
-      throw new StoreError(error.message, { code: error.code, endpoint: this.endpoint }, error.cause);
-    });
+    this.loading ??= security();
     try {
       const loaded = await within(this.loading, bounds, "the tls function");
       if (closings !== this.closings) {

@@ -4,10 +4,9 @@
  */
 import { onAbort } from "../../grpc/abort.js";
 import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import { failedBy, hasServerCode } from "../calls/call-error.js";
+import { hasServerCode } from "../calls/call-error.js";
 import type { Caller } from "../calls/caller.js";
 import { withDenial } from "../calls/denial.js";
-import { UNUSABLE_FILE } from "../calls/security.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
@@ -32,15 +31,13 @@ export type FollowOptions = {
 };
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
-/** What the watches wait for. */
-type Outage = "servers" | "files";
 
 const ALWAYS: Expiry = { steady: NEVER, wall: NEVER };
 
 export class Watches {
-  /** Told when no server takes the watches, again if `Outage` changes, and without an error when one has taken them again. */
+  /** Told once when no server takes the watches, and without an error when one has taken them again. */
   onOutage: ((error?: StoreError) => void) | undefined;
-  private toldOutage: Outage | undefined;
+  private hasToldOutage = false;
   private readonly caller: Caller;
   private readonly closing: AbortSignal;
   private readonly watchers = new Set<Watcher>();
@@ -143,16 +140,13 @@ export class Watches {
     }
     this.isRunning = false;
     this.currentUntil = ALWAYS;
-    this.toldOutage = undefined;
+    this.hasToldOutage = false;
   }
 
   private onNoServer(error: unknown): never {
-    if (error instanceof StoreError && isPassing(error) && this.watchers.size > 0) {
-      const outage = failedBy(error, UNUSABLE_FILE) ? "files" : "servers";
-      if (outage !== this.toldOutage) {
-        this.toldOutage = outage;
-        this.onOutage?.(error);
-      }
+    if (error instanceof StoreError && isPassing(error) && !this.hasToldOutage && this.watchers.size > 0) {
+      this.hasToldOutage = true;
+      this.onOutage?.(error);
     }
     throw error;
   }
@@ -254,8 +248,8 @@ export class Watches {
       const { endpoint } = this.stream;
       this.caller.settings.observe?.({ kind: "watch-resumed", endpoint, after: watcher.next - 1, silentForMs: runtime.steadyMs() - since });
     }
-    if (this.toldOutage !== undefined) {
-      this.toldOutage = undefined;
+    if (this.hasToldOutage) {
+      this.hasToldOutage = false;
       this.onOutage?.();
     }
     this.silentSince.delete(watcher);
