@@ -17,7 +17,7 @@ import { bytesOf, textOf } from "../terminal/output/text.js";
 import { superviseChild } from "../terminal/processes.js";
 import { interruption } from "../terminal/signals.js";
 import { explainRequest } from "./common/connect/failures.js";
-import { isClusterRefusal, isHandshakeRefused, lacksFiles } from "./common/connect/refusals.js";
+import { isClusterRefusal, isHandshakeRefused } from "./common/connect/refusals.js";
 import { type Job, storeCommand } from "./common/job.js";
 import { FORMATS, rangeResult } from "./keys/results.js";
 
@@ -135,7 +135,7 @@ async function untilChanged({ watches }: Core, request: Span & { readonly startR
 function lost(what: string, { signal: { reason } }: Lock): CliError {
   const text = `${what} was lost: ${messageOf(reason)}`;
   const failure: unknown = reason.cause;
-  if (failure instanceof StoreError && (isClusterRefusal(failure) || isHandshakeRefused(failure) || lacksFiles(failure))) {
+  if (failure instanceof StoreError && (isClusterRefusal(failure) || isHandshakeRefused(failure))) {
     const { message, hint } = explainRequest(failure);
     return new CliError(`${text}: ${message}`, { exitCode: EXIT.error, hint });
   }

@@ -11,22 +11,25 @@ import { checkFields, TLS } from "../fields.js";
 /** Undefined means plain text. A function is asked for each new connection; `last` is its newest answer, if it keeps that. */
 export type SecuritySource = Security | undefined | ((() => Promise<Security>) & { readonly last?: Security });
 
-/** The files behind the options `tls` and `secret`. Each function counts only beside its option, and gives that anew for a connection. */
-export type ProofFiles = { readonly readTls?: (() => TlsOptions) | undefined; readonly readSecret?: (() => string) | undefined };
-
-/** The code of a connection that was not dialled, because one of the `ProofFiles` is missing, or does not fit the others. */
-export const UNUSABLE_FILE = "EUNUSABLEFILE";
+/** The files behind the options `tls` and `secret`. Each reader counts only beside its option, and gives that anew for a connection. */
+export type ProofFiles = {
+  readonly readTls?: (() => TlsOptions) | undefined;
+  readonly readSecret?: (() => string) | undefined;
+  /** Told once if files are missing or do not fit each other. Their last good content serves meanwhile, as at a server. */
+  readonly warn?: ((text: string) => void) | undefined;
+};
 
 /** Throws a `StoreError` if the secret or a certificate cannot be used. A secret wins over certificates. */
-export function securityOf(tls: ConnectOptions["tls"], secret: string | undefined, { readTls, readSecret }: ProofFiles): SecuritySource {
+export function securityOf(tls: ConnectOptions["tls"], secret: string | undefined, files: ProofFiles): SecuritySource {
+  const { readTls, readSecret, warn } = files;
   if (secret !== undefined) {
-    return readSecret === undefined ? bySecret(secret) : rereading(secret, readSecret, bySecret);
+    return readSecret === undefined ? bySecret(secret) : rereading(secret, readSecret, bySecret, warn);
   }
   if (tls === undefined) {
     return undefined;
   }
   if (typeof tls !== "function") {
-    return readTls === undefined ? byCertificate(tls) : rereading(tls, readTls, byCertificate);
+    return readTls === undefined ? byCertificate(tls) : rereading(tls, readTls, byCertificate, warn);
   }
   return async () => {
     try {
@@ -39,7 +42,8 @@ export function securityOf(tls: ConnectOptions["tls"], secret: string | undefine
 }
 
 /** Unchanged files give the same object again: by that, a handshake in TLS 1.3 remembers which of several secrets it has tried. */
-function rereading<T>(first: T, read: () => T, convert: (content: T) => Security): SecuritySource {
+function rereading<T>(first: T, read: () => T, convert: (content: T) => Security, warn: ProofFiles["warn"]): SecuritySource {
+  let problem: string | undefined;
   let known = JSON.stringify(first);
   const source = async (): Promise<Security> => {
     try {
@@ -48,10 +52,14 @@ function rereading<T>(first: T, read: () => T, convert: (content: T) => Security
         source.last = convert(content);
         known = JSON.stringify(content);
       }
-      return source.last;
+      problem = undefined;
     } catch (error) {
-      throw new StoreError(messageOf(error), { code: "connection" }, { code: UNUSABLE_FILE, cause: error });
+      if (problem !== messageOf(error)) {
+        problem = messageOf(error);
+        warn?.(`This command goes on with the files that it read before: ${problem}`);
+      }
     }
+    return source.last;
   };
   source.last = convert(first);
   return source;

@@ -13,7 +13,6 @@ import { note, print } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.js";
-import { lacksFiles } from "../common/connect/refusals.js";
 import { storeCommand } from "../common/job.js";
 import { batchesOf, readEach } from "../keys/changes.js";
 
@@ -104,24 +103,19 @@ export const makeMirror = storeCommand({
 
 /**
  * Repeats a write that timed out, since a proxy may have given it to a frozen server. That needs a session, which shuts the first
- * attempt out. At etcd it could still undo later changes. It also waits for certificates that are being replaced.
+ * attempt out. At etcd it could still undo later changes.
  */
 function insisting(destination: Caller): Pick<Caller, "write"> {
+  const mayRepeat = (error: unknown): boolean => {
+    const isSafe = hasCode(error, "timeout") && destination.hasSession;
+    if (isSafe) {
+      note(`Waiting for the destination: ${messageOf(error)}`);
+    }
+    return isSafe;
+  };
+  const explain = (error: unknown): Promise<never> => Promise.reject(explainAtDestination(error));
   return {
-    write(method, request) {
-      let told = "";
-      const mayRepeat = (error: unknown): boolean => {
-        const isSafe = lacksFiles(error) || (hasCode(error, "timeout") && destination.hasSession);
-        if (isSafe && messageOf(error) !== told) {
-          told = messageOf(error);
-          note(`Waiting for the destination: ${told}`);
-        }
-        return isSafe;
-      };
-      return keepAlive(insist(() => destination.write(method, request), { endsAt: NEVER }, mayRepeat)).catch((error: unknown) =>
-        Promise.reject(explainAtDestination(error)),
-      );
-    },
+    write: (method, request) => keepAlive(insist(() => destination.write(method, request), { endsAt: NEVER }, mayRepeat)).catch(explain),
   };
 }
 

@@ -99,6 +99,7 @@ async function breakFiles({ t, site, fleet, servers, machine }: Scene): Promise<
   await fleet.follow(t, "connect while a file is missing, or a certificate has come without its key", halfway, (name, way) =>
     name === "up" ? "works" : { says: reasonOf(way) },
   );
+  await fleet.follow(t, "go on with the files from before", async () => {});
   await fleet.follow(t, "complete the files", async () => machine.take(["secret", ...OF_USER], servers));
 }
 

@@ -5,6 +5,7 @@
 
 import type { OperatorSecret } from "../../../main/settings/operator-secret.js";
 import { type Flags, textFlag } from "../../../terminal/flags.js";
+import { warn } from "../../../terminal/output/print.js";
 import { DEFAULT_CLIENT_PORT, endpointsOfUp, findLocalServers } from "./local-cluster.js";
 import { type ConnectionOptions, connectionOptions, settingLookup } from "./options.js";
 
@@ -19,7 +20,7 @@ export async function clientOptions(flags: Flags, address?: string, isOperator =
   const isOfUp = ofUp !== undefined && named === ofUp;
   const usesSecret = isOperator || textFlag(flags, "secretFile") !== undefined || (isOfUp && lacksCertificates);
   const { secret, readSecret }: OperatorSecret = usesSecret ? await openSecret(flags) : {};
-  const secured = { ...options, secret, files: { ...options.files, readSecret } };
+  const secured = { ...options, secret, files: { ...options.files, readSecret, warn } };
   if (options.typedEndpoints === undefined) {
     const { endpoints, clusterId } = await findLocalServers(DEFAULT_CLIENT_PORT, secured);
     return { ...secured, endpoints, follows: { clusterId } };

@@ -7,7 +7,7 @@ import { FIRST_KEY } from "../../../client/wire/keys.js";
 import { asTyped, shellWord } from "../../../terminal/as-typed.js";
 import { CliError, EXIT } from "../../../terminal/errors.js";
 import { printable, textOf } from "../../../terminal/output/text.js";
-import { isHandshakeRefused, lacksFiles } from "./refusals.js";
+import { isHandshakeRefused } from "./refusals.js";
 
 /** Remedies by the server's code, else by the text, else by the client's code. The first match counts. */
 export type Hints = {
@@ -75,8 +75,6 @@ export const HINTS: Hints = {
   },
 };
 
-const COMPLETE_FILES = "complete files that belong together, at the same paths\neach new connection reads them again";
-
 /** The failure with the exit status of `requestExitCode`. */
 export function explainRequest(error: StoreError, { byServerCode, byText, byCode }: Hints = HINTS): CliError {
   const needsWarning = error.outcome === "unknown" && !/\bmay (have|still be)\b/.test(error.message);
@@ -86,9 +84,6 @@ export function explainRequest(error: StoreError, { byServerCode, byText, byCode
   if (error instanceof Denial) {
     return new CliError(message, { exitCode: EXIT.error, hint: remedyOf(error), cause: error }); // it quotes keys, which no pattern may judge
   }
-  if (lacksFiles(error)) {
-    return new CliError(message, { exitCode: EXIT.badConnection, hint: COMPLETE_FILES, cause: error });
-  }
   const match = byServerCode.find(([code]) => hasServerCode(error, code)) ?? byText.find(([text]) => text.test(error.message));
   const usual = isHandshakeRefused(error) ? undefined : byCode[error.code]; // a server that refuses has the right address
   const hint = match === undefined ? usual : match[1];
@@ -96,8 +91,8 @@ export function explainRequest(error: StoreError, { byServerCode, byText, byCode
 }
 
 /** What a command says when it has no server, and goes on waiting. */
-export function outageText(error: StoreError): string {
-  return `${lacksFiles(error) ? "Waiting for usable files" : "No server is available; waiting for one"}: ${error.message}`;
+export function outageText({ message }: StoreError): string {
+  return `No server is available; waiting for one: ${message}`;
 }
 
 /** The command that grants the right, if only one can be missing and its keys can be typed. */

@@ -18,7 +18,7 @@ import {
   variable,
   wholeNumber,
 } from "../../../terminal/flags.js";
-import { note } from "../../../terminal/output/print.js";
+import { note, warn } from "../../../terminal/output/print.js";
 import { printable } from "../../../terminal/output/text.js";
 import { readPassword } from "../../../terminal/stdin.js";
 import { openCertificates } from "./certificates.js";
@@ -179,7 +179,7 @@ function tlsOf(lookup: Lookup, wantsTls: boolean, discovered: TlsOptions | undef
     return { tls: discovered ?? (wantsTls ? {} : undefined) };
   }
   const readTls = (): TlsOptions => ({ ...read?.(), insecureSkipVerify, ...discovered });
-  return { tls: readTls(), files: { readTls } };
+  return { tls: readTls(), files: { readTls, warn } };
 }
 
 /** As in etcdctl, a token wins over a user. */

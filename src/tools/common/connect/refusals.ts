@@ -1,6 +1,5 @@
 /** Tells servers that do not let a command in from servers that are away. Waiting mends only the second. */
 import { failedBy, hasServerCode } from "../../../client/calls/call-error.js";
-import { UNUSABLE_FILE } from "../../../client/calls/security.js";
 import { hasCode, isRefusedByAll } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
 import { NOT_PROVED } from "../../../grpc/tls/client.js";
@@ -15,14 +14,9 @@ export function isHandshakeRefused(error: unknown): boolean {
   return error instanceof StoreError && failedBy(error, NOT_PROVED);
 }
 
-/** Whether nothing was sent, because a file with the secret or a certificate cannot be used now. */
-export function lacksFiles(error: unknown): boolean {
-  return error instanceof StoreError && failedBy(error, UNUSABLE_FILE) && error.outcome === "not-applied";
-}
-
 /** Whether a server is down, silent or out of reach. */
 export function isServerAway(error: unknown): boolean {
-  return hasCode(error, "connection", "timeout") && !isHandshakeRefused(error) && !lacksFiles(error);
+  return hasCode(error, "connection", "timeout") && !isHandshakeRefused(error);
 }
 
 /** Whether a server has refused the certificate of an open connection, and no login. Only a new connection can show another. */
