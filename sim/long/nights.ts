@@ -65,6 +65,7 @@ function handOver(stage: Stage, successor: number): void {
   const { coordinator, cluster } = stage;
   if (coordinator !== undefined && coordinator.index !== successor) {
     stage.say(`${coordinator.name} hands over to n${successor + 1}`);
+    stage.handoverAt = stage.now;
     coordinator.server.elect(cluster.census.addressOf(successor));
   }
 }

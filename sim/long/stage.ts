@@ -35,6 +35,8 @@ export class Stage {
   readonly cluster: Cluster;
   readonly api: ApiClient;
   readonly story: string[] = [];
+  /** When the coordinator was last told to hand over. */
+  handoverAt = Number.NEGATIVE_INFINITY;
   /** When a server last ended or was cut off. The cluster may have had no coordinator for some ticks after that. */
   lossAt = 0;
   private readonly lives: Life[] = [];

@@ -50,8 +50,8 @@ export function demandTokens(stage: Stage, { logins }: Load, { name, server, lif
   const least = countSurelyAfter(logins, stage.now - tokenTtlMs);
   stage.demand("tokens last their time", count >= least, () => `${name} has ${count} tokens, but ${least} are within their time`);
   const horizon = stage.now - TOKEN_LATE_FACTOR * tokenTtlMs;
-  // An outage starts the time of all tokens again.
-  if (Math.max(life.presentSince, stage.lossAt + ELECTION_MS) <= horizon) {
+  // Each change of the coordinator starts the time of all tokens again.
+  if (Math.max(life.presentSince, stage.lossAt + ELECTION_MS, stage.handoverAt + ELECTION_MS) <= horizon) {
     const most = countPossiblyAfter(logins, horizon);
     stage.demand("tokens end", count <= most, () => `${name} has ${count} tokens, of which at most ${most} are not overdue`);
   }

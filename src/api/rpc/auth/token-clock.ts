@@ -1,7 +1,7 @@
 /**
  * Ends simple tokens that nobody uses. At each tick a server reports the tokens that it has seen, by a command that stamps them with its
- * slot. Every server remembers which slot it had applied a time to live ago, and the coordinator ends the tokens with older stamps. A server
- * that finds no coordinator at a tick starts to count anew, so a token may live longer than its time, and an outage ends none.
+ * slot. The coordinator remembers which slot it had applied a time to live ago, and ends the tokens with older stamps. A new coordinator
+ * starts to count anew, so a token may live longer than its time, and an outage ends none.
  */
 
 import { MICROS_A_MILLI } from "../../../base/time.js";
@@ -18,7 +18,7 @@ const TICKS_TO_REPORT = 2;
 const DIGESTS_A_COMMAND = 1000;
 
 export type TokenClockOptions = {
-  readonly server: Pick<Server, "store" | "submit" | "read" | "nowMicros" | "coordinator" | "address">;
+  readonly server: Pick<Server, "store" | "submit" | "nowMicros" | "coordinator" | "address">;
   readonly ttlMs: number;
 };
 
@@ -27,7 +27,7 @@ export class TokenClock {
   private readonly options: TokenClockOptions;
   private readonly used = new Set<string>();
   private readonly held = new Set<{ readonly digest: string }>();
-  /** The applied slot at each tick since the last one without a coordinator, for one time to live. */
+  /** The applied slot at each tick since this server coordinates, for one time to live. */
   private marks: number[] = [];
   private commandsOut = 0;
 
@@ -50,7 +50,7 @@ export class TokenClock {
   /** To be called every `tickMs`. Time does not count while this server's own commands wait: those of others may be waiting too. */
   tick(): void {
     const { server, ttlMs } = this.options;
-    if (server.coordinator === null) {
+    if (server.coordinator !== server.address) {
       this.marks = [];
     }
     if (this.commandsOut > 0) {
@@ -62,32 +62,8 @@ export class TokenClock {
     }
     this.marks.push(appliedSlot);
     const horizon = this.marks.length > Math.ceil(ttlMs / this.tickMs) + TICKS_TO_REPORT ? (this.marks.shift() ?? 0) : 0;
-    const hasUnused = server.coordinator === server.address && this.unusedSince(horizon).length > 0;
-    const used = [...this.used].filter((digest) => auth.tokens.has(digest));
-    this.used.clear();
-    this.submit("renewTokens", used);
-    if (hasUnused) {
-      this.endUnused(horizon, new Set(used));
-    }
-  }
-
-  /** A new coordinator may not have applied the last renewals yet, so it reads first. `renewed`: those that this tick has reported. */
-  private endUnused(horizon: number, renewed: ReadonlySet<string>): void {
-    const { server } = this.options;
-    const answer = (): void => {
-      this.commandsOut--;
-      this.submit(
-        "endTokens",
-        this.unusedSince(horizon).filter((digest) => !renewed.has(digest)),
-      );
-    };
-    this.commandsOut++;
-    server.read({ deadline: this.deadline(), answer, fail: () => void this.commandsOut-- });
-  }
-
-  private unusedSince(horizon: number): readonly string[] {
     const unused: string[] = [];
-    for (const { digest, slot } of this.options.server.store.auth.tokens.values()) {
+    for (const { digest, slot } of auth.tokens.values()) {
       if (slot > horizon) {
         break;
       }
@@ -95,11 +71,10 @@ export class TokenClock {
         unused.push(digest);
       }
     }
-    return unused;
-  }
-
-  private deadline(): number {
-    return this.options.server.nowMicros() + LIMITS.requestTimeoutMs.max * MICROS_A_MILLI;
+    const used = [...this.used].filter((digest) => auth.tokens.has(digest));
+    this.used.clear();
+    this.submit("renewTokens", used);
+    this.submit("endTokens", unused);
   }
 
   private submit(kind: "renewTokens" | "endTokens", all: readonly string[]): void {
@@ -113,7 +88,12 @@ export class TokenClock {
           this.use(digest);
         }
       };
-      const waiter = { deadline: this.deadline(), policy: "fail-fast" as const, done, fail };
+      const waiter = {
+        deadline: server.nowMicros() + LIMITS.requestTimeoutMs.max * MICROS_A_MILLI,
+        policy: "fail-fast" as const,
+        done,
+        fail,
+      };
       this.commandsOut++;
       server.submit({ kind: "auth", change: { kind, digests } }, waiter, undefined, SERVER);
     }
