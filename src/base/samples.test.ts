@@ -49,3 +49,11 @@ test("the sample at a time is the newest one that is not later", () => {
   equal(samples.at(19)?.at, 10);
   equal(samples.at(99)?.at, 20);
 });
+
+test("the samples after a clock was set back are thinned as any others", () => {
+  const samples = new Samples<{ readonly at: number }>(SHARE);
+  for (const at of [5000, ...Array.from({ length: 2000 }, (_, index) => index)]) {
+    samples.add({ at });
+  }
+  ok(samples.all.some(({ at }) => at >= 500 && at < 600));
+});

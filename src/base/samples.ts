@@ -38,7 +38,7 @@ export class Samples<Sample extends { readonly at: number }> {
     for (const [index, sample] of this.kept.entries()) {
       const older = kept.at(-1);
       const newer = this.kept[index + 1];
-      if (older === undefined || newer === undefined || newer.at - older.at >= (now - newer.at) * this.errorShare) {
+      if (older === undefined || newer === undefined || Math.abs(newer.at - older.at) >= (now - newer.at) * this.errorShare) {
         kept.push(sample);
       }
     }

@@ -6,7 +6,9 @@ const { readdirSync, readFileSync } = process.getBuiltinModule("node:fs");
 const BUNDLES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"];
 const FOLDERS = "/etc/ssl/certs:/etc/pki/tls/certs";
 
-/** Together with Node's, each in PEM form. The files are read at each call, so a new CA needs no restart. */
+let found: readonly string[] | undefined;
+
+/** Together with Node's, each in PEM form. */
 export function systemAuthorities(): readonly string[] {
   const { SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS = "" } = process.env;
   const filesIn = (folder: string): readonly string[] => orNone(() => readdirSync(folder)).map((name) => `${folder}/${name}`);
@@ -15,7 +17,8 @@ export function systemAuthorities(): readonly string[] {
   const inFile = (path: string) => orNone(() => readFileSync(path, "latin1").match(PEM_CERTIFICATE) ?? []);
   const tls: { readonly rootCertificates: readonly string[]; getCACertificates?(): readonly string[] } =
     process.getBuiltinModule("node:tls");
-  return [...new Set([...(tls.getCACertificates?.() ?? tls.rootCertificates), ...paths().flatMap(inFile)])];
+  found ??= [...new Set([...(tls.getCACertificates?.() ?? tls.rootCertificates), ...paths().flatMap(inFile)])];
+  return found;
 }
 
 function orNone(read: () => readonly string[]): readonly string[] {
