@@ -137,7 +137,7 @@ async function measureDelete(servers: Servers, keys: number): Promise<void> {
     await archiver.caughtUp(WAIT_MS);
     await client.call(KV.method.deleteRange, { key: Buffer.from("k"), rangeEnd: Buffer.from("l") }, WAIT_MS);
     await archiver.caughtUp(WAIT_MS);
-    assert.equal(await archiver.metric("timeline"), 1, archiver.log);
+    assert.doesNotMatch(archiver.log, /Warning/);
     report(`the archiver, through ${what}`, peakNow(archiver));
   } finally {
     client.close();

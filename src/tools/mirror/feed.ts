@@ -3,7 +3,7 @@ import { StoreError } from "../../client/error.js";
 import { linkedTo } from "../../client/waiting.js";
 import { type Event, type KeyValue, KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY } from "../../client/wire/keys.js";
-import { type Source, whileReceiving } from "../common/follow/cluster.js";
+import { type Source, whileAlive } from "../common/follow/cluster.js";
 import { UnbrokenWatch } from "../common/follow/unbroken-watch.js";
 import { type Change, ChangeBuilder, isPut } from "./change.js";
 import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
@@ -105,7 +105,7 @@ export class Feed {
     let goal = { revision: 0, askedMs: status.inStepMs };
     return every(CHECK_MS, { clock, signal }, async () => {
       const askedMs = clock.steadyMs();
-      const { revision } = await whileReceiving(server, () => server.read());
+      const { revision } = await whileAlive(server, () => server.read());
       status.sourceRevision = Math.max(status.sourceRevision, revision);
       if (status.revision >= goal.revision) {
         status.inStepMs = goal.askedMs;

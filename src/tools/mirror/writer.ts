@@ -7,7 +7,7 @@ import { StoreError } from "../../client/error.js";
 import { within } from "../../client/waiting.js";
 import { Empty } from "../../client/wire/etcd.js";
 import { method } from "../../client/wire/protobuf.js";
-import { type Source, whileReceiving } from "../common/follow/cluster.js";
+import { type Source, whileAlive } from "../common/follow/cluster.js";
 import { type Change, ChangeBuilder, hashOf } from "./change.js";
 import type { Feed } from "./feed.js";
 import type { Leases } from "./leases.js";
@@ -128,7 +128,7 @@ export class Writer {
     if (changes.length > 0) {
       await target.atOneServer((server) => {
         const reading = readBack(server, changes);
-        return whileReceiving(server, () => within(reading, { endsAt: clock.steadyMs() + READ_BACK_MS, clock }, "its history"));
+        return whileAlive(server, () => within(reading, { endsAt: clock.steadyMs() + READ_BACK_MS, clock }, "its history"));
       });
       this.feed.confirm(changes.length);
     }

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { StoreError } from "../../../client/error.js";
 import { isBolt } from "../../../core/etcd-file/bolt-reader.js";
 import { CliError, EXIT } from "../../../terminal/errors.js";
-import { type Source, whileReceiving } from "../../common/follow/cluster.js";
+import { type Source, whileAlive } from "../../common/follow/cluster.js";
 import { type Extent, pieceName } from "../format/names.js";
 import { hasAuth, type ManifestHeader } from "../format/object.js";
 import type { ArchiveClock } from "./clock.js";
@@ -23,8 +23,8 @@ export type CopyOptions = {
 };
 
 export async function copySnapshot(source: Source, options: CopyOptions): Promise<Copied> {
-  const read = () => whileReceiving(source, () => source.read());
-  const { version } = await whileReceiving(source, () => source.users());
+  const read = () => whileAlive(source, () => source.read());
+  const { version } = await whileAlive(source, () => source.users());
   const before = await read();
   const users = { authRevision: Math.floor(version / 2), hasAuth: hasAuth(version) };
   const header = { kind: "manifest" as const, pieces: [] as string[], pieceBytes: [] as number[], fileBytes: 0, ...users };

@@ -4,7 +4,7 @@
  */
 import { hasCode } from "../../../client/checks.js";
 import { waitFor } from "../../../client/waiting.js";
-import { Compacted, type RevisionSlice, type Source, whileReceiving } from "../../common/follow/cluster.js";
+import { Compacted, type RevisionSlice, type Source, whileAlive } from "../../common/follow/cluster.js";
 import { UnbrokenWatch } from "../../common/follow/unbroken-watch.js";
 import { parseTimeline } from "../format/names.js";
 import { hasAuth, type Link } from "../format/object.js";
@@ -151,7 +151,7 @@ export class Follower {
     const { position, source, usersVersion } = this;
     for (let timeouts = 0; ; timeouts++) {
       try {
-        const reading = await whileReceiving(source, () => readCluster(source, this.options.clock), this.options.stop);
+        const reading = await whileAlive(source, () => readCluster(source, this.options.clock), this.options.stop);
         if (reading.clusterId !== this.start.reading.clusterId || reading.revision < position || hasOlderUsers(reading, usersVersion)) {
           throw otherCluster(source);
         }

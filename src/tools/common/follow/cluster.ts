@@ -1,5 +1,6 @@
 /** The port through which the archiver and the exact mirror see a cluster. Nothing here writes. Calls reject with a `StoreError`. */
 import { hasCode } from "../../../client/checks.js";
+import type { CallStatus } from "../../../grpc/channel.js";
 
 /** `clusterId` has 16 hexadecimal digits. */
 export type Position = { readonly clusterId: string; readonly revision: number };
@@ -38,14 +39,23 @@ export type Source = {
   avoid(): void;
 };
 
-/** Repeats `ask` after each timeout during which `source` has received bytes: on a thin link the answer waits behind those. */
-export async function whileReceiving<T>(source: Source, ask: () => Promise<T>, stop?: AbortSignal): Promise<T> {
-  for (;;) {
+/** A server is left after it has itself given up this many reads in a row, which takes a minute at most. */
+const ANSWERED_TIMEOUTS_MAX = 12;
+
+/**
+ * Repeats `ask` after a timeout for as long as `source` shows life, because to leave it would end its watch. On a thin link the answer
+ * waits behind other bytes. Behind a very large delete the server says itself that it had no time, and may compact that delete next.
+ */
+export async function whileAlive<T>(source: Source, ask: () => Promise<T>, stop?: AbortSignal): Promise<T> {
+  for (let answered = 0; ; ) {
     const before = source.receivedBytes;
     try {
       return await ask();
     } catch (error) {
-      if (!hasCode(error, "timeout") || source.receivedBytes === before || stop?.aborted === true) {
+      const { ending }: Partial<CallStatus> = Object((error as Error).cause);
+      const isReceiving = hasCode(error, "timeout") && source.receivedBytes > before;
+      const isBusy = hasCode(error, "timeout", "unavailable") && ending === "answered" && ++answered <= ANSWERED_TIMEOUTS_MAX;
+      if (!(isReceiving || isBusy) || stop?.aborted === true) {
         throw error;
       }
     }
