@@ -32,6 +32,9 @@ export const ATTEMPT_MS_MIN = 250;
 /** No further attempt begins in the last milliseconds: it could only make a known outcome unknown. */
 const LAST_MS = 20;
 
+/** A command that has worked gives up once every server has refused its handshakes for this long. An address may lead to several servers. */
+export const REFUSED_MS = 10_000;
+
 export class Servers {
   private readonly settings: Settings;
   private readonly cluster: OwnCluster | undefined;
@@ -39,6 +42,8 @@ export class Servers {
   /** In the order in which they are asked. A server that fails moves to the end. */
   private order: readonly string[];
   private isClosed = false;
+  /** Since when every server has refused every handshake. Before the first answer that is for ever. */
+  private refusedSince: number | undefined = Number.NEGATIVE_INFINITY;
 
   constructor(settings: Settings, cluster?: OwnCluster) {
     this.settings = settings;
@@ -104,7 +109,9 @@ export class Servers {
           if (outcome === "unknown") {
             await beforeRepeat?.(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
           }
-          return await attempt(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
+          const answer = await attempt(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
+          this.refusedSince = undefined;
+          return answer;
         } catch (error) {
           if (!(error instanceof StoreError) || error === bounds.signal?.reason) {
             throw error;
@@ -148,7 +155,10 @@ export class Servers {
 
   /** One server with a wrong certificate must not end a command that the others may take again. */
   private isRefusedByAll(failures: readonly StoreError[]): boolean {
-    return this.settings.endsIfRefused && failures.every((failure) => failedBy(failure, NOT_PROVED));
+    const now = runtime.steadyMs();
+    const isRefused = this.settings.endsIfRefused && failures.every((failure) => failedBy(failure, NOT_PROVED));
+    this.refusedSince = isRefused ? (this.refusedSince ?? now) : undefined;
+    return now - (this.refusedSince ?? now) >= REFUSED_MS;
   }
 
   /** A server may be frozen, so it gets half of the time left and the next one still has some. */

@@ -3,6 +3,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Admin } from "../../api/gen/admin_pb.js";
 import { Clients } from "../../api/gen/clients_pb.js";
 import type { Caller } from "../../client/calls/caller.js";
+import { REFUSED_MS } from "../../client/calls/servers.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { methodOf } from "../../main/client-entry/admin-client.js";
 import { CliError, EXIT } from "../../terminal/errors.js";
@@ -25,6 +26,8 @@ type Asked = { reading: Reading; isNew: boolean; pending: Promise<void> | undefi
 
 export class Counters implements Source {
   readonly kind = "counters";
+  /** Since when every server has refused the command. */
+  private refusedSince: number | undefined;
   readonly notes = [];
   private readonly caller: Caller;
   private readonly request: Request;
@@ -55,7 +58,9 @@ export class Counters implements Source {
     const { servers } = this;
     const asked = servers.map(({ endpoint }) => (endpoint === "" ? undefined : this.ask(endpoint)));
     await Promise.race([Promise.all(asked.map((one) => one?.pending)), pause(PATIENCE_MS, undefined, { ref: false })]);
-    if (asked.every((one) => isRefusal(one?.failure))) {
+    const now = performance.now();
+    this.refusedSince = asked.every((one) => isRefusal(one?.failure)) ? (this.refusedSince ?? now) : undefined;
+    if (now - (this.refusedSince ?? now) >= REFUSED_MS) {
       throw asked[0]?.failure;
     }
     // By the run of the server, which may have been asked under two names.

@@ -7,7 +7,7 @@ import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { SYNOD, spawnProgram, synod } from "../../support/processes.js";
 import { Running } from "../../support/running.js";
 import type { Settings } from "../../support/server-process.js";
-import { until } from "../../support/wait.js";
+import { pause, until } from "../../support/wait.js";
 import { CAS, Files, OF_SERVER, OF_USER } from "./files.js";
 import { Fleet, type Outcome, type Way } from "./fleet.js";
 import { Site } from "./site.js";
@@ -103,9 +103,9 @@ async function breakFiles({ t, site, fleet, servers, machine }: Scene): Promise<
   await fleet.follow(t, "complete the files", async () => machine.take(["secret", ...OF_USER], servers));
 }
 
-/** A mirror with --exact cannot copy users. */
+/** A mirror with --exact cannot copy users. Its watch may be ended before it has seen them change. */
 function withUsers(name: string): Outcome {
-  return name === "make-mirror --exact" ? { exits: /users-changed/ } : "works";
+  return name === "make-mirror --exact" ? { exits: /users-changed|user name is empty/ } : "works";
 }
 
 async function forgetMachine(scene: Scene): Promise<void> {
@@ -189,6 +189,25 @@ test("files that come from pipes are read once, and serve each new connection", 
     await Promise.all([bySecret, byCertificate].map((watch) => watch.prints(new RegExp(value))));
     await restart(site);
   }
+});
+
+test("a watch outlives an emptied key, and a short time in which its server has another CA", { skip: ONLY_IN_FULL }, async () => {
+  const [files, other] = await Promise.all([Files.make(), Files.make()]);
+  const machine = new Files().take(["ca.crt", ...OF_USER], files);
+  await using site = await Site.start({ size: 1, settings: files.serverSettings, tls: files.tls });
+  const words = [SYNOD, "watch", "news", "--rev=1", `--endpoints=${site.firstEndpoints}`, ...machine.flags()];
+  using watch = new Running(spawnProgram(process.execPath, words, {}));
+  await site.db.put("news", "before");
+  await watch.prints(/before/);
+  machine.write(OF_USER[1], "");
+  await site.cluster.server(0).stop();
+  site.cluster.server(0).start({ cert: other.pathOf(OF_SERVER[0]), key: other.pathOf(OF_SERVER[1]) });
+  await until("the warning", () => /is empty/.test(watch.output) || null);
+  await until("the server", () => site.cluster.server(0).log.split("Clients connect to").length > 2 || null);
+  await pause(2000);
+  await restart(site, files.serverSettings);
+  await site.db.put("news", "after");
+  await watch.prints(/after/);
 });
 
 test("a client that has several secrets finds the right one in TLS 1.3", { skip: ONLY_IN_FULL }, async () => {

@@ -30,5 +30,12 @@ function openPem({ text, where }: Given): () => string {
   const path = attempt(() => readPath(text, where, warn));
   const read = (): string => attempt(() => decodeText(process.getBuiltinModule("node:fs").readFileSync(path), "the file"));
   const first = read();
-  return isRereadable(path) ? read : () => first;
+  const reread = (): string => {
+    const pem = read();
+    if (pem === "" && first !== "") {
+      throw badArgument(`the file '${text}' (${where}) is empty`, "a file in PEM form");
+    }
+    return pem;
+  };
+  return isRereadable(path) ? reread : () => first;
 }

@@ -8,7 +8,7 @@ import { explainRequest, HINTS, type Hints } from "./failures.js";
 const SYNOD_HINTS: Hints = {
   byText: [
     ...HINTS.byText,
-    [/fingerprint/, "--secret-file FILE\nwith a copy of the secret file of a server"],
+    [/fingerprint|does not know our secret/, "--secret-file FILE\nwith a copy of the secret file of a server"],
     [/^no connection to (127\.|\[::1\])/, "synod up\nstarts a cluster on this machine; to use a running one, add --endpoints HOST:PORT"],
     [/\bthe others go on without it\b/, "another server: add --endpoints HOST:PORT"],
   ],
