@@ -11,8 +11,9 @@ export class UnbrokenWatch {
   private readonly clock: Pick<Clock, "steadyMs">;
   /** The last revision that has arrived whole. */
   private revision: number;
-  /** Since when it has waited for the server, and may have been behind. Undefined while its reader is busy. */
-  private waitsSinceMs: number | undefined;
+  /** Since when reads have shown that it is behind, without any progress. */
+  private stuckSinceMs: number | undefined;
+  private isReaderBusy = false;
   /** The source's count at the last `stallAt`. */
   private receivedBytes = 0;
 
@@ -25,16 +26,16 @@ export class UnbrokenWatch {
 
   /** Hands each slice to `take`, and reads on when that has finished. */
   async run(take: (slice: RevisionSlice) => Promise<void>): Promise<never> {
-    const { source, clock } = this;
-    this.waitsSinceMs = clock.steadyMs();
+    const { source } = this;
     for await (const slice of source.changes(this.revision + 1)) {
       if (slice.revision !== this.revision + 1) {
         throw new Compacted(slice.revision); // a jump, or a compaction that an old etcd does not report
       }
       this.revision = slice.isLast ? slice.revision : this.revision;
-      this.waitsSinceMs = undefined;
+      this.stuckSinceMs = undefined;
+      this.isReaderBusy = true;
       await take(slice);
-      this.waitsSinceMs = clock.steadyMs();
+      this.isReaderBusy = false;
     }
     throw new StoreError(`${source.endpoint} ended the watch`, { code: "unavailable", endpoint: source.endpoint });
   }
@@ -42,11 +43,10 @@ export class UnbrokenWatch {
   /** Takes each revision that a read at the server shows, and gives an error once the watch hangs. A watch that is cut off stays silent. */
   stallAt(revision: number): StoreError | undefined {
     const [{ endpoint, receivedBytes }, nowMs] = [this.source, this.clock.steadyMs()];
-    if (this.waitsSinceMs !== undefined && (this.revision >= revision || receivedBytes > this.receivedBytes)) {
-      this.waitsSinceMs = nowMs;
-    }
+    const isStuck = !this.isReaderBusy && this.revision < revision && receivedBytes === this.receivedBytes;
+    this.stuckSinceMs = isStuck ? (this.stuckSinceMs ?? nowMs) : undefined;
     this.receivedBytes = receivedBytes;
-    return nowMs - (this.waitsSinceMs ?? nowMs) > STALL_MS
+    return nowMs - (this.stuckSinceMs ?? nowMs) > STALL_MS
       ? new StoreError(`the watch at ${endpoint} hangs at revision ${this.revision}`, { code: "timeout", endpoint })
       : undefined;
   }
