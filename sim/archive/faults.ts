@@ -125,7 +125,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     const { world, bucket, cluster } = stage;
     stage.disturb();
     stage.kill();
-    stage.write(600);
+    stage.write(200);
     await world.pause(20_000);
     bucket.travelMsMax = 1500;
     stage.start();

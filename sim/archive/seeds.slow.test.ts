@@ -8,7 +8,8 @@ import { runSeed } from "./run.js";
 import { Stage } from "./stage.js";
 
 const range = (first: number, last: number): readonly number[] => Array.from({ length: last - first + 1 }, (_, at) => first + at);
-const FIXED = range(1, sized({ short: 4, full: 40 }));
+/** In seed 49 a timeline expires, which is rare. */
+const FIXED = sized({ short: range(1, 4), full: [...range(1, 39), 49] });
 const SEEDS = [...(SEED > 1 ? range(SEED, SEED + 9) : []), ...FIXED];
 const ANSWERS = [
   "users same",
