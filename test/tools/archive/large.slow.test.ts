@@ -99,7 +99,7 @@ for (const kind of KINDS) {
         await catchUp("a restart");
       };
       const putLeased = (key: string, lease: number) => servers.ask(0, "kv/put", { key: btoa(key), value: btoa("\xff\0"), lease });
-      t.after(() => archiver.end("SIGKILL"));
+      await using _ = { [Symbol.asyncDispose]: async () => void (await archiver.end("SIGKILL")) };
 
       await servers.ask(0, "lease/grant", { ID: 1, TTL: 1001 });
       await servers.ask(0, "lease/grant", { ID: 2, TTL: 1002 });
@@ -120,7 +120,8 @@ for (const kind of KINDS) {
       await until("a base with the users", () => /Saved a base.*Saved a base/s.test(archiver.log) || null, WAIT_MS);
       await putLeased("app/with users", 1);
       const full = await stateOf(servers);
-      await servers.ask(0, "kv/deleterange", { key: btoa("k"), range_end: btoa("l") });
+      // etcd answers with a timeout after 7 s, and goes on deleting.
+      await until("the delete", () => servers.ask(0, "kv/deleterange", { key: btoa("k"), range_end: btoa("l") }), WAIT_MS);
       await putLeased("app/after the delete", 2);
       await catchUp("the delete");
       await restart(login);
