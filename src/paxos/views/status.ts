@@ -380,7 +380,7 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
     // The missing voters were a quorum, and may have shrunk to any one of them.
     const mayBeOld = state.options.quorum !== "majority" && state.options.removeAfterMs > 0;
     const start = mayBeOld ? `start ${addresses(stopped)}` : serversToStart(stopped, alone);
-    return `${head}: ${remedyText(state, `${start}.`, troubles)}${lost}`;
+    return `${head}: ${remedyText(state, `${start}, or check the network.`, troubles)}${lost}`;
   }
   const reasons = remedyText(state, null, troubles);
   if (reasons !== "") {
