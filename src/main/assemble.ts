@@ -36,7 +36,6 @@ import { metricsPage } from "./http/metrics/metrics-page.js";
 import { pagesOf } from "./http/pages.js";
 import { clientListeners, exposureOf } from "./listeners.js";
 import { WEB_FOLDER } from "./package.js";
-import { refuseSecondStore } from "./second-store.js";
 import type { Supervisor } from "./supervisor.js";
 import type { Credentials, Ports } from "./tls/credentials.js";
 import { openUserParts, type UserParts } from "./user-parts.js";
@@ -112,7 +111,6 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     run: randomUUID(),
     log: (level, code, text) => log.log(level, code, text),
   });
-  await refuseSecondStore(given.config, disk, peerCaller(network, credentials)).catch(giveUp);
   const { server, config } = await loadServer({
     ...given,
     config: obeyFoundedFile(given.config),

@@ -21,7 +21,7 @@ function isMarked(path: string): boolean {
 
 /** With the mark, a founder waits for the members of its cluster for ever. */
 export function obeyFoundedFile(config: ServerConfig): ServerConfig {
-  return config.foundedFile !== null && isMarked(config.foundedFile) ? { ...config, foundingWaitMs: Number.POSITIVE_INFINITY } : config;
+  return config.foundedFile !== null && isMarked(config.foundedFile) ? { ...config, onlyJoins: true } : config;
 }
 
 /** For the status. Somebody else may have to make the mark, and may remove it at any time. */

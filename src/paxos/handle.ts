@@ -18,7 +18,6 @@ import { announceMemory, forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound
 import { askToJoin } from "./membership/joining.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
-import { askRivals, noteRivals } from "./membership/rivals.js";
 import { persistDecided } from "./membership/settling.js";
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
@@ -126,7 +125,6 @@ function onStart(state: ReplicaState, out: Outbox, durable: ReplicaState["durabl
   assert(state.decided >= durableDecided(durable), "a restart knows at least what was durably decided");
   noteConfiguration(state, out);
   takeLeave(state, out, NEVER);
-  noteRivals(state, out);
   scheduleFirstNomination(state);
   const forged = forgedRoundText(state);
   if (forged !== null) {
@@ -144,12 +142,10 @@ function onTick(state: ReplicaState, out: Outbox): void {
     state.nextHelloAt = state.now + micros(HELLO_MS);
     sayHello(state, out, allPeers(state));
     askToJoin(state, out, allPeers(state));
-    askRivals(state, out, allPeers(state));
     tellFounding(state, out);
     forgetStrangers(state, out);
     forgetCallers(state, out);
   }
-  noteRivals(state, out);
   if (!hasIdentity(state)) {
     forgetDeadFounders(state);
     tryFound(state, out);
@@ -212,7 +208,6 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
   if (peer !== undefined) {
     peer.gone = false;
     greet(state, out, address);
-    askRivals(state, out, [address]);
     hastenResend(state, peer); // requests sent while there was no stream are lost
     forgetQuestion(state, address);
     if (hasIdentity(state) && peer.replica === UNASSIGNED && peer.hello !== null) {

@@ -15,7 +15,6 @@ import { onChange, onChangeReply, pumpChanges } from "./membership/change-reques
 import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
 import { hearSettled } from "./membership/reconfiguration.js";
-import { noteRivals } from "./membership/rivals.js";
 import { onSettleAck } from "./membership/settling.js";
 import { takeSpelling } from "./membership/spelling.js";
 import { admitStranger } from "./membership/strangers.js";
@@ -87,8 +86,7 @@ function onUnknownSender(state: ReplicaState, out: Outbox, { address, header, me
 function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: { peer: Peer; header: Header; message: Message }): void {
   switch (message.kind) {
     case "hello":
-      onHello(state, out, peer, header, message);
-      return noteRivals(state, out);
+      return onHello(state, out, peer, header, message);
     case "ping":
       onPing(state, out, peer, message);
       return hearSettled(state, peer, header, message);

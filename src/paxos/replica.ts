@@ -14,8 +14,8 @@ import { redispatchReads, releaseReads, roundDue } from "./liveness/read-index.j
 import { resendDue } from "./liveness/resend.js";
 import { restartWatching } from "./membership/autopilot.js";
 import { returnChanges } from "./membership/change-requests.js";
+import { checkForgottenJoin } from "./membership/forgotten-join.js";
 import { noteConfiguration } from "./membership/reconfiguration.js";
-import { checkForgottenJoin } from "./membership/rivals.js";
 import { beginSettling } from "./membership/settling.js";
 import { onReceive } from "./receive.js";
 import { concludePhase1 } from "./safety/candidate.js";

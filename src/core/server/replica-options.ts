@@ -42,5 +42,6 @@ export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptio
     join: config.join.map(address),
     electable: config.electable,
     foundingWaitMs: config.foundingWaitMs,
+    onlyJoins: config.onlyJoins === true,
   };
 }

@@ -29,6 +29,8 @@ export type ResolveOptions = {
   /** The strongest first. */
   readonly layers: readonly RawSettings[];
   readonly warnings: readonly string[];
+  /** The values of etcd's flags, from which some layers were translated. */
+  readonly etcdFlags?: ReadonlyMap<string, { readonly text: string }>;
   readonly version: string;
   /** The value of SYNOD_SECRET. */
   readonly secret?: string | undefined;
@@ -96,6 +98,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ...jwtFiles(path, scalars),
     auditLog: auditFile(path, scalars),
     logFile: path("log_file") ?? null,
+    onlyJoins: addresses.join.length > 0 && options.etcdFlags?.get("initial-cluster-state")?.text === "existing",
     electable: scalars.electable === "true",
     warnings: [
       ...options.warnings,

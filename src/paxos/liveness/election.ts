@@ -7,7 +7,7 @@ import { nack, onPrepare } from "../safety/acceptor.js";
 import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
 import { awaitsSnapshot, isLoading } from "../safety/log.js";
 import { patienceWithBatches, recentLongest } from "../safety/patience.js";
-import { hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.js";
+import { awaitedJoiners, hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.js";
 import { isDiskOk, isHeard, longestDelay, ownDiskTime } from "../safety/suspicion.js";
 import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.js";
 import { type Micros, slot } from "../terms/ids.js";
@@ -31,13 +31,18 @@ const TRIPS = 4;
 /** How many syncs and round trips another candidate is given: its own promise, which may wait behind one sync, and those of the voters. */
 const RIVAL_STEPS = 3;
 
-/** A restarted replica waits two Pings plus its ranked delay, so that a coordinator can reach it first. A lone voter does not wait. */
+/**
+ * A restarted replica waits two Pings plus its ranked delay, so that a coordinator can reach it first. A lone voter waits only for the
+ * servers in its `join`, whose Hellos may show that its disk is an old copy (membership/forgotten-join.ts).
+ */
 export function scheduleFirstNomination(state: ReplicaState): void {
   if (!votes(state)) {
     return;
   }
+  const { pingMs, foundingWaitMs = 0 } = state.options;
+  const aloneMs = awaitedJoiners(state).length > 0 ? foundingWaitMs : 0;
   const isAlone = otherVoters(state).length === 0;
-  state.election.waitUntil = isAlone ? state.now : state.now + micros(2 * state.options.pingMs) + rankedDelay(state, null);
+  state.election.waitUntil = state.now + (isAlone ? micros(aloneMs) : micros(2 * pingMs) + rankedDelay(state, null));
 }
 
 /** Whether this replica may stand for election once its wait is over. */

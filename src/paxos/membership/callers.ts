@@ -47,17 +47,16 @@ export function onCallerHello(state: ReplicaState, out: Outbox, address: Address
   }
 }
 
-/** After the founding the question has no list: a mere reservation of this address must not stop a cluster that serves (welcome.ts). */
+/**
+ * The question has no identity, because another cluster answers only new servers. No Join follows it, so it changes nothing there.
+ * After the founding it has no list either: a mere reservation of this address must not stop a cluster that serves (welcome.ts).
+ */
 export function askCaller(state: ReplicaState, out: Outbox, address: Address): void {
   if (state.founding.callers.get(address)?.isCleared === false) {
-    askAsNewServer(state, out, address, hasIdentity(state) ? [] : state.options.list);
+    const list = hasIdentity(state) ? [] : state.options.list;
+    const message: Hello = { ...plainHello(state), peerVersion: LEVEL_MIN, list, decided: SLOT_ZERO, highestRound: 0 };
+    out.push({ kind: "send", to: [address], header: NAMELESS, message });
   }
-}
-
-/** Sends a Hello without our identity, because another cluster answers only new servers. No Join follows it, so it changes nothing there. */
-export function askAsNewServer(state: ReplicaState, out: Outbox, address: Address, list: readonly Address[]): void {
-  const message: Hello = { ...plainHello(state), peerVersion: LEVEL_MIN, list, decided: SLOT_ZERO, highestRound: 0 };
-  out.push({ kind: "send", to: [address], header: NAMELESS, message });
 }
 
 /**

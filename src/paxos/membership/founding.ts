@@ -49,7 +49,7 @@ export function plainHello(state: ReplicaState): Hello {
     label: options.label,
     list: options.join.length > 0 ? [] : sorted(options.list),
     decided: state.decided,
-    highestRound: state.highestRound,
+    highestRound: options.onlyJoins === true && !hasIdentity(state) ? 1 : state.highestRound,
   };
 }
 
@@ -178,7 +178,8 @@ function awaitsCallers(state: ReplicaState): boolean {
   const wasCaller = ({ address }: Peer): boolean => !options.list.includes(address) && !options.join.includes(address);
   return (
     fingerprintOf(state.durable) === undefined &&
-    (state.now - founding.startedAt < micros(options.foundingWaitMs ?? 0) ||
+    (options.onlyJoins === true ||
+      state.now - founding.startedAt < micros(options.foundingWaitMs ?? 0) ||
       [...founding.callers.values()].some(({ isCleared }) => !isCleared) ||
       [...peers.values()].some((peer) => peer.replica !== UNASSIGNED && wasCaller(peer)))
   );
@@ -232,7 +233,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     if (hello == null || !isNew || listDifference(state, hello) !== null) {
       return;
     }
-    if (hello.restored !== restored || members.some(({ diskId }) => diskId === hello.diskId)) {
+    if (hello.highestRound > 0 || hello.restored !== restored || members.some(({ diskId }) => diskId === hello.diskId)) {
       return; // `peerWarnings` names the difference
     }
     members.push({ address: listed, diskId: hello.diskId });
@@ -263,7 +264,7 @@ export function takeIdentity(
   const entries = genesisRecords(state.durable, configuration);
   const isFounder = configuration.epoch === FOUNDING_EPOCH || entries.length > 0;
   const before = ownHello(state);
-  const hello = { ...before, peerVersion: Math.max(before.peerVersion, levelOf(configuration)) };
+  const hello = { ...before, peerVersion: Math.max(before.peerVersion, levelOf(configuration)), highestRound: state.highestRound };
   state.founding.identityLsn = persist(
     state,
     out,

@@ -183,11 +183,3 @@ export function awaitedJoiners(state: ReplicaState): readonly Address[] {
   const isAlone = roster.every(({ replica, diskId }) => replica === durable.replica || diskId === null);
   return isAlone && epoch === FOUNDING_EPOCH + roster.length - 1 ? options.join : [];
 }
-
-/** Judges by the peer's last Hello. One without an identity may be a founder's question, but a new disk has made no promise. */
-export function hasOwnStore(state: ReplicaState, peer: Peer): boolean {
-  if (peer.replica === UNASSIGNED) {
-    return peer.hello !== null && peer.hello.beginning.promised.round > 0;
-  }
-  return peer.replica === state.durable.replica || !sameCluster(state, peer);
-}

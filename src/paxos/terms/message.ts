@@ -63,6 +63,7 @@ export type Hello = {
   /** The sorted list of replicas the sender was started with; empty where it was told to join a cluster. */
   readonly list: readonly Address[];
   readonly decided: Slot;
+  /** From a new server 0, or 1 if it only joins: a cluster that exists has had a ballot. */
   readonly highestRound: number;
   /** From a new server that wants its cluster to begin with this state. */
   readonly origin?: Uint8Array;

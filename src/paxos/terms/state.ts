@@ -76,8 +76,10 @@ export type ReplicaOptions = {
   readonly join: readonly Address[];
   /** Whether a joining server asks to become a voter once it has caught up. */
   readonly electable: boolean;
-  /** How long an empty server waits for a call from an existing cluster before it founds one; infinite if it must not. Default 0. */
+  /** How long an empty server waits for a call from an existing cluster before it founds one. Default 0. */
   readonly foundingWaitMs?: number;
+  /** Whether an empty server was told that its cluster exists, and so takes no part in a founding. */
+  readonly onlyJoins?: boolean;
   /** A coordinator hands over to a voter whose priority is higher. Default 0. */
   readonly priority?: number;
 };
@@ -432,7 +434,7 @@ export type ReplicaState = {
     /** Founders whose address has said Hello as a new server on another disk, since we have Genesis. */
     readonly replaced: Set<ReplicaId>;
     readonly callers: Map<Address, Caller>;
-    /** Callers whose cluster has a member at our address, and rivals. While there is one, this founder takes no part in its own cluster. */
+    /** Callers whose cluster has a member at our address. While there is one, this founder takes no part in its own cluster. */
     readonly claimants: Set<Address>;
     /** Addresses that `member add` has reserved, and that may be spellings of ours. */
     reserved: readonly Address[];

@@ -28,6 +28,7 @@ export type Limits = {
   /** Whether who joins may become a voter without an operator. */
   readonly electable: boolean;
   readonly foundingWaitMs: number;
+  readonly onlyJoins: boolean;
 };
 
 /** `n1` of `n1:1`. */
@@ -58,5 +59,6 @@ export function optionsOf(name: string, list: readonly string[], limits: Limits)
     join: limits.join.map(addressOf),
     electable: limits.electable,
     foundingWaitMs: limits.foundingWaitMs,
+    onlyJoins: limits.onlyJoins,
   };
 }

@@ -125,7 +125,7 @@ export class Runner {
       case "priority":
         return this.configure(names, { priority: numberOf(words, "is", 0) });
       case "lists":
-        return this.configure(names, { join: limits.join.map(addressOf) });
+        return this.configure(names, { list: names.map(addressOf), join: limits.join.map(addressOf), onlyJoins: limits.onlyJoins });
       case "policy":
         return this.configure(names, { quorum: limits.quorum });
       case "restored":
@@ -546,5 +546,6 @@ const limitsOf = memoized(
     join: words.named.get("join")?.split(",") ?? [],
     electable: words.named.get("electable") !== "no",
     foundingWaitMs: numberOf(words, "founding-wait", 0),
+    onlyJoins: words.named.get("only-joins") === "yes",
   }),
 );

@@ -5,7 +5,7 @@
 import { ORIGIN_LEVEL, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
-import { allPeers, hasIdentity, hasOwnStore } from "../safety/peers.js";
+import { allPeers, hasIdentity } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
 import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, kinshipText } from "../terms/kinship.js";
@@ -48,10 +48,14 @@ function diskDifference(state: ReplicaState, { address, replica, hello }: Peer):
         "remove its data directory, and run `synod snapshot restore` there with the same file and --bump-revision as on the others.";
 }
 
+/** Whether the peer is a new server that was told that its cluster exists. */
+export function onlyJoins({ replica, hello }: Peer): boolean {
+  return replica === UNASSIGNED && hello !== null && hello.highestRound > 0;
+}
+
 /** How a peer's list and disk differ from ours, in sentences. */
 export function differencesOf(state: ReplicaState, peer: Peer): string[] {
-  const isQuestion = peer.replica === UNASSIGNED && hasOwnStore(state, peer); // its list is not that of its settings (rivals.ts)
-  const list = peer.hello === null || isQuestion ? null : listDifference(state, peer.hello);
+  const list = peer.hello === null ? null : listDifference(state, peer.hello);
   const texts = [list && `The list of replicas of ${peer.address} differs from this server's: ${list}.`, diskDifference(state, peer)];
   return texts.filter((text) => text !== null);
 }
@@ -60,7 +64,7 @@ export function differencesOf(state: ReplicaState, peer: Peer): string[] {
 export function awaitedForFounding(state: ReplicaState): Address[] {
   return allPeers(state).filter((listed) => {
     const peer = state.peers.get(listed);
-    return peer?.hello == null || (!hasIdentity(state) && peer.replica === UNASSIGNED && differencesOf(state, peer).length > 0);
+    return peer?.hello == null || (peer.replica === UNASSIGNED && (onlyJoins(peer) || differencesOf(state, peer).length > 0));
   });
 }
 

@@ -2,17 +2,17 @@
 import { CONNECTING } from "../../base/connecting.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, hasOwnStore } from "../safety/peers.js";
+import { hasIdentity } from "../safety/peers.js";
 import { FOUNDING_EPOCH } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { ReplicaState } from "../terms/state.js";
-import { hasJustStarted, refusalOf, remedyText, seemsDown } from "./absence.js";
-import { differencesOf } from "./explain.js";
+import { hasJustStarted, peersNow, refusalOf, remedyText, seemsDown } from "./absence.js";
+import { differencesOf, onlyJoins } from "./explain.js";
 
 /** A server waits for the Hellos of `awaited` before it has an identity, and after that until they have Genesis on disk. */
 export function foundingSentence(state: ReplicaState, awaited: readonly Address[]): string {
   const isEarly = hasJustStarted(state);
-  if (!hasIdentity(state) && fingerprintOf(state.durable) === undefined && state.options.foundingWaitMs === Number.POSITIVE_INFINITY) {
+  if (!hasIdentity(state) && state.options.onlyJoins === true) {
     const wait = "This server's disk is empty, and its founded_file says that its cluster exists. It waits for a member that has the data.";
     const wayOn = "If none is left, restore a backup. To found a new, empty cluster, delete that file and restart, on every founder.";
     return isEarly ? wait : `${wait} ${wayOn}`;
@@ -28,31 +28,13 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
 }
 
 /** Why this founder does not serve; null if no other cluster claims its address. */
-export function claimedText(state: ReplicaState): string | null {
-  const { founding, options } = state;
+export function claimedText({ founding, options }: ReplicaState): string | null {
   const [claimant] = founding.claimants;
-  if (claimant !== undefined && options.join.includes(claimant)) {
-    return rivalText(state);
-  }
   return claimant === undefined
     ? null
     : `${claimant} belongs to another cluster, which has a member at ${options.address}. This server does not serve while it is called from ` +
         "there. If that cluster is obsolete, stop its servers. Otherwise this one was founded on disks that had lost their data: set the " +
         "data directory of each founder aside, and start it with an empty one. The writes that they acknowledged are only in those directories.";
-}
-
-function rivalText(state: ReplicaState): string {
-  const rival = [...state.peers.values()].find((peer) => state.founding.claimants.has(peer.address) && hasOwnStore(state, peer));
-  if (rival !== undefined) {
-    return (
-      `This server and ${rival.address}, which its settings list, each have a store of their own, so it does not serve. Stop the one whose ` +
-      "data may go, set its data directory aside, and start it with an empty one and with --join to the other. If they are meant to be two " +
-      "stores, restart this one without the other in its list."
-    );
-  }
-  const refusals = state.options.join.map((address) => refusalOf(state, address));
-  const reasons = remedyText(state, null, refusals);
-  return reasons === "" ? CONNECTING : `This server does not serve while a listed one may have a store of its own. ${reasons}`;
 }
 
 function callersText({ founding }: ReplicaState): string {
@@ -67,8 +49,19 @@ function wayOnBeforeGenesis(state: ReplicaState, awaited: readonly Address[]): s
   const how = fingerprintOf(state.durable) === undefined ? "restart" : "restore";
   const silent = awaited.filter((address) => state.peers.get(address)?.hello == null);
   const start = (which: string): string =>
-    `Founding needs every listed server: start ${which}, or ${how} the others with a list that leaves them out, and add them later with --join.`;
-  return [adviceFor(state, silent, start), ...differences].join(" ").trim();
+    `Founding needs every listed server: start ${which}, or check the network. Or ${how} the others with a list that leaves them out, and add them later with --join.`;
+  return [adviceFor(state, silent, start), ...differences, ...joinersText(state, awaited)].join(" ").trim();
+}
+
+/** Names those of `among` that only join. Beside a restored server they are wrong for being empty, which `differencesOf` says. */
+function joinersText(state: ReplicaState, among: readonly Address[]): string[] {
+  const joiners = peersNow(state).filter((peer) => among.includes(peer.address) && onlyJoins(peer));
+  return joiners.length === 0 || fingerprintOf(state.durable) !== undefined
+    ? []
+    : [
+        `An empty server with --initial-cluster-state existing, or whose founded_file exists, only joins: ${joiners.map(({ address }) => address).join(", ")}.`,
+        "Start a member that has the data, or restore a backup. To found a new, empty cluster, restart each without that state or file.",
+      ];
 }
 
 /** `start` words the advice for those of `missing` that seem to be down. */
@@ -83,7 +76,9 @@ function wayOnAfterGenesis(state: ReplicaState, awaited: readonly Address[]): st
   const isAnyLeft = roster.some(({ address, replica }) => awaited.includes(address) && !state.founding.replaced.has(replica));
   if (isAnyLeft) {
     const emptied = "If a server's data is lost or foreign, give it an empty directory.";
-    return adviceFor(state, awaited, (which) => `Start ${which}. ${emptied}`);
+    const left = roster.flatMap(({ address, replica }) => (state.founding.replaced.has(replica) ? [] : address));
+    const start = adviceFor(state, awaited, (which) => `Start ${which}, or check the network. ${emptied}`);
+    return [start, ...joinersText(state, left)].join(" ").trim();
   }
   const again = epoch === FOUNDING_EPOCH ? "" : " restore the snapshot on each,";
   return `Too many founders have lost their disks, and the others hold no write. Stop all servers, empty their data directories,${again} and start them again.`;

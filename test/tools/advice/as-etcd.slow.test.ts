@@ -84,7 +84,7 @@ test("Bitnami's configuration file is read once it is named as the warning says"
   doesNotMatch(read.output, /is not read/);
 });
 
-test("a lone member serves with a longer list, but not beside another store", { skip: ONLY_IN_FULL }, async () => {
+test("a lone member serves with a longer list, and status warns of another store in that list", { skip: ONLY_IN_FULL }, async () => {
   await using desk = await Desk.create();
   desk.start(etcd(1));
   desk.start(etcd(2));
@@ -98,32 +98,12 @@ test("a lone member serves with a longer list, but not beside another store", { 
   await desk.start(etcd(1, GROWN)).prints(/is the only member of its cluster/);
   await desk.shows("etcdctl get k", /^k\nv/);
   match(await desk.fails(etcd(3, GROWN)), /holds a cluster of one server/);
-  match(await desk.fails(etcd(2, GROWN)), /has a store of its own/);
-  const rival = desk.start(`env SYNOD_SECRET=${"1".repeat(64)} ${etcd(2, GROWN)}`);
-  await rival.prints(/may have a store of its own/);
-  doesNotMatch(await desk.fails("etcdctl put k lost --endpoints $C2 --command-timeout 5s"), /space/);
-  await desk.run("etcdctl get k");
-  await rival.status("SIGKILL");
+  const other = desk.start(etcd(2, GROWN));
+  await other.prints(/belongs to another cluster/);
+  await desk.shows("synod status --endpoints $C1,$C2 || true", /2 different clusters/i);
+  await desk.run("etcdctl put k v");
+  await other.status("SIGKILL");
   await desk.run("rm -r m2.etcd m3.etcd");
-  desk.start(etcd(2, GROWN));
-  await desk.shows("etcdctl get k --endpoints $C2", /^k\nv/);
-});
-
-test("a lone member stops when a listed server starts later with its own store, until that is emptied", {
-  skip: ONLY_IN_FULL,
-}, async () => {
-  await using desk = await Desk.create();
-  desk.start(etcd(1));
-  await desk.shows("etcdctl put k v", /^OK/);
-  await desk.stopAll();
-  const lone = desk.start(etcd(1, GROWN));
-  await desk.shows("etcdctl get k", /^k\nv/);
-  const rival = desk.start(etcd(2));
-  await lone.prints(/each have a store of their own/);
-  await desk.shows("etcdctl put k other --endpoints $C2", /^OK/);
-  await rival.status("SIGKILL");
-  await desk.fails("etcdctl put lost v --command-timeout 6s");
-  await desk.run("mv m2.etcd aside");
   desk.start(etcd(2, GROWN));
   await desk.shows("etcdctl get k --endpoints $C2", /^k\nv/);
 });

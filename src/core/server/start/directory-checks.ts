@@ -26,7 +26,7 @@ export function withFounders(config: ServerConfig, durable: Durable): ServerConf
   const replicas = roster.length > 1 ? roster.map(({ address }) => address) : isAlone ? [config.paxosAddress] : listed;
   const others = listed.filter((address) => !replicas.includes(address));
   const warnings = others.length > 0 ? [`the settings list ${others.join(", ")}, but the restored cluster is founded without them`] : [];
-  return { ...config, replicas, join: [], warnings: [...config.warnings, ...warnings] };
+  return { ...config, replicas, join: [], onlyJoins: false, warnings: [...config.warnings, ...warnings] };
 }
 
 /** False for a directory that was restored without a list, and so takes its founders from the settings. */

@@ -336,6 +336,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly replicas: readonly string[];
   /** Paxos addresses of members of the cluster to join if the data directory is empty. Without any, this server is a founder. */
   readonly join: readonly string[];
+  /** Whether an empty server takes no part in a founding: it has etcd's state `existing`, or its `founded_file` exists. */
+  readonly onlyJoins?: boolean;
   /** Whether a joining server asks to vote once it has caught up. Default true. */
   readonly electable: boolean;
   /** Doubts about the addresses, in sentences for people: logged as warnings at the start and shown in `status`. */

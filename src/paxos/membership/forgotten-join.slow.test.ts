@@ -18,8 +18,8 @@ const OTHERS = {
 };
 
 for (const [others, setup] of Object.entries(OTHERS)) {
-  const areRivals = others !== "empty servers";
-  test(`a lone founder that lists ${others} ${areRivals ? "stops for good, and they serve" : "admits them"}`, () => {
+  const areApart = others !== "empty servers";
+  test(`a lone founder that lists ${others} ${areApart ? "serves, and so do they" : "admits them"}`, () => {
     for (let seed = 1; seed <= 15; seed++) {
       const prng = seedPrng(seed);
       const pick = (from: string[]) => from[nextU32(prng) % from.length] ?? "";
@@ -34,28 +34,24 @@ for (const [others, setup] of Object.entries(OTHERS)) {
         disturb(pick(all));
       }
       run("heal", ...all.filter((name) => !stateOf(name)).map((name) => `start ${name}`), "tick 10s");
-      if (!areRivals) {
+      if (!areApart) {
         deepEqual(all.map((name) => stateOf(name)?.durable.replica).sort(), [1, 2, 3], `seed ${seed}`);
         equal(stateOf("n1")?.durable.quarantinedAt, 0, `seed ${seed}`);
         continue;
       }
       equal(["n2", "n3"].filter((name) => stateOf(name)?.coordinator).length, others === "two founders" ? 1 : 2, `seed ${seed}`);
-      const promised = stateOf("n1")?.durable.promised;
-      for (let step = 0; step < 8; step++) {
-        deepEqual([stateOf("n1")?.coordinator === null, stateOf("n1")?.durable.promised], [true, promised], `seed ${seed}`);
-        disturb(pick(["n2", "n3"]));
-      }
+      equal(stateOf("n1")?.coordinator === null, false, `seed ${seed}`);
     }
   });
 }
 
 for (const hasServed of [true, false]) {
-  test(`a copy of the founder's disk from before the joins stops if it coordinates ${hasServed ? "before" : "after"} the members start`, () => {
+  test(`a copy of the founder's disk from before the joins stops if it starts ${hasServed ? "before" : "after"} the members`, () => {
     const runner = new Runner();
     runner.cluster.checksInvariants = !hasServed; // it decides other values until it meets the members
-    const script = `new-servers n1 ${SETTINGS}; start n1; tick 1s; crash n1; copy n1; lists n1 join=n2,n3
+    const script = `new-servers n1 ${SETTINGS} founding-wait=1000; start n1; tick 2s; crash n1; copy n1; lists n1 join=n2,n3
       joiner n2 join=n1; joiner n3 join=n1; start n1; start n2; start n3; tick 5s; crash n1; crash n2; crash n3; put-back n1
-      ${hasServed ? 'start n1; tick 6s; propose n1 "x"; start n2; start n3' : `start n2; start n3; hold catchUpReply; start n1; elect n1; propose n1 "x"`}; tick 5s`;
+      ${hasServed ? 'start n1; tick 6s; propose n1 "x"; start n2; start n3' : `start n2; start n3; hold hello; start n1; tick 500ms; propose n1 "x"; pass`}; tick 5s`;
     for (const command of script.split(/[;\n] */)) {
       runner.run(`quietly ${command}`);
     }
