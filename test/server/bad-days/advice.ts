@@ -60,7 +60,7 @@ export class AdviceWatch {
     const subject = /^(it|them)\b/.test(named) ? text : named;
     return (
       running.some(({ clientAddress, paxosAddress }) => subject.includes(clientAddress) || subject.includes(paxosAddress)) ||
-      /check the network/i.test(text) ||
+      /(?<!, or )check the network/i.test(text) ||
       (/bandwidth/i.test(text) && !(this.isLimited && /CPU/.test(text)))
     );
   }
