@@ -82,7 +82,9 @@ async function prepare(desk: Desk, program: string, { before, flags }: Start): P
 for (const { name, program, skip } of STORES) {
   for (const [title, start] of Object.entries(STARTS)) {
     for (const [kind, peer] of Object.entries(PEERS)) {
-      const serves = start.refusal === undefined || (name === "etcd" && start.danger !== undefined);
+      // Synod needs no `member add`, so an empty server joins the stray's cluster.
+      const joins = name === "Synod" && start.before === 0 && kind === "stray";
+      const serves = start.refusal === undefined || joins || (name === "etcd" && start.danger !== undefined);
       test(`${name}: ${title} ${serves ? "serves" : "does not serve"} beside a peer that is ${kind}`, { skip }, async () => {
         await using desk = await Desk.create();
         await prepare(desk, program, start);
