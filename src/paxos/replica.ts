@@ -38,7 +38,7 @@ export { mayTakeOver } from "./liveness/priority.js";
 export { ofBestQuorum } from "./liveness/quorum-link.js";
 export { isAtRest } from "./liveness/rest.js";
 export { nextTieBreak } from "./membership/change-requests.js";
-export { isNeeded } from "./membership/stopping.js";
+export { isNeeded, strandsObservers } from "./membership/stopping.js";
 export { peersAtLevel } from "./membership/upgrade.js";
 export { bytesFrom, configurationAt, hasSkippedSnapshot, snapshotBase } from "./safety/log.js";
 export { LONG_STALL_MS } from "./safety/patience.js";

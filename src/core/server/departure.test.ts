@@ -34,6 +34,35 @@ test("stop: if the voters are not changed, the server logs stop-ends-quorum and 
   deepEqual(expiries(), ["warn"]);
 });
 
+test("stop: the last voter gives its vote to a server that has just restarted", async () => {
+  const { cluster, at, follower, stop, expiries } = await twoOfThree();
+  await stop(follower);
+  await cluster.start(follower);
+  await cluster.run(300);
+  await stop(at);
+  await cluster.start(at);
+  await cluster.run(300);
+  await stop(follower);
+  equal(await cluster.outcomeOf(cluster.put(at, "k", "v")), "ok");
+  deepEqual(expiries(), []);
+});
+
+for (const electable of [true, false]) {
+  test(`stop: the only voter ${electable ? "promotes a new member" : "warns that it strands a learner"}`, async () => {
+    const cluster = new TestCluster(2, { quorum: "shrinking", removeAfterMs: 60_000, stableMs: 60_000 });
+    const [first = "", second = ""] = cluster.addresses;
+    cluster.reconfigure(0, { replicas: [first] });
+    cluster.reconfigure(1, { replicas: [second], join: [first], electable });
+    await cluster.start(0);
+    await cluster.start(1);
+    await cluster.run(3000);
+    cluster.machine(0).stop();
+    await cluster.until(() => cluster.machine(0).server === null, electable ? 1000 : 100);
+    equal((await cluster.outcomeOf(cluster.put(1, "k", "v"))) === "ok", electable);
+    equal(cluster.logged.filter(({ text }) => text.includes("until this server is back")).length, electable ? 0 : 1);
+  });
+}
+
 for (const end of ["stop", "kill"] as const) {
   test(`stop: the last server takes a write after a ${end} and a stop in the same instant`, async () => {
     const cluster = await TestCluster.started(3, { quorum: "shrinking", removeAfterMs: 60_000 });

@@ -2,7 +2,7 @@
  * Graceful shutdown. A server that is asked to stop hands over and finishes its running requests. A removed server finishes them too, and
  * exits with its own status. Every wait is bounded, so an unresponsive cluster cannot keep the process alive.
  */
-import { isNeeded, nextTieBreak } from "../../paxos/replica.js";
+import { isNeeded, nextTieBreak, strandsObservers } from "../../paxos/replica.js";
 import type { Clock } from "../ports/clock.js";
 import { EXIT_STATUS } from "./lifecycle/exit-status.js";
 import type { Lifecycle } from "./lifecycle/lifecycle.js";
@@ -95,6 +95,8 @@ export class Departure {
     if (!mayLeave()) {
       const text = `The voters were not changed within ${SHRINK_MS / 1000} s, so the others may have no quorum until this server is back.`;
       log.log("warn", "stop-ends-quorum", text);
+    } else if (life.serves && strandsObservers(driver.replica)) {
+      log.log("warn", "stop-ends-quorum", "No voter goes on, so the other members have no quorum until this server is back.");
     }
   }
 

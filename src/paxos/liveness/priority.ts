@@ -40,6 +40,7 @@ export function withdraw(state: ReplicaState, out: Outbox, forMs = Number.POSITI
 /** A Ping follows the announcement, to learn which voters go on (membership/stopping.ts). */
 export function announceStop(state: ReplicaState, out: Outbox): void {
   state.isStopping = true;
+  state.stoppingSince = state.now;
   withdraw(state, out);
   if (votes(state) && state.options.quorum !== "majority") {
     state.stopPingSeq = pingSome(state, out, otherVoters(state));

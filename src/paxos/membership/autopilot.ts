@@ -57,24 +57,24 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
   if (quorum === "majority") {
     readmitOne(state, out);
   } else if (state.isStopping) {
-    // Each change would give this server the tie-break. So it makes none, also if it was elected after its stop began.
-    if (isNeeded(state) && hasSuccessor(state)) {
+    // It may have been elected after its stop began, or have had no successor until now.
+    if (!changeVotersForStop(state, out) && isNeeded(state) && hasSuccessor(state)) {
       beginHandover(state, out, { successor: null, asked: false });
     }
-  } else if (removeAfterMs > 0 && !shrinkForStop(state, out)) {
+  } else if (removeAfterMs > 0 && !changeVotersForStop(state, out)) {
     if (state.now - state.membership.changedAt >= micros(removeAfterMs / 2) && !suspendOne(state, out)) {
       readmitOne(state, out);
     }
   }
 }
 
-function shrinkForStop(state: ReplicaState, out: Outbox): boolean {
+function changeVotersForStop(state: ReplicaState, out: Outbox): boolean {
   const wanted = changeForStop(state);
   if (wanted === null) {
     return false;
   }
   const address = rosterEntry(currentConfiguration(state), wanted.replica)?.address;
-  const outcome = wanted.kind === "suspend" ? "lost its vote" : "breaks ties";
+  const outcome = { promote: "votes", suspend: "lost its vote", moveTieBreak: "breaks ties" }[wanted.kind];
   return change(state, out, wanted, `${address} ${outcome}, because a stop would end the quorum`);
 }
 

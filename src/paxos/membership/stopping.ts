@@ -4,12 +4,14 @@
  */
 import { hasPriorities } from "../liveness/priority-of.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasQuorum, otherVoters, peerOf, votes } from "../safety/peers.js";
+import { hasQuorum, isCounted, otherVoters, peerOf, votes } from "../safety/peers.js";
 import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.js";
 import { equalBallots } from "../terms/ballot.js";
+import { isVoter, type RosterEntry } from "../terms/configuration.js";
 import type { ReplicaId } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
 import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
+import { isCaughtUp } from "./fitness.js";
 import { newestEntrySlot } from "./settling.js";
 
 /** Stops within this time count as one, so that a cluster that is stopped as a whole keeps its voters. */
@@ -22,6 +24,11 @@ type Census = Readonly<Record<"staying" | "stopping" | "lost", readonly ReplicaI
 export function isNeeded(state: ReplicaState): boolean {
   const staying = state.isStopping ? censusOf(state)?.staying.filter((voter) => isConfirmed(state, voter)) : undefined;
   return staying !== undefined && (hasOpenChange(state) || !staying.some((voter) => canGoOn(state, voter, staying)));
+}
+
+/** Whether this stop leaves observers running without any voter. */
+export function strandsObservers(state: ReplicaState): boolean {
+  return state.isStopping && standingsOf(state)?.staying.length === 0 && runningObservers(state).length > 0;
 }
 
 /** The voters of a change that is under way may need us, even if the present ones do not. */
@@ -54,12 +61,21 @@ function hasAnsweredStop({ isStopping, stopPingSeq }: ReplicaState, peer: Peer):
   return isStopping && peer.pongSeq >= stopPingSeq;
 }
 
-/** At a coordinator that goes on: the next change by which the voters that go on become a quorum. Null if none is due. */
-export function changeForStop(state: ReplicaState): Extract<MembershipChange, { kind: "suspend" | "moveTieBreak" }> | null {
-  const newest = Math.max(...otherVoters(state).map(({ stoppingSince }) => stoppingSince ?? NEVER));
+type StopChange = Extract<MembershipChange, { kind: "promote" | "suspend" | "moveTieBreak" }>;
+
+/** At a coordinator: the next change by which the voters that go on become a quorum. Null if none is due. */
+export function changeForStop(state: ReplicaState): StopChange | null {
+  const newest = Math.max(state.stoppingSince, ...otherVoters(state).map(({ stoppingSince }) => stoppingSince ?? NEVER));
   const census = newest === NEVER || state.now - newest < micros(TOGETHER_MS) ? null : censusOf(state);
   if (census === null || isEnough(state, census.staying)) {
     return null;
+  }
+  if (!areEnoughVoters(state, census.staying.length)) {
+    const heir = runningObservers(state).find((observer) => mayInherit(state, observer));
+    return heir === undefined ? null : { kind: "promote", replica: heir.replica };
+  }
+  if (state.isStopping) {
+    return null; // each change gives its proposer the tie-break, so the rest is left to a voter that goes on
   }
   // A stopping voter may have exited unnoticed, so the one that was heard last keeps its vote the longest.
   const heardAt = (voter: ReplicaId): number => peerOf(state, voter)?.lastHeard ?? 0;
@@ -69,9 +85,36 @@ export function changeForStop(state: ReplicaState): Extract<MembershipChange, { 
     : { kind: "moveTieBreak", replica: state.durable.replica };
 }
 
-/** Null if no change can help: the settings forbid it, too few voters go on, or no quorum is left to decide it. */
+/** A new member can keep up before it has its first snapshot, but it cannot coordinate then. */
+function mayInherit(state: ReplicaState, { replica, electable }: RosterEntry): boolean {
+  const peer = peerOf(state, replica);
+  return electable && peer !== undefined && isCaughtUp(state, peer) && peer.decided >= Math.max(1, newestEntrySlot(state));
+}
+
+/** The observers that are heard, and are not stopping. */
+function runningObservers(state: ReplicaState): readonly RosterEntry[] {
+  const configuration = currentConfiguration(state);
+  return configuration.roster.filter(({ replica }) => {
+    const peer = isVoter(configuration, replica) ? undefined : peerOf(state, replica);
+    return peer?.stoppingSince === null && isCounted(state, peer) && isHeard(state, peer);
+  });
+}
+
+/** With the tie-break, half of the voters are a quorum. So this many that go on can keep `minVoters`. */
+function areEnoughVoters({ options }: ReplicaState, staying: number): boolean {
+  return 2 * staying >= options.minVoters;
+}
+
+/** Null if no change can help. An electable observer that still catches up may be ready in time. */
 function censusOf(state: ReplicaState): Census | null {
-  const { quorum, removeAfterMs, minVoters } = state.options;
+  const census = standingsOf(state);
+  const heirs = census === null ? [] : runningObservers(state).filter(({ electable }) => electable);
+  return census !== null && areEnoughVoters(state, census.staying.length + heirs.length) ? census : null;
+}
+
+/** Null if the settings forbid a change, or no quorum is left to decide one. */
+function standingsOf(state: ReplicaState): Census | null {
+  const { quorum, removeAfterMs } = state.options;
   if (quorum === "majority" || removeAfterMs === 0 || !votes(state) || !hasPriorities(state)) {
     return null;
   }
@@ -79,8 +122,7 @@ function censusOf(state: ReplicaState): Census | null {
   for (const voter of currentConfiguration(state).voters) {
     census[standingOf(state, voter)].push(voter);
   }
-  // With the tie-break, half of the voters are a quorum.
-  return 2 * census.staying.length >= minVoters && isEnough(state, [...census.staying, ...census.stopping]) ? census : null;
+  return isEnough(state, [...census.staying, ...census.stopping]) ? census : null;
 }
 
 function standingOf(state: ReplicaState, voter: ReplicaId): keyof Census {

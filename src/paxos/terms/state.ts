@@ -343,6 +343,8 @@ export type ReplicaState = {
   spaceLow: boolean;
   /** This server has announced a clean stop (membership/stopping.ts). */
   isStopping: boolean;
+  /** When it announced that; NEVER before. */
+  stoppingSince: Micros;
   /** The Ping that followed that announcement. */
   stopPingSeq: number;
   /** The last refusal of a caller that is not known. */
@@ -547,6 +549,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     syncTime: 0,
     spaceLow: false,
     isStopping: false,
+    stoppingSince: NEVER,
     stopPingSeq: 0,
     refusal: null,
     isEager: false,
