@@ -41,7 +41,7 @@ test("while one server is awaited, status and log name it, and nothing is decide
       assert.equal(
         status.blocked,
         `The cluster is being founded: 2 of 3 servers have said hello; waiting for ${awaited}. ` +
-          `Founding needs every listed server: start ${awaited}, or restart the others with a list that leaves them out, ` +
+          `Founding needs every listed server: start ${awaited}, or check the network. Or restart the others with a list that leaves them out, ` +
           "and add them later with --join.",
       );
       await until("the log to name who is awaited", () => (cluster.server(index).log.includes(`waiting for ${awaited}`) ? true : null));
