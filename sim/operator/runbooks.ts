@@ -113,8 +113,8 @@ async function move(site: Site): Promise<void> {
   await site.stop(from);
   site.setDirectory(to, site.filesOf(from), revision);
   const moved = (list: readonly Address[]) => list.map((address) => (address === site.addressOf(from) ? site.addressOf(to) : address));
-  for (const [index, { replicas, join }] of [...site.flags]) {
-    site.flags.set(index === from ? to : index, { replicas: moved(replicas), join: moved(join) });
+  for (const [index, flags] of [...site.flags]) {
+    site.flags.set(index === from ? to : index, { ...flags, replicas: moved(flags.replicas), join: moved(flags.join) });
   }
   site.flags.delete(from);
   site.cluster.machine(to).rootPasswordHash = site.cluster.machine(from).rootPasswordHash;
@@ -234,7 +234,8 @@ async function add(site: Site, index: number, how: "join" | "member add" | "lear
   }
   const { directories, history } = site.visitors;
   const { revision } = history;
-  site.flags.set(index, { replicas: [site.addressOf(index)], join: site.members.map((one) => site.addressOf(one)) });
+  const join = site.members.map((one) => site.addressOf(one));
+  site.flags.set(index, { replicas: [site.addressOf(index)], join, onlyJoins: how !== "join" });
   site.setDirectory(index);
   directories.set(index, { revision, isLearner });
   site.start(index);

@@ -21,7 +21,7 @@ import { Disturbances } from "./disturbances.js";
 import { Visitors } from "./visitors.js";
 
 /** `--initial-cluster` of a new cluster, or `join`. */
-export type Flags = { readonly replicas: readonly Address[]; readonly join: readonly Address[] };
+export type Flags = { readonly replicas: readonly Address[]; readonly join: readonly Address[]; readonly onlyJoins?: boolean };
 
 type Setup = Pick<Scenario, "servers" | "settings" | "faults" | "users">;
 
