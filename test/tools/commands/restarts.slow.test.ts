@@ -29,7 +29,7 @@ const ORDERS = [[1, 2, 3, 4, 1, 5], ...Array.from({ length: RANDOM_ORDERS }, (_,
 
 for (const order of ORDERS) {
   test(`a PUT succeeds after each STOP, in the order ${order.join(" ")}`, async (t) => {
-    const prompt = await (await shell(t, {})).up("npm start -- --servers 5");
+    const prompt = await (await shell(t, {})).up("npm start");
     const answerTo = async (line: string): Promise<string> => {
       const from = prompt.output.length;
       type(prompt, [line]);
