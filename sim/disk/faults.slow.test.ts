@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";
 import { StorageFailure } from "../../src/core/storage/storage-failure.js";
-import { accept } from "../../src/core/storage/testing/storage-world.js";
+import { accept, checkSalvage } from "../../src/core/storage/testing/storage-world.js";
 import type { DiskFault } from "../scenario/faults.js";
 import { Inode } from "./inode.js";
 import { fingerprint, pause, StorageRun } from "./testing/storage-run.js";
@@ -122,6 +122,7 @@ async function afterDamage(seed: number, fault: DiskFault): Promise<"whole" | "r
     assert.ok(opened !== null);
     if (opened instanceof StorageFailure) {
       assert.equal(opened.kind, "corrupt", `seed ${seed}`);
+      await checkSalvage(world.disk, world.model);
       return "refused";
     }
     world.check(opened, `seed ${seed}`, fault.kind !== "rot" || fault.what === "snapshot");

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
 import { SLOW, sized } from "../../src/base/testing/run-settings.js";
 import { StorageFailure } from "../../src/core/storage/storage-failure.js";
+import { checkSalvage } from "../../src/core/storage/testing/storage-world.js";
 import { Tally } from "../engine/tally.js";
 import type { DiskFault } from "../scenario/faults.js";
 import { type Life, StorageRun } from "./testing/storage-run.js";
@@ -44,6 +45,9 @@ async function live(world: StorageRun, prng: Prng, life: Life, what: string): Pr
   if (opened instanceof StorageFailure) {
     assert.ok(world.disk.faulty, `${what} blames a disk without faults: ${opened.message}`);
     assert.ok(opened.kind !== "corrupt" || world.disk.damaged, `${what} finds damage where there is none: ${opened.message}`);
+    if (opened.kind === "corrupt") {
+      await checkSalvage(world.disk, world.model);
+    }
     return opened.kind !== "corrupt";
   }
   if (opened !== null) {

@@ -8,7 +8,7 @@ import { parseAddress } from "../base/address.js";
 import { LIMITS } from "../core/server/terms/config.js";
 import { asTyped } from "../terminal/as-typed.js";
 import { badArgument, CliError, EXIT } from "../terminal/errors.js";
-import { type Flags, numberFlag, textFlag } from "../terminal/flags.js";
+import { type Flags, isSet, numberFlag, textFlag } from "../terminal/flags.js";
 import { progressLine } from "../terminal/output/progress.js";
 import { interruption } from "../terminal/signals.js";
 import { confirm } from "./common/confirm.js";
@@ -30,7 +30,7 @@ export async function runRecover(flags: Flags): Promise<number> {
   const { prepare } = await import("../main/files/last-resort.js");
   const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
   try {
-    const recovery = await told(prepare(from, to, address, { ...watching, bump }));
+    const recovery = await told(prepare(from, to, address, { ...watching, bump, salvages: isSet(flags, "salvage") }));
     try {
       process.stdout.write(`${recovery.report.join("\n")}\n`);
       await confirm(flags, { word: "recover", purpose: "make it", otherwise: "nothing was made" });

@@ -212,11 +212,11 @@ test("a directory that is in use, damaged, missing, empty or foreign is refused,
   damaged.inode(`/two/${segment}`).rot(2 * 4096 + 200, 1);
   assert.match(
     await refusal(prepareRecovery(options(damaged))),
-    /^\/two\/wal-\d+\.log: damaged at byte 8192.*: leave it out\. Data that only it held is then lost\.$/,
+    /^\/two\/wal-\d+\.log: damaged at byte 8192.* `synod recover --salvage` takes what is sound in a damaged directory\. Or leave it out/,
   );
   const rotten = disk.clone();
   rotten.inode(`/one/snapshot-${String(SNAPSHOT_AT).padStart(16, "0")}.snap`).rot(20, 1);
-  assert.match(await refusal(prepareRecovery(options(rotten))), /snapshot-0+4\.snap: the chunk at byte 16 is damaged.*: leave it out\. /);
+  assert.match(await refusal(prepareRecovery(options(rotten))), /snapshot-0+4\.snap: the chunk at byte 16 is damaged.*--salvage/);
   disk.makeDirectory("/other-files");
   await disk.fileSystem().open("/other-files/photo", { mode: "create", durable: false });
   assert.match(

@@ -40,6 +40,8 @@ export type RecoveryOptions = Tools & {
   readonly address: Address;
   /** Whether the other members leave the roster, as with etcd's --force-new-cluster. By default they stay as observers. */
   readonly isAlone?: boolean;
+  /** Whether what is sound in a damaged directory is used. By default such a directory is refused. */
+  readonly salvages?: boolean;
   /** See `revisionSkip`. */
   readonly bump?: number;
 };
@@ -57,6 +59,10 @@ export type Recovery = {
   /** The ReplicaId in the new lineage. */
   readonly replica: ReplicaId;
   readonly skip: RevisionSkip;
+  /** Whether a directory is damaged. */
+  readonly isSalvaged: boolean;
+  /** Of the state that is kept. */
+  readonly state: { readonly revision: number; readonly keys: number; readonly hasAuthentication: boolean };
   /** Warnings about the directories, for the operator. */
   readonly warnings: readonly string[];
   /** Makes the new directory; once. */
@@ -73,7 +79,7 @@ export async function prepareRecovery(options: RecoveryOptions): Promise<Recover
   try {
     await refuseOccupied(options.fileSystem, options.to);
     for (const directory of options.from) {
-      read.push(await readDirectory(options.fileSystem, directory));
+      read.push(await readDirectory(options.fileSystem, directory, options));
     }
     return { ...(await plan(options, read)), release };
   } catch (error) {
@@ -84,7 +90,7 @@ export async function prepareRecovery(options: RecoveryOptions): Promise<Recover
 
 /** Merges directories, and replays the result. Rejects with a StorageFailure or RecoveryRefused. */
 export async function mergeDirectories(read: readonly ReadDirectory[]): Promise<MergedState> {
-  const found = mergeSurvivors(read.map(({ directory, durable }) => ({ name: directory, durable })));
+  const found = mergeSurvivors(read.map(({ directory, durable, decidedLast }) => ({ name: directory, durable, decidedLast })));
   const differing = read.flatMap(quarantineText);
   if (found.kind === "refused") {
     throw new RecoveryRefused([found.text, ...differing].join(" "));
@@ -109,6 +115,8 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
   return {
     merged,
     skip,
+    isSalvaged: read.some(({ decidedLast }) => decidedLast !== undefined),
+    state: { revision: store.revision, keys: store.stats().keys, hasAuthentication: store.auth.isEnabled },
     clusterId: own.clusterId,
     lineage: own.lineage,
     replica: merged.configuration.nextReplicaId,

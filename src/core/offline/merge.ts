@@ -6,7 +6,7 @@
 import { present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
 import { hasSkippedSnapshot, needsSnapshot } from "../../paxos/safety/log.js";
-import { BALLOT_ZERO, type Ballot, compareBallots } from "../../paxos/terms/ballot.js";
+import { BALLOT_ZERO, type Ballot, compareBallots, equalBallots } from "../../paxos/terms/ballot.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import { type Configuration, isQuorum, type RosterEntry } from "../../paxos/terms/configuration.js";
 import { formatClusterId, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../paxos/terms/ids.js";
@@ -14,8 +14,8 @@ import { kinshipOf } from "../../paxos/terms/kinship.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../../paxos/terms/record.js";
 
-/** A disk that is left, and how to name it: the path of its directory. */
-export type Survivor = { readonly name: string; readonly durable: Durable };
+/** A disk that is left, and how to name it: the path of its directory. Only a damaged one has `decidedLast`, as in `ReadDirectory`. */
+export type Survivor = { readonly name: string; readonly durable: Durable; readonly decidedLast?: Slot | undefined };
 
 /** The extent of one survivor's log. */
 export type Knowledge = {
@@ -49,7 +49,7 @@ export type Merged = {
   /** The highest ballot that any of them promised or accepted at. */
   readonly promised: Ballot;
   readonly knowledge: readonly Knowledge[];
-  /** Voters that are not among the survivors, of every configuration that may have been in force since `decided`. */
+  /** Voters that are not among the whole survivors, of every configuration that may have been in force since `decided`. */
   readonly absent: readonly RosterEntry[];
   /** Whether the absent voters could have decided something on their own. Only then can acknowledged writes be lost. */
   readonly absentQuorum: boolean;
@@ -71,7 +71,7 @@ export function mergeSurvivors(given: readonly Survivor[]): MergeResult {
     return refused(refusal);
   }
   const survivors = given.map((one): Disk => ({ ...one, decided: decidedOf(one.durable) }));
-  const holders = survivors.filter(holdsState);
+  const holders = [...survivors.filter(isWhole), ...survivors.filter((one) => !isWhole(one))].filter(holdsState);
   const sound = holders.filter(isSound);
   // A state that is not sound is used only as a last resort. Its log counts like any other.
   const first = (sound.length > 0 ? sound : holders).reduce<Disk | null>(
@@ -79,13 +79,23 @@ export function mergeSurvivors(given: readonly Survivor[]): MergeResult {
     null,
   );
   if (first === null) {
-    return refused("None of these directories holds a state: their servers had just joined and had not caught up.");
+    return refused(
+      survivors.every(isWhole)
+        ? "None of these directories holds a state: their servers had just joined and had not caught up."
+        : NO_BEGINNING,
+    );
   }
   const contradiction = holders.find((one) => contradictsBase(one, first.durable));
   if (contradiction !== undefined) {
     return refused(`${contradiction.name} and ${first.name} say that different values were decided: they never belonged to one log.`);
   }
   return collect(survivors, first);
+}
+
+const NO_BEGINNING = "No sound snapshot is left, and no log holds the first slot. Use `synod restore` on a backup.";
+
+function isWhole({ decidedLast }: Survivor): boolean {
+  return decidedLast === undefined;
 }
 
 function refused(text: string): MergeResult {
@@ -124,9 +134,10 @@ function refuseCopies(survivors: readonly Survivor[]): string | null {
   return null;
 }
 
-/** A server that joined has no log from the first slot on: until its first snapshot it holds no state. */
+/** A server that joined has no log from the first slot on: until its first snapshot it holds no state. Nor does one that has lost it. */
 function holdsState(survivor: Survivor): boolean {
-  return !needsSnapshot(survivor) || hasSkippedSnapshot(survivor);
+  const { snapshot, trimmed } = survivor.durable;
+  return (snapshot !== null || trimmed === SLOT_ZERO) && (!needsSnapshot(survivor) || hasSkippedSnapshot(survivor));
 }
 
 /** Whether its state began where the cluster's did, and was never found to differ from a majority's. */
@@ -168,11 +179,12 @@ function contradictsBase(disk: Disk, { snapshot }: Durable): boolean {
   return chain !== snapshot.chain;
 }
 
-type Choice = { readonly batch: Batch } | { readonly conflict: readonly [string, string] } | null;
+type Choice = { readonly batch: Batch; readonly isDecided?: true } | { readonly conflict: readonly [string, string] } | null;
 
 /** The value of one slot: the decided one, else that of the highest ballot; null where nobody holds any. */
-function choose(disks: readonly Disk[], slot: Slot): Choice {
-  let decided: { readonly name: string; readonly batch: Batch } | null = null;
+function choose(disks: readonly Disk[], { last, possible }: Line): Choice {
+  const slot = slotAfter(last);
+  let decided: { readonly name: string; readonly batch: Batch; readonly isDecided: true } | null = null;
   let accepted: { readonly ballot: Ballot; readonly batch: Batch } | null = null;
   for (const disk of disks) {
     const { name, durable } = disk;
@@ -180,13 +192,33 @@ function choose(disks: readonly Disk[], slot: Slot): Choice {
     if (value !== undefined && decided !== null && decided.batch.digest !== value.digest) {
       return { conflict: [decided.name, name] };
     }
-    decided ??= value === undefined ? null : { name, batch: value };
+    decided ??= value === undefined ? null : { name, batch: value, isDecided: true };
     const held = durable.accepted.get(slot);
-    if (held !== undefined && (accepted === null || compareBallots(held.ballot, accepted.ballot) > 0)) {
+    if (held !== undefined && isWhole(disk) && (accepted === null || compareBallots(held.ballot, accepted.ballot) > 0)) {
       accepted = held;
     }
   }
-  return decided ?? accepted;
+  if (decided !== null || disks.every(isWhole)) {
+    return decided ?? accepted;
+  }
+  // A damaged disk may have lost a later value of this slot. So its value needs a quorum, and a guess must not fill a gap in its log.
+  const configuration = present(possible.at(-1), "a configuration is in force");
+  const isGuess = disks.some(({ decidedLast = 0 }) => decidedLast >= slot) && isQuorum(configuration, (voter) => isAbsent(disks, voter));
+  return acceptedByQuorum(disks, slot, configuration) ?? (isGuess ? null : accepted);
+}
+
+function acceptedByQuorum(disks: readonly Disk[], slot: Slot, configuration: Configuration): Choice {
+  const votes = new Map(disks.map(({ durable }) => [durable.replica, durable.accepted.get(slot)]));
+  for (const vote of votes.values()) {
+    if (vote !== undefined && isQuorum(configuration, (voter) => equalBallots(votes.get(voter)?.ballot ?? BALLOT_ZERO, vote.ballot))) {
+      return { batch: vote.batch, isDecided: true };
+    }
+  }
+  return null;
+}
+
+function isAbsent(disks: readonly Disk[], replica: ReplicaId): boolean {
+  return !disks.some((disk) => disk.durable.replica === replica && isWhole(disk));
 }
 
 /** The log from the base on. `possible`: the configurations that may have been in force since the last slot known to be decided. */
@@ -195,23 +227,26 @@ type Line = { readonly entries: Batch[]; last: Slot; possible: Configuration[] }
 function collect(disks: readonly Disk[], first: Disk): MergeResult {
   const { snapshot, trimmedConfiguration } = first.durable;
   const baseConfiguration = present(snapshot?.configuration ?? trimmedConfiguration, "an identity has a configuration");
-  const decided = disks.reduce<Slot>((most, disk) => (disk.decided > most ? disk.decided : most), SLOT_ZERO);
+  let decided = disks.reduce<Slot>((most, disk) => (disk.decided > most ? disk.decided : most), SLOT_ZERO);
   const line: Line = { entries: [], last: baseSlot(first), possible: [baseConfiguration] };
-  for (let choice = choose(disks, slotAfter(line.last)); choice !== null; choice = choose(disks, slotAfter(line.last))) {
+  for (let choice = choose(disks, line); choice !== null; choice = choose(disks, line)) {
     if ("conflict" in choice) {
       return refused(
         `${choice.conflict[0]} and ${choice.conflict[1]} hold different decided values for slot ${line.last + 1}: one of them is wrong.`,
       );
     }
+    decided = choice.isDecided && decided === line.last ? slotAfter(decided) : decided;
     append(line, choice.batch, decided);
+  }
+  if (line.last === SLOT_ZERO && disks.some(({ decidedLast = 0 }) => decidedLast > 0)) {
+    return refused(NO_BEGINNING);
   }
   if (decided > line.last) {
     return refused(`Slot ${line.last + 1} was decided, as slot ${decided} is known to be, but none of the directories holds its value.`);
   }
   const { entries, last, possible } = line;
   const configuration = present(possible.at(-1), "a configuration is in force");
-  const isAbsent = (replica: ReplicaId): boolean => !disks.some(({ durable }) => durable.replica === replica);
-  const isOut = (replica: ReplicaId): boolean => !disks.some((disk) => disk.durable.replica === replica && isSound(disk));
+  const isOut = (replica: ReplicaId): boolean => !disks.some((disk) => disk.durable.replica === replica && isSound(disk) && isWhole(disk));
   return {
     kind: "merged",
     survivor: first,
@@ -224,8 +259,8 @@ function collect(disks: readonly Disk[], first: Disk): MergeResult {
     possible,
     promised: disks.reduce<Ballot>((most, { durable }) => higher(most, durable.promised), BALLOT_ZERO),
     knowledge: disks.map((disk) => knowledgeOf(disk, configuration)),
-    absent: votersOf(possible).filter(({ replica }) => isAbsent(replica)),
-    absentQuorum: possible.some((one) => isQuorum(one, isAbsent)),
+    absent: votersOf(possible).filter(({ replica }) => isAbsent(disks, replica)),
+    absentQuorum: possible.some((one) => isQuorum(one, (voter) => isAbsent(disks, voter))),
     canStart: !possible.some((one) => isQuorum(one, isOut)),
     beyond: beyondGap(disks, last),
   };

@@ -6,7 +6,7 @@ import type { Merged } from "./merge.js";
 
 /** The lines, without ends. */
 export function recoveryReport(
-  { merged, clusterId, lineage, replica, warnings, skip }: Recovery,
+  { merged, clusterId, lineage, replica, warnings, skip, isSalvaged, state }: Recovery,
   to: string,
   address: string,
 ): readonly string[] {
@@ -23,7 +23,8 @@ export function recoveryReport(
       ? [`  Not known to be decided, and kept all the same: ${slots(decided + 1, last)}. Clients may not have been told of them.`]
       : []),
     ...beyondLines(merged),
-    ...absentLines(merged),
+    ...absentLines(merged, isSalvaged),
+    ...(merged.absentQuorum ? stateLines(state) : []),
     `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. Revisions move forward by ${skip.by}, and the history is compacted.`,
     ...(skip.warning === null ? [] : [skip.warning]),
     ...addressLines(merged, address),
@@ -54,19 +55,28 @@ function beyondLines({ last, beyond }: Merged): readonly string[] {
   ];
 }
 
-function absentLines({ absent, absentQuorum, canStart, last }: Merged): readonly string[] {
+function absentLines({ absent, absentQuorum, canStart, last }: Merged, isSalvaged: boolean): readonly string[] {
+  const lost = isSalvaged ? "missing or damaged" : "missing";
   const starting = canStart ? [STARTING] : [];
   if (absent.length === 0) {
     return ["No voter is missing among the directories: nothing that was acknowledged is lost.", ...starting];
   }
   const names = absent.map((entry) => `replica ${entry.replica} (${entry.address})`).join(", ");
-  const head = `Missing: ${names}.`;
+  const head = `${isSalvaged ? "Missing or damaged" : "Missing"}: ${names}.`;
   return absentQuorum
     ? [
         head,
-        `MAY BE LOST: every write that was acknowledged after slot ${last} and is only on the missing disks. Nobody can tell whether there are any.`,
+        `MAY BE LOST: every write that was acknowledged after slot ${last} and is only on the ${lost} disks. Nobody can tell whether there are any.`,
       ]
     : [head, "They are not a quorum: nothing that was acknowledged is lost.", ...starting];
+}
+
+/** Among the lost writes may be those that shut somebody out. */
+function stateLines({ revision, keys, hasAuthentication }: Recovery["state"]): readonly string[] {
+  const access = hasAuthentication
+    ? "Authentication is enabled in it. Users, passwords and rights that were revoked later return: check them before clients can connect."
+    : "AUTHENTICATION IS DISABLED in it. If it was enabled later, enable it again before clients can connect.";
+  return [`The state that is kept has ${keys} ${keys === 1 ? "key" : "keys"}, at revision ${revision}.`, `  ${access}`];
 }
 
 const STARTING = "A recovery may not be needed: these servers are a quorum and can simply be started, with their directories as they are.";

@@ -12,7 +12,19 @@ import { slot } from "../../paxos/terms/ids.js";
 import type { WalRecord } from "../../paxos/terms/record.js";
 import { BLOCK_BYTES } from "./limits.js";
 import { StorageFailure } from "./storage-failure.js";
-import { accept, commit, DIRECTORY, IDENTITY, Model, openWorld, payload, SMALL_SEGMENT, textOf, trimTo } from "./testing/storage-world.js";
+import {
+  accept,
+  checkSalvage,
+  commit,
+  DIRECTORY,
+  IDENTITY,
+  Model,
+  openWorld,
+  payload,
+  SMALL_SEGMENT,
+  textOf,
+  trimTo,
+} from "./testing/storage-world.js";
 import { decodeBatchHeader } from "./wal/batch-header.js";
 import { recoverLog } from "./wal/recovery.js";
 
@@ -58,6 +70,9 @@ async function recover(log: Log): Promise<string | StorageFailure> {
   } catch (error) {
     assert.ok(error instanceof StorageFailure, `expected a StorageFailure, got ${String(error)}`);
     assert.ok(error.kind === "corrupt" || error.kind === "newer-format");
+    if (error.kind === "corrupt") {
+      await checkSalvage(log.disk, log.model);
+    }
     return error;
   }
 }

@@ -5,7 +5,7 @@ import { TestDisk } from "../../../sim/testing/test-disk.js";
 import { SLOW } from "../../base/testing/run-settings.js";
 import { ballot } from "../../paxos/terms/ballot.js";
 import { segmentName } from "./directory/layout.js";
-import { accept, commit, DIRECTORY, IDENTITY, openWorld, textOf } from "./testing/storage-world.js";
+import { accept, commit, DIRECTORY, IDENTITY, openWorld, salvageOf, textOf } from "./testing/storage-world.js";
 
 const SEGMENT = 64 * 1024;
 const OPTIONS = { segmentBytes: SEGMENT, ballastBytes: SEGMENT, reserveBytes: SEGMENT };
@@ -77,5 +77,6 @@ test("the loss of the newest segment is noticed, wherever a crash interrupted it
     disk.kill();
     await disk.fileSystem().remove(`${DIRECTORY}/${segmentName(2)}`);
     await assert.rejects(openWorld(disk, 3, OPTIONS), { kind: "corrupt" });
+    assert.match(String(await salvageOf(disk)), /which cluster/);
   }
 });

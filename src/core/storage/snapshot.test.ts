@@ -22,6 +22,7 @@ import {
   DIRECTORY,
   IDENTITY,
   openWorld,
+  salvageOf,
   snapshotBase,
   takeSnapshot,
   trimTo,
@@ -254,6 +255,7 @@ test("every byte of a snapshot flipped: loaded as written or refused", SLOW, asy
       await checkSnapshot((await openWorld(copy, 2)).storage);
     } catch (error) {
       assert.ok(error instanceof StorageFailure && error.kind === "corrupt", String(error));
+      assert.deepEqual(await salvageOf(copy), { snapshot: 0, slots: [] });
       refused += 1;
     }
   }

@@ -50,7 +50,7 @@ export const REMEDY_FULL = "Free space on this disk, then start the server again
 export const REMEDY_CORRUPT =
   "Do not edit the file, and do not start from an older copy. Set the data directory aside. If the other servers serve without this one " +
   "(see `synod status`), start it with an empty one: it joins them again by itself. If they cannot, stop them and run `synod recover` " +
-  "on their directories. If there are no others, use `synod restore` on a backup.";
+  "on their directories. If there are no others, `synod recover --salvage` saves what is sound in this one; or restore a backup.";
 
 /** Remedies for the error codes that point to a bad path rather than a bad disk. */
 const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
@@ -108,6 +108,11 @@ export function failureOf(error: unknown, path: string, action: string): Storage
 /** The failure of a file that differs from what was written. */
 export function corrupt(path: string, message: string): StorageFailure {
   return new StorageFailure("corrupt", message, { path, remedy: REMEDY_CORRUPT });
+}
+
+/** Whether a file differs from what was written, or has a block that the disk cannot read. */
+export function isDamage({ kind, cause }: StorageFailure): boolean {
+  return kind === "corrupt" || codeOf(cause) === "EIO";
 }
 
 /** Runs `work`; an error of the disk becomes a StorageFailure about `path`. */

@@ -27,6 +27,7 @@ import {
   openWorld,
   payload,
   SMALL_SEGMENT,
+  salvageOf,
   takeSnapshot,
   textOf,
   trimTo,
@@ -425,6 +426,7 @@ test("a later format is refused by name", async () => {
   await assert.rejects(openStorage(worldParts(disk, 2).options), isFailure("newer-format", new RegExp(`format ${FORMAT_VERSION + 1}`)));
   await put(disk, "synod-format", "synod data directory\nformat x\n");
   await assert.rejects(openStorage(worldParts(disk, 2).options), isFailure("corrupt"));
+  assert.match(String(await salvageOf(disk)), /which cluster/);
 });
 
 test("missing parts are noticed: the format file, the log, a segment, the snapshot", async () => {
@@ -447,6 +449,10 @@ test("missing parts are noticed: the format file, the log, a segment, the snapsh
   await assert.rejects(openStorage(worldParts(await without(/format/), 2).options), isFailure("corrupt", /synod-format is missing/));
   await assert.rejects(openStorage(worldParts(await without(/wal/), 2).options), isFailure("corrupt", /the log is gone/));
   await assert.rejects(openStorage(worldParts(await without(/snap$/), 2).options), isFailure("corrupt", /is gone although/));
+  const slots = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+  assert.deepEqual(await salvageOf(await without(/format/)), { snapshot: 4, slots: slots.slice(4) });
+  assert.match(String(await salvageOf(await without(/wal/))), /`synod restore` on \/data\/snapshot-0+4\.snap, which is whole/);
+  assert.deepEqual(await salvageOf(await without(/snap$/)), { snapshot: 0, slots });
   const again = await openWorld(disk.clone(), 2);
   await checkSnapshot(again.storage);
 });
@@ -458,6 +464,7 @@ test("an interrupted creation is begun anew, but a lone log that lived is not ta
   const fileSystem = disk.fileSystem();
   await fileSystem.remove(`${DIRECTORY}/synod-format`);
   await assert.rejects(openStorage(worldParts(disk.clone(), 2).options), isFailure("corrupt"), "it was sealed: it lived");
+  assert.match(String(await salvageOf(disk)), /which cluster/);
   const fresh = new TestDisk();
   await put(fresh, segmentName(1), "half a header");
   await put(fresh, "synod-format.tmp", "synod");

@@ -45,12 +45,12 @@ export async function prepare(
   from: readonly string[],
   to: string,
   address: string,
-  { bump = 0, ...watching }: Watching & Bump,
+  { bump = 0, salvages = false, ...watching }: Watching & Bump & { readonly salvages?: boolean },
 ): Promise<PreparedRecovery> {
   const tools = toolsOf(watching);
   const stores = await Promise.all(from.map((directory) => findStore(tools.fileSystem, directory, "flat")));
   const store = stores.every((one) => from.includes(one)) ? to : await memberOfNew(tools.fileSystem, to);
-  const recovery = await prepareRecovery({ ...tools, bump, from: stores, to: store, address: addressOf(address) });
+  const recovery = await prepareRecovery({ ...tools, bump, salvages, from: stores, to: store, address: addressOf(address) });
   return {
     report: recoveryReport(recovery, to, address),
     replica: recovery.replica,

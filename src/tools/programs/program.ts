@@ -346,6 +346,7 @@ const recover: Command = {
   flags: {
     "--from <dirs...>": "data directories that are left; they are not changed",
     ...NEW_SERVER_FLAGS,
+    "--salvage": "use what is sound in damaged directories, instead of refusing them",
     "--yes": "do not ask for confirmation",
   },
   run: async ({ args, flags: { from, ...flags } }) => (await tools()).runRecover({ ...flags, from: from && [from, args].flat() }),

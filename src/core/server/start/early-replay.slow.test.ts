@@ -9,7 +9,7 @@ import { Store } from "../../kv/store.js";
 import { bytes, chunksOf, payloadOf, run } from "../../kv/testing/kit.js";
 import { segmentName, snapshotName } from "../../storage/directory/layout.js";
 import { BLOCK_BYTES } from "../../storage/limits.js";
-import { commit, DIRECTORY, IDENTITY, openWorld, snapshotBase, trimTo } from "../../storage/testing/storage-world.js";
+import { commit, DIRECTORY, IDENTITY, openWorld, salvageOf, snapshotBase, trimTo } from "../../storage/testing/storage-world.js";
 import { replayText } from "../knowledge.js";
 import { loadStore } from "../lifecycle/load-store.js";
 import { EarlyReplay } from "./early-replay.js";
@@ -101,6 +101,8 @@ test("of several damages the first in the log is reported, also behind values th
       damaged.inode(`${DIRECTORY}/${segmentName(number)}`).rot(BLOCK_BYTES + 105, 1);
     }
     await assert.rejects(start(damaged), { kind: "corrupt", path: `${DIRECTORY}/${segmentName(4)}` });
+    const salvaged = await salvageOf(damaged);
+    assert.ok(typeof salvaged !== "string" && salvaged.slots.length > 0, JSON.stringify(salvaged));
   }
 });
 

@@ -74,8 +74,7 @@ export async function takeInventory(fileSystem: FileSystem, directory: string): 
       remedy: "Remove the directory, and run that command again.",
     });
   }
-  const segments = numbersOf(names, SEGMENT_NAME);
-  const snapshots = numbersOf(names, SNAPSHOT_NAME).reverse();
+  const { segments, snapshots } = dataFilesOf(names);
   if (names.includes(FORMAT_FILE)) {
     const level = await checkFormat(fileSystem, pathIn(directory, FORMAT_FILE));
     const temporaries = TEMPORARIES.filter((name) => names.includes(name));
@@ -86,6 +85,11 @@ export async function takeInventory(fileSystem: FileSystem, directory: string): 
     throw missingFormat(directory);
   }
   return { kind: "empty", leftovers: names.filter(isOurs), segments, foreign: names.filter((name) => !isOurs(name)) };
+}
+
+/** The numbers of the segment files, and the indexes of the snapshots, descending. */
+export function dataFilesOf(names: readonly string[]): { readonly segments: readonly number[]; readonly snapshots: readonly number[] } {
+  return { segments: numbersOf(names, SEGMENT_NAME), snapshots: numbersOf(names, SNAPSHOT_NAME).sort((a, b) => b - a) };
 }
 
 export function missingFormat(directory: string): StorageFailure {

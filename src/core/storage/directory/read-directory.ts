@@ -3,20 +3,24 @@
  * deleted. Must never write to it, except for the lock's files.
  */
 import { codeOf, isError } from "../../../base/errors.js";
+import type { Slot } from "../../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../../../paxos/terms/record.js";
 import type { DirectoryLock, FileSystem } from "../../ports/file.js";
 import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
 import { chunksOf } from "../snapshots/snapshot-file.js";
 import { verifySnapshot } from "../snapshots/snapshot-writing.js";
-import { corrupt, failureOf, StorageFailure } from "../storage-failure.js";
+import { corrupt, failureOf, isDamage, StorageFailure } from "../storage-failure.js";
 import { recoverLog } from "../wal/recovery.js";
-import { FORMAT_FILE, pathIn, snapshotName, takeInventory } from "./layout.js";
+import { FORMAT_FILE, missingFormat, pathIn, snapshotName, takeInventory } from "./layout.js";
+import { salvageDirectory } from "./salvage-directory.js";
 
 export type ReadDirectory = {
   readonly directory: string;
   /** The state on the disk. Its `snapshot` is one whose file exists. */
   readonly durable: Durable;
+  /** Only for a directory that was salvaged: the highest slot that it knows to be decided. Its log may lack values below that. */
+  readonly decidedLast?: Slot;
   /** Warnings for the operator. */
   readonly warnings: readonly string[];
   /** Reads the whole snapshot and checks it. */
@@ -28,15 +32,14 @@ export type ReadDirectory = {
 };
 
 /** Reads the directory and keeps its lock. Rejects with a StorageFailure; then nothing is held. */
-export async function readDirectory(fileSystem: FileSystem, directory: string): Promise<ReadDirectory> {
+export async function readDirectory(fileSystem: FileSystem, directory: string, { salvages = false } = {}): Promise<ReadDirectory> {
   const lock = await lockExisting(fileSystem, directory);
   try {
-    const { durable, warnings } = await readState(fileSystem, directory);
+    const state = await (salvages ? readOrSalvage : readState)(fileSystem, directory);
     const pathOf = (snapshot: SnapshotMeta): string => pathIn(directory, snapshotName(snapshot.index));
     return {
       directory,
-      durable,
-      warnings,
+      ...state,
       verify: (snapshot) =>
         verifySnapshot(fileSystem, pathOf(snapshot), snapshot).catch((error: unknown) => {
           throw damagedHere(failureOf(error, pathOf(snapshot), "read a snapshot"));
@@ -46,16 +49,35 @@ export async function readDirectory(fileSystem: FileSystem, directory: string): 
     };
   } catch (error) {
     await lock.release();
-    throw damagedHere(failureOf(error, directory, "read the data directory"));
+    const failure = failureOf(error, directory, "read the data directory");
+    throw salvages ? failure : damagedHere(failure);
+  }
+}
+
+type State = Pick<ReadDirectory, "durable" | "decidedLast" | "warnings">;
+
+async function readOrSalvage(fileSystem: FileSystem, directory: string): Promise<State> {
+  try {
+    const state = await readState(fileSystem, directory);
+    const { snapshot } = state.durable;
+    if (snapshot !== null) {
+      await verifySnapshot(fileSystem, pathIn(directory, snapshotName(snapshot.index)), snapshot);
+    }
+    return state;
+  } catch (error) {
+    const failure = failureOf(error, directory, "read the data directory");
+    if (!isDamage(failure)) {
+      throw failure;
+    }
+    const warnings = [`DAMAGED: ${failure.path}: ${failure.finding}. Only what is sound is used.`];
+    return { ...(await salvageDirectory(fileSystem, directory)), warnings };
   }
 }
 
 /** Replaces the remedy for a damaged directory, because no server is going to run on it. */
 function damagedHere(failure: StorageFailure): StorageFailure {
-  const remedy = "A damaged directory cannot be used: leave it out. Data that only it held is then lost.";
-  return failure.kind === "corrupt"
-    ? new StorageFailure("corrupt", failure.finding, { path: failure.path, remedy, cause: failure })
-    : failure;
+  const remedy = "`synod recover --salvage` takes what is sound in a damaged directory. Or leave it out, and lose what only it held.";
+  return isDamage(failure) ? new StorageFailure(failure.kind, failure.finding, { path: failure.path, remedy, cause: failure }) : failure;
 }
 
 /** Does the same for a directory that is not a data directory, or is unfinished. */
@@ -102,11 +124,14 @@ async function checkNotAbove(fileSystem: FileSystem, directory: string): Promise
   }
 }
 
-async function readState(fileSystem: FileSystem, directory: string): Promise<Pick<ReadDirectory, "durable" | "warnings">> {
+async function readState(fileSystem: FileSystem, directory: string): Promise<State> {
   await checkNotAbove(fileSystem, directory);
   const inventory = await takeInventory(fileSystem, directory).catch((error: unknown) => {
     throw leftOut(failureOf(error, directory, "read the data directory"));
   });
+  if (inventory.kind === "empty" && inventory.segments.length > 0) {
+    throw missingFormat(directory);
+  }
   if (inventory.kind === "empty") {
     const finding = inventory.foreign.length > 0 ? "not empty and not" : "empty: it is not";
     throw new StorageFailure("foreign", `${finding} a data directory of Synod`, { path: directory, remedy: "Leave it out." });

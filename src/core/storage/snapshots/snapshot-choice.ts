@@ -38,7 +38,7 @@ export async function chooseSnapshot(
   for (const index of [named.index, ...older]) {
     const path = pathIn(directory, snapshotName(index));
     try {
-      const chosen = await examine(fileSystem, path, { expected: index === named.index ? named : null, whole });
+      const chosen = await examineSnapshot(fileSystem, path, { expected: index === named.index ? named : null, whole });
       return { chosen, warnings };
     } catch (error) {
       const gone = codeOf(error) === "ENOENT";
@@ -56,7 +56,7 @@ export async function chooseSnapshot(
   return { chosen: null, warnings };
 }
 
-async function examine(
+export async function examineSnapshot(
   fileSystem: FileSystem,
   path: string,
   { expected, whole }: { readonly expected: SnapshotMeta | null; readonly whole: boolean },

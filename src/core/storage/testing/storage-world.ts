@@ -3,8 +3,9 @@
  * must give back. Each world has its own clock and its own source of "random" bytes, so that a seed tells the whole story.
  */
 import assert from "node:assert/strict";
+import type { SimDisk } from "../../../../sim/disk/sim-disk.js";
 import { TestClock } from "../../../../sim/testing/test-clock.js";
-import type { TestDisk } from "../../../../sim/testing/test-disk.js";
+import { TestDisk } from "../../../../sim/testing/test-disk.js";
 import { toHex } from "../../../base/bytes.js";
 import { hashBytes } from "../../../base/hash64.js";
 import { nextInt, nextU32, type Prng, seedPrng } from "../../../base/prng.js";
@@ -15,8 +16,9 @@ import { address, clusterId, diskId, replicaId, slot } from "../../../paxos/term
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
+import { readDirectory } from "../directory/read-directory.js";
 import { openStorage, type Storage, type StorageOptions } from "../storage.js";
-import type { StorageFailure } from "../storage-failure.js";
+import { StorageFailure } from "../storage-failure.js";
 
 export const DIRECTORY = "/data";
 export const SMALL_SEGMENT = 32 * 1024;
@@ -128,6 +130,40 @@ export async function checkSnapshot(storage: Storage): Promise<void> {
     chunks.push(chunk);
   }
   assert.deepEqual(chunks.map(toHex), chunksAt(meta.index).map(toHex));
+}
+
+/** What `synod recover --salvage` reads from a copy of the directory, or its refusal. */
+async function salvage(disk: SimDisk): Promise<Durable | string> {
+  const copy = new TestDisk();
+  copy.place(DIRECTORY, disk.copy().get(DIRECTORY) ?? new Map());
+  try {
+    return (await readDirectory(copy.fileSystem(), DIRECTORY, { salvages: true })).durable;
+  } catch (error) {
+    assert.ok(error instanceof StorageFailure && error.kind === "corrupt", String(error));
+    return error.message;
+  }
+}
+
+/** The snapshot and the slots of the values that a salvage finds, or its refusal. */
+export async function salvageOf(disk: SimDisk): Promise<{ snapshot: number; slots: number[] } | string> {
+  const found = await salvage(disk);
+  return typeof found === "string"
+    ? found
+    : { snapshot: found.snapshot?.index ?? 0, slots: [...found.learned.keys(), ...found.accepted.keys()].sort((a, b) => a - b) };
+}
+
+/** Asserts that a salvage finds only values that `model` has written, or says why it finds none. */
+export async function checkSalvage(disk: SimDisk, model: Model): Promise<void> {
+  const found = await salvage(disk);
+  if (typeof found === "string") {
+    assert.match(found, /which cluster it belongs to/);
+    return;
+  }
+  const batches = [...found.learned.values(), ...[...found.accepted.values()].map(({ batch }) => batch)];
+  assert.deepEqual(
+    batches.filter(({ digest }) => !model.texts.some((text) => text.includes(digest))),
+    [],
+  );
 }
 
 /** A durable state as one string, the starts and the disk left out: two are the same state iff their texts are. */

@@ -283,7 +283,7 @@ function replayBatch(durable: Durable, { header, body, position }: ScannedBatch,
   }
 }
 
-function decodeRecords(body: Uint8Array, count: number, path: string, position: number): readonly WalRecord[] {
+export function decodeRecords(body: Uint8Array, count: number, path: string, position: number): readonly WalRecord[] {
   try {
     const reader = new ByteReader(body);
     const records: WalRecord[] = [];

@@ -1,11 +1,12 @@
 /**
  * Reads one segment batch by batch, until it ends, is torn, or is damaged (PROTOCOL §6).
  * A batch is written only after the previous one is on disk, so valid data after a bad batch proves damage rather than a torn write.
- * Must never return a batch that follows a bad one, and never change the file.
+ * Must never change the file, and only `soundBatches` may return a batch that follows a bad one.
  */
 
 import { concatBytes } from "../../../base/bytes.js";
 import { crc32c } from "../../../base/crc32c.js";
+import { codeOf } from "../../../base/errors.js";
 import { crc32 } from "../../../base/native.js";
 import type { File } from "../../ports/file.js";
 import { BLOCK_BYTES, COMMIT_BYTES_MAX, READ_WINDOW_BYTES } from "../limits.js";
@@ -46,12 +47,12 @@ export type KnownEnd = { readonly end: number; readonly lastLsn: number };
 
 /** Reads a file front to back in windows, so that a small batch costs no read of its own. */
 export class WindowReader {
-  private readonly file: File;
+  private readonly file: Pick<File, "read">;
   private readonly windowBytes: number;
   private window: Uint8Array = new Uint8Array(0);
   private from = 0;
 
-  constructor(file: File, windowBytes = READ_WINDOW_BYTES) {
+  constructor(file: Pick<File, "read">, windowBytes = READ_WINDOW_BYTES) {
     this.windowBytes = windowBytes;
     this.file = file;
   }
@@ -116,6 +117,38 @@ export async function scanSegment(file: File, segment: SegmentHeader, known: Kno
   return { batches: packed(batches, position), end: position, previousEnd, lastLsn: lsn - 1, oldestLive, lastItem, continued, damage };
 }
 
+/** What tells the batches of one segment from all other bytes. */
+export type SegmentMark = Pick<SegmentHeader, "generation" | "salt" | "version">;
+
+/** Every batch and seal of the segment that is whole and in its place, also behind damage. */
+export async function* soundBatches(file: File, segment: SegmentMark): AsyncIterable<ScannedBatch> {
+  const reader = new WindowReader({ read: (position, length) => readAround(file, position, length) });
+  for (let position = BLOCK_BYTES, size = await file.size(); position < size; ) {
+    const header = decodeBatchHeader(await reader.view(position, BATCH_HEADER_BYTES));
+    const isInPlace = header !== null && isOf(header, segment) && !header.continued && alignUp(header.previousEnd) === position;
+    const body = isInPlace ? await readBody(reader, position, header, segment) : null;
+    if (header !== null && body !== null) {
+      yield { position, header, body: body.slice() };
+    }
+    position = alignUp(position + BATCH_HEADER_BYTES + (body?.length ?? 0));
+  }
+}
+
+/** Reads zeros in place of the blocks that the disk cannot read. */
+export async function readAround(file: File, position: number, length: number): Promise<Uint8Array> {
+  const orNull = (error: unknown): Promise<null> => (codeOf(error) === "EIO" ? Promise.resolve(null) : Promise.reject(error));
+  const whole = await file.read(position, length).catch(orNull);
+  if (whole !== null) {
+    return whole;
+  }
+  const blocks: Uint8Array[] = [];
+  for (let at = position, end = position + length; at < end; at = alignUp(at + 1)) {
+    const bytes = Math.min(alignUp(at + 1), end) - at;
+    blocks.push((await file.read(at, bytes).catch(orNull)) ?? new Uint8Array(bytes));
+  }
+  return concatBytes(blocks);
+}
+
 /** The bodies are views of what was read. They are copied if they would keep more than twice their size in memory. */
 function packed(batches: readonly ScannedBatch[], readBytes: number): readonly ScannedBatch[] {
   const bodyBytes = batches.reduce((sum, { body }) => sum + body.length, 0);
@@ -145,17 +178,12 @@ function follows(header: BatchHeader, segment: SegmentHeader, cursor: Cursor): b
   return isOf(header, segment) && header.lsn === cursor.lsn && header.previousEnd === cursor.previousEnd;
 }
 
-function isOf(header: BatchHeader, segment: SegmentHeader): boolean {
+function isOf(header: BatchHeader, segment: SegmentMark): boolean {
   return header.generation === segment.generation && header.salt === segment.salt && header.bodyBytes <= COMMIT_BYTES_MAX;
 }
 
 /** The body, or null where it is cut off or its checksum does not hold. */
-async function readBody(
-  reader: WindowReader,
-  position: number,
-  header: BatchHeader,
-  { version }: SegmentHeader,
-): Promise<Uint8Array | null> {
+async function readBody(reader: WindowReader, position: number, header: BatchHeader, { version }: SegmentMark): Promise<Uint8Array | null> {
   const checksum = version < CRC32_VERSION ? crc32c : crc32;
   const body = await reader.view(position + BATCH_HEADER_BYTES, header.bodyBytes);
   return body.length === header.bodyBytes && checksum(body) === header.bodyCrc ? body : null;

@@ -1,0 +1,46 @@
+/** Takes what is sound from a damaged data directory: its newest whole snapshot, and the values in its log (STORAGE §4). It only reads. */
+import { UNASSIGNED } from "../../../paxos/terms/ids.js";
+import type { SnapshotMeta } from "../../../paxos/terms/message.js";
+import type { FileSystem } from "../../ports/file.js";
+import { examineSnapshot } from "../snapshots/snapshot-choice.js";
+import { failureOf, isDamage, StorageFailure } from "../storage-failure.js";
+import { type SalvagedLog, salvageLog } from "../wal/salvage.js";
+import { dataFilesOf, listContent, pathIn, snapshotName } from "./layout.js";
+
+/** Without a snapshot or the base of slot 1, the result holds no state, but its values may complete another directory's. */
+export async function salvageDirectory(fileSystem: FileSystem, directory: string): Promise<Pick<SalvagedLog, "durable" | "decidedLast">> {
+  const { segments, snapshots } = dataFilesOf(await listContent(fileSystem, directory));
+  const snapshot = await newestSound(fileSystem, directory, snapshots);
+  const { durable, decidedLast, beginning } = await salvageLog(fileSystem, directory, segments);
+  if (durable.replica === UNASSIGNED) {
+    const remedy =
+      snapshot === null
+        ? "Leave it out. If no other directory is left, use `synod restore` on a backup."
+        : `Leave it out. If no other directory is left, use \`synod restore\` on ${pathIn(directory, snapshotName(snapshot.index))}, which is whole.`;
+    throw new StorageFailure("corrupt", "no sound part of its log says which cluster it belongs to", { path: directory, remedy });
+  }
+  if (snapshot === null) {
+    return { durable: { ...durable, ...beginning }, decidedLast };
+  }
+  const accepted = new Map([...durable.accepted].filter(([slot]) => slot > snapshot.index));
+  return { durable: { ...durable, snapshot, accepted }, decidedLast };
+}
+
+/** The record that names it may be lost. A file under a snapshot's name is complete, and holds only decided slots. */
+async function newestSound(fileSystem: FileSystem, directory: string, indexes: readonly number[]): Promise<SnapshotMeta | null> {
+  for (const index of indexes) {
+    const path = pathIn(directory, snapshotName(index));
+    try {
+      const { meta } = await examineSnapshot(fileSystem, path, { expected: null, whole: true });
+      if (meta.index === index) {
+        return meta;
+      }
+    } catch (error) {
+      const failure = failureOf(error, path, "read a snapshot");
+      if (!isDamage(failure)) {
+        throw failure;
+      }
+    }
+  }
+  return null;
+}

@@ -1,0 +1,34 @@
+/** One bad block in the log of a lone server. The advice of each refusal leads to the next step, and the earlier writes come back. */
+import { equal, match } from "node:assert/strict";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Desk } from "../advice/desk.js";
+
+const etcd = (dataDir: string): string => `etcd --data-dir ${dataDir} --listen-client-urls http://$C1 --listen-peer-urls http://$P1`;
+const RECOVER = "synod recover --from old --to new --address $P1 --yes";
+
+test("recover --salvage brings back the writes before a zeroed block, and warns of a right that was revoked later", async () => {
+  await using desk = await Desk.create();
+  desk.start(`env ETCD_ROOT_PASSWORD=pw ${etcd("old")}`);
+  const root = "etcdctl --user root:pw";
+  await desk.shows(`${root} put before kept`, /^OK/);
+  await desk.run(`${root} put hit THE-LOST-VALUE; ${root} put after lost`);
+  await desk.stopAll();
+  for (const path of readdirSync(join(desk.cwd, "old/member"))
+    .filter((name) => name.startsWith("wal-"))
+    .map((name) => join(desk.cwd, "old/member", name))) {
+    const bytes = readFileSync(path);
+    const at = bytes.indexOf("THE-LOST-VALUE");
+    writeFileSync(path, at < 0 ? bytes : bytes.fill(0, at - (at % 4096), at - (at % 4096) + 4096));
+  }
+
+  match(await desk.fails(etcd("old")), /damaged at byte.*synod recover --salvage/s);
+  match(await desk.fails(RECOVER), /damaged at byte.*synod recover --salvage/s);
+  const report = await desk.run(`${RECOVER} --salvage`);
+  match(report, /DAMAGED: .*MAY BE LOST: .* has 1 key, at revision 2.*Authentication is enabled .* revoked later return/s);
+  desk.start(etcd("new"));
+  await desk.shows(`${root} get --prefix ""`, /^before\nkept\n$/);
+  equal((await desk.fails("etcdctl get before")).includes("kept"), false);
+  await desk.run(`${root} put again works`);
+});
