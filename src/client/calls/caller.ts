@@ -3,7 +3,7 @@
  * It must never apply a write twice.
  */
 import { parseAddress } from "../../base/address.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import type { RequestOptions } from "../api.js";
 import { invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
@@ -12,7 +12,7 @@ import { type Bounds, keepAlive, NEVER } from "../waiting.js";
 import { Cluster } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
 import { type Proofs, withDenial } from "./denial.js";
-import { Login, loggedIn } from "./login.js";
+import { Login } from "./login.js";
 import type { WriteAttempt } from "./numbered-write.js";
 import { OwnCluster } from "./own-cluster.js";
 import { type RequestKind, Servers, type Steps } from "./servers.js";
@@ -215,13 +215,13 @@ export class Caller {
     if (route === "session") {
       return this.sessions.write(attempt, bounds, prepare);
     }
+    const { login } = this;
+    if (typeof route === "string") {
+      return this.servers.ask(route, attempt, bounds, { login });
+    }
     const sendWith = (token: Metadata): Promise<O> =>
-      typeof route === "object"
-        ? attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, token)
-        : this.servers.ask(route, (connection, share) => attempt(connection, share, token), bounds);
-    return route === "repeatable" && this.login !== undefined
-      ? this.login.runRepeatable(sendWith, bounds)
-      : loggedIn(this.login, sendWith, bounds);
+      attempt(this.servers.connectionTo(route.endpoint), { ...bounds, waitsForLookup: true }, token);
+    return login?.run(sendWith, bounds, "once") ?? sendWith(EMPTY_METADATA);
   }
 
   private report(path: string, { calledAt, endpoint, attempts }: Trail, error?: StoreError): void {

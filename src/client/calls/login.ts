@@ -5,8 +5,8 @@ import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, within } from "../waiting.js";
 import { Auth } from "../wire/etcd.js";
-import { combine, hasServerCode } from "./call-error.js";
-import type { Servers } from "./servers.js";
+import { hasServerCode } from "./call-error.js";
+import type { RequestKind, Servers } from "./servers.js";
 import { type CallerOptions, isToken } from "./settings.js";
 import { Shared } from "./shared.js";
 
@@ -26,8 +26,8 @@ export class Login {
     );
   }
 
-  /** Runs `send` with a token, and with a new one if that was refused. If the new one has never worked either, a third would not help. */
-  async run<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds): Promise<T> {
+  /** Runs one attempt with a token, and again with a new one if that was refused. If the new one has never worked, a third would not help. */
+  async run<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds, kind: RequestKind): Promise<T> {
     for (let isFirst = true; ; isFirst = false) {
       const token = await this.token.get(bounds);
       try {
@@ -35,7 +35,8 @@ export class Login {
         this.accepted.add(token);
         return result;
       } catch (error) {
-        const isRefused = error instanceof StoreError && error.code === "unauthenticated" && error.outcome === "not-applied";
+        const isRefused =
+          error instanceof StoreError && error.code === "unauthenticated" && (kind === "read" || error.outcome === "not-applied");
         if (!isRefused || !(isFirst || (this.accepted.has(token) && hasServerCode(error, "invalid-auth-token")))) {
           throw error;
         }
@@ -43,25 +44,6 @@ export class Login {
       }
     }
   }
-
-  /** As `run`, for a write that may arrive twice: it also goes on if the token has expired after an attempt that is in doubt. */
-  async runRepeatable<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds): Promise<T> {
-    try {
-      return await this.run(send, bounds);
-    } catch (error) {
-      if (!(error instanceof StoreError && error.code === "unauthenticated" && error.outcome === "unknown")) {
-        throw error;
-      }
-      return await this.run(send, bounds).catch((last: unknown) =>
-        Promise.reject(last instanceof StoreError ? combine([last], "unknown") : last),
-      );
-    }
-  }
-}
-
-/** As `Login.run`, also for a client without a login. */
-export function loggedIn<T>(login: Login | undefined, send: (token: Metadata) => Promise<T>, bounds: Bounds): Promise<T> {
-  return login === undefined ? send(EMPTY_METADATA) : login.run(send, bounds);
 }
 
 async function authenticate(servers: Servers, credentials: Credentials, bounds: Bounds): Promise<Metadata> {

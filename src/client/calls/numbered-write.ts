@@ -1,29 +1,25 @@
 /** Sends one write under its number until it is answered or given up. Nothing of it may be sent after that. */
 import { onAbort } from "../../grpc/abort.js";
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Bounds } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
 import { combine } from "./call-error.js";
 import type { AttemptBounds, Connection } from "./connection.js";
-import type { Login } from "./login.js";
 import type { Attempt, Servers, Steps } from "./servers.js";
 import type { OpenWrite, WriteNumbers } from "./write-numbers.js";
 
 /** One attempt of a write, with the metadata that it has to carry. */
 export type WriteAttempt<T> = (connection: Connection, bounds: AttemptBounds, metadata: Metadata) => Promise<T>;
 /** A write, and the means to send it. */
-export type Order<T> = Pick<Steps, "prepare"> & {
-  readonly attempt: WriteAttempt<T>;
-  readonly servers: Servers;
-  readonly login: Login | undefined;
-};
+export type Order<T> = Steps & { readonly attempt: WriteAttempt<T>; readonly servers: Servers };
 
 export class NumberedWrite<T> {
   private readonly order: Order<T>;
   private readonly numbers: WriteNumbers;
-  private readonly open: OpenWrite;
+  /** Undefined until the write has a number, and again after a refused token has used that up. */
+  private open: OpenWrite | undefined;
   /** Where it was last sent. */
   private endpoint: string | undefined;
   /** It may have been applied, whatever its last failure says. */
@@ -31,23 +27,23 @@ export class NumberedWrite<T> {
   private isHurried = false;
   private isOver = false;
 
-  constructor(order: Order<T>, numbers: WriteNumbers, open: OpenWrite) {
+  constructor(order: Order<T>, numbers: WriteNumbers) {
     this.order = order;
     this.numbers = numbers;
-    this.open = open;
   }
 
-  async send(token: Metadata, bounds: Bounds): Promise<T> {
-    const { servers, prepare } = this.order;
+  async send(bounds: Bounds): Promise<T> {
+    const { servers, login } = this.order;
     // The program may abort, and write again before this call has rejected.
     const stopListening = onAbort(bounds.signal, () => this.end(true));
     try {
       const answer = await new Promise<T>((resolve, reject) => {
-        this.open.hurry = (endsAt) => this.hurry(endsAt, resolve, reject);
-        const beforeRepeat: Attempt<void> = (connection, share) => requireSessions(connection, share, token);
-        servers
-          .ask("repeatable", (connection, share) => this.attempt(connection, share, token), bounds, { prepare, beforeRepeat })
-          .then(resolve, (error: unknown) => this.logInAgain(error, token, bounds).then(resolve, reject));
+        const prepare = async (): Promise<void> => {
+          this.open ??= this.numbers.take() ?? (await this.numbers.takeLater(bounds));
+          this.open.hurry = (endsAt) => this.hurry(endsAt, resolve, reject);
+          await this.order.prepare?.(bounds);
+        };
+        servers.ask("repeatable", this.attempt.bind(this), bounds, { login, prepare }).then(resolve, reject);
       });
       this.end(false);
       return answer;
@@ -62,55 +58,47 @@ export class NumberedWrite<T> {
 
   private end(isInDoubt: boolean): void {
     this.isOver = true;
-    this.numbers.drop(this.open.seq, isInDoubt);
+    if (this.open !== undefined) {
+      this.numbers.drop(this.open.seq, isInDoubt);
+    }
   }
 
-  private attempt(connection: Connection, share: AttemptBounds, token: Metadata): Promise<T> {
-    if (this.isOver) {
+  private async attempt(connection: Connection, share: AttemptBounds, token: Metadata, isRepeat: boolean): Promise<T> {
+    if (isRepeat) {
+      await requireSessions(connection, share, token);
+    }
+    const { open } = this;
+    if (this.isOver || open === undefined) {
       throw new StoreError("the write is over", { code: "cancelled" });
     }
+    this.isInDoubt ||= isRepeat;
     this.endpoint = connection.endpoint;
-    return this.order.attempt(connection, share, token.concat(this.numbers.metadataOf(this.open.seq)));
-  }
-
-  /** A token can expire during a failover. A write that is in doubt must then keep its number. */
-  private async logInAgain(error: unknown, token: Metadata, bounds: Bounds): Promise<T> {
-    const { login } = this.order;
-    if (
-      login === undefined ||
-      !(error instanceof StoreError && error.code === "unauthenticated" && (error.outcome === "unknown" || this.isInDoubt))
-    ) {
+    try {
+      return await this.order.attempt(connection, share, token.concat(this.numbers.metadataOf(open.seq)));
+    } catch (error) {
+      // If a new password overtakes the write in the log, the session keeps the refusal as the reply to this number (PROTOCOL §5.5).
+      if (!this.isInDoubt && error instanceof StoreError && error.code === "unauthenticated" && error.outcome === "not-applied") {
+        this.numbers.drop(open.seq, false);
+        this.open = undefined;
+      }
       throw error;
     }
-    this.isInDoubt = true;
-    login.token.forget(token);
-    return await this.repeat(bounds);
   }
 
   /** Asks another server too. The attempt under way goes on, since its server may only be slow. */
   private hurry(endsAt: number, resolve: (answer: T) => void, reject: (error: unknown) => void): void {
     if (!this.isHurried) {
+      const { servers } = this.order;
+      const repeat: Attempt<T> = (connection, share, token) => this.attempt(connection, share, token, true);
       this.isHurried = true;
-      this.order.servers.avoid(this.endpoint ?? "");
-      this.repeat({ endsAt }).then(resolve, (error: unknown) => {
+      servers.avoid(this.endpoint ?? "");
+      servers.ask("repeatable", repeat, { endsAt }, this.order).then(resolve, (error: unknown) => {
         this.isHurried = false;
         if (this.isInDoubt && !isPassing(error) && !hasCode(error, "unauthenticated")) {
           reject(error);
         }
       });
     }
-  }
-
-  private repeat(bounds: Bounds): Promise<T> {
-    const { servers, login, prepare } = this.order;
-    const again = async (connection: Connection, share: AttemptBounds, token: Metadata): Promise<T> => {
-      await requireSessions(connection, share, token);
-      this.isInDoubt = true;
-      return await this.attempt(connection, share, token);
-    };
-    const send = (token: Metadata): Promise<T> =>
-      servers.ask("repeatable", (connection, share) => again(connection, share, token), bounds, { prepare });
-    return login?.runRepeatable(send, bounds) ?? send(EMPTY_METADATA);
   }
 }
 

@@ -23,16 +23,12 @@ export async function* streamFromAny<I, O>(
   options: CallOptions & Limits,
 ): AsyncGenerator<O, void> {
   const given = boundsOf(options);
-  const begin = async (connection: Connection, metadata?: Metadata) => {
+  const begin = async (connection: Connection, _: Bounds, metadata: Metadata) => {
     const rest = readStream(connection, method, request, { ...options, metadata });
     return { first: await rest.next(), rest };
   };
-  const logInAndAsk = () => {
-    const bounds = caller.withDeadline(given);
-    const ask = (token?: Metadata) => caller.servers.ask("read", (connection) => begin(connection, token), bounds);
-    return caller.login?.run(ask, bounds) ?? ask();
-  };
-  const { first, rest } = await keepAlive(caller.startWait.run(logInAndAsk, given));
+  const ask = () => caller.servers.ask("read", begin, caller.withDeadline(given), { login: caller.login });
+  const { first, rest } = await keepAlive(caller.startWait.run(ask, given));
   try {
     if (first.done !== true) {
       yield first.value;

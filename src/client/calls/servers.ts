@@ -1,7 +1,8 @@
 /**
- * The servers that a client may ask, and the failover from one to the next. It must never send a write a second time unless that is safe:
- * the write is repeatable, or the first attempt provably had no effect.
+ * The servers that a client may ask, and the one loop that repeats a request: at the next server, or with a new token. It must never send
+ * a write a second time unless that is safe: the write is repeatable, or the first attempt provably had no effect.
  */
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import { NOT_PROVED } from "../../grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { type Outcome, StoreError } from "../error.js";
@@ -10,20 +11,19 @@ import { type Bounds, backOff } from "../waiting.js";
 import { combine, failedBy, isSilent } from "./call-error.js";
 import { type AttemptBounds, Connection } from "./connection.js";
 import { LOOKING_UP } from "./line.js";
+import type { Login } from "./login.js";
 import { OTHER_CLUSTER, type OwnCluster } from "./own-cluster.js";
 import type { Settings } from "./settings.js";
 
-/** One attempt of a request at one server. */
-export type Attempt<T> = (connection: Connection, bounds: AttemptBounds) => Promise<T>;
+/** One attempt of a request at one server. `isRepeat`: an earlier attempt may have applied the write. */
+export type Attempt<T> = (connection: Connection, bounds: AttemptBounds, token: Metadata, isRepeat: boolean) => Promise<T>;
 /** `read` has no effect. `repeatable` is a write that may arrive twice, such as one with a number in a session. `once` is any other write. */
 export type RequestKind = "read" | "repeatable" | "once";
 
-/** What has to succeed before an attempt. */
+/** What has to succeed before each attempt, in this order. Both have the time of the whole request. */
 export type Steps = {
-  /** Before each. It has the time of the whole request. */
+  readonly login?: Login | undefined;
   readonly prepare?: ((bounds: Bounds) => Promise<void>) | undefined;
-  /** At a server that is about to get a write which may have been applied. */
-  readonly beforeRepeat?: Attempt<void>;
 };
 
 /** The time left is not split further below this: a shorter attempt would fail at a healthy server too. Milliseconds. */
@@ -86,12 +86,23 @@ export class Servers {
   }
 
   /** Asks one server after another, and all again after a pause, until one answers or it is of no use to go on. */
-  async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds, { prepare, beforeRepeat }: Steps = {}): Promise<T> {
+  async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds, { login, prepare }: Steps = {}): Promise<T> {
+    // These come before the order is read, which their own failover may change.
+    let preparedWith: Metadata | undefined = login === undefined ? EMPTY_METADATA : await login.token.get(bounds);
     if (prepare !== undefined) {
-      await prepare(bounds); // before the order is read, which its own failover may change
+      await prepare(bounds);
     }
     let failures: readonly StoreError[] = [];
     let outcome: Outcome = "not-applied";
+    const attemptAt = async (endpoint: string, token: Metadata): Promise<T> => {
+      if (prepare !== undefined && token !== preparedWith) {
+        await prepare(bounds);
+      }
+      preparedWith = undefined; // each further attempt is prepared anew
+      const { endsAt, signal } = kind === "once" ? bounds : this.shareOf(bounds);
+      const hasOthers = failures.length + 1 < this.order.length && !this.settings.failsFast;
+      return await attempt(this.connectionTo(endpoint), { endsAt, signal, hasOthers }, token, outcome === "unknown");
+    };
     const spareMs = Math.min(ATTEMPT_MS_MIN, (bounds.endsAt - runtime.steadyMs()) / 4);
     for (let round = 0; ; round++) {
       // A server answers just ahead of the deadline. In the time that is left then, a second refusal might not get back.
@@ -101,15 +112,7 @@ export class Servers {
           throw combine(failures, outcome);
         }
         try {
-          if (prepare !== undefined && failures.length > 0) {
-            await prepare(bounds);
-          }
-          const { endsAt, signal } = kind === "once" ? bounds : this.shareOf(bounds);
-          const hasOthers = failures.length + 1 < this.order.length && !this.settings.failsFast;
-          if (outcome === "unknown") {
-            await beforeRepeat?.(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
-          }
-          const answer = await attempt(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
+          const answer = await (login?.run((token) => attemptAt(endpoint, token), bounds, kind) ?? attemptAt(endpoint, EMPTY_METADATA));
           this.refusedSince = undefined;
           return answer;
         } catch (error) {

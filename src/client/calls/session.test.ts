@@ -7,7 +7,6 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import type { ConnectOptions } from "../api.js";
 import { StoreClient } from "../client.js";
 import { failure } from "../testing/failure.js";
 import {
@@ -21,6 +20,7 @@ import {
 } from "../testing/fake-server.js";
 import { Caller } from "./caller.js";
 import { RENEWALS_MAX } from "./session.js";
+import type { CallerOptions } from "./settings.js";
 
 const cleanups: Array<() => void> = [];
 after(() => {
@@ -35,7 +35,7 @@ async function fake(behaviour: FakeBehaviour): Promise<FakeServer> {
   return server;
 }
 
-function client(endpoints: readonly string[], options: ConnectOptions = {}): StoreClient {
+function client(endpoints: readonly string[], options: CallerOptions = {}): StoreClient {
   const made = new StoreClient(new Caller(endpoints, options));
   cleanups.push(() => made.close());
   return made;
@@ -43,6 +43,23 @@ function client(endpoints: readonly string[], options: ConnectOptions = {}): Sto
 
 const silence = (): Promise<void> => new Promise(() => undefined);
 const puts = ({ calls }: FakeServer): readonly string[] => calls.filter((call) => call.startsWith("put"));
+
+/** A fake cannot log in, but a client offers a given token a second time, as it would a new one. */
+const WITH_TOKEN = { login: { token: "t" } };
+const EXPIRED = new FakeFailure(status.UNAUTHENTICATED, "etcdserver: invalid auth token");
+const IN_DOUBT = new FakeFailure(status.UNAVAILABLE, "no quorum", "unknown");
+/** Old releases of etcd refuse a token without a status that proves it. */
+const EXPIRED_VAGUELY = new FakeFailure(status.UNKNOWN, "auth: invalid auth token");
+
+/** A hook that fails its first calls with `failures`. */
+function failing(...failures: Array<FakeFailure | undefined>): () => void {
+  return () => {
+    const next = failures.shift();
+    if (next !== undefined) {
+      throw next;
+    }
+  };
+}
 
 test("the first write registers, once for many at a time; each has a number of its own", async () => {
   const sessions = new FakeSessions();
@@ -96,10 +113,10 @@ test("a number that is still asked for is not called acknowledged by the writes 
   deepEqual(sessions.applied, ["2 put a=1", "3 put b=1", "1 put slow=1"]);
 });
 
-test("a write that waits for a patient one at a silent server repeats that one at the next", async () => {
+test("a write that waits for a patient one at a silent server repeats that one at the next, also after a login", async () => {
   const sessions = new FakeSessions();
-  const [silent, good] = await Promise.all([fake({ sessions, beforePut: silence }), fake({ sessions })]);
-  const store = client([silent.endpoint, good.endpoint], { timeoutMs: 600_000 });
+  const [silent, good] = await Promise.all([fake({ sessions, beforePut: silence }), fake({ sessions, beforePut: failing(EXPIRED) })]);
+  const store = client([silent.endpoint, good.endpoint], { ...WITH_TOKEN, timeoutMs: 600_000 });
   await store.delete("registered");
   const patient = store.put("patient", "1");
   await failure(store.put("given up", "1", { timeoutMs: 100 }));
@@ -272,6 +289,32 @@ test("a server's doubt about the registration is none about the write, which was
   const { code, outcome, message } = await failure(client([server.endpoint]).put("a", "1"));
   deepEqual([code, outcome, puts(server)], ["no-space", "not-applied", []]);
   equal(message, `${server.endpoint}: No write can be stored. Nothing was written.`);
+});
+
+test("a write whose token is refused gets a new number, unless it is in doubt", async () => {
+  for (const [behaviour, applied] of [
+    [{ beforePut: failing(EXPIRED) }, "2 put a=1"],
+    [{ beforePut: failing(undefined, EXPIRED), afterPut: failing(IN_DOUBT) }, "1 put a=1"],
+  ] as const) {
+    const sessions = new FakeSessions();
+    await client([(await fake({ sessions, ...behaviour })).endpoint], WITH_TOKEN).put("a", "1");
+    deepEqual(sessions.applied, [applied]);
+  }
+});
+
+test("a write stays in doubt when its new token is refused too", async () => {
+  const server = await fake({ sessions: new FakeSessions(), beforePut: failing(IN_DOUBT, EXPIRED, EXPIRED) });
+  const { code, outcome } = await failure(client([server.endpoint], WITH_TOKEN).put("a", "1"));
+  deepEqual([code, outcome, puts(server).length], ["unauthenticated", "unknown", 3]);
+});
+
+test("without sessions a login repeats a read, and a write only if that provably had no effect", async () => {
+  const server = await fake({ beforeGet: failing(EXPIRED_VAGUELY), beforePut: failing(EXPIRED, IN_DOUBT, EXPIRED_VAGUELY) });
+  const store = client([server.endpoint], WITH_TOKEN);
+  equal((await failure(store.put("a", "1"))).outcome, "unknown");
+  equal((await failure(store.put("b", "1"))).outcome, "unknown");
+  await store.get("a");
+  deepEqual(server.calls, ["put a=1", "put a=1", "put b=1", "get a", "get a"]);
 });
 
 test("close ends the session, once; reads never open one", async () => {

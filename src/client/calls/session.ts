@@ -9,9 +9,9 @@ import { runtime } from "../runtime.js";
 import { type Bounds, halfwayTo, within } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";
 import { Sessions } from "../wire/sessions.js";
-import { type Login, loggedIn } from "./login.js";
+import type { Login } from "./login.js";
 import { NumberedWrite, type Order, type WriteAttempt } from "./numbered-write.js";
-import type { Servers, Steps } from "./servers.js";
+import type { Attempt, Servers, Steps } from "./servers.js";
 import { Shared } from "./shared.js";
 import { WriteNumbers } from "./write-numbers.js";
 
@@ -42,9 +42,30 @@ export class SessionWriter {
   }
 
   /** The first write registers the session. */
-  write<T>(attempt: WriteAttempt<T>, bounds: Bounds, prepare?: Steps["prepare"]): Promise<T> {
+  async write<T>(attempt: WriteAttempt<T>, bounds: Bounds, prepare?: Steps["prepare"]): Promise<T> {
     const { servers, login } = this;
-    return loggedIn(login, (token) => this.writeWith(token, { attempt, prepare, servers, login }, bounds), bounds);
+    const order = { attempt, prepare, servers, login };
+    if (login !== undefined) {
+      await login.token.get(bounds); // within the wait for a session, a frozen server would halve the time once more
+    }
+    for (let renewals = 0; ; renewals++) {
+      // Always awaited: a write from a listener of an abort must come after the writes that this abort gives up.
+      const session = await (this.session.value ?? this.session.get(bounds));
+      if (session === "none") {
+        return await this.writeOnce(order, bounds);
+      }
+      try {
+        return await new NumberedWrite(order, session).send(bounds);
+      } catch (error) {
+        if (!(error instanceof StoreError && error.code === "session-expired")) {
+          throw error;
+        }
+        this.session.forget(session);
+        if (error.outcome === "unknown" || renewals === RENEWALS_MAX || runtime.steadyMs() >= bounds.endsAt) {
+          throw error;
+        }
+      }
+    }
   }
 
   /** Waits for writes, also for those without a number so far. They get half of the time, as in `WriteNumbers.pass`. */
@@ -73,30 +94,10 @@ export class SessionWriter {
     }
   }
 
-  private async writeWith<T>(token: Metadata, order: Order<T>, bounds: Bounds): Promise<T> {
-    for (let renewals = 0; ; renewals++) {
-      // Always awaited: a write from a listener of an abort must come after the writes that this abort gives up.
-      const session = await (this.session.value ?? this.session.get(bounds));
-      if (session === "none") {
-        return await this.writeOnce(token.concat(NEEDS_LEADER), order, bounds);
-      }
-      try {
-        return await new NumberedWrite(order, session, session.take() ?? (await session.takeLater(bounds))).send(token, bounds);
-      } catch (error) {
-        if (!(error instanceof StoreError && error.code === "session-expired")) {
-          throw error;
-        }
-        this.session.forget(session);
-        if (error.outcome === "unknown" || renewals === RENEWALS_MAX || runtime.steadyMs() >= bounds.endsAt) {
-          throw error;
-        }
-      }
-    }
-  }
-
-  private async writeOnce<T>(metadata: Metadata, order: Order<T>, bounds: Bounds): Promise<T> {
+  private async writeOnce<T>(order: Order<T>, bounds: Bounds): Promise<T> {
+    const attempt: Attempt<T> = (connection, share, token) => order.attempt(connection, share, token.concat(NEEDS_LEADER));
     try {
-      return await this.servers.ask("once", (connection, share) => order.attempt(connection, share, metadata), bounds, order);
+      return await this.servers.ask("once", attempt, bounds, order);
     } catch (error) {
       if (hasCode(error, "unsupported")) {
         this.session.forget("none"); // that was no etcd, but perhaps a proxy without its route
@@ -118,8 +119,7 @@ export class SessionWriter {
   }
 
   private ask<I, O>(method: Method<I, O>, request: I, bounds: Bounds): Promise<O> {
-    const send = (token: Metadata): Promise<O> =>
-      this.servers.ask("read", (connection, share) => connection.unary(method, method.encode(request), share, token), bounds);
-    return loggedIn(this.login, send, bounds);
+    const attempt: Attempt<O> = (connection, share, token) => connection.unary(method, method.encode(request), share, token);
+    return this.servers.ask("read", attempt, bounds, { login: this.login });
   }
 }

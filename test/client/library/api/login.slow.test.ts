@@ -60,6 +60,25 @@ testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
     }
   });
 
+  await t.test("writes during a change of the password all succeed, each once", async () => {
+    await servers.logIn("root", "pass:word");
+    let isChanged = false;
+    const counts = atOnce(20, async (index) => {
+      for (let count = 1; ; count++) {
+        const isLast = isChanged;
+        await db.put(`busy/${index}`, "");
+        if (isLast) {
+          return count;
+        }
+      }
+    });
+    const change = servers.ask(0, "auth/user/changepw", { name: "app", password: "pass:word" }).finally(() => {
+      isChanged = true;
+    });
+    const [written] = await Promise.all([counts, change]);
+    deepEqual(await atOnce(20, async (index) => (await db.entry(`busy/${index}`))?.version), written);
+  });
+
   await t.test("refusals have their codes", async () => {
     await rejects(client.put("other", ""), { code: "permission-denied", outcome: "not-applied" });
     await rejects(client.create("other", ""), /permission denied: user "app" needs each of the rights to write "other", read "other"$/);
