@@ -61,10 +61,6 @@ async function authenticate(servers: Servers, credentials: Credentials, bounds: 
     if (hasServerCode(error, "auth-not-enabled")) {
       return EMPTY_METADATA;
     }
-    if (error instanceof StoreError && error.code === "unavailable") {
-      // To the server a login begins with a read, which the user has not asked for.
-      throw new StoreError(error.message.replace("The read was", "The login was"), error, error.cause);
-    }
     throw error;
   }
 }

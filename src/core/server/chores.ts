@@ -58,11 +58,11 @@ function keepDecidedAtRest({ driver, disk }: Parts): void {
 /** Fails the reads, writes and lease calls that may wait no longer. The leases do their own timed work in the same tick. */
 function expireCalls({ knowledge, disk, reads, writes, leases }: Parts, now: Micros, missing: () => string): void {
   const { outage } = knowledge;
-  reads.expire(now, () => `The read was not answered in time: ${missing()}`, outage);
+  reads.expire(now, () => `The request was not answered in time: ${missing()}`, outage);
   const { refusal } = disk;
   if (refusal !== null) {
     writes.refuseUnsent(refusal);
   }
-  writes.expire(now, () => `The write was not confirmed in time: ${refusal ?? missing()}`, outage, refusal !== null);
+  writes.expire(now, () => `The request was not confirmed in time: ${refusal ?? missing()}`, outage, refusal !== null);
   leases.tick({ now, outage }, () => `The lease's coordinator did not answer in time: ${missing()}`);
 }

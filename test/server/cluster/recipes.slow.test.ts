@@ -167,5 +167,5 @@ test("users: a new cluster with JWTs, and a login without a quorum", { skip: LAC
   equal(await run("synod put city Paris --endpoints 127.0.0.1:8000 --user root"), "OK\n");
   await second?.status("SIGKILL");
   await first?.prints(/"blocked"/);
-  match(await run("synod put city Rome --endpoints 127.0.0.1:8000 --user root --command-timeout 3s", 1), /The login was not answered/);
+  match(await run("synod put city Rome --endpoints 127.0.0.1:8000 --user root --command-timeout 3s", 1), /The request was not answered/);
 });

@@ -57,7 +57,7 @@ test("a login without a quorum", async (t) => {
     });
 
     await t.test("a write says that it was its login which failed", async () => {
-      match((await run("put k v", "")).stderr, /The login was not answered in time: Only 1 of 3 voters/);
+      match((await run("put k v", "")).stderr, /The request was not answered in time: Only 1 of 3 voters/);
     });
   });
 });

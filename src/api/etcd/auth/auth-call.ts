@@ -7,7 +7,7 @@ import type { Random } from "../../../core/ports/random.js";
 import type { ReadWaiter } from "../../../core/server/requests/reads.js";
 import type { Server } from "../../../core/server/server.js";
 import type { ServerConfig } from "../../../core/server/terms/config.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
+import type { StoreError } from "../../../core/server/terms/store-error.js";
 import { originOf } from "../../../grpc/terms/caller.js";
 import type { Sender } from "../../rpc/auth/passwords.js";
 import type { Users } from "../../rpc/auth/users.js";
@@ -20,12 +20,10 @@ export class AuthCall {
   readonly options: AuthOptions;
   readonly sender: Sender;
   private readonly wait: Omit<ReadWaiter, "answer" | "fail">;
-  private readonly isLogin: boolean;
 
-  constructor(options: AuthOptions, { responder, stream, deadline, policy }: Call, { isLogin = false } = {}) {
+  constructor(options: AuthOptions, { responder, stream, deadline, policy }: Call) {
     const isGone = (): boolean => !responder.isOpen(stream);
     this.options = options;
-    this.isLogin = isLogin;
     const connection = responder.caller.address;
     this.sender = { origin: originOf({ remoteAddress: connection.replace(/:\d+$/, "") }), connection, isGone };
     this.wait = { deadline, policy, isGone };
@@ -34,13 +32,13 @@ export class AuthCall {
   /** Waits until this server has applied everything that was decided before. */
   catchUp(): Promise<void> {
     return new Promise((answer, reject) =>
-      this.options.server.read({ ...this.wait, answer, fail: (error) => reject(this.refusalOf(error)) }),
+      this.options.server.read({ ...this.wait, answer, fail: (error) => reject(new Refusal(ofStoreError(error))) }),
     );
   }
 
   async submit(change: AuthChange, caller: UserId = NOBODY): Promise<Extract<Reply, { readonly kind: "auth" }>> {
     const reply = await new Promise<Reply>((done, reject) => {
-      const fail = (error: StoreError): void => reject(this.refusalOf(error));
+      const fail = (error: StoreError): void => reject(new Refusal(ofStoreError(error)));
       this.options.server.submit({ kind: "auth", change }, { ...this.wait, done, fail }, undefined, caller);
     });
     if (reply.kind === "error") {
@@ -48,11 +46,5 @@ export class AuthCall {
     }
     assert(reply.kind === "auth", "a change of users has its own reply");
     return reply;
-  }
-
-  /** A client logs in for another request, and would take the read or write of its login for that one. */
-  private refusalOf(error: StoreError): Refusal {
-    const text = this.isLogin ? error.message.replace(/^The (read|write)\b/, "The login") : error.message;
-    return new Refusal(ofStoreError(new StoreError(error.code, error.outcome, text, error.obstacle)));
   }
 }

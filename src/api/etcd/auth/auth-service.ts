@@ -48,7 +48,7 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
     return { header: header(), enabled: server.store.auth.isEnabled, authRevision: BigInt(server.store.auth.revision) };
   };
   const login = async (call: Call, name: string, password: string) => {
-    const steps = new AuthCall(options, call, { isLogin: true });
+    const steps = new AuthCall(options, call);
     if (needsQuorum()) {
       await steps.catchUp();
     }

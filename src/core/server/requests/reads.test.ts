@@ -8,7 +8,7 @@ import { buffersWithin } from "../terms/memory.js";
 import { SCAN_INTERVAL_MS, SCAN_WAITING_MIN } from "../terms/waiters.js";
 import { ANSWER_BYTES_A_TURN, Reads } from "./reads.js";
 
-const late = (): string => "The read was not answered in time: no server coordinates.";
+const late = (): string => "The request was not answered in time: no server coordinates.";
 
 function harness() {
   const seen: string[] = [];
@@ -104,7 +104,7 @@ test("a read past its deadline fails with the reason, wherever it waits, and the
   reads.expire(10, late);
   const failed = seen.filter((line) => line.startsWith("fail"));
   deepEqual(failed.map((line) => line.split(":")[0]).sort(), ["fail asked", "fail open", "fail ready"]);
-  match(failed[0] ?? "", /unavailable The read was not answered in time: no server coordinates\./);
+  match(failed[0] ?? "", /unavailable The request was not answered in time: no server coordinates\./);
   deepEqual(
     seen.filter((line) => line.startsWith("cancel")),
     ["cancel 1"],
