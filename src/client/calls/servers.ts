@@ -11,7 +11,6 @@ import { type Bounds, backOff } from "../waiting.js";
 import { combine, failedBy, isSilent } from "./call-error.js";
 import { type AttemptBounds, Connection } from "./connection.js";
 import { LOOKING_UP } from "./line.js";
-import type { Login } from "./login.js";
 import { OTHER_CLUSTER, type OwnCluster } from "./own-cluster.js";
 import type { Settings } from "./settings.js";
 
@@ -20,9 +19,15 @@ export type Attempt<T> = (connection: Connection, bounds: AttemptBounds, token: 
 /** `read` has no effect. `repeatable` is a write that may arrive twice, such as one with a number in a session. `once` is any other write. */
 export type RequestKind = "read" | "repeatable" | "once";
 
+/** What `ask` uses of a `Login`, which itself asks the servers. */
+type TokenSource = {
+  readonly token: { get(bounds: Bounds): Promise<Metadata> };
+  run<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds, kind: RequestKind): Promise<T>;
+};
+
 /** What has to succeed before each attempt, in this order. Both have the time of the whole request. */
 export type Steps = {
-  readonly login?: Login | undefined;
+  readonly login?: TokenSource | undefined;
   readonly prepare?: ((bounds: Bounds) => Promise<void>) | undefined;
 };
 
