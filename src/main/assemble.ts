@@ -122,6 +122,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     replay: disk.replay,
     memoryLimit: disk.memoryLimit,
     trace: null,
+    onMessageLine: supervisor?.trace,
     finishesUpgrade: given.isLocal === true || supervisor != null,
     isEmbedded: given.isLocal === true,
     rootPasswordHash: userParts.rootPasswordHash,

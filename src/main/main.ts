@@ -37,7 +37,7 @@ export type Start = {
  */
 export async function runServer({ draft, configFor, notes, waitsForLock }: Start): Promise<RunningServer> {
   const supervisor = await Supervisor.find();
-  const loggerFor = (config: ServerConfig) => supervisor?.logOver(createLogger(config), config.logLevel) ?? createLogger(config);
+  const loggerFor = (config: ServerConfig) => supervisor?.logOver(createLogger(config), config) ?? createLogger(config);
   const early = loggerFor(draft);
   for (const note of notes) {
     early.log("warn", "etcd-flags", note);

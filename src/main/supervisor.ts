@@ -5,11 +5,10 @@
 
 import type { ApiError } from "../api/rpc/terms/synod-errors.js";
 import type { TrialCall } from "../api/synod/trial-service.js";
-import type { LogCode } from "../base/log-codes.js";
 import type { FileSystem } from "../core/ports/file.js";
 import type { PeerNetwork } from "../core/ports/peer-network.js";
-import type { LogLevel } from "../core/server/terms/config.js";
-import type { Logger } from "../core/server/terms/logger.js";
+import type { ServerConfig } from "../core/server/terms/config.js";
+import type { Logger, MessageLine } from "../core/server/terms/logger.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { CutNetwork } from "./adapters/cut-network.js";
 import { SlowDisk } from "./adapters/slow-disk.js";
@@ -32,10 +31,10 @@ export type ToSupervisor =
 /** A warning or an error from the server's log. */
 export type Warning = { readonly kind: "warning"; readonly code: string; readonly text: string };
 /** A line of the log that `synod up --trace` shows. `at` is in nanoseconds of a clock that all processes of the machine share. */
-export type Traced = { readonly kind: "traced"; readonly at: number; readonly text: string };
+export type Traced = { readonly kind: "traced"; readonly at: number; readonly line: TracedLine };
+/** A line of the kind `elected` or `event` is about no message. */
+type TracedLine = Omit<MessageLine, "kind"> & { readonly kind: MessageLine["kind"] | "elected" | "event" };
 
-/** The codes of those lines. `acceptor` is left out: its lines show the same messages from the other end. */
-const TRACED: ReadonlySet<LogCode> = new Set(["paxos", "fail-rate", "coordination", "caught-up"]);
 /** If `synod up` lags by this many lines, further ones are only in the log. */
 const TRACED_WAITING_MAX = 1000;
 /** Calls that may wait for their answer at the same time; a page has one or two. */
@@ -47,6 +46,7 @@ const BUSY: ApiError = { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "`synod u
 export class Supervisor {
   private readonly waiting = new Map<number, (answer: Uint8Array | ApiError) => void>();
   private lastId = 0;
+  private tracedWaiting = 0;
   private faults = NO_FAULTS;
   private disk: SlowDisk | null = null;
   private network: CutNetwork | null = null;
@@ -85,26 +85,29 @@ export class Supervisor {
     return this.network;
   }
 
-  /** Wraps `inner` so that `synod up` hears of warnings and errors, and at the level `trace` of the lines that it shows then. */
-  logOver(inner: Logger, logLevel: LogLevel): Logger {
-    let waiting = 0;
+  /** Wraps `inner` so that `synod up` hears of warnings and errors, and at the level `trace` of coordinators and of catching up. */
+  logOver(inner: Logger, { logLevel, paxosAddress }: ServerConfig): Logger {
     return {
-      log(level, code, text, fields) {
+      log: (level, code, text, fields) => {
         inner.log(level, code, text, fields);
         if ((level === "warn" || level === "error") && process.connected) {
           process.send?.({ kind: "warning", code, text } satisfies Warning, undefined, undefined, () => {}); // the log has it anyway
-        } else if (logLevel === "trace" && TRACED.has(code) && waiting < TRACED_WAITING_MAX && process.connected) {
-          waiting++;
-          process.send?.(
-            { kind: "traced", at: Number(process.hrtime.bigint()), text } satisfies Traced,
-            undefined,
-            undefined,
-            () => waiting--,
-          );
+        } else if (logLevel === "trace" && (code === "coordination" || code === "caught-up")) {
+          const coordinator = fields?.["coordinator"];
+          this.trace({ kind: coordinator === paxosAddress ? "elected" : "event", text, peers: coordinator ? [String(coordinator)] : [] });
         }
       },
     };
   }
+
+  /** Hands a line to `synod up --trace`. */
+  readonly trace = (line: TracedLine): void => {
+    if (this.tracedWaiting < TRACED_WAITING_MAX && process.connected) {
+      this.tracedWaiting++;
+      const traced: Traced = { kind: "traced", at: Number(process.hrtime.bigint()), line };
+      process.send?.(traced, undefined, undefined, () => this.tracedWaiting--);
+    }
+  };
 
   /** Forwards a call to `synod up`. */
   readonly call: TrialCall = (method, message) => {

@@ -7,6 +7,7 @@ import { type Command, decodeCommand } from "../../kv/operations/command.js";
 /** Commands of one batch that are named; the others are counted. */
 const COMMANDS_MAX = 3;
 const KEY_CHARS_MAX = 48;
+const UPKEEP: ReadonlyArray<Command["kind"]> = ["registerSession", "closeSession", "expireSessions", "setQuota", "takeOverLeases"];
 /** Whatever could steer a terminal, break the line or end the quotes. */
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}"\\]/gu;
 
@@ -30,6 +31,26 @@ export function describeCommands(payload: Uint8Array): string {
     throw error;
   }
   return [...words, ...(count > COMMANDS_MAX ? [`${count - COMMANDS_MAX} more`] : [])].join("; ");
+}
+
+/** Whether a batch has commands, and none of them is a user's. */
+export function isUpkeep(payload: Uint8Array): boolean {
+  try {
+    const cursor = new BatchCursor(payload);
+    while (cursor.nextGroup()) {
+      while (cursor.nextCommand()) {
+        if (!UPKEEP.includes(decodeCommand(payload.subarray(cursor.commandFrom, cursor.commandEnd)).kind)) {
+          return false;
+        }
+      }
+    }
+    return payload.length > 0;
+  } catch (error) {
+    if (error instanceof MalformedBytes) {
+      return false;
+    }
+    throw error;
+  }
 }
 
 function describeCommand(command: Command): string {

@@ -4,13 +4,14 @@
  */
 import type { ReplicaState } from "../../../paxos/replica.js";
 import { BALLOT_ZERO, formatBallot } from "../../../paxos/terms/ballot.js";
+import type { Batch } from "../../../paxos/terms/batch.js";
 import type { Address, Micros } from "../../../paxos/terms/ids.js";
 import type { Message, Ping } from "../../../paxos/terms/message.js";
 import { describeAddresses, describeMessage, type Naming } from "../../../paxos/views/describe.js";
 import type { Clock } from "../../ports/clock.js";
 import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { Logger } from "../terms/logger.js";
-import { describeCommands } from "./describe-commands.js";
+import type { Logger, MessageLine } from "../terms/logger.js";
+import { describeCommands, isUpkeep } from "./describe-commands.js";
 import type { Verdict } from "./fail-rate.js";
 
 /** A coordinator's heartbeat that says nothing new is logged this often. */
@@ -26,9 +27,12 @@ const NAMING: Naming = { address: String, replica: String, payload: describeComm
 
 export type MessageLogOptions = {
   readonly log: Logger;
+  readonly onMessageLine?: ((line: MessageLine) => void) | undefined;
   readonly clock: Pick<Clock, "nowMicros">;
   readonly replica: Pick<ReplicaState, "options" | "reads">;
 };
+
+type Described = { readonly message: Message; readonly text: string; readonly peers: readonly Address[] };
 
 /** What the log has already shown of one server's requests. */
 type Shown = {
@@ -58,11 +62,8 @@ export class MessageLog {
       send: (to, header, message) => {
         const text = this.describe(message, ANSWERS.has(message.kind) ? (to[0] ?? this.self) : this.self);
         if (text !== null) {
-          this.options.log.log(
-            "trace",
-            ANSWERS.has(message.kind) ? "acceptor" : "paxos",
-            `sends ${text} to ${describeAddresses(to, NAMING)}`,
-          );
+          const word = (what: string): string => `sends ${what} to ${describeAddresses(to, NAMING)}`;
+          this.write(ANSWERS.has(message.kind) ? "acceptor" : "paxos", word, { message, text, peers: to });
         }
         network.send(to, header, message);
       },
@@ -71,14 +72,30 @@ export class MessageLog {
 
   /** `message` has arrived, and `fail_rate` has judged it. */
   received(from: Address, message: Message, verdict: Verdict): void {
-    const { log } = this.options;
     if (verdict !== "deliver") {
-      log.log("trace", "fail-rate", `fail_rate ${verdict === "ignore" ? "ignores" : "refuses"} ${shortened(message)} from ${from}`);
+      const word = (what: string): string => `fail_rate ${verdict === "ignore" ? "ignores" : "refuses"} ${what} from ${from}`;
+      this.write("fail-rate", word, { message, text: shortened(message), peers: [from] });
       return;
     }
     const text = this.describe(message, ANSWERS.has(message.kind) ? this.self : from);
     if (text !== null) {
-      log.log("trace", ANSWERS.has(message.kind) ? "paxos" : "acceptor", `receives ${text} from ${from}`);
+      const word = (what: string): string => `receives ${what} from ${from}`;
+      this.write(ANSWERS.has(message.kind) ? "paxos" : "acceptor", word, { message, text, peers: [from] });
+    }
+  }
+
+  /** `word` makes a line of the words for a message. The lines of `acceptor` show the same messages from the other end. */
+  private write(code: "paxos" | "acceptor" | "fail-rate", word: (what: string) => string, { message, text, peers }: Described): void {
+    const { log, onMessageLine } = this.options;
+    log.log("trace", code, word(text));
+    if (code !== "acceptor") {
+      onMessageLine?.({
+        text: word(briefly(message) ?? text),
+        peers,
+        kind: message.kind,
+        isDropped: code === "fail-rate",
+        ...factsOf(message),
+      });
     }
   }
 
@@ -125,6 +142,42 @@ export class MessageLog {
     shown.seqs = [...shown.seqs, seq].slice(-PINGS_KEPT);
     return true;
   }
+}
+
+function factsOf(message: Message): Partial<MessageLine> {
+  const isOfUpkeep = (batch: Batch): boolean => batch.kind === "commands" && isUpkeep(batch.payload);
+  switch (message.kind) {
+    case "ping":
+      return { seq: message.seq, isPreVote: message.preVote };
+    case "pong":
+      return { seq: message.seq };
+    case "forward":
+      return { isUpkeep: isUpkeep(message.payload) };
+    case "propose":
+      return { ballot: formatBallot(message.ballot), slots: [message.slot], isUpkeep: isOfUpkeep(message.batch) };
+    case "accepted":
+      return { ballot: formatBallot(message.ballot), slots: message.slots };
+    case "nack":
+      return { ballot: formatBallot(message.ballot), slots: [message.slot] };
+    case "inform":
+      return { ballot: formatBallot(message.inform.ballot), slots: [message.inform.decided] };
+    case "catchUp":
+      return { isUpkeep: true };
+    case "catchUpReply":
+      return { isUpkeep: message.entries.every(isOfUpkeep) };
+    default:
+      return {};
+  }
+}
+
+/** The question of a Ping or the answer of a Pong; undefined for any other message. */
+function briefly(message: Message): string | undefined {
+  if (message.kind === "ping") {
+    const { seq, preVote, coordinator } = message;
+    const office = coordinator === null ? "" : ` as coordinator, ${shortened({ kind: "inform", inform: coordinator.inform })}`;
+    return `ping ${seq}${preVote ? " preVote" : ""}${office}`;
+  }
+  return message.kind === "pong" ? `pong ${message.seq} ${message.okFor ? "ok" : "not ok"} for ${formatBallot(message.ballot)}` : undefined;
 }
 
 /** Whether an Inform is news. It often rides on a Propose or a Ping. */

@@ -9,7 +9,7 @@ import type { PeerNetwork } from "../../ports/peer-network.js";
 import type { Random } from "../../ports/random.js";
 import type { Trace } from "../../ports/trace.js";
 import type { ServerConfig } from "./config.js";
-import type { Logger } from "./logger.js";
+import type { Logger, MessageLine } from "./logger.js";
 import type { Buffers } from "./memory.js";
 import type { ServerStorage } from "./storage-port.js";
 
@@ -21,6 +21,8 @@ export type ServerOptions = {
   readonly storage: ServerStorage;
   readonly log: Logger;
   readonly trace: Trace | null;
+  /** At the log level `trace`: gets each request that this server sends, each answer to one, and what `fail_rate` drops. */
+  readonly onMessageLine?: ((line: MessageLine) => void) | undefined;
   /** Whether the cluster is a local one, which finishes an upgrade by itself when a request needs the new level. Default: false. */
   readonly finishesUpgrade?: boolean;
   /** It runs inside another program, whose tests stop servers to lose a quorum. So its stop takes no vote away. */
