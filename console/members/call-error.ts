@@ -5,8 +5,8 @@ import type { Refusal } from "../../src/tools/common/operator/gather.js";
 /** Status codes of gRPC that the page tells apart. */
 export const CODE = { permissionDenied: 7, unavailable: 14, unauthenticated: 16 } as const;
 
-/** etcd's texts for a caller that has to log in. The codes alone would not tell them from other refusals. */
-const NEEDS_LOGIN = /^etcdserver: (user name is empty|invalid auth token|revision of auth store is old)/;
+/** The servers' codes for a caller that has to log in. */
+const NEEDS_LOGIN = ["user-empty", "invalid-auth-token", "auth-revision-old"];
 
 export class CallError extends Error {
   override readonly name = "CallError";
@@ -16,18 +16,18 @@ export class CallError extends Error {
   readonly isAnswered: boolean;
   /** Whether the page gave up waiting. */
   readonly isLate: boolean;
-  /** Whether the server still reads its disk. */
-  readonly isStarting: boolean;
+  /** The server's name for the error, from the header `synod-code`. */
+  readonly serverCode: string | null;
 
   constructor(
     message: string,
-    options: Pick<CallError, "code" | "isAnswered"> & Partial<Pick<CallError, "isLate" | "isStarting" | "cause">>,
+    options: Pick<CallError, "code" | "isAnswered"> & Partial<Pick<CallError, "isLate" | "serverCode" | "cause">>,
   ) {
     super(message, { cause: options.cause });
     this.code = options.code;
     this.isAnswered = options.isAnswered;
     this.isLate = options.isLate ?? false;
-    this.isStarting = options.isStarting ?? false;
+    this.serverCode = options.serverCode ?? null;
   }
 }
 
@@ -39,12 +39,17 @@ export function refusalOf(error: unknown): Refusal | undefined {
   if (error.code === CODE.unavailable) {
     return "not ready";
   }
-  return isDenied(error) || error.code === CODE.unauthenticated || NEEDS_LOGIN.test(error.message) ? "refuses us" : undefined;
+  return isDenied(error) || error.code === CODE.unauthenticated || needsLogin(error) ? "refuses us" : undefined;
 }
 
 /** Whether a call failed for want of a login. */
 export function needsLogin(error: unknown): boolean {
-  return error instanceof CallError && NEEDS_LOGIN.test(error.message);
+  return hasServerCode(error, ...NEEDS_LOGIN);
+}
+
+/** Whether a server has answered with one of these codes. */
+export function hasServerCode(error: unknown, ...codes: readonly string[]): boolean {
+  return error instanceof CallError && codes.some((code) => code === error.serverCode);
 }
 
 /** Whether the user lacks a right. Nothing has happened then, and asking again does not help. */

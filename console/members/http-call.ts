@@ -83,5 +83,5 @@ function refusal({ status, headers, body }: Answer): CallError {
     code: 2,
     ...(typeof body === "object" && !Array.isArray(body) ? body : {}),
   };
-  return new CallError(String(message), { code: Number(code), isAnswered: true, isStarting: headers.get("synod-code") === "starting" });
+  return new CallError(String(message), { code: Number(code), isAnswered: true, serverCode: headers.get("synod-code") });
 }

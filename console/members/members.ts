@@ -9,7 +9,7 @@ import { parseAddress } from "../../src/base/address.js";
 import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/tools/common/operator/gather.js";
 import { type Health, judge } from "../../src/tools/common/operator/health.js";
 import { membersOf } from "../../src/tools/common/operator/members.js";
-import { CallError, CODE, needsLogin, refusalOf } from "./call-error.js";
+import { CallError, CODE, hasServerCode, needsLogin, refusalOf } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { type CallOptions, callAt } from "./http-call.js";
 import { type StreamMethod, streamAt } from "./http-stream.js";
@@ -83,7 +83,7 @@ export class Members {
   async gather(): Promise<Cluster> {
     const atMs = Date.now();
     const status: Asker["status"] = async ({ endpoint }) => this.probes.addTo(await this.statuses.of(endpoint), endpoint);
-    const isStarting = (error: unknown): boolean => error instanceof CallError && error.isStarting;
+    const isStarting = (error: unknown): boolean => hasServerCode(error, "starting");
     const gathered = await gatherStatus({ status, refusalOf, isStarting }, this.endpoints);
     const rows = remembered(gathered, this.last?.rows ?? []);
     const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));

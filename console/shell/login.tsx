@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
 import { messageOf } from "../../src/base/errors.js";
-import { CallError, refusalOf } from "../members/call-error.js";
+import { hasServerCode, refusalOf } from "../members/call-error.js";
 import type { Members } from "../members/members.js";
 
 /** A password is slow to check, and waits behind those of others. */
@@ -34,7 +34,7 @@ export function Login({ members, earlier, onLogin }: Props): JSX.Element {
       const { token } = await members.read(Auth.method.authenticate, { name: user, password }, { timeoutMs: LOGIN_MS_MIN });
       onLogin({ user, token });
     } catch (error) {
-      if (error instanceof CallError && error.message.includes("authentication is not enabled")) {
+      if (hasServerCode(error, "auth-not-enabled")) {
         onLogin({ user: "", token: "" });
       }
       setProblem(problemOf(error));
@@ -89,9 +89,8 @@ export function Login({ members, earlier, onLogin }: Props): JSX.Element {
 }
 
 function problemOf(error: unknown): string {
-  const message = messageOf(error);
   if (refusalOf(error) === "not ready") {
     return "The server answers, but cannot check a login now: that needs a quorum. The address that synod console prints needs none.";
   }
-  return message.includes("authentication failed") ? "The name or the password is wrong." : `The login failed: ${message}`;
+  return hasServerCode(error, "auth-failed") ? "The name or the password is wrong." : `The login failed: ${messageOf(error)}`;
 }

@@ -3,6 +3,9 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { HappeningSchema } from "../../../src/api/gen/recording_pb.js";
+import { Happenings } from "../../../src/core/server/recording/happenings.js";
+import { SILENT_LOGGER } from "../../../src/core/server/terms/logger.js";
+import { type ReplicaId, replicaId, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
 import { namedBy, newestOf } from "./happenings.js";
 
 const at = (atMs: number, text: string) => create(HappeningSchema, { atMs: BigInt(atMs), text });
@@ -24,18 +27,20 @@ test("an event that several servers report is listed once, and again an hour lat
   deepEqual(newestOf(lists, 1).length, 1);
 });
 
+/** What a real server tells of a block. */
+function reportOf(self: ReplicaId, text: string) {
+  const happenings = new Happenings({ wallMillis: () => 0 }, SILENT_LOGGER, () => self);
+  happenings.log("info", "caught-up", "");
+  happenings.log("warn", "blocked", text);
+  return at(0, happenings.after(0)[0]?.text ?? "");
+}
+
 test("a server without an id goes by its address", () => {
-  const { text } = namedBy("a:1", at(0, "This server reports: Nobody knows this server."));
+  const { text } = namedBy("a:1", reportOf(UNASSIGNED, "Nobody knows this server."));
   deepEqual(text, "The server at a:1 reports: Nobody knows the server at a:1.");
 });
 
-test("what servers report as their own view names them, in one line", () => {
-  const lists = [
-    [at(1000, "Server 2 reports: Too few answer.")],
-    [at(1200, "Server 1 reports: Too few answer."), at(9000, "Server 1 reports: Enough.")],
-  ];
-  deepEqual(
-    newestOf(lists, 8).map(({ text }) => text),
-    ["Server 1 reports: Enough.", "Servers 1, 2 report: Too few answer."],
-  );
+test("the views of real servers are told together", () => {
+  const lists = [1, 2].map((id) => [reportOf(replicaId(id), "No quorum.")]);
+  deepEqual(newestOf(lists, 8), [{ atMs: 0, text: "Servers 1, 2 report: No quorum." }]);
 });

@@ -1,7 +1,7 @@
 /** The users and roles, as far as the page may read them, and their rights in words. */
 import { type Permission, Permission_Type } from "../../../src/api/gen/etcd/auth_pb.js";
 import { Auth } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { CallError } from "../../members/call-error.js";
+import { hasServerCode } from "../../members/call-error.js";
 import { ROOT_ROLE } from "../../members/identity.js";
 import type { Members } from "../../members/members.js";
 import { nameOf, textOf } from "../../parts/key-name.js";
@@ -55,7 +55,7 @@ async function each<T>(names: readonly string[], read: (name: string) => Promise
     try {
       all.push(await read(name));
     } catch (error) {
-      if (!(error instanceof CallError && error.message.endsWith("name not found"))) {
+      if (!hasServerCode(error, "user-not-found", "role-not-found")) {
         throw error;
       }
     }
