@@ -73,7 +73,10 @@ export class SimMirror {
       knock,
       clock: this.clock,
     };
-    mirrorExactly({ ...ports, status: this.status, pace: flags.pace, signal: this.interruption.signal, say }).then(() => end(), end);
+    mirrorExactly({ ...ports, status: this.status, pace: flags.pace, signal: this.interruption.signal, say, note: say }).then(
+      () => end(),
+      end,
+    );
   }
 
   /** By name, without its prefix. */

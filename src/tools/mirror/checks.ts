@@ -66,12 +66,12 @@ export async function compareKeys(mirror: Mirror, revision: number, isPaced: boo
 }
 
 /** Returns a check that the users of both stores are still those of now. No call tells a password's hash, so none can be copied. */
-export async function pinUsers({ source, target, say }: Mirror): Promise<(side: Side) => Promise<void>> {
+export async function pinUsers({ source, target, note }: Mirror): Promise<(side: Side) => Promise<void>> {
   const versionOf = async (side: Side): Promise<number> => (await side.atOneServer((server) => server.users())).version;
   const pinned = { source: await versionOf(source), target: await versionOf(target) };
   const isKnown = pinned.source !== UNKNOWN_USERS && pinned.target !== UNKNOWN_USERS;
   if (!isKnown) {
-    say("Warning: etcd 3.4 does not tell whether users or roles have changed. Change none between the snapshot and the switch.");
+    note("Warning: etcd 3.4 does not tell whether users or roles have changed. Change none between the snapshot and the switch.");
   }
   if ((isKnown && pinned.source !== pinned.target) || (await rightsOf(source)) !== (await rightsOf(target))) {
     throw stop("users-changed", "the target has other users or roles than the source");

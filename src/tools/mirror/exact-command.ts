@@ -35,9 +35,9 @@ export async function runExactMirror(job: Job): Promise<void> {
   const address = textFlag(job.flags, "metrics");
   const server = address === undefined ? undefined : await serveMetrics(address, () => mirrorMetrics(status, ports.clock.steadyMs()));
   const signal = interruption();
-  const say = (line: string): void => (/^(Warning|Waiting)/.test(line) ? note(line) : void print([line]));
+  const say = (line: string): void => void print([line]);
   try {
-    await keepAlive(mirrorExactly({ ...ports, status, pace, signal, say }));
+    await keepAlive(mirrorExactly({ ...ports, status, pace, signal, say, note }));
   } catch (error) {
     throw error instanceof CliError ? error.with({ hint: error.hint && withFlags(error.hint, job, target) }) : error;
   } finally {

@@ -35,11 +35,12 @@ export async function mirrorExactly(options: Omit<Mirror, "source" | "target" | 
   const ending = linkedTo(options.signal);
   const [{ signal }, { clock }] = [ending, options];
   const say = (line: string): void => (signal.aborted ? undefined : options.say(line));
+  const note = (line: string): void => (signal.aborted ? undefined : options.note(line));
   // New servers may take the old addresses over, so all that asks the source ends with it.
   const leaving = linkedTo(signal);
-  const source = new Side("source", options.source, { clock, signal: leaving.signal, say });
-  const sideOf = (port: StorePort): Side => new Side("target", port, { clock, signal, say });
-  const mirror = { ...options, signal, say, source, target: sideOf(options.target), successor: sideOf(options.successor) };
+  const source = new Side("source", options.source, { clock, signal: leaving.signal, note });
+  const sideOf = (port: StorePort): Side => new Side("target", port, { clock, signal, note });
+  const mirror = { ...options, signal, say, note, source, target: sideOf(options.target), successor: sideOf(options.successor) };
   const beside: Beside = (work) => void work.catch((error: unknown) => error === leaving.signal.reason || ending.abort(error));
   try {
     const moved = move(mirror, beside).then((end) => {
@@ -99,7 +100,7 @@ async function move(mirror: Mirror, beside: Beside): Promise<End> {
 
 /** Tells when to switch, and then keeps the leases alive until a service manager would have restarted the old servers. */
 async function release(mirror: Mirror, { leases, lookout }: End, beside: Beside): Promise<void> {
-  const { status, pace, say } = mirror;
+  const { status, pace, say, note } = mirror;
   const fence = status.revision;
   beside(lookout.run());
   // The renewals come last: leases may run out while any call waits for the target.
@@ -107,7 +108,7 @@ async function release(mirror: Mirror, { leases, lookout }: End, beside: Beside)
   await leases.renewAll();
   await until(mirror, async () => !(await lookout.isAnyOpen()) && leases.areLive());
   if (isWritten) {
-    say(`Warning: clients have written to the target already, after revision ${fence}`);
+    note(`Warning: clients have written to the target already, after revision ${fence}`);
   }
   const inTime = (): string => (status.shortestLeaseSeconds === undefined ? "" : ` within ${status.shortestLeaseSeconds} s`);
   say(`The old servers have stopped at revision ${fence}: switch the clients${inTime()}`);
@@ -159,7 +160,7 @@ async function follow(mirror: Mirror, writer: Writer, leases: Leases, beside: Be
 }
 
 async function report(mirror: Mirror): Promise<void> {
-  const { status, say } = mirror;
+  const { status, say, note } = mirror;
   let [last, backlog, rises] = ["", 0, 0];
   for (; status.fence === undefined || status.revision < status.fence; await pause(REPORT_MS, mirror)) {
     if (statusLine(status) !== last) {
@@ -169,22 +170,22 @@ async function report(mirror: Mirror): Promise<void> {
     const now = status.sourceRevision - status.revision;
     [backlog, rises] = [now, now > Math.max(backlog, LONG_BACKLOG) ? rises + 1 : 0];
     if (rises === RISES_TO_WARN) {
-      say("Warning: the backlog grows, and a fence would pause writes until it is gone. Wait for a time with fewer writes.");
+      note("Warning: the backlog grows, and a fence would pause writes until it is gone. Wait for a time with fewer writes.");
     }
   }
 }
 
 function compareAgain(mirror: Mirror): Promise<never> {
-  const { status, pace, say } = mirror;
+  const { status, pace, say, note } = mirror;
   return every(pace.compareMs, mirror, async () => {
     if (status.fence === undefined) {
       const { revision } = status;
       const keys = await compareKeys(mirror, revision, true);
-      say(
-        keys === undefined
-          ? `Warning: revision ${revision} was compacted before all its keys were compared`
-          : `Both stores have the same ${counted(keys, "key")} at revision ${revision}`,
-      );
+      if (keys === undefined) {
+        note(`Warning: revision ${revision} was compacted before all its keys were compared`);
+      } else {
+        say(`Both stores have the same ${counted(keys, "key")} at revision ${revision}`);
+      }
     }
   });
 }

@@ -29,7 +29,7 @@ export class Handover {
     const known = this.servers;
     this.servers = await findServers(this.mirror, known);
     for (const { name } of this.servers.filter(({ id, address }) => address === undefined && !known.some((one) => one.id === id))) {
-      this.mirror.say(
+      this.mirror.note(
         `Warning: the member ${name} does not answer, so its end cannot be seen. Start it, remove it, or add its address to --endpoints.`,
       );
     }
@@ -70,7 +70,7 @@ export class Handover {
 
   /** Gives the members when all have stopped, and none can have taken a write above `fence`. */
   async awaitEnd(fence: number, feed: Feed, leases: Leases): Promise<readonly OldServer[]> {
-    const { source, target, clock, say } = this.mirror;
+    const { source, target, clock, note } = this.mirror;
     let [reportAt, reported, targetRevision] = [clock.steadyMs() + REPORT_MS, "", fence];
     // Apart from the loop, so that a slow target does not take the source out of sight.
     every(GLANCE_MS, source.context, async () => {
@@ -101,7 +101,7 @@ export class Handover {
       }
       if (askedAt >= reportAt && names !== reported) {
         [reportAt, reported] = [askedAt + REPORT_MS, names];
-        say(`Waiting for the end of ${names}`);
+        note(`Waiting for the end of ${names}`);
       }
     }
   }

@@ -26,7 +26,10 @@ export type Mirror = Pick<Ports, "clock" | "knock"> & {
   readonly pace: Readonly<typeof PACE>;
   /** Aborts with the stop, or when the move is done. */
   readonly signal: AbortSignal;
+  /** Tells of progress. */
   readonly say: (line: string) => void;
+  /** Tells of warnings and waits. */
+  readonly note: (line: string) => void;
 };
 
 /** What a wait needs. */

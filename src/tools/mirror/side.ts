@@ -17,7 +17,7 @@ const WARN_EVERY_MS = 10_000;
 /** A server that takes longer over its status counts as silent. */
 export const ANSWER_MS = 1000;
 
-type Context = Pick<Ports, "clock"> & { readonly signal: AbortSignal; readonly say: (line: string) => void };
+type Context = Pick<Ports, "clock"> & { readonly signal: AbortSignal; readonly note: (line: string) => void };
 
 export class Side {
   readonly name: "source" | "target";
@@ -88,7 +88,7 @@ export class Side {
 
   /** True if `error` may pass, and throws its stop otherwise. */
   bear(error: unknown): true {
-    const { signal, clock, say } = this.context;
+    const { signal, clock, note } = this.context;
     signal.throwIfAborted();
     // New servers with other certificates may take the addresses of a store that is leaving.
     if (!mayPass(error) && !(this.isLeaving && isRefusedByAll(error))) {
@@ -96,7 +96,7 @@ export class Side {
     }
     if (!this.isLeaving && clock.steadyMs() >= this.warnAt) {
       this.warnAt = clock.steadyMs() + WARN_EVERY_MS;
-      say(`Waiting for the ${this.name}: ${messageOf(error)}`);
+      note(`Waiting for the ${this.name}: ${messageOf(error)}`);
     }
     return true;
   }

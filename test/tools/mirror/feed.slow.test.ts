@@ -51,10 +51,10 @@ describe("the feed of an exact mirror", { skip: LACKS_ETCD, concurrency: true },
       await using caller = new Caller(store.servers.endpoints);
       const [ending, status, say] = [new AbortController(), { ...newMirrorStatus(), revision: 1 }, () => {}];
       const ports = realPorts(caller, caller);
-      const source = new Side("source", ports.source, { ...ports, signal: ending.signal, say });
+      const source = new Side("source", ports.source, { ...ports, signal: ending.signal, note: say });
       const { clusterId } = await source.atOneServer((server) => server.read());
       const feed = new Feed(
-        { ...ports, source, target: source, successor: source, status, pace: PACE, signal: ending.signal, say },
+        { ...ports, source, target: source, successor: source, status, pace: PACE, signal: ending.signal, say, note: say },
         clusterId,
       );
       feed.run().catch(() => "it ends with the test");

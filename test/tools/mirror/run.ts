@@ -29,6 +29,7 @@ export class Run {
       pace: { ...PACE, unseenMsMax: PATIENCE_MS, restartMs: 100, ...pace },
       signal: this.ending.signal,
       say,
+      note: say,
     };
     this.ended = keepAlive(mirrorExactly({ ...realPorts(source, target), ...options }))
       .then(() => "done", String)
