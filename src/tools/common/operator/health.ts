@@ -35,17 +35,18 @@ export function judge(all: readonly ServerRow[]): Health {
       ...dataDifferences(rows),
       ...silentNotes(rows),
       ...strays.map(strayText),
-      ...[...blockedNotes(rows), ...warningNotes(rows)].flatMap((note) => withoutStartOf(connecting, note)),
+      ...blockedNotes(rows.filter(({ status }) => status !== undefined && !awaitsOnly(connecting, status))),
+      ...warningNotes(rows),
       ...closingNotes(diagnosis),
     ],
   };
 }
 
-/** Takes `running` out of the note's advice to start servers. A note that advises to start only those is left out. */
-function withoutStartOf(running: readonly string[], note: string): readonly string[] {
-  const [, before = note, list = "", after = ""] = /^(.*?\bstart (?:one of |more of )?)(\S+:\d+(?:, \S+:\d+)*)(.*)$/is.exec(note) ?? [];
-  const stopped = list.split(", ").filter((address) => !running.includes(address));
-  return stopped.length === 0 ? [] : [`${before}${stopped.join(", ")}${after}`];
+/** Whether the server lacks a quorum, and only for want of the `connecting` servers. Its advice to start them is out of date then. */
+function awaitsOnly(connecting: readonly string[], { paxosAddress, voters, divergence }: StatusResponse): boolean {
+  const silent = voters.filter(({ live }) => !live);
+  const lacksQuorum = silent.length > 0 && 2 * silent.length >= voters.length && divergence === "";
+  return lacksQuorum && !connecting.includes(paxosAddress) && silent.every((voter) => connecting.includes(voter.paxosAddress));
 }
 
 function summaryOf(diagnosis: Diagnosis, servers: string): string {

@@ -238,10 +238,14 @@ test("a server that loads its data hides neither the faults of others, nor the a
   const cutOff = seen(2, [2], { role: "candidate", coordinator: "", blocked: "Only 1 of 5 voters answers" });
   const working = [3, 4, 5].map((id) => seen(id, [3, 4, 5], { role: id === 3 ? "coordinator" : "replica" }));
   match(explain([loading, cutOff, ...working]).remedy, /^Check the network between server 2 /);
-  const notesAfter = (advice: string) => judge([loading, seen(2, [2], { role: "candidate", blocked: advice })]).notes.join();
-  match(notesAfter(`Too few: start more of ${[1, 3, 4].map(paxos).join(", ")}.`), /start more of 10.0.0.3:9000, 10.0.0.4:9000\./);
-  match(notesAfter(`Too few: start ${paxos(1)}1.`), /start 10.0.0.1:90001\./);
-  doesNotMatch(notesAfter(`Too few: start ${paxos(1)}.`), /Too few/);
+  const notesBeside = (...ids: readonly number[]): string =>
+    judge([
+      ...ids.map((id) => ({ ...refusing(id, "not ready"), isLoading: true as const })),
+      seen(2, [2, 5], { role: "candidate", blocked: "Too few." }),
+    ]).notes.join();
+  match(notesBeside(1, 3), /Too few/);
+  doesNotMatch(notesBeside(1, 3, 4), /Too few/);
+  match(judge([loading, seen(2, [2, 3, 4, 5], { blocked: "It was removed." })]).notes.join(), /It was removed/);
 });
 
 test("the network is not blamed for a server that has answered the coordinator lately", () => {
