@@ -1,18 +1,23 @@
-/** Words a storage failure for the user. It must never load the storage, so it recognises the error by its shape. */
+/** Words a storage failure for the user. It must never load the storage, so it recognises the error by its name. */
 
 import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
+import type { StorageFailure } from "../../core/storage/storage-failure.js";
 import { CliError } from "../../terminal/errors.js";
 
 /** A data directory or backup that cannot be used; undefined for any other error. */
 export function storageError(error: unknown, remedyByKind: Readonly<Record<string, string>> = {}): CliError | undefined {
-  if (!(error instanceof Error && error.name === "StorageFailure" && "kind" in error && "remedy" in error)) {
+  if (!isStorageFailure(error)) {
     return undefined;
   }
-  const remedy = String(error.remedy);
-  const isAboutUse = error.kind === "locked" || error.kind === "foreign" || error.kind === "newer-format";
-  return new CliError(error.message.replace(remedy, "").replace(" [foreign].", ".").trimEnd(), {
+  const { kind, path, finding, remedy } = error;
+  const isAboutUse = kind === "locked" || kind === "foreign" || kind === "newer-format";
+  return new CliError(`${path}: ${finding}${kind === "foreign" ? "" : ` [${kind}]`}.`, {
     exitCode: isAboutUse ? EXIT_STATUS.startup : EXIT_STATUS.storage,
-    hint: remedyByKind[String(error.kind)] ?? remedy,
+    hint: remedyByKind[kind] ?? remedy,
     cause: error,
   });
+}
+
+function isStorageFailure(error: unknown): error is StorageFailure {
+  return error instanceof Error && error.name === "StorageFailure";
 }

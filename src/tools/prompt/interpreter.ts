@@ -6,7 +6,7 @@
 import { nearestCommand } from "../../base/suggest.js";
 import type { StoreClient } from "../../client/client.js";
 import { KV } from "../../client/wire/etcd.js";
-import { badInput, CliError, EXIT } from "../../terminal/errors.js";
+import { CliError, EXIT } from "../../terminal/errors.js";
 import type { Line } from "../../terminal/output/print.js";
 import { bytesOf, harmless, printable } from "../../terminal/output/text.js";
 import { outageText } from "../common/connect/failures.js";
@@ -40,6 +40,9 @@ export type LineResult = {
   /** Whether the line asks to leave. */
   readonly isExit: boolean;
 };
+
+/** A line that is no command. Its hint lists the commands. */
+export class InvalidCommand extends CliError {}
 
 /** How many keys are remembered for completion. */
 export const KEYS_REMEMBERED_MAX = 10_000;
@@ -141,7 +144,7 @@ export class Interpreter {
   private invalid(detail: string | undefined): CliError {
     const valid = this.commands.map((command) => command.usage).join(", ");
     const message = detail === undefined ? "Invalid command." : `Invalid command. ${detail}`;
-    return badInput(message, valid);
+    return new InvalidCommand(message, { exitCode: EXIT.invalidInput, hint: valid });
   }
 
   private keyCommands(client: StoreClient): readonly ReplCommand[] {

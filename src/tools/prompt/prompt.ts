@@ -6,7 +6,7 @@ import { clearScreenDown, createInterface, cursorTo, type Interface, moveCursor 
 import { renderError } from "../../terminal/errors.js";
 import { bytesFor } from "../../terminal/output/print.js";
 import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
-import type { Interpreter } from "./interpreter.js";
+import { type Interpreter, InvalidCommand } from "./interpreter.js";
 
 export type PromptOptions = {
   readonly prompt: string;
@@ -116,7 +116,7 @@ export class Prompt {
       this.options.output.write(Buffer.concat([bytesFor(this.options.output, output), Buffer.from("\n")]));
     }
     if (error !== undefined) {
-      const isInvalid = error.message.startsWith("Invalid command.");
+      const isInvalid = error instanceof InvalidCommand;
       this.options.output.write(isInvalid ? `${error.message}\nCommands: ${error.hint}\n` : renderError(error));
     }
     if (isExit) {

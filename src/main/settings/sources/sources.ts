@@ -244,7 +244,7 @@ export function unknownField(name: string, where: string): CliError {
 function syntaxError(error: TextFormatError, name: string): CliError {
   const field = error.field === undefined ? "" : `${error.field}: `;
   const hint =
-    name === "argument" && /in quotes|expected ':'|expected a field name/.test(error.message)
+    name === "argument" && error.mayLackQuotes
       ? `the whole argument in double quotes, each text in single quotes: synod server "my_addr:'127.0.0.1:8000' ..."`
       : "protobuf text format: name:value name:'text' ...";
   return badArgument(`${field}${error.message} (${name} ${error.at.line}:${error.at.column})`, hint);

@@ -27,11 +27,14 @@ export class TextFormatError extends Error {
   readonly at: Position;
   /** The field whose value was being read, if any. */
   readonly field: string | undefined;
+  /** Whether the input fails as it does when a shell has taken its quotes away. */
+  readonly mayLackQuotes: boolean;
 
-  constructor(message: string, at: Position, field: string | undefined) {
+  constructor(message: string, at: Position, field: string | undefined, mayLackQuotes = false) {
     super(message);
     this.at = at;
     this.field = field;
+    this.mayLackQuotes = mayLackQuotes;
   }
 }
 
@@ -96,7 +99,7 @@ class Parser {
     this.field = name;
     this.skipBlank();
     if (!this.take(":")) {
-      this.fail(`expected ':' after '${name}'${this.found()}`, this.position());
+      this.fail(`expected ':' after '${name}'${this.found()}`, this.position(), { mayLackQuotes: true });
     }
     this.skipBlank();
     const isList = this.peek() === "[";
@@ -132,7 +135,7 @@ class Parser {
     const at = this.position();
     const name = this.match(NAME);
     if (name === undefined) {
-      return this.fail(`expected a field name${this.found()}`, at);
+      return this.fail(`expected a field name${this.found()}`, at, { mayLackQuotes: true });
     }
     if (/[-.]/.test(this.peek())) {
       const rest = this.match(BARE) ?? "";
@@ -162,7 +165,9 @@ class Parser {
     if (sign === "" && /^[A-Za-z_][A-Za-z0-9_]*$/.test(text)) {
       return { kind: "word", text, at };
     }
-    return this.fail(`'${sign}${text}' is neither a number nor a word; text goes in quotes: ${this.field}:${quoteText(sign + text)}`, at);
+    return this.fail(`'${sign}${text}' is neither a number nor a word; text goes in quotes: ${this.field}:${quoteText(sign + text)}`, at, {
+      mayLackQuotes: true,
+    });
   }
 
   /** One or more string literals in a row, joined. Escapes may write any bytes; together they must be UTF-8. Raw bytes are left to the caller. */
@@ -274,8 +279,8 @@ class Parser {
     return { line: before.split("\n").length, column: this.offset - lineStart + 1 };
   }
 
-  private fail(message: string, at: Position): never {
-    throw new TextFormatError(message, at, this.field);
+  private fail(message: string, at: Position, { mayLackQuotes = false } = {}): never {
+    throw new TextFormatError(message, at, this.field, mayLackQuotes);
   }
 }
 
