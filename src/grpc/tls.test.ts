@@ -20,7 +20,8 @@ import type { Caller } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
-import { type KeyPair, NOT_PROVED, type Security } from "./tls/client.js";
+import type { KeyPair, Security } from "./tls/client.js";
+import { CLOSED_EARLY, REFUSED } from "./tls/reasons.js";
 import { parseSecrets, type Secret, secretOf } from "./tls/secret.js";
 import { TlsServer, type TlsServerOptions } from "./tls/server.js";
 
@@ -91,7 +92,10 @@ test("another secret gets no answer, and both sides are told the two fingerprint
   const { port, callers, refused } = await serve(context, { secrets: [OURS] });
   const outcome = await ask(port, { kind: "secret", secrets: [THEIRS] });
   const remedy = "copy the secret file of a server that works to the other machine, or give all servers the same SYNOD_SECRET=TEXT";
-  assert.equal(outcome, `${NOT_PROVED}: its secret has the fingerprint ${OURS.fingerprint}, ours ${THEIRS.fingerprint}: ${remedy}`);
+  assert.equal(
+    outcome,
+    `${REFUSED.otherSecret}: its secret has the fingerprint ${OURS.fingerprint}, ours ${THEIRS.fingerprint}: ${remedy}`,
+  );
   assert.deepEqual(refused, [`its secret has the fingerprint ${THEIRS.fingerprint}, ours ${OURS.fingerprint}: ${remedy}`]);
   const liar = { key: THEIRS.key, fingerprint: OURS.fingerprint };
   assert.match(`${await ask(port, { kind: "secret", secrets: [liar] })}`, /bad record mac/);
@@ -118,14 +122,24 @@ test("a certificate proves the server to clients that trust its authority; other
   const expired = await serve(context, { certificate: pairOf("expired") });
   const secretOnly = await serve(context, { secrets: [OURS] });
   const cases: ReadonlyArray<readonly [port: number, ca: string | undefined, serverName: string | undefined, told: string]> = [
-    [port, undefined, undefined, "its certificate was signed by an authority that is not trusted here"],
-    [port, pem("other-ca"), undefined, "its certificate was signed by an authority that is not trusted here"],
-    [port, pem("ca"), "elsewhere", "its certificate is for DNS:localhost, IP Address:127.0.0.1, not for this address"],
-    [expired.port, pem("other-ca"), undefined, "its certificate has expired"],
-    [secretOnly.port, pem("ca"), undefined, "it has no TLS, or needs a client certificate"],
+    [port, undefined, undefined, `${REFUSED.untrustedAuthority}: its certificate was signed by an authority that is not trusted here`],
+    [
+      port,
+      pem("other-ca"),
+      undefined,
+      `${REFUSED.untrustedAuthority}: its certificate was signed by an authority that is not trusted here`,
+    ],
+    [
+      port,
+      pem("ca"),
+      "elsewhere",
+      `${REFUSED.otherHost}: its certificate is for DNS:localhost, IP Address:127.0.0.1, not for this address`,
+    ],
+    [expired.port, pem("other-ca"), undefined, `${REFUSED.outOfDate}: its certificate has expired`],
+    [secretOnly.port, pem("ca"), undefined, `${REFUSED.noCommonCipher}: it has no TLS, or needs a client certificate`],
   ];
   for (const [where, ca, serverName, told] of cases) {
-    assert.equal(await ask(where, { kind: "certificate", ca, serverName }), `${NOT_PROVED}: ${told}`);
+    assert.equal(await ask(where, { kind: "certificate", ca, serverName }), told);
   }
 });
 
@@ -133,8 +147,8 @@ test("a server that speaks no TLS is told from one whose certificate is wrong", 
   const server = new GrpcServer(testServices().services);
   context.after(() => server.close());
   const { port } = await server.listen("127.0.0.1", 0);
-  const told = "it closed the connection before that was encrypted: perhaps it speaks no TLS";
-  assert.equal(await ask(port, { kind: "certificate", ca: pem("ca") }), `ECONNRESET: ${told}`);
+  const told = "it closed the connection before that was encrypted: perhaps it speaks no TLS, or is a proxy whose server is down";
+  assert.equal(await ask(port, { kind: "certificate", ca: pem("ca") }), `${CLOSED_EARLY}: ${told}`);
 });
 
 test("with an authority for callers, its certificates and the secret are proofs; other callers come in as nobody", async (context) => {

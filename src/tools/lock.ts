@@ -1,6 +1,7 @@
 /** `lock` and `elect`, in the same queues as those of etcdctl. It must never give a lock back while the user's command still runs. */
 import { EMPTY_BYTES } from "../base/bytes.js";
 import type { Lock } from "../client/api.js";
+import { isHandshakeRefused } from "../client/calls/call-error.js";
 import { hasCode, messageOf } from "../client/checks.js";
 import { bytes } from "../client/codecs.js";
 import type { Core } from "../client/core.js";
@@ -17,7 +18,7 @@ import { bytesOf, textOf } from "../terminal/output/text.js";
 import { superviseChild } from "../terminal/processes.js";
 import { interruption } from "../terminal/signals.js";
 import { explainRequest } from "./common/connect/failures.js";
-import { isClusterRefusal, isHandshakeRefused } from "./common/connect/refusals.js";
+import { isClusterRefusal } from "./common/connect/refusals.js";
 import { type Job, storeCommand } from "./common/job.js";
 import { FORMATS, rangeResult } from "./keys/results.js";
 

@@ -3,8 +3,9 @@
 import { checkRoot, checkUser } from "../../core/kv/auth/rights.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import type { Caller } from "../../grpc/terms/caller.js";
-import type { GrpcServices } from "../../grpc/terms/service.js";
+import type { GrpcServices, Rejection } from "../../grpc/terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
+import { trailersOf } from "./terms/synod-errors.js";
 
 /**
  * | rule        | while users are off                          | while they are on                   |
@@ -32,7 +33,7 @@ export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "a
 export type Admission = "anybody" | "encrypted" | "proved";
 
 export type AdminFrom = ServerConfig["adminFrom"];
-type Barred = { readonly status: GrpcStatus; readonly message: string };
+type Barred = Required<Rejection>;
 
 /** Whether the rule asks for a user while users are on. The others stay as they are. */
 export function needsUser(rule: Rule): boolean {
@@ -109,14 +110,19 @@ export function refusalWithoutUsers(rule: Rule, caller: Caller, adminFrom: Admin
   const reason = rule === "admin" && adminFrom === "certificate" ? NEEDS_CERTIFICATE : REASONS[rule];
   const message = caller.isPage === true && caller.token === undefined ? PAGE_REASON : `${flaw}${reason}`;
   const lacksProof = caller.proof === null && rule !== "admin" && rule !== "copier";
-  return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
+  return barred(lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message, caller);
+}
+
+/** A refusal whose message has the remedy. */
+function barred(status: GrpcStatus, message: string, { flaw }: Caller): Barred {
+  return { status, message, trailers: trailersOf("not-applied", flaw === undefined ? "access-refused" : "certificate-refused") };
 }
 
 /** Why a `copier` may not have a copy with `secrets`, which no read would show, while users are off. */
 export function refusalOfSecrets(secrets: string, caller: Caller, adminFrom: AdminFrom): Barred | undefined {
   return isAdmin(caller, adminFrom) || isOperator(caller)
     ? undefined
-    : { status: GRPC_STATUS.PERMISSION_DENIED, message: `A snapshot of this cluster holds ${secrets}: ${TO_COPY}` };
+    : barred(GRPC_STATUS.PERMISSION_DENIED, `A snapshot of this cluster holds ${secrets}: ${TO_COPY}`, caller);
 }
 
 export type BarOptions = {
@@ -135,10 +141,10 @@ export function barAt(
   { adminFrom = "loopback", areUsersOn = () => false, onRefusal }: BarOptions = {},
 ): NonNullable<GrpcServices["bar"]> {
   const rules = new Map(rpcs.map(({ path, access }) => [path, access]));
-  const refusalOf = (path: string, caller: Caller): Barred | undefined => {
+  const refusalOf = (path: string, caller: Caller): Rejection | undefined => {
     const lack = lackOf(admission, caller);
     if (lack !== undefined) {
-      return { status: GRPC_STATUS.UNAUTHENTICATED, message: `${lack} Nothing was changed.` };
+      return barred(GRPC_STATUS.UNAUTHENTICATED, `${lack} Nothing was changed.`, caller);
     }
     if (caller.isGuest === true && !FOR_GUESTS.test(path)) {
       return { status: GRPC_STATUS.UNAVAILABLE, message: NO_PLACE };

@@ -281,7 +281,7 @@ export class Gate {
     if (refusal !== undefined) {
       who.record(refusal.message, about);
     }
-    return refusal && { status: refusal.status, text: refusal.message, trailers: OUTCOME_TRAILERS["not-applied"] };
+    return refusal && { status: refusal.status, text: refusal.message, trailers: refusal.trailers };
   }
 
   /** An open stream counts as a use of its token. The handler owns the stream's callbacks, so its end is polled for. */

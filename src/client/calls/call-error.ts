@@ -2,6 +2,7 @@
 import type { CallStatus } from "../../grpc/channel.js";
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
+import { isRefusedProof } from "../../grpc/tls/reasons.js";
 import { type Outcome, StoreError, type StoreErrorCode } from "../error.js";
 
 /** The trailer in which Synod states the outcome of a failed write. */
@@ -11,11 +12,16 @@ const DETAIL_TRAILER = "synod-detail";
 /** The trailer in which Synod names the error, more exactly than `StoreError.code` does. */
 const CODE_TRAILER = "synod-code";
 
+/** The codes in the cause of an error that the client raises by itself. */
+export const REQUEST_TOO_LARGE = "EREQUESTSIZE";
+export const UNUSABLE_TLS = "EUNUSABLETLS";
+export const DATA_IN_QUEUE = "EDATAINQUEUE";
+
 type Meaning = { readonly code?: StoreErrorCode; readonly text?: RegExp };
 
 /**
  * The servers' codes that a client acts on. Without `code`, the status gives the client's code.
- * `text` recognizes an error that comes without the trailer, as from etcd and from Synod up to 0.4.0. The first match counts.
+ * `text` recognizes an error that comes without the trailer, as from etcd and from older releases of Synod. The first match counts.
  */
 const SERVER_CODES = {
   "session-expired": { code: "session-expired", text: /^SESSION_EXPIRED\b/ },
@@ -52,6 +58,12 @@ const SERVER_CODES = {
   "root-role-missing": { text: /root user does not have root role/ },
   "password-too-long": { text: /password length exceeds/ },
   "invalid-auth-management": { text: /invalid auth management/ },
+  "certificate-refused": { text: /^Your certificate / },
+  "access-refused": { text: /--(cacert|cert|secret-file)\b/ },
+  "old-level": { text: /synod upgrade finish/ },
+  // No server sends these two codes. Their texts name the call that a server lacks.
+  "no-range-stream": { text: /RangeStream/ },
+  "no-users": { text: /etcdserverpb\.Auth/ },
 } satisfies Record<string, Meaning>;
 
 export type ServerCode = keyof typeof SERVER_CODES;
@@ -78,6 +90,10 @@ const REFUSALS: ReadonlyMap<GrpcStatus, StoreErrorCode> = new Map([
 /** Synod states the outcome in words too, because a proxy may drop trailers. */
 const SYNOD_DID_NOTHING = /(Nothing was written|This server is (starting|stopping))\.$/;
 const SYNOD_MAY_HAVE = /may (have been|still be) applied\.$/;
+/** Also matches the sentence of `withOutcome`. */
+const STATES_DOUBT = /\bmay (have|still be)\b/;
+/** A server that a forced recovery has left behind says this. Its code is that of any other lack of a quorum. */
+const LEFT_BEHIND = /\bthe others go on without it\b/;
 /** etcd says these before it proposes a write. "Database space exceeded" is not among them: etcd may say that after applying one. */
 const ETCD_DID_NOTHING =
   /^(etcdserver: (no leader|corrupt cluster|too many requests|rpc not supported for learner)|raft proposal dropped|auth: revision in header is old)$|^grpc: received message larger/;
@@ -95,12 +111,34 @@ export function codeOfText(text: string): StoreErrorCode | undefined {
 
 /** Whether a server has answered with one of these codes, or with a text that stands for one. */
 export function hasServerCode(error: unknown, ...codes: readonly ServerCode[]): boolean {
-  if (!(error instanceof StoreError)) {
-    return false;
-  }
-  const { statusMessage = error.message, trailers }: Partial<CallStatus> = Object(error.cause);
-  const found = meaningOf(statusMessage, trailers);
-  return found !== undefined && codes.includes(found[0]);
+  const found = error instanceof StoreError ? serverCodeOf(error) : undefined;
+  return found !== undefined && codes.includes(found);
+}
+
+/** The code with which a server has answered, or for which its text stands. */
+export function serverCodeOf({ message, cause }: StoreError): ServerCode | undefined {
+  const { statusMessage = message, trailers }: Partial<CallStatus> = Object(cause);
+  return meaningOf(statusMessage, trailers)?.[0];
+}
+
+/** Whether the server has answered that a forced recovery went on without it. */
+export function isLeftBehind({ message }: StoreError): boolean {
+  return LEFT_BEHIND.test(message);
+}
+
+/** Whether the answer was above this client's limit. */
+export function isAnswerTooLarge({ cause }: StoreError): boolean {
+  return isGivenUpForSize(Object(cause));
+}
+
+function isGivenUpForSize({ ending, status }: Partial<CallStatus>): boolean {
+  return ending === "given-up" && status === GRPC_STATUS.RESOURCE_EXHAUSTED;
+}
+
+/** The message, which says once if the write may have been applied. */
+export function messageWithDoubt({ message, outcome }: StoreError): string {
+  const isSaid = outcome === "not-applied" || STATES_DOUBT.test(message);
+  return isSaid ? message : `${message.replace(/\.$/, "")}; the write may have been applied, or may be applied later`;
 }
 
 /** If the server states a code, its text is not read, even if the code is unknown here. */
@@ -113,6 +151,9 @@ function meaningOf(statusMessage: string, trailers: Metadata = []): readonly [Se
 function codeOf({ ending, status, statusMessage, trailers }: CallStatus): StoreErrorCode {
   if (ending === "lost") {
     return "connection";
+  }
+  if (isGivenUpForSize({ ending, status })) {
+    return "too-large";
   }
   if (status === GRPC_STATUS.INTERNAL && ending === "reset") {
     return "unavailable"; // that is how a proxy reports that it lost its server
@@ -164,7 +205,9 @@ export function combine(errors: readonly StoreError[], outcome: Outcome): StoreE
   const answer = errors.findLast((error) => !isSilent(error));
   const telling = answer ?? (errors.at(-1) as StoreError);
   const message = answer === undefined ? listTogether(errors) : withOutcome(answer, outcome);
-  return new StoreError(message, { code: telling.code, outcome, endpoint: telling.endpoint }, telling.cause ?? telling);
+  const codes = answer === undefined && errors.length > 1 ? errors.flatMap(causeCodesOf) : [];
+  const cause = codes.length === 0 ? (telling.cause ?? telling) : { ...Object(telling.cause), codes };
+  return new StoreError(message, { code: telling.code, outcome, endpoint: telling.endpoint }, cause);
 }
 
 /** Whether the server said nothing. */
@@ -175,6 +218,17 @@ export function isSilent({ code }: StoreError): boolean {
 /** Whether no connection was made for the reason `code`, which is that of a socket's error or one of the client's own. */
 export function failedBy({ cause }: StoreError, code: string): boolean {
   return Object(cause).code === code;
+}
+
+/** The code of the cause, as in `failedBy`. An error for several silent servers has those of all. */
+export function causeCodesOf(error: unknown): readonly unknown[] {
+  const { code, codes = [code] } = Object(Object(error).cause);
+  return codes.filter((one: unknown) => one !== undefined);
+}
+
+/** Whether a handshake has failed, because one side did not accept the secret or certificate of the other. */
+export function isHandshakeRefused(error: unknown): boolean {
+  return error instanceof StoreError && isRefusedProof(Object(error.cause).code);
 }
 
 /** Groups servers that failed in the same way: `no connection to a:1, b:1 (connection refused); c:1 did not answer in time`. */

@@ -3,7 +3,7 @@ import { equal, rejects, throws } from "node:assert/strict";
 import { test } from "node:test";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { NOT_PROVED } from "../../grpc/tls/client.js";
+import { REFUSED } from "../../grpc/tls/reasons.js";
 import { connect } from "../connect.js";
 import { StoreError } from "../error.js";
 import { freePort } from "../testing/fake-server.js";
@@ -26,7 +26,7 @@ test("it waits for a server and for its quorum, but only until the first success
 
 for (const error of [
   new StoreError("a write that may have been applied", { code: "connection", outcome: "unknown" }),
-  new StoreError("a refused certificate", { code: "connection" }, { code: NOT_PROVED }),
+  new StoreError("a refused certificate", { code: "connection" }, { code: REFUSED.other }),
   new StoreError("a wrong password", { code: "unauthenticated" }),
 ]) {
   test(`${error.message} is not tried again`, () => rejects(new StartWait(FOR_EVER).run(failing(error)), error));

@@ -3,6 +3,7 @@
  * A waiter must never be told that it holds unless one read showed both its own key and no older one.
  */
 import type { HoldOptions, Lock } from "../api.js";
+import { DATA_IN_QUEUE } from "../calls/call-error.js";
 import { boundsOf, type CallOptions } from "../calls/caller.js";
 import { hasCode, invalid, isPassing } from "../checks.js";
 import type { Core } from "../core.js";
@@ -125,7 +126,7 @@ function waiterIn(response: ResponseOp | undefined): KeyValue | undefined {
   const pair = response?.responseRange?.kvs[0];
   if (pair?.lease === 0n) {
     const message = `the key '${asBuffer(pair.key)}' would hold this lock for ever; choose a name with no data under NAME/`;
-    throw new StoreError(message, { code: "refused" });
+    throw new StoreError(message, { code: "refused" }, { code: DATA_IN_QUEUE });
   }
   return pair;
 }

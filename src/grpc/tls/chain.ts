@@ -9,7 +9,7 @@ import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { EXTENSION, type Fields, fieldsOf, itemsOf, onceEach, pathLengthOf } from "./certificate.js";
 import { valuesIn } from "./der.js";
-import { certificateFlaw } from "./reasons.js";
+import { certificateFlaw, type HandshakeProblem, otherProblem } from "./reasons.js";
 import { idOf, type Revoked } from "./revocation.js";
 
 export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
@@ -33,7 +33,7 @@ const RSA_BITS_SAFE = 2048;
 /** The kinds of alternative names that Go reads: e-mail, DNS, URI and IP. */
 const KNOWN_NAMES = [0x81, 0x82, 0x86, 0x87];
 const [BIT_STRING, OBJECT_ID] = [0x03, 0x06];
-const MALFORMED = "is malformed: a field cannot be read, or an extension is there twice";
+const MALFORMED = otherProblem("is malformed: a field cannot be read, or an extension is there twice");
 /** Bounds the signatures that a caller can make us check. Real chains have up to four certificates. */
 const SHOWN_MAX = 10;
 const PARSED_MAX = 32;
@@ -79,8 +79,8 @@ function parseOnce(der: Buffer): X509Certificate {
   return certificate;
 }
 
-/** The chain by which `shown` is trusted, or its flaw. That text completes a sentence that begins "The certificate". */
-export function verify(socket: TLSSocket, shown: Chain, trust: Trust): Chain | string {
+/** The chain by which `shown` is trusted, or its flaw. Its text completes a sentence that begins "The certificate". */
+export function verify(socket: TLSSocket, shown: Chain, trust: Trust): Chain | HandshakeProblem {
   return guarded(() => verdictOn(socket, shown, trust));
 }
 
@@ -90,7 +90,7 @@ export function hasChain(shown: Chain, trust: Trust): boolean {
   return guarded(() => flawOf(shown[0], trust.use) ?? candidatesFor(shown, trust.anchors).some(isGood)) === true;
 }
 
-function verdictOn(socket: TLSSocket, shown: Chain, trust: Trust): Chain | string {
+function verdictOn(socket: TLSSocket, shown: Chain, trust: Trust): Chain | HandshakeProblem {
   const flaw = flawOf(shown[0], trust.use);
   if (flaw !== undefined || isRevoked(shown, trust)) {
     return flaw ?? certificateFlaw("CERT_REVOKED");
@@ -145,30 +145,30 @@ function hasSigned(issuer: X509Certificate, child: X509Certificate): boolean {
   return signers.has(issuer);
 }
 
-function flawOfChain(chain: Chain, trust: Trust): string | undefined {
+function flawOfChain(chain: Chain, trust: Trust): HandshakeProblem | undefined {
   for (const [below, issuer] of chain.slice(1).entries()) {
     const isAnchor = below === chain.length - 2;
     const flaw = guarded(() => flawOf(issuer, trust.use) ?? flawOfIssuer(issuer, fieldsOf(chain[below] ?? issuer), below, isAnchor));
     if (flaw !== undefined) {
-      return `has an authority above it, ${JSON.stringify(issuer.subject?.replaceAll("\n", ", ") ?? "")}, that ${flaw}`;
+      return otherProblem(`has an authority above it, ${JSON.stringify(issuer.subject?.replaceAll("\n", ", ") ?? "")}, that ${flaw.text}`);
     }
   }
   return isRevoked(chain, trust) ? certificateFlaw("CERT_REVOKED") : undefined;
 }
 
 /** The rules for every certificate of a chain. */
-function flawOf(certificate: X509Certificate, use: Trust["use"]): string | undefined {
+function flawOf(certificate: X509Certificate, use: Trust["use"]): HandshakeProblem | undefined {
   const fields = fieldsOf(certificate);
   const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
   const keyKind = asymmetricKeyDetails?.namedCurve ?? asymmetricKeyType ?? "unknown";
   if (!KEY_KINDS.includes(keyKind)) {
-    return `has a key of the kind ${keyKind}: use RSA, Ed25519, P-256, P-384 or P-521`;
+    return otherProblem(`has a key of the kind ${keyKind}: use RSA, Ed25519, P-256, P-384 or P-521`);
   }
   const known: string[] = Object.values(EXTENSION);
   const hasKnownName = itemsOf(fields, EXTENSION.altNames).some(({ tag }) => KNOWN_NAMES.includes(tag));
   for (const [id, { isCritical, der }] of fields.extensions) {
     if (isCritical && (id === EXTENSION.altNames ? !hasKnownName : !known.includes(id))) {
-      return "has a critical extension that is not understood";
+      return otherProblem("has a critical extension that is not understood");
     }
     if (id === EXTENSION.keyUsage && valuesIn(der)[0]?.tag !== BIT_STRING) {
       return MALFORMED;
@@ -185,7 +185,7 @@ function flawOf(certificate: X509Certificate, use: Trust["use"]): string | undef
   return isForUse ? flawOfDates(certificate) : certificateFlaw("INVALID_PURPOSE");
 }
 
-function flawOfDates({ validFrom, validTo }: X509Certificate): string | undefined {
+function flawOfDates({ validFrom, validTo }: X509Certificate): HandshakeProblem | undefined {
   if (Date.now() >= Date.parse(validFrom)) {
     return Date.now() <= Date.parse(validTo) ? undefined : certificateFlaw("CERT_HAS_EXPIRED");
   }
@@ -193,25 +193,29 @@ function flawOfDates({ validFrom, validTo }: X509Certificate): string | undefine
 }
 
 /** The rules for one that has signed `child`, and has `below` authorities under it. */
-function flawOfIssuer(issuer: X509Certificate, child: Fields, below: number, isAnchor: boolean): string | undefined {
+function flawOfIssuer(issuer: X509Certificate, child: Fields, below: number, isAnchor: boolean): HandshakeProblem | undefined {
   const fields = fieldsOf(issuer);
   const isOldRoot = isAnchor && fields.isVersion1 && fields.subject.equals(fields.issuer);
   if (!issuer.ca && !isOldRoot) {
-    return "may not sign certificates: it needs CA:TRUE, and keyCertSign among its key usages if it has any";
+    return otherProblem("may not sign certificates: it needs CA:TRUE, and keyCertSign among its key usages if it has any");
   }
   if (below > pathLengthOf(fields)) {
-    return "has more authorities below it than its path length allows";
+    return otherProblem("has more authorities below it than its path length allows");
   }
   if (!STRONG_SIGNATURE.test(child.algorithm)) {
-    return "signed with a weak or unusual hash, such as SHA-1: sign again with SHA-256";
+    return otherProblem("signed with a weak or unusual hash, such as SHA-1: sign again with SHA-256");
   }
-  return child.issuer.equals(fields.subject) ? undefined : "has its name encoded in another way in the certificate that it signed";
+  return child.issuer.equals(fields.subject)
+    ? undefined
+    : otherProblem("has its name encoded in another way in the certificate that it signed");
 }
 
 /** OpenSSL's refusal, if the chain has something that only OpenSSL checks. */
-function objectionOf(socket: TLSSocket, chain: Chain): string | undefined {
+function objectionOf(socket: TLSSocket, chain: Chain): HandshakeProblem | undefined {
   const what = socket.authorized ? undefined : chain.map(leftToOpenSsl).find((one) => one !== undefined);
-  return what && `has ${what} in its chain, so OpenSSL must accept it, which says: ${reasonOf(socket)}`;
+  return what === undefined
+    ? undefined
+    : otherProblem(`has ${what} in its chain, so OpenSSL must accept it, which says: ${reasonOf(socket)}`);
 }
 
 function leftToOpenSsl(certificate: X509Certificate): string | undefined {
@@ -234,7 +238,7 @@ function isRevoked(chain: Chain, { revoked }: Trust): boolean {
   return revoked !== undefined && chain.some((one) => revoked.has(idOf(one)));
 }
 
-function guarded<T>(judge: () => T): T | string {
+function guarded<T>(judge: () => T): T | HandshakeProblem {
   try {
     return judge();
   } catch {

@@ -5,7 +5,7 @@ import { isLoopback, socketPathOf } from "../../base/address.js";
 import { commonNameOf, hostNamesOf, namesHost } from "./certificate.js";
 import { certificatesIn, shownOn, verify } from "./chain.js";
 import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
-import { handshakeProblem, OTHER_VERSION } from "./reasons.js";
+import { CLOSED_EARLY, type HandshakeProblem, handshakeProblem, NO_TLS, ofItsCertificate, otherProblem, REFUSED } from "./reasons.js";
 import type { Revoked } from "./revocation.js";
 import { commonSecret, differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
 
@@ -30,14 +30,12 @@ export type Security =
       readonly revoked?: Revoked | undefined;
     };
 
-/** The code of a connection that failed because one side did not accept the proof of the other; the message says why. */
-export const NOT_PROVED = "EPROOF";
-
 /** The code of a connection that failed, and has taught us how the next one may succeed. */
 export const DIAL_AGAIN = "EDIALAGAIN";
 
-/** Matches Node's message for this error, which has no code of its own. */
-const CLOSED_EARLY = /disconnected before secure TLS connection/;
+/** Node's message for `CLOSED_EARLY`, which has no code of its own there. */
+const DISCONNECTED = /disconnected before secure TLS connection/;
+const HUNG_UP = "it closed the connection before that was encrypted: perhaps it speaks no TLS, or is a proxy whose server is down";
 
 /** A pre-shared key of TLS 1.3 goes with SHA-256. */
 const SECRET_SUITES_OF_TLS_13 = "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256";
@@ -81,29 +79,29 @@ function withCertificate(target: Target, security: Security & { readonly kind: "
   const usual = ca === undefined && !trustsAnyone ? usualAuthorities?.().slice() : undefined;
   const trust = { ca: ca ?? usual, allowPartialTrustChain: ca !== undefined }; // each certificate in `ca` is an anchor, as in Go
   const options = { ...target, ...offer, ...trust, servername, ...own, ALPNProtocols: ["h2"] };
-  const socket = explained(
-    tls().connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined }),
-    handshakeProblem,
+  const socket = explained(tls().connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined }), (error) =>
+    DISCONNECTED.test(error.message) ? { code: CLOSED_EARLY, text: HUNG_UP } : handshakeProblem(error),
   );
   // Node emits this where it would itself reject the server: before any byte that waits is sent.
-  socket.once("secureConnect", () => {
+  return socket.once("secureConnect", () => {
     const flaw = trustsAnyone ? undefined : flawOfServer(socket, expected, ca, revoked);
     if (flaw !== undefined) {
-      socket.destroy(Object.assign(new Error(`its certificate ${flaw}`), { code: NOT_PROVED }));
-    }
-  });
-  return socket.on("error", (error) => {
-    if (CLOSED_EARLY.test(error.message)) {
-      error.message = "it closed the connection before that was encrypted: perhaps it speaks no TLS";
+      const { code, text } = ofItsCertificate(flaw);
+      socket.destroy(Object.assign(new Error(text), { code }));
     }
   });
 }
 
-function flawOfServer(socket: TLSSocket, expected: string, ca: string | undefined, revoked: Revoked | undefined): string | undefined {
+function flawOfServer(
+  socket: TLSSocket,
+  expected: string,
+  ca: string | undefined,
+  revoked: Revoked | undefined,
+): HandshakeProblem | undefined {
   const anchors = certificatesIn(ca);
   const shown = shownOn(socket, anchors);
-  const chain = shown === undefined ? "is missing" : verify(socket, shown, { anchors, use: "serverAuth", revoked });
-  if (typeof chain === "string") {
+  const chain = shown === undefined ? otherProblem("is missing") : verify(socket, shown, { anchors, use: "serverAuth", revoked });
+  if ("text" in chain) {
     return chain;
   }
   const [certificate] = chain;
@@ -114,12 +112,15 @@ function flawOfServer(socket: TLSSocket, expected: string, ca: string | undefine
   // An endpoint localhost is dialled as 127.0.0.1, and its certificate may have the name alone.
   return isNamed(expected) || (isLoopback(expected) && isNamed("localhost"))
     ? undefined
-    : `is for ${certificate.subjectAltName ?? (commonNameOf(certificate) || "no address at all")}, not for this address`;
+    : {
+        code: REFUSED.otherHost,
+        text: `is for ${certificate.subjectAltName ?? (commonNameOf(certificate) || "no address at all")}, not for this address`,
+      };
 }
 
 /**
  * TLS 1.2 is preferred: there the server tells which secrets it knows, and version 0.1.0 has no other. If it is refused, the next
- * connections use TLS 1.3, and try one secret after the other. Only the failure of the last is NOT_PROVED.
+ * connections use TLS 1.3, and try one secret after the other. Only the failure of the last is a refusal.
  */
 function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolicy): Socket {
   const indexes = SECRET_INDEXES.get(secrets) ?? new Map<string, number>();
@@ -127,7 +128,7 @@ function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolic
   const address = `${target.host} ${target.port}`;
   const index = indexes.get(address) ?? (policy.minVersion === "TLSv1.3" ? 0 : undefined);
   const version = index === undefined ? "TLSv1.2" : "TLSv1.3";
-  let difference: string | undefined;
+  let difference: HandshakeProblem | undefined;
   const socket = tls().connect({
     ...target,
     ca: [], // otherwise Node parses all public authorities, and one of their certificates could stand in for the secret
@@ -140,7 +141,7 @@ function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolic
     pskCallback: (known) => {
       const common = index === undefined ? commonSecret(secrets, known ?? "") : secrets[index];
       if (common === undefined) {
-        difference = differentSecrets(known ?? "", secrets);
+        difference = { code: known ? REFUSED.otherSecret : REFUSED.other, text: differentSecrets(known ?? "", secrets) };
       }
       const secret = common ?? secrets[0]; // an unknown secret makes the server refuse, and log why
       return secret === undefined ? null : { psk: secret.key, identity: secret.fingerprint };
@@ -148,7 +149,11 @@ function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolic
   });
   return explained(socket, (error) => {
     const problem = handshakeProblem(error);
-    if (problem === undefined || (index === undefined && problem !== OTHER_VERSION)) {
+    if (problem?.code === NO_TLS) {
+      return problem;
+    }
+    const isOtherVersion = problem?.code === REFUSED.otherVersion;
+    if (problem === undefined || (index === undefined && !isOtherVersion)) {
       return difference;
     }
     const next = (index ?? -1) + 1;
@@ -159,17 +164,20 @@ function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolic
       return undefined;
     }
     indexes.delete(address);
-    return problem === OTHER_VERSION ? problem : `it does not know our secret, ${hintOf(secrets)}: copy its secret file, or ours to it`;
+    const text = `it does not know our secret, ${hintOf(secrets)}: copy its secret file, or ours to it`;
+    return isOtherVersion ? problem : { code: REFUSED.otherSecret, text };
   });
 }
 
-/** Rewrites authentication errors with the text from `problemOf`. It listens first, so all later listeners see that text. */
-function explained(socket: TLSSocket, problemOf: (error: NodeJS.ErrnoException) => string | undefined): TLSSocket {
+/** Gives the errors of a handshake the code and the text from `problemOf`. It listens first, so all later listeners see those. */
+function explained(socket: TLSSocket, problemOf: (error: NodeJS.ErrnoException) => HandshakeProblem | undefined): TLSSocket {
   return socket.on("error", (error: NodeJS.ErrnoException) => {
     const problem = problemOf(error);
     if (problem !== undefined) {
-      error.code = NOT_PROVED;
-      error.message = problem;
+      error.code = problem.code;
+      error.message = problem.text;
     }
   });
 }
+
+export const NOT_PROVED = REFUSED.other;

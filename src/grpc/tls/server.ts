@@ -89,7 +89,8 @@ export class TlsServer {
     this.server = createServer(settings, (socket) => this.onSecure(socket));
     this.server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
       const unknown = this.unknown.get(socket);
-      const reason = unknown === undefined ? (handshakeProblem(error) ?? error.code ?? error.message) : differentSecrets(unknown, secrets);
+      const reason =
+        unknown === undefined ? (handshakeProblem(error)?.text ?? error.code ?? error.message) : differentSecrets(unknown, secrets);
       options.onRefused?.(callerOf(socket).address, reason);
     });
   }
@@ -146,8 +147,8 @@ export class TlsServer {
     }
     const [certificate] = shown;
     const chain = verify(socket, shown, { anchors: this.anchors, use: "clientAuth", revoked });
-    if (typeof chain === "string") {
-      return this.refuse(address, chain);
+    if ("text" in chain) {
+      return this.refuse(address, chain.text);
     }
     const flaw = this.flawOf(certificate);
     if (flaw !== undefined) {

@@ -6,7 +6,7 @@ import { present } from "../../base/assert.js";
 import type { Channel, ChannelEvents, ClientStream, ClientStreamEvents } from "../../grpc/channel.js";
 import { TOO_SLOW, UNREACHED } from "../../grpc/client.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { NOT_PROVED } from "../../grpc/tls/client.js";
+import { REFUSED } from "../../grpc/tls/reasons.js";
 import { address } from "../../paxos/terms/ids.js";
 import { exchangeHandler, grpcPeerTransport, STRAY_END_MS } from "./grpc-peer-transport.js";
 
@@ -40,7 +40,7 @@ function dial() {
 }
 
 test("a connection that fails is reported by its cause", () => {
-  const ends = [TOO_SLOW, UNREACHED, NOT_PROVED, "ECONNRESET"].flatMap((code) => {
+  const ends = [TOO_SLOW, UNREACHED, REFUSED.other, "ECONNRESET"].flatMap((code) => {
     const { channel, seen } = dial();
     channel.onClosed("why", code);
     return seen;

@@ -11,8 +11,8 @@ import { TOO_SLOW, UNREACHED } from "../../grpc/client.js";
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { StreamHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { NOT_PROVED, type Security } from "../../grpc/tls/client.js";
-import { handshakeProblem, NO_TLS } from "../../grpc/tls/reasons.js";
+import type { Security } from "../../grpc/tls/client.js";
+import { isRefusedProof, NO_TLS } from "../../grpc/tls/reasons.js";
 import { buildHeaders, buildInHeaders } from "./build-headers.js";
 import type { LookUp } from "./name-lookup.js";
 import { decodePeerFrame, encodePeerFrame, PieceJoiner, piecesOf } from "./peer-frame.js";
@@ -205,10 +205,10 @@ class ExchangeCall implements OutboundStream {
 
 /** `isUnanswered`: the handshake was done, and no SETTINGS came. As `lost`, it would be dialled again without a pause, for ever. */
 function endOfConnection(reason: string, code: string | undefined, isUnanswered: boolean): StreamEnd {
-  if (reason.includes(NO_TLS) || handshakeProblem(new Error(reason)) === NO_TLS) {
+  if (code === NO_TLS) {
     return { kind: "turned-away", reason: "its address answers, but not by TLS; a proxy there must pass TCP through" };
   }
-  if (code === NOT_PROVED) {
+  if (isRefusedProof(code)) {
     return { kind: "turned-away", reason };
   }
   return { kind: code === TOO_SLOW ? "slow" : code === UNREACHED ? "unreached" : isUnanswered ? "reset" : "lost" };

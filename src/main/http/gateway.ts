@@ -200,7 +200,7 @@ export class Gateway implements HttpHandler {
       incoming.readBody((body) => {
         const request = { connection, caller, headers, metadata: metadataOf(headers), query, response };
         if (barred !== undefined) {
-          sendFailure(response, failure(barred.status, barred.message));
+          sendFailure(response, { status: barred.status, text: barred.message, trailers: barred.trailers ?? [] });
         } else if (page !== undefined) {
           page.show(request);
         } else {

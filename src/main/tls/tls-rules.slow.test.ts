@@ -168,7 +168,7 @@ test("an issuing authority is trusted without its root, on both sides, and admit
   assert.equal(await ask(client, as(alice, issuing, root)), "alice");
   assert.equal(await ask(client, as(carol, sibling, root)), UNTRUSTED);
   assert.match(await ask(client, as(node)), /needs the extended key usage clientAuth/);
-  assert.match(await ask(client, { kind: "certificate", ca: sibling.cert }), /^EPROOF: .*not trusted here/);
+  assert.match(await ask(client, { kind: "certificate", ca: sibling.cert }), /^EUNTRUSTED: .*not trusted here/);
 });
 
 test("a certificate in the file of authorities gains no right that it lacks", async (t) => {
@@ -217,7 +217,7 @@ test("a secret that is removed loses its connections on every port, and opens no
   writeFileSync(secret_file, SECRET);
   credentials.reload();
   await Promise.all(ends);
-  assert.match(await ask(paxos, knowing(OTHER_SECRET)), /^EPROOF/);
+  assert.match(await ask(paxos, knowing(OTHER_SECRET)), /^EOTHERSECRET/);
   assert.equal(await ask(paxos, knowing(SECRET)), "secret");
 });
 
@@ -351,7 +351,7 @@ test("the secret works with TLS 1.3: callers find the version, and the secret th
     count === 0 ? "" : `${(await ask(port, security)).replace(/:.*/, "")} ${await outcomes(port, security, count - 1)}`.trim();
   for (const port of [newer.client, newer.paxos]) {
     assert.equal(await outcomes(port, knowing(OTHER_SECRET, SECRET), 4), "EDIALAGAIN EDIALAGAIN secret secret");
-    assert.equal(await outcomes(port, knowing(OTHER_SECRET), 2), "EDIALAGAIN EPROOF");
+    assert.equal(await outcomes(port, knowing(OTHER_SECRET), 2), "EDIALAGAIN EOTHERSECRET");
   }
 });
 

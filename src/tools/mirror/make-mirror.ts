@@ -68,7 +68,8 @@ export const makeMirror = storeCommand({
       return await showDryRun(readEach(caller, span, (pair) => ({ key: textOf(keyOf(pair)), after: textOf(pair.value) })));
     }
     await using destination = await destinationOf(job);
-    if (newPrefix.startsWith(prefix) && (await isSameCluster(caller, destination))) {
+    const probe: Pick<Caller, "write"> = { write: (method, request) => destination.write(method, request).catch(explain) };
+    if (newPrefix.startsWith(prefix) && (await isSameCluster(caller, probe))) {
       throw badArgument(
         "the destination is this cluster, so every copy would be copied again",
         "another destination, or a --dest-prefix outside of --prefix",
@@ -113,10 +114,13 @@ function insisting(destination: Caller): Pick<Caller, "write"> {
     }
     return isSafe;
   };
-  const explain = (error: unknown): Promise<never> => Promise.reject(explainAtDestination(error));
   return {
     write: (method, request) => keepAlive(insist(() => destination.write(method, request), { endsAt: NEVER }, mayRepeat)).catch(explain),
   };
+}
+
+function explain(error: unknown): never {
+  throw explainAtDestination(error);
 }
 
 function destinationPrefix(flags: Flags): string | undefined {

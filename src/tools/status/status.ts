@@ -1,5 +1,6 @@
 /** `synod status`: one row for each server that can be found. The exit status is 5 unless the cluster is healthy. */
 
+import { causeCodesOf } from "../../client/calls/call-error.js";
 import { StoreError } from "../../client/error.js";
 import { operatorSecret } from "../../main/settings/operator-secret.js";
 import { asTyped } from "../../terminal/as-typed.js";
@@ -38,7 +39,8 @@ export async function runStatus(flags: Flags): Promise<number> {
 /** A table would be empty, and only repeat the one fact. */
 function silenceText(summary: string, rows: readonly ServerRow[]): string {
   const errors = rows.map(({ endpoint, error = "" }) => (error.includes(endpoint) ? error : `${endpoint}: ${error}`)).join("; ");
-  const { hint = "" } = toCliError(new StoreError(errors, { code: "connection" }));
+  const codes = rows.flatMap(({ failure }) => causeCodesOf(failure));
+  const { hint = "" } = toCliError(new StoreError(errors, { code: "connection", endpoint: rows[0]?.endpoint }, { codes }));
   return asTyped(`${summary}: ${errors}\ntry: ${hint.replaceAll("\n", "\n     ")}\n`);
 }
 

@@ -2,12 +2,13 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { Admin } from "../../api/gen/admin_pb.js";
 import { Clients } from "../../api/gen/clients_pb.js";
+import { isHandshakeRefused } from "../../client/calls/call-error.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { REFUSED_MS } from "../../client/calls/servers.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { methodOf } from "../../main/client-entry/admin-client.js";
 import { CliError, EXIT } from "../../terminal/errors.js";
-import { isHandshakeRefused, isServerAway } from "../common/connect/refusals.js";
+import { isServerAway } from "../common/connect/refusals.js";
 import { gatherStatus, type ServerRow } from "../common/operator/gather.js";
 import { GAP, type RateTable, type Reading, readingOf } from "../common/operator/traffic.js";
 import type { Sample, Source } from "./source.js";

@@ -1,10 +1,13 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
+import { hasServerCode } from "../../client/calls/call-error.js";
+import { hasCode } from "../../client/checks.js";
 import { insist } from "../../client/waiting.js";
 import type { AdminClient } from "../../main/client-entry/admin-client.js";
 import { type CliError, refusal } from "../../terminal/errors.js";
 import type { Painted } from "../../terminal/output/print.js";
 import { painter } from "../../terminal/output/table.js";
+import { isServerAway } from "../common/connect/refusals.js";
 import { type Asker, gatherStatus, probing, type ServerRow } from "../common/operator/gather.js";
 import { judge } from "../common/operator/health.js";
 import type { ReplCommand } from "../prompt/interpreter.js";
@@ -69,7 +72,9 @@ export function adviceAtPrompt({ plan, running }: Cluster, error: CliError): Cli
   const stopped = plan.servers.filter((server) => !running.some(({ planned }) => planned === server));
   const starts = stopped.map(({ number }) => `START ${number}`).join(", ");
   const hint = stopped.length === 0 ? "STATUS" : `${starts}\neach on a line of its own; STATUS shows every server`;
-  return /^synod (status|up)\b/.test(error.hint ?? "") ? error.with({ hint }) : error;
+  const { cause } = error;
+  const isAboutServers = isServerAway(cause) || hasCode(cause, "unavailable", "internal") || hasServerCode(cause, "disk-full");
+  return isAboutServers ? error.with({ hint }) : error;
 }
 
 async function startedText(server: ServerProcess, client: AdminClient, signal: AbortSignal): Promise<string> {

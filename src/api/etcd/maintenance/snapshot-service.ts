@@ -69,7 +69,7 @@ function refusalOf(who: Who, server: SnapshotBackend, adminFrom: AdminFrom): Fai
     return who.check();
   }
   who.record(refusal.message);
-  return { status: refusal.status, text: refusal.message, trailers: [] };
+  return { status: refusal.status, text: refusal.message, trailers: refusal.trailers };
 }
 
 /** What a snapshot holds that no other call shows. */

@@ -13,7 +13,7 @@ const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was writ
 const FENCED = "The store is fenced: an operator has stopped all writes until `synod fence --lift`. Nothing was written.";
 
 /** Names an error to programs, whatever its text. Clients rely on these names. */
-type ErrorCode = KvErrorKind | StoreError["code"] | Obstacle | "password-too-long";
+type ErrorCode = KvErrorKind | StoreError["code"] | Obstacle | "password-too-long" | "certificate-refused" | "access-refused";
 
 export type ApiError = { readonly status: GrpcStatus; readonly text: string; readonly code?: ErrorCode };
 

@@ -1,11 +1,12 @@
 /** The second store of a command that uses two. */
 import { splitAddress } from "../../../base/address.js";
+import { isHandshakeRefused } from "../../../client/calls/call-error.js";
 import { Caller } from "../../../client/calls/caller.js";
 import { StoreError } from "../../../client/error.js";
 import { Lease } from "../../../client/wire/etcd.js";
 import { CliError } from "../../../terminal/errors.js";
 import type { Job } from "../job.js";
-import { explainRequest } from "./failures.js";
+import { explainRequest, hintsWith } from "./failures.js";
 import { type ConnectionOptions, connectionOptions, flagLookup, type Lookup } from "./options.js";
 import { isClusterRefusal } from "./refusals.js";
 
@@ -41,12 +42,11 @@ export async function destinationOf(job: Job): Promise<Caller> {
 
 /** If the destination has refused us, the remedy names its flags, and not those of the source. Any other error stays as it is. */
 export function explainAtDestination(error: unknown): unknown {
-  if (!(error instanceof StoreError && isClusterRefusal(error))) {
+  if (!(error instanceof StoreError && (isClusterRefusal(error) || isHandshakeRefused(error)))) {
     return error;
   }
-  const failure = explainRequest(error);
-  const hint = failure.hint?.replace(/--(cacert|cert|key|user)\b/g, "--dest-$1");
-  return new CliError(`the destination refuses: ${failure.message}`, { exitCode: failure.exitCode, hint, cause: error });
+  const failure = explainRequest(error, hintsWith("--dest-"));
+  return new CliError(`the destination refuses: ${failure.message}`, failure);
 }
 
 /** Looks for a new lease of the destination at the source. Cluster ids prove nothing: etcd clusters with equal flags have equal ids. */

@@ -1,15 +1,77 @@
-/** The remedy for a refused certificate depends on whose it is. */
-import { doesNotMatch, match } from "node:assert/strict";
-import { test } from "node:test";
-import { StoreError } from "../../../client/error.js";
-import { certificateFlaw } from "../../../grpc/tls/reasons.js";
+/** Failures to connect, on real sockets: their hints, and which of them are refusals. test/tools/advice/hints.slow.test.ts runs the commands. */
+import { equal, match } from "node:assert/strict";
+import dns from "node:dns";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { type AddressInfo, createServer, type Server } from "node:net";
+import { type TestContext, test } from "node:test";
+import { createServer as createTlsServer } from "node:tls";
+import { Caller } from "../../../client/calls/caller.js";
+import { REFUSED_MS } from "../../../client/calls/servers.js";
+import type { CallerOptions } from "../../../client/calls/settings.js";
+import { isRefusedByAll } from "../../../client/checks.js";
+import { runtime } from "../../../client/runtime.js";
+import { failure } from "../../../client/testing/failure.js";
+import { KV } from "../../../client/wire/etcd.js";
 import { explainRequest } from "./failures.js";
+import { isServerAway } from "./refusals.js";
 
-const hintOf = (message: string): string => explainRequest(new StoreError(message, { code: "unauthenticated" })).hint ?? "";
+const KEY = { key: Uint8Array.of(97) };
+const pem = (name: string): string => readFileSync(new URL(`../../../../../src/grpc/testdata/${name}.pem`, import.meta.url), "utf8");
+const SECRET = { secret: "a secret that is long enough for a cluster" };
 
-for (const code of ["DEPTH_ZERO_SELF_SIGNED_CERT", "CERT_HAS_EXPIRED", "CERT_NOT_YET_VALID"]) {
-  test(code, () => {
-    match(hintOf(`a:1: Your certificate ${certificateFlaw(code)}`), /^--cert FILE/);
-    doesNotMatch(hintOf(`no connection to a:1 (its certificate ${certificateFlaw(code)})`), /--cert FILE/);
-  });
+const tlsServer = (): Server => createTlsServer({ cert: pem("server"), key: pem("server-key") });
+/** As a proxy whose server is down. */
+const proxy = (answer: string): Server => createServer((socket) => socket.on("error", () => {}).once("data", () => socket.end(answer)));
+
+async function callerOf(context: TestContext, server: Server, options: CallerOptions): Promise<Caller> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const caller = new Caller(`127.0.0.1:${(server.address() as AddressInfo).port}`, { ...options, endsIfRefused: true });
+  context.after(() => caller.close().then(() => server.close()));
+  return caller;
 }
+
+/** The failure of a call that comes `REFUSED_MS` after another has failed. */
+async function lastingFailure(context: TestContext, caller: Caller) {
+  await failure(caller.read(KV.range, KEY));
+  const { timerAt } = runtime;
+  context.mock.method(runtime, "timerAt", (at: number, action: () => void) => timerAt(at - REFUSED_MS, action));
+  context.mock.method(runtime, "steadyMs", () => performance.now() + REFUSED_MS);
+  return await failure(caller.read(KV.range, KEY));
+}
+
+test("a refused certificate ends a lasting command, with its hint", async (context) => {
+  const caller = await callerOf(context, tlsServer(), { tls: { ca: pem("ca"), serverName: "elsewhere" } });
+  const error = await lastingFailure(context, caller);
+  equal(isRefusedByAll(error), true);
+  match(explainRequest(error).hint ?? "", /^--endpoints with a host that the certificate names/);
+});
+
+for (const [what, answer] of [
+  ["hangs up", ""],
+  ["answers in plain text", "HTTP/1.1 503 Service Unavailable\r\n\r\n"],
+] as const) {
+  for (const [proof, options] of Object.entries({ certificates: { tls: { ca: pem("ca") } }, "a secret": SECRET })) {
+    test(`a proxy that ${what} is an outage for a client with ${proof}`, async (context) => {
+      const error = await lastingFailure(context, await callerOf(context, proxy(answer), options));
+      equal(isRefusedByAll(error), false);
+      equal(isServerAway(error), true);
+    });
+  }
+}
+
+test("a lookup that is slow or fails has its hint", async (context) => {
+  let failed: Error | undefined;
+  context.mock.method(
+    dns,
+    "lookup",
+    (_host: string, _options: unknown, found: (error: Error) => void) => failed && process.nextTick(found, failed),
+  );
+  const hint = async (): Promise<string> => {
+    await using caller = new Caller("db.test:2379", { timeoutMs: 100 });
+    return explainRequest(await failure(caller.read(KV.range, KEY))).hint ?? "";
+  };
+  match(await hint(), /a silent name server/);
+  failed = Object.assign(new Error("no answer"), { code: "EAI_AGAIN" });
+  match(await hint(), /^a name server that works/);
+});

@@ -1,24 +1,38 @@
 /** Words a failed request for the user, with a remedy that holds for Synod and for etcd. It must state the outcome of a write only once. */
 
-import { hasServerCode, type ServerCode } from "../../../client/calls/call-error.js";
+import {
+  causeCodesOf,
+  DATA_IN_QUEUE,
+  hasServerCode,
+  isAnswerTooLarge,
+  isHandshakeRefused,
+  messageWithDoubt,
+  REQUEST_TOO_LARGE,
+  type ServerCode,
+  UNUSABLE_TLS,
+} from "../../../client/calls/call-error.js";
 import { Denial, formOf, PASS_LOGIN } from "../../../client/calls/denial.js";
+import { LOOKING_UP } from "../../../client/calls/line.js";
+import { OTHER_CLUSTER } from "../../../client/calls/own-cluster.js";
 import type { StoreError, StoreErrorCode } from "../../../client/error.js";
 import { FIRST_KEY } from "../../../client/wire/keys.js";
+import { CLOSED_EARLY, NO_TLS, REFUSED } from "../../../grpc/tls/reasons.js";
 import { asTyped, shellWord } from "../../../terminal/as-typed.js";
 import { CliError, EXIT } from "../../../terminal/errors.js";
 import { printable, textOf } from "../../../terminal/output/text.js";
-import { isHandshakeRefused } from "./refusals.js";
 
-/** Remedies by the server's code, else by the text, else by the client's code. The first match counts. */
+/** Remedies by the code of the cause, else of the server, else of the client. The first match counts. Undefined: the message has the remedy. */
 export type Hints = {
   readonly byServerCode: ReadonlyArray<readonly [code: ServerCode, hint: string | undefined]>;
-  /** For the client's own errors, refused connections, and messages that hold their remedy. */
-  readonly byText: ReadonlyArray<readonly [text: RegExp, hint: string | undefined]>;
+  /** For the client's own errors and failed connections. */
+  readonly byCause: ReadonlyArray<readonly [code: string, hint: string]>;
+  /** For what no single code tells. */
+  readonly byFacts: ReadonlyArray<readonly [applies: (error: StoreError) => boolean, hint: string]>;
   readonly byCode: Readonly<Partial<Record<StoreErrorCode, string>>>;
 };
 
-/** The remedies of `synodctl`. */
-export const HINTS: Hints = {
+/** The remedies of `synodctl`. `of` begins the flags for certificates and logins, of which a second store has its own. */
+export const hintsWith = (of: "--" | "--dest-"): Hints => ({
   byServerCode: [
     ["fenced", undefined],
     ["corrupt", "synod alarm list\nafter 'synod fence', 'synod fence --lift' lets writes in again"],
@@ -29,7 +43,7 @@ export const HINTS: Hints = {
     ["future-revision", "a lower revision; synod get KEY -w fields shows the current one"],
     ["duplicate-key", "one put for each key; a transaction cannot write a key twice"],
     ["too-many-operations", "fewer keys at a time; by default a transaction holds 128"],
-    ["user-empty", "--user NAME\nbecause users are on; the command asks for the password"],
+    ["user-empty", `${of}user NAME\nbecause users are on; the command asks for the password`],
     ["user-not-found", "synod user list"],
     ["user-exists", "synod user list"],
     ["role-not-found", "synod role list"],
@@ -37,33 +51,35 @@ export const HINTS: Hints = {
     ["root-user-missing", "synod user add root"],
     ["password-too-long", "a shorter password"],
     ["invalid-auth-management", "a range that is not empty; root can be removed only while authentication is off"],
+    ["certificate-refused", withCertificate(of)],
+    ["access-refused", undefined],
+    ["old-level", undefined],
+    ["no-range-stream", "the same without --stream"],
+    ["no-users", "a newer server; this one has no users"],
   ],
-  byText: [
-    [/do(es)? not understand this server|the caller that this server refuses/, undefined], // about the certificates of servers, not ours
-    [/Your certificate|certificate of ours|accept our certificate/, "--cert FILE --key FILE\nwith a certificate that the server trusts"],
-    [/signed by an authority that is not trusted/, "--cacert FILE\nnames the authority that signed the certificate of the server"],
-    [/not for this address/, "--endpoints with a host that the certificate names, or a certificate with this host as subjectAltName"],
-    [/certificate (has expired|is not valid yet)/, "a new certificate on that server; it takes the new files while it runs"],
-    [/no certificate to show|no TLS|not speak TLS/, "the same without https:// and --cacert, or set cert and key on the server"],
-    [/^tls\b/, "--cacert, --cert and --key with files in PEM form that belong together"],
-    [/--(cacert|cert|secret-file)\b/, undefined], // the server has named the remedy
-    [/\(DNS has not answered yet\)/, "--command-timeout 30s\nwaits longer; a silent name server in /etc/resolv.conf delays every lookup"],
-    [/\(the DNS lookup failed\)/, "a name server that works in /etc/resolv.conf, or --endpoints with an IP address"],
-    [/\(it belongs to another cluster\)/, "a new start of this command, if the cluster that runs there now is the right one"],
-    [/this client's limit is/, "a higher --max-request-bytes"],
-    [/: message of \d+ bytes is above the limit/, "a higher --max-recv-bytes, or fewer keys at a time"],
-    [/RangeStream/, "the same without --stream"],
-    [/would hold this lock/, "a name under a prefix of its own, such as locks/nightly"],
-    [/etcdserverpb\.Auth/, "a newer server; this one has no users"],
-    [/synod upgrade finish/, undefined],
+  byCause: [
+    [REFUSED.ourCertificate, withCertificate(of)],
+    [REFUSED.untrustedAuthority, `${of}cacert FILE\nnames the authority that signed the certificate of the server`],
+    [REFUSED.otherHost, "--endpoints with a host that the certificate names, or a certificate with this host as subjectAltName"],
+    [REFUSED.outOfDate, "a new certificate on that server; it takes the new files while it runs"],
+    [REFUSED.noCommonCipher, withoutTls(of)],
+    [NO_TLS, withoutTls(of)],
+    [CLOSED_EARLY, withoutTls(of)],
+    [UNUSABLE_TLS, `${of}cacert, ${of}cert and ${of}key with files in PEM form that belong together`],
+    [LOOKING_UP, "--command-timeout 30s\nwaits longer; a silent name server in /etc/resolv.conf delays every lookup"],
+    ["EAI_AGAIN", "a name server that works in /etc/resolv.conf, or --endpoints with an IP address"],
+    [OTHER_CLUSTER, "a new start of this command, if the cluster that runs there now is the right one"],
+    [REQUEST_TOO_LARGE, "a higher --max-request-bytes"],
+    [DATA_IN_QUEUE, "a name under a prefix of its own, such as locks/nightly"],
   ],
+  byFacts: [[isAnswerTooLarge, "a higher --max-recv-bytes, or fewer keys at a time"]],
   byCode: {
     connection: "the address of a running server: --endpoints HOST:PORT",
     unavailable: "synod endpoint status --cluster\nshows which servers are missing; bring them back, then repeat the command",
     timeout: "synod endpoint health\nshows which servers answer; to wait longer, add --command-timeout 30s",
     cancelled: "the same command again",
-    unauthenticated: "--user NAME:PASSWORD",
-    "permission-denied": "--user with a user whose roles allow this",
+    unauthenticated: `${of}user NAME:PASSWORD`,
+    "permission-denied": `${of}user with a user whose roles allow this`,
     compacted: "a later revision; the store no longer has this one",
     "too-large": "a smaller request, or raise the limit on every server",
     "no-space": "delete keys and compact, or raise the quota on every server",
@@ -73,21 +89,34 @@ export const HINTS: Hints = {
     "session-expired": "synod get KEY\nshows whether the write was applied; repeat it if not",
     internal: "the log of that server",
   },
-};
+});
+
+export const HINTS = hintsWith("--");
+
+function withCertificate(of: string): string {
+  return `${of}cert FILE ${of}key FILE\nwith a certificate that the server trusts`;
+}
+
+function withoutTls(of: string): string {
+  return `the same without https:// and ${of}cacert, or set cert and key on the server`;
+}
 
 /** The failure with the exit status of `requestExitCode`. */
-export function explainRequest(error: StoreError, { byServerCode, byText, byCode }: Hints = HINTS): CliError {
-  const needsWarning = error.outcome === "unknown" && !/\bmay (have|still be)\b/.test(error.message);
-  const message = needsWarning
-    ? `${error.message.replace(/\.$/, "")}; the write may have been applied, or may be applied later`
-    : error.message.replace(PASS_LOGIN, "");
+export function explainRequest(error: StoreError, hints: Hints = HINTS): CliError {
+  const message = messageWithDoubt(error).replace(PASS_LOGIN, "");
   if (error instanceof Denial) {
-    return new CliError(message, { exitCode: EXIT.error, hint: remedyOf(error), cause: error }); // it quotes keys, which no pattern may judge
+    return new CliError(message, { exitCode: EXIT.error, hint: remedyOf(error), cause: error }); // `asTyped` must not change its keys
   }
-  const match = byServerCode.find(([code]) => hasServerCode(error, code)) ?? byText.find(([text]) => text.test(error.message));
+  return new CliError(asTyped(message), { exitCode: requestExitCode(error), hint: hintOf(error, hints), cause: error });
+}
+
+function hintOf(error: StoreError, { byServerCode, byCause, byFacts, byCode }: Hints): string | undefined {
+  const match =
+    byCause.find(([code]) => causeCodesOf(error).includes(code)) ??
+    byServerCode.find(([code]) => hasServerCode(error, code)) ??
+    byFacts.find(([applies]) => applies(error));
   const usual = isHandshakeRefused(error) ? undefined : byCode[error.code]; // a server that refuses has the right address
-  const hint = match === undefined ? usual : match[1];
-  return new CliError(asTyped(message), { exitCode: requestExitCode(error), hint, cause: error });
+  return match === undefined ? usual : match[1];
 }
 
 /** What a command says when it has no server, and goes on waiting. */

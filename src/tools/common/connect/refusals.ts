@@ -1,17 +1,10 @@
 /** Tells servers that do not let a command in from servers that are away. Waiting mends only the second. */
-import { failedBy, hasServerCode } from "../../../client/calls/call-error.js";
+import { hasServerCode, isHandshakeRefused } from "../../../client/calls/call-error.js";
 import { hasCode, isRefusedByAll } from "../../../client/checks.js";
-import { StoreError } from "../../../client/error.js";
-import { NOT_PROVED } from "../../../grpc/tls/client.js";
 
 /** Whether the cluster refuses this caller or this call, so that a repeat would fail in the same way. */
 export function isClusterRefusal(error: unknown): boolean {
   return hasCode(error, "permission-denied", "unauthenticated", "unsupported") || isRefusedByAll(error);
-}
-
-/** Whether a handshake has failed, because one side did not accept the secret or certificate of the other. */
-export function isHandshakeRefused(error: unknown): boolean {
-  return error instanceof StoreError && failedBy(error, NOT_PROVED);
 }
 
 /** Whether a server is down, silent or out of reach. */

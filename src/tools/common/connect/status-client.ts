@@ -4,9 +4,9 @@
  */
 
 import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { hasServerCode } from "../../../client/calls/call-error.js";
+import { failedBy, hasServerCode, isHandshakeRefused } from "../../../client/calls/call-error.js";
 import { StoreError } from "../../../client/error.js";
-import { NOT_PROVED } from "../../../grpc/tls/client.js";
+import { NO_TLS, REFUSED } from "../../../grpc/tls/reasons.js";
 import { AdminClient, type AdminOptions } from "../../../main/client-entry/admin-client.js";
 import type { Refusal } from "../operator/gather.js";
 
@@ -52,8 +52,8 @@ export class StatusClient {
     if (!(error instanceof StoreError)) {
       return undefined;
     }
-    const cause: { readonly code?: unknown; readonly ending?: unknown } = error.cause ?? {};
-    if (error.code === "unauthenticated" || error.code === "permission-denied" || cause.code === NOT_PROVED) {
+    const cause: { readonly ending?: unknown } = error.cause ?? {};
+    if (error.code === "unauthenticated" || error.code === "permission-denied" || isHandshakeRefused(error)) {
       return "refuses us";
     }
     return error.code === "unavailable" && cause.ending === "answered" ? "not ready" : undefined;
@@ -61,6 +61,10 @@ export class StatusClient {
 
   isStarting(error: unknown): boolean {
     return error instanceof StoreError && hasServerCode(error, "starting");
+  }
+
+  lacksTls(error: unknown): boolean {
+    return error instanceof StoreError && (failedBy(error, NO_TLS) || failedBy(error, REFUSED.noCommonCipher));
   }
 
   close(): void {

@@ -1,16 +1,18 @@
 /** Words failures for users of `synod`, with remedies that only Synod has. It must never suggest `synod recover`. */
+import { isHandshakeRefused, isLeftBehind } from "../../../client/calls/call-error.js";
 import { messageOf } from "../../../client/checks.js";
 import { StoreError, type StoreErrorCode } from "../../../client/error.js";
+import { REFUSED } from "../../../grpc/tls/reasons.js";
 import { SettingError } from "../../../main/settings/raw-settings.js";
 import { badArgument, CliError, EXIT } from "../../../terminal/errors.js";
 import { explainRequest, HINTS, type Hints } from "./failures.js";
 
 const SYNOD_HINTS: Hints = {
-  byText: [
-    ...HINTS.byText,
-    [/fingerprint|does not know our secret/, "--secret-file FILE\nwith a copy of the secret file of a server"],
-    [/^no connection to (127\.|\[::1\])/, "synod up\nstarts a cluster on this machine; to use a running one, add --endpoints HOST:PORT"],
-    [/\bthe others go on without it\b/, "another server: add --endpoints HOST:PORT"],
+  byCause: [...HINTS.byCause, [REFUSED.otherSecret, "--secret-file FILE\nwith a copy of the secret file of a server"]],
+  byFacts: [
+    ...HINTS.byFacts,
+    [isNobodyOnLoopback, "synod up\nstarts a cluster on this machine; to use a running one, add --endpoints HOST:PORT"],
+    [isLeftBehind, "another server: add --endpoints HOST:PORT"],
   ],
   byServerCode: [
     ...HINTS.byServerCode,
@@ -36,6 +38,12 @@ const EXIT_BY_CODE: Partial<Record<StoreErrorCode, number>> = {
   "too-large": EXIT.invalidInput,
   cancelled: EXIT.unhealthy,
 };
+
+/** A call that has an ending was sent, so a server was there. */
+function isNobodyOnLoopback(error: StoreError): boolean {
+  const isNobody = error.code === "connection" && Object(error.cause).ending === undefined && !isHandshakeRefused(error);
+  return isNobody && /^(127\.|\[::1\])/.test(error.endpoint ?? "");
+}
 
 /** See `Program.explain`. */
 export function explain(error: unknown): CliError | undefined {

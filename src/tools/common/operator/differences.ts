@@ -45,10 +45,10 @@ export function laxAccess(rows: readonly ServerRow[]): readonly string[] {
 }
 
 /** What a server asks of its clients; undefined if that is not known. */
-function demandsOf({ status, error }: ServerRow): readonly string[] | undefined {
+function demandsOf({ status, lacksTls }: ServerRow): readonly string[] | undefined {
   const { plain_text: isPlain, ...others } = status?.access ?? {};
   if (isPlain === undefined) {
-    return /\bno TLS\b/.test(error ?? "") ? [] : undefined; // a caller by TLS gets no status from a server that has none
+    return lacksTls ? [] : undefined;
   }
   return isPlain === "true" ? [] : ["TLS", ...Object.keys(others).filter((name) => /^client_(?!listen)/.test(name))];
 }

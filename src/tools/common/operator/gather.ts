@@ -18,6 +18,10 @@ export type ServerRow = {
   readonly replicaId: number;
   /** It gives no status yet, because it reads its disk. */
   readonly isLoading?: true;
+  /** It gives no status, because it has answered that it has no TLS. */
+  readonly lacksTls?: true;
+  /** What `error` was made of, if the server was asked. */
+  readonly failure?: unknown;
 } & (
   | { readonly status: StatusResponse; readonly error: undefined; readonly refusal?: undefined }
   | { readonly status: undefined /** Why there is no status. */; readonly error: string; readonly refusal?: Refusal | undefined }
@@ -33,6 +37,8 @@ export type Asker = {
   refusalOf?(error: unknown): Refusal | undefined;
   /** Whether that failure has the code `starting`. */
   isStarting?(error: unknown): boolean;
+  /** Whether that failure shows that the server has no TLS. */
+  lacksTls?(error: unknown): boolean;
 };
 
 /** Asks as `client` does, and has each voter try whether it takes writes. A judgement of health needs that. */
@@ -41,6 +47,7 @@ export function probing(client: Asker): Asker {
     status: ({ endpoint }) => client.status({ endpoint, probe: true }),
     refusalOf: (error) => client.refusalOf?.(error),
     isStarting: (error) => client.isStarting?.(error) === true,
+    lacksTls: (error) => client.lacksTls?.(error) === true,
   };
 }
 
@@ -88,7 +95,17 @@ async function ask(client: Asker, endpoint: string, known: Known, refusals: Erro
       refusals.push(error);
     }
     const loading = client.isStarting?.(error) === true && { isLoading: true as const };
-    return { endpoint, ...known, ...loading, status: undefined, error: messageOf(error), refusal: client.refusalOf?.(error) };
+    const plain = client.lacksTls?.(error) === true && { lacksTls: true as const };
+    return {
+      endpoint,
+      ...known,
+      ...loading,
+      ...plain,
+      failure: error,
+      status: undefined,
+      error: messageOf(error),
+      refusal: client.refusalOf?.(error),
+    };
   }
 }
 

@@ -10,7 +10,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { present } from "../../../../src/base/assert.js";
-import { NOT_PROVED, openSocket } from "../../../../src/grpc/tls/client.js";
+import { openSocket } from "../../../../src/grpc/tls/client.js";
+import { REFUSED } from "../../../../src/grpc/tls/reasons.js";
 import { secretOf } from "../../../../src/grpc/tls/secret.js";
 import { etcdFlags, etcdWithAllChecks } from "../../../support/etcd.js";
 import { ending, freePorts, ROOT, runProgram, SECRET, SYNOD, spawnProgram } from "../../../support/processes.js";
@@ -149,5 +150,5 @@ test("a cluster with etcd's flags gets TLS, peer certificates and users, and no 
   match((await site.attempt("unset ETCDCTL_CERT ETCDCTL_KEY; etcdctl get app/")).stderr, /no certificate/);
   match((await site.attempt(`ETCDCTL_ENDPOINTS=${urls("http")} etcdctl get app/`)).stderr, /TLS only/);
   notEqual(await site.run(`${users.split("\n")[0]}\netcdctl user list`), "", "root's certificate names root");
-  equal(await dialPeerBySecret(), NOT_PROVED);
+  equal(await dialPeerBySecret(), REFUSED.other);
 });
