@@ -5,7 +5,7 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import type { Method } from "../wire/protobuf.js";
-import { fromCallStatus } from "./call-error.js";
+import { fromCallStatus, REQUEST_TOO_LARGE } from "./call-error.js";
 import { type DialBounds, Line, type LineSettings } from "./line.js";
 import type { OwnCluster } from "./own-cluster.js";
 
@@ -76,7 +76,7 @@ export class Connection {
   checkSize({ length }: Uint8Array): void {
     if (length > this.requestBytesMax) {
       const text = `the request of ${length} bytes was not sent: this client's limit is ${this.requestBytesMax} bytes`;
-      throw new StoreError(text, { code: "too-large", outcome: "not-applied" });
+      throw new StoreError(text, { code: "too-large", outcome: "not-applied" }, { code: REQUEST_TOO_LARGE });
     }
   }
 

@@ -7,6 +7,7 @@ import type { ConnectOptions, TlsOptions } from "../api.js";
 import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import { checkFields, TLS } from "../fields.js";
+import { UNUSABLE_TLS } from "./call-error.js";
 
 /** Undefined means plain text. A function is asked for each new connection; `last` is its newest answer, if it keeps that. */
 export type SecuritySource = Security | undefined | ((() => Promise<Security>) & { readonly last?: Security });
@@ -68,7 +69,7 @@ function rereading<T>(first: T, read: () => T, convert: (content: T) => Security
 function bySecret(text: string): Security {
   const secrets = parseSecrets(text);
   if (typeof secrets === "string") {
-    throw unusable(`secret is not the text of a secret file: ${secrets}`);
+    throw new StoreError(`secret is not the text of a secret file: ${secrets}`, { code: "invalid-argument" });
   }
   return { kind: "secret", secrets };
 }
@@ -117,5 +118,5 @@ function whyUnusable(cert: string, key: string, reason: string): string {
 }
 
 function unusable(message: string): StoreError {
-  return new StoreError(message, { code: "invalid-argument" });
+  return new StoreError(message, { code: "invalid-argument" }, { code: UNUSABLE_TLS });
 }

@@ -3,12 +3,11 @@
  * a write a second time unless that is safe: the write is repeatable, or the first attempt provably had no effect.
  */
 import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import { NOT_PROVED } from "../../grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { type Outcome, StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import { type Bounds, backOff } from "../waiting.js";
-import { combine, failedBy, isSilent } from "./call-error.js";
+import { combine, failedBy, isHandshakeRefused, isSilent } from "./call-error.js";
 import { type AttemptBounds, Connection } from "./connection.js";
 import { LOOKING_UP } from "./line.js";
 import { OTHER_CLUSTER, type OwnCluster } from "./own-cluster.js";
@@ -164,7 +163,7 @@ export class Servers {
   /** One server with a wrong certificate must not end a command that the others may take again. */
   private isRefusedByAll(failures: readonly StoreError[]): boolean {
     const now = runtime.steadyMs();
-    const isRefused = this.settings.endsIfRefused && failures.every((failure) => failedBy(failure, NOT_PROVED));
+    const isRefused = this.settings.endsIfRefused && failures.every(isHandshakeRefused);
     this.refusedSince = isRefused ? (this.refusedSince ?? now) : undefined;
     return now - (this.refusedSince ?? now) >= REFUSED_MS;
   }
@@ -179,7 +178,7 @@ export class Servers {
 
 function refusalOfAll(failures: readonly StoreError[]): StoreError {
   const error = combine(failures, "not-applied");
-  return new StoreError(error.message, error, { code: NOT_PROVED, isByAll: true });
+  return new StoreError(error.message, error, { ...Object(error.cause), isByAll: true });
 }
 
 /** If no server of ours is left and another cluster has one of their addresses, ours was replaced: nothing should wait for it. */

@@ -1,10 +1,9 @@
 /** The wait for a store that starts later than its client. It must never repeat a request that may have had an effect. */
-import { NOT_PROVED } from "../../grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import { type Bounds, backOff, keepAlive, NEVER } from "../waiting.js";
-import { failedBy, hasServerCode } from "./call-error.js";
+import { hasServerCode, isHandshakeRefused } from "./call-error.js";
 import type { CallerOptions } from "./settings.js";
 
 type Options = Pick<CallerOptions, "waitForStartMs" | "onWait" | "failsFast">;
@@ -52,6 +51,6 @@ export class StartWait {
   private mayBeStarting(error: StoreError): boolean {
     const isAbsent = error.code === "connection" || hasServerCode(error, "starting");
     const isAway = this.options.failsFast === true ? isAbsent : isPassing(error);
-    return isAway && error.outcome === "not-applied" && !failedBy(error, NOT_PROVED);
+    return isAway && error.outcome === "not-applied" && !isHandshakeRefused(error);
   }
 }

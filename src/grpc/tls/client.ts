@@ -179,5 +179,3 @@ function explained(socket: TLSSocket, problemOf: (error: NodeJS.ErrnoException) 
     }
   });
 }
-
-export const NOT_PROVED = REFUSED.other;
