@@ -90,7 +90,10 @@ function failureOf(error: AwsError, { kind, profile }: RoleSource, hasWorked: bo
       ? "S3 needs credentials, and there are no keys and no role"
       : `cannot get credentials for S3 from ${source}: ${status === 401 || status === 407 ? `HTTP ${status}` : reason}`;
   const isPassing = hasWorked || status >= 500 || isThrottlingError(error) || (kind !== "instance" && RETRYABLE.test(reason));
-  return new BucketFailure(isPassing ? "unavailable" : "refused", message, { hint: status === 407 ? PROXY_LOGIN_HINT : REMEDIES[kind] });
+  return new BucketFailure(isPassing ? "unavailable" : "refused", message, {
+    code: `role ${status}`,
+    hint: status === 407 ? PROXY_LOGIN_HINT : REMEDIES[kind],
+  });
 }
 
 /** A failed program is quoted with its arguments and output, a parser quotes its input, and STS may quote a token or the whole request. */

@@ -113,6 +113,7 @@ export class DirectoryBucket implements Bucket {
 function failureOf(verb: string, path: string, cause: unknown): BucketFailure {
   const kind = REFUSALS.includes(reasonOf(cause)) ? "refused" : "unavailable";
   return new BucketFailure(kind, `cannot ${verb} ${path}: ${reasonOf(cause)}`, {
+    code: `${verb} ${reasonOf(cause)}`,
     hint: REMEDIES[reasonOf(cause)],
     cause,
     deniesReading: verb === "read" || verb === "list",

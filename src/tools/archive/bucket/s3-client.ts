@@ -87,7 +87,11 @@ export class S3Client {
         throw new BucketFailure(
           outcome.isPassing ? "unavailable" : "refused",
           `cannot ${call.what} at ${url.origin}${proxy ? ` through the proxy ${proxy}` : ""}: ${withoutCredentials(outcome.text, keys)}`,
-          { hint: hintOf(outcome, call, settings, proxy !== undefined), deniesReading: outcome.isOfS3 === true && call.isWrite !== true },
+          {
+            code: `${call.isWrite === true ? "write" : "read"} ${outcome.code}`,
+            hint: hintOf(outcome, call, settings, proxy !== undefined),
+            deniesReading: outcome.isOfS3 === true && call.isWrite !== true,
+          },
         );
       }
       if (outcome.isPassing) {

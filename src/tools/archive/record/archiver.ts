@@ -2,6 +2,8 @@
  * The archiver: one recording after another, until it is stopped. It remembers nothing that matters, since each recording finds its start
  * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
+
+import { serverCodeOf } from "../../../client/calls/call-error.js";
 import { messageOf } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
 import { insist } from "../../../client/waiting.js";
@@ -56,6 +58,12 @@ export type RunOptions = StartOptions &
 
 function adviceOf({ hint }: BucketFailure): string {
   return hint === undefined ? "" : ` If it stays so, try ${hint.replaceAll("\n", "; ")}.`;
+}
+
+/** The same for a failure that repeats. Its message is not: names and durations differ from one attempt to the next. */
+function kindOf(error: StoreError | BucketFailure): string {
+  const details = error instanceof StoreError ? [serverCodeOf(error), Object(error.cause).code] : [error.kind];
+  return [error.code, ...details].join(" ");
 }
 
 export class Archiver {
@@ -167,7 +175,9 @@ export class Archiver {
     if (second.cause === "gap") {
       throw new OtherHistory(timeline, "has compacted the revisions that another archiver is recording now");
     }
-    throw new BucketFailure("unavailable", `another archiver is writing ${bucket.url}, and this one cannot continue its timeline`);
+    throw new BucketFailure("unavailable", `another archiver is writing ${bucket.url}, and this one cannot continue its timeline`, {
+      code: "rival",
+    });
   }
 
   /** The archive first, so that the cluster is never behind it only because it was read earlier. */
@@ -274,8 +284,7 @@ export class Archiver {
     if (nowMs - this.recent.sinceMs > RECENT_MS) {
       this.recent = { sinceMs: nowMs, counts: new Map() };
     }
-    // Names and durations differ from one attempt to the next.
-    const kind = error.message.replace(/\S*\d\S*/g, "");
+    const kind = kindOf(error);
     const count = (this.recent.counts.get(kind) ?? 0) + 1;
     this.recent.counts.set(kind, count);
     this.status.failures++;

@@ -105,7 +105,7 @@ export class BaseKeeper {
       await steps.persist(async () => (isWhole = await readsBack(bucket, extent, header, this.signal)));
       if (!isWhole) {
         status.damagedBases++;
-        throw new BucketFailure("unavailable", `${bucket.url} does not give back the base that was just written`);
+        throw new BucketFailure("unavailable", `${bucket.url} does not give back the base that was just written`, { code: "base-lost" });
       }
       await steps.storeLog(extent.last);
       await steps.persist(() => objects.put(manifestName(extent), header));

@@ -134,7 +134,9 @@ export class Retention {
   private async delete(name: string): Promise<void> {
     const { bucket, manifests, verdicts } = this.options;
     await bucket.delete(name).catch((cause) => {
-      throw isRefusal(cause) ? new BucketFailure("unavailable", `old objects stay: ${cause.message}`, { cause }) : cause;
+      throw isRefusal(cause)
+        ? new BucketFailure("unavailable", `old objects stay: ${cause.message}`, { code: `expire ${cause.code}`, cause })
+        : cause;
     });
     for (const known of [manifests, verdicts, this.isWhole]) {
       known.delete(name);
