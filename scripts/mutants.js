@@ -10,7 +10,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { argv } from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { bundle, readBugs, testFileOf } from "./plant.js";
+import { bundle, readHarmfulBugs, testFileOf } from "./plant.js";
 
 const script = fileURLToPath(import.meta.url);
 const root = join(dirname(script), "..");
@@ -196,11 +196,11 @@ export async function hunt(bug, before = { seed: 0, schedule: "swarm" }) {
 }
 
 async function main(names) {
-  const bugs = readBugs();
+  const bugs = readHarmfulBugs();
   const unknown = names.find((name) => !bugs.some((bug) => bug.name === name));
   if (unknown !== undefined) {
     const usage = "Usage: npm run mutants [-- NAME ...]\nHunts these planted bugs, or all. sim/mutants/MUTANTS.md has the names.";
-    console.error(unknown === "--help" ? usage : `Error: no planted bug is called ${unknown}\n${usage}`);
+    console.error(unknown === "--help" ? usage : `Error: no harmful planted bug is called ${unknown}\n${usage}`);
     process.exit(unknown === "--help" ? 0 : 2);
   }
   const record = readRecord();

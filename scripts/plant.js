@@ -39,6 +39,11 @@ function readSources() {
   return sources;
 }
 
+/** The planted bugs that a check must catch. */
+export function readHarmfulBugs() {
+  return readBugs().filter(({ harmless }) => harmless === null);
+}
+
 /** All planted bugs, in the order of their descriptions. */
 export function readBugs() {
   const files = readdirSync(notes).filter((name) => name.endsWith(".txt"));
@@ -53,7 +58,7 @@ export function readBugs() {
 function readBug(text, file) {
   const [heading, ...lines] = text.split("\n");
   const [, name, what] = /^([a-z0-9-]+): (.+)$/.exec(heading) ?? fail(`${file}: this is not "name: what is wrong": ${heading}`);
-  const bug = { name, what, file, breaks: "", test: null, uses: [], edits: [] };
+  const bug = { name, what, file, breaks: "", test: null, harmless: null, uses: [], edits: [] };
   for (const line of lines) {
     const [, word, rest] = /^(\S+) ?(.*)$/.exec(line) ?? fail(`${file}, ${name}: cannot read "${line}"`);
     const edit = bug.edits.at(-1);
@@ -63,7 +68,7 @@ function readBug(text, file) {
       edit[word === "-" ? "find" : "put"] += `${rest}\n`;
     } else if (word === "uses") {
       bug.uses.push(...rest.split(" "));
-    } else if (word === "breaks" || word === "test") {
+    } else if (word === "breaks" || word === "test" || word === "harmless") {
       bug[word] = rest;
     } else {
       fail(`${file}, ${name}: cannot read "${line}"`);

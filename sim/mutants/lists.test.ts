@@ -8,8 +8,8 @@ import { PROMISES } from "../client/promises.js";
 import { CHECKS } from "../long/checks/names.js";
 import { loadPlanter, REPOSITORY } from "../testing/planter.js";
 
-const { readBugs, testFileOf } = await loadPlanter();
-const bugs = readBugs();
+const { readHarmfulBugs, testFileOf } = await loadPlanter();
+const bugs = readHarmfulBugs();
 const readDocument = (path: string): string => readFileSync(new URL(path, REPOSITORY), "utf8");
 
 test("each test that a bug names is there", () => {

@@ -17,7 +17,7 @@ type Hunter = {
   readonly hunt: (bug: Bug, record: unknown) => Promise<unknown>;
 };
 
-const SAMPLE = drawSample((await loadPlanter()).readBugs(), 10);
+const SAMPLE = drawSample((await loadPlanter()).readHarmfulBugs(), 10);
 
 function drawSample(bugs: readonly Bug[], size: number): readonly Bug[] {
   const prng = seedPrng(SEED);

@@ -4,6 +4,7 @@ import type * as simulator from "../simulator.js";
 /** The exports of scripts/plant.js. */
 export type Planter = {
   readonly readBugs: () => readonly Bug[];
+  readonly readHarmfulBugs: () => readonly Bug[];
   /** Sources that the bug changes, by path; throws if a function that it names is gone or differs. */
   readonly plant: (bug: Bug) => ReadonlyMap<string, string>;
   /** The path of the file that a bug's `test` names; throws if there is none. */

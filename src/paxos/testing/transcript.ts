@@ -248,7 +248,13 @@ export class Runner {
         cluster.write(`${name} ${isNeeded(present(cluster.server(name).state, "the server runs")) ? "is needed" : "may exit"}`);
         return true;
       case "change":
-        cluster.step(name, { kind: "change", id: ++this.changes, change: changeOf(rest), deadline: now + CHANGE_MICROS, now });
+        cluster.step(name, {
+          kind: "change",
+          id: numberOf(words, "id", ++this.changes),
+          change: changeOf(rest),
+          deadline: now + CHANGE_MICROS,
+          now,
+        });
         return true;
       case "members":
         this.members();
