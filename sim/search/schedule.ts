@@ -1,8 +1,9 @@
 /**
  * One schedule: a transcript (src/paxos/testdata/README.md) that runs with the invariants off, and is judged by harm. Only commands change
- * the cluster, so `commands` alone repeats the run. It has four commands of its own:
+ * the cluster, so `commands` alone repeats the run. It has five commands of its own:
  * - `recover n1 n2`: a forced recovery from these disks. The result takes the place of the first.
  * - `relocate n1 n6`: a server takes its disk to another address.
+ * - `echo pong to n1`: each such message that has arrived, in whatever life, arrives again, the oldest first.
  * - `serve`: all faults end, and the servers that run must serve if they have a quorum.
  * - `depart n2 n1`: after `serve`, these servers stop cleanly in turn. Under `shrinking` the others must go on, down to one voter.
  */
@@ -15,8 +16,9 @@ import { UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import { applyRecord } from "../../src/paxos/terms/record.js";
 import type { ScriptedServer } from "../../src/paxos/testing/scripted-server.js";
 import { Runner } from "../../src/paxos/testing/transcript.js";
+import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.js";
 import { addressOf } from "../../src/paxos/testing/transcript-servers.js";
-import { parseWords } from "../../src/paxos/testing/transcript-words.js";
+import { filterOf, parseWords } from "../../src/paxos/testing/transcript-words.js";
 import { Judge } from "./judge.js";
 import { demandService, depart } from "./service.js";
 
@@ -47,13 +49,15 @@ export class Schedule {
   }
 
   private perform(command: string): void {
-    const { plain } = parseWords(command);
+    const { plain, named } = parseWords(command);
     const name = plain[1] ?? "";
     switch (plain[0]) {
       case "recover":
         return this.recover(name, plain.slice(1));
       case "relocate":
         return this.relocate(name, plain[2] ?? "");
+      case "echo":
+        return this.echo(filterOf(plain.slice(1), named));
       case "serve":
         this.hasServed = demandService(this.cluster, this.judge, (one) => this.perform(one));
         return;
@@ -69,6 +73,13 @@ export class Schedule {
         this.judge.onRead(present(this.stateOf(name), "a server that reads runs"));
     }
     this.runner.run(command);
+  }
+
+  private echo(filter: Filter): void {
+    for (const flight of new Set(this.cluster.arrived.filter((one) => matches(filter, one)))) {
+      this.cluster.release(flight);
+    }
+    this.cluster.settle();
   }
 
   /** The server keeps its settings, and draws other random numbers. */

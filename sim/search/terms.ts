@@ -9,6 +9,7 @@ import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster
 import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
 import type { PolicyMode } from "../scenario/policies.js";
 import { pick, range, shuffled } from "../scenario/random.js";
+import { awaitedKinds } from "./awaited.js";
 import type { Schedule } from "./schedule.js";
 import { isQuorumAlone } from "./situations.js";
 
@@ -88,7 +89,11 @@ export class Terms {
       this.readAround();
     }
     if (this.chance(0.3)) {
+      this.run(...(this.draws("snapshots", 0.5) ? ["hold snapshotChunk chunk=1"] : []));
       this.run("tick 30ms", "tick 30ms"); // who is behind asks for entries at its second tick
+    }
+    for (const one of this.some(this.names(), 0.5)) {
+      this.aimAt(one);
     }
   }
 
@@ -173,6 +178,7 @@ export class Terms {
       this.run(`replay promise to ${name}`);
     }
     if (this.schedule.stateOf(name)?.candidate != null) {
+      this.aimAt(name);
       this.repeat(3, () =>
         this.deliverOld(
           this.one([
@@ -207,10 +213,10 @@ export class Terms {
 
   /** Most servers read, and old answers reach them. */
   private readAround(): void {
-    this.run(...this.some(["pass", "hold pong"], 0.2));
+    this.run(...this.some(["pass", "hold pong", "hold readIndexReply"], 0.2));
     for (const name of this.some(this.names(), 0.7).filter((one) => this.schedule.stateOf(one) !== null)) {
       this.run(`read ${name}`);
-      this.repeat(2, () => this.deliverOld({ kind: this.schedule.stateOf(name)?.coordinator ? "pong" : "readIndexReply", to: name }));
+      this.aimAt(name);
     }
   }
 
@@ -232,8 +238,21 @@ export class Terms {
       const number = this.schedule.commands.filter((command) => command.startsWith("propose")).length;
       this.run(`propose ${name} ${this.draws("parts", 0.8) ? `bytes=${PROMISE_PART_BYTES / 2 + 1 + number}` : `"v${number}"`}`);
     }
+    if (this.chance(0.5)) {
+      this.aimAt(name);
+    }
     if (state.coordinator?.proposals.size && this.chance(0.85)) {
       this.run(`gone ${name} ${this.others(name).join(" ")}`); // the tie-break decides only if the others seem dead
+    }
+  }
+
+  /** Old answers of the kinds that this replica awaits reach it: all that have come before, and some that were held back. */
+  private aimAt(to: string): void {
+    for (const kind of awaitedKinds(this.schedule.stateOf(to))) {
+      if (this.schedule.cluster.arrived.some((flight) => matches({ kind, to }, flight))) {
+        this.run(`echo ${kind} to ${to}`);
+      }
+      this.repeat(2, () => this.deliverOld({ kind, to }));
     }
   }
 
