@@ -1,6 +1,8 @@
 /** Transcripts that need the search's own commands. The others are in src/paxos/testdata. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { present } from "../../src/base/assert.js";
+import { votes } from "../../src/paxos/replica.js";
 import { Schedule } from "./schedule.js";
 
 test("recover: founders that never got Genesis join the new lineage, and do not decide its first slot again", () => {
@@ -10,4 +12,14 @@ test("recover: founders that never got Genesis join the new lineage, and do not 
   equal(schedule.stateOf("n2")?.coordinator, null);
   schedule.run("serve");
   ok(schedule.hasServed);
+});
+
+const STOPPING = "cluster n1 n2 n3 remove-after=600000 level=13";
+
+test("depart: a server that is named again restarts, and catches up as an observer", () => {
+  const schedule = new Schedule();
+  schedule.run(STOPPING, "coordinator n1", "serve", "depart n1 n2 n1 pause=1000");
+  const restarted = present(schedule.stateOf("n1"), "n1 runs");
+  equal(restarted.decided, schedule.stateOf("n3")?.decided);
+  equal(votes(restarted), false);
 });

@@ -5,7 +5,7 @@
  * - `relocate n1 n6`: a server takes its disk to another address.
  * - `echo pong to n1`: each such message that has arrived, in whatever life, arrives again, the oldest first.
  * - `serve`: all faults end, and the servers that run must serve if they have a quorum.
- * - `depart n2 n1`: after `serve`, these servers stop cleanly in turn. Under `shrinking` the others must go on, down to one voter.
+ * - `depart n2 n2 n1 pause=500`: after `serve`, these servers stop cleanly in turn, or start again. Under `shrinking` the others must go on.
  */
 import { assert, present } from "../../src/base/assert.js";
 import { mergeSurvivors } from "../../src/core/offline/merge.js";
@@ -18,7 +18,7 @@ import type { ScriptedServer } from "../../src/paxos/testing/scripted-server.js"
 import { Runner } from "../../src/paxos/testing/transcript.js";
 import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.js";
 import { addressOf } from "../../src/paxos/testing/transcript-servers.js";
-import { filterOf, parseWords } from "../../src/paxos/testing/transcript-words.js";
+import { filterOf, numberOf, parseWords } from "../../src/paxos/testing/transcript-words.js";
 import { Judge } from "./judge.js";
 import { demandService, depart } from "./service.js";
 
@@ -49,7 +49,8 @@ export class Schedule {
   }
 
   private perform(command: string): void {
-    const { plain, named } = parseWords(command);
+    const words = parseWords(command);
+    const { plain, named } = words;
     const name = plain[1] ?? "";
     switch (plain[0]) {
       case "recover":
@@ -63,7 +64,10 @@ export class Schedule {
         return;
       case "depart":
         assert(this.hasServed && this.commands.at(-2) === "serve", "servers depart from a cluster that serves");
-        return depart(this.cluster, this.judge, (one) => this.perform(one), plain.slice(1));
+        return depart(this.cluster, this.judge, (one) => this.perform(one), {
+          names: plain.slice(1),
+          pauseMs: numberOf(words, "pause", 0),
+        });
       case "wipe":
         return void this.wipe(name);
       case "start":

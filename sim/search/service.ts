@@ -18,6 +18,8 @@ const WAIT_MS = 250;
 const LEFTOVER_SLOTS_MAX = 8;
 const HEALED = commandsBatch(utf8Encode("healed"));
 
+type Departures = { readonly names: readonly string[]; readonly pauseMs: number };
+
 /** Ends all faults. Each running member must then apply a new write, and answer all its reads. False if they have no quorum. */
 export function demandService(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void): boolean {
   const running = runningIn(cluster);
@@ -52,8 +54,11 @@ export function demandService(cluster: TranscriptCluster, judge: Judge, run: (co
   }
 }
 
-/** Stops these servers in turn, each as soon as it may exit, but not the last voter. The others must serve after each. */
-export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void, names: readonly string[]): void {
+/**
+ * Stops these servers in turn, each as soon as it may exit. One that is named again restarts and catches up, and `pauseMs` pass.
+ * The others must serve after each stop that leaves a voter.
+ */
+export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void, { names, pauseMs }: Departures): void {
   if ([...cluster.servers.values()].some(({ options }) => options.quorum === "majority" || options.removeAfterMs === 0)) {
     return;
   }
@@ -66,20 +71,37 @@ export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: 
   if (!demandService(cluster, judge, run)) {
     return; // a request that was still open has ended the quorum
   }
+  const departed = new Set<string>();
   for (const name of names) {
     const { state } = cluster.server(name);
     const members = membersWithQuorum(runningIn(cluster));
-    if (state !== null && members.includes(state) && members.some((other) => other !== state && votes(other) && !other.isStopping)) {
+    const heirs = members.filter((other) => other !== state && isElectable(other) && !other.isStopping);
+    if (departed.delete(name)) {
+      run(`start ${name}`);
+      demandService(cluster, judge, run);
+      run(`tick ${pauseMs}ms`);
+    } else if (state !== null && members.includes(state) && heirs.length > 0) {
+      const leavesVoter = heirs.some(votes);
+      departed.add(name);
       run(`stop ${name}`);
       for (let waited = 0; waited < STOP_MS && isNeeded(state); waited += WAIT_MS) {
         run(`tick ${WAIT_MS}ms`);
       }
       run(`crash ${name}`);
+      if (!leavesVoter) {
+        return;
+      }
       if (isNeeded(state) || !demandService(cluster, judge, run)) {
         throw new Violation("no service", `the clean stop of ${name} has timed out, or ended the quorum`);
       }
     }
   }
+}
+
+/** Whether the server votes, or may be given a vote without an operator. */
+function isElectable(state: ReplicaState): boolean {
+  const { roster = [] } = state.configurations.at(-1)?.configuration ?? {};
+  return votes(state) || roster.some(({ replica, electable }) => replica === state.durable.replica && electable);
 }
 
 /** The founders, if all run on disks with the same data, and none has seen a ballot yet. */

@@ -97,14 +97,15 @@ export class Terms {
     }
   }
 
-  /** Most servers that are down come back. */
+  /** Most servers that are down come back. Clean stops may follow, with restarts shortly before the later ones. */
   heal(): void {
     this.run(...this.names().flatMap((name) => (this.schedule.stateOf(name)?.isStopping ? [`crash ${name}`] : [])));
     const down = this.names().filter((name) => this.schedule.stateOf(name) === null);
     this.run("pass", ...this.some(down, 0.8).map((name) => `start ${name}`));
     this.run(...this.some(this.names(), 0.1).map((name) => `crash ${name}`), "serve");
     if (this.schedule.hasServed && this.draws("stops", 0.5)) {
-      this.run(`depart ${shuffled(this.prng, this.names()).join(" ")}`);
+      const again = this.chance(0.5) ? range(this.names().length + 1).map(() => this.one(this.names())) : [];
+      this.run(`depart ${[...shuffled(this.prng, this.names()), ...again].join(" ")} pause=${this.one([250, 1000, 2500])}`);
     }
   }
 
