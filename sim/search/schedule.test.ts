@@ -23,3 +23,10 @@ test("depart: a server that is named again restarts, and catches up as an observ
   equal(restarted.decided, schedule.stateOf("n3")?.decided);
   equal(votes(restarted), false);
 });
+
+test("depart: the last voter stops a second after a restart, and the restarted server takes writes", () => {
+  const schedule = new Schedule();
+  schedule.run(STOPPING, "coordinator n1", "serve", "depart n1 n2 n1 n3 pause=1000");
+  equal(schedule.stateOf("n3"), null);
+  ok(schedule.stateOf("n1")?.coordinator);
+});

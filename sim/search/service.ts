@@ -56,7 +56,7 @@ export function demandService(cluster: TranscriptCluster, judge: Judge, run: (co
 
 /**
  * Stops these servers in turn, each as soon as it may exit. One that is named again restarts and catches up, and `pauseMs` pass.
- * The others must serve after each stop that leaves a voter.
+ * The others must serve after each stop that leaves a voter, or an electable observer that has caught up.
  */
 export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void, { names, pauseMs }: Departures): void {
   if ([...cluster.servers.values()].some(({ options }) => options.quorum === "majority" || options.removeAfterMs === 0)) {
@@ -81,16 +81,12 @@ export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: 
       demandService(cluster, judge, run);
       run(`tick ${pauseMs}ms`);
     } else if (state !== null && members.includes(state) && heirs.length > 0) {
-      const leavesVoter = heirs.some(votes);
       departed.add(name);
       run(`stop ${name}`);
       for (let waited = 0; waited < STOP_MS && isNeeded(state); waited += WAIT_MS) {
         run(`tick ${WAIT_MS}ms`);
       }
       run(`crash ${name}`);
-      if (!leavesVoter) {
-        return;
-      }
       if (isNeeded(state) || !demandService(cluster, judge, run)) {
         throw new Violation("no service", `the clean stop of ${name} has timed out, or ended the quorum`);
       }
