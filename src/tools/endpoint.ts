@@ -1,6 +1,7 @@
 /** `endpoint`, with etcdctl's output. A command that is not built must say so, and never pretend to succeed. */
 
 import { hasServerCode } from "../client/calls/call-error.js";
+import { PASS_LOGIN } from "../client/calls/denial.js";
 import { StartWait } from "../client/calls/start-wait.js";
 import { messageOf } from "../client/checks.js";
 import { Cluster, KV, Maintenance, type StatusResponse } from "../client/wire/etcd.js";
@@ -12,7 +13,7 @@ import { note, type Result } from "../terminal/output/print.js";
 import { bytesOf, quote } from "../terminal/output/text.js";
 import type { Command, Group } from "./common/frame/command.js";
 import { type Job, storeCommand } from "./common/job.js";
-import { Upkeep } from "./common/wire.js";
+import { ALARM_TYPES, Upkeep } from "./common/wire.js";
 
 type Status = Decoded<typeof StatusResponse> & { readonly endpoint: string };
 type Health = { readonly endpoint: string; readonly health: boolean; readonly took: string; readonly error: string | undefined };
@@ -26,7 +27,7 @@ const HASH_NAMES = { compactRevision: "compact_revision", hashRevision: "hash_re
 
 const health = storeCommand({
   name: "health",
-  summary: "check that each server can do a linearizable read",
+  summary: "check that each server can do a linearizable read, and that no alarm stands",
   flags: CLUSTER_FLAG,
   formats,
   async run(job) {
@@ -129,14 +130,29 @@ export function askAt<I, O>({ caller, connection }: Job, endpoint: string, metho
   return new StartWait(connection).run(() => caller.at(endpoint, method, request));
 }
 
-/** A server that denies the read has a quorum, so it counts as healthy. */
 async function healthOf(job: Job, endpoint: string): Promise<Health> {
   const askedAt = performance.now();
-  const error = await askAt(job, endpoint, KV.range, { key: bytesOf("health") }).then(
+  const failure = await readFailure(job, endpoint);
+  const took = `${(performance.now() - askedAt).toFixed(6)}ms`;
+  const error = failure ?? (await alarmsText(job, endpoint));
+  return { endpoint, health: error === undefined, took, error };
+}
+
+/** A server that denies the read has a quorum, so that is no failure. */
+function readFailure(job: Job, endpoint: string): Promise<string | undefined> {
+  return askAt(job, endpoint, KV.range, { key: bytesOf("health") }).then(
     () => undefined,
-    (thrown: unknown) => (hasServerCode(thrown, "permission-denied") ? undefined : messageOf(thrown)),
+    (thrown: unknown) =>
+      hasServerCode(thrown, "permission-denied") ? undefined : messageOf(thrown).replace(PASS_LOGIN, "; log in with --user"),
   );
-  return { endpoint, health: error === undefined, took: `${(performance.now() - askedAt).toFixed(6)}ms`, error };
+}
+
+/** In etcdctl's words; undefined without an alarm. */
+function alarmsText(job: Job, endpoint: string): Promise<string | undefined> {
+  return askAt(job, endpoint, Upkeep.alarm, {}).then(
+    ({ alarms }) => (alarms.length === 0 ? undefined : `Active Alarm(s): ${alarms.map(({ alarm }) => `${ALARM_TYPES[alarm]} `).join("")}`),
+    () => "Unable to fetch the alarm list",
+  );
 }
 
 /** The answers of all servers that gave one, each with its endpoint. */

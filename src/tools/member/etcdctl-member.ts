@@ -20,12 +20,13 @@ const list = storeCommand({
   summary: "list the members",
   flags: { "--consistency <level>": "s: from one server, even without a quorum (default); l: linearizable" },
   formats: [...formats, "fields", "table", "protobuf"],
-  async run({ caller, connection, flags, show }) {
+  async run(job) {
+    const { caller, flags, show } = job;
     const linearizable = oneOf(textFlag(flags, "consistency") ?? "s", "--consistency", ["l", "s"]) === "l";
     const { header, members } = await caller.read(Cluster.memberList, { linearizable });
     await show({
       ...rowsResult(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], members.map(memberRow)),
-      json: () => (connection.isEtcdctl && isSet(flags, "hex") ? withHexIds(header, members) : goMessage({ header, members })),
+      json: () => jsonOf(job, { header, members }),
       protobuf: () => encode(MemberList, { header, members }),
       fields: () => [...headerLines(header), ...members.flatMap(memberFields)],
     });
@@ -44,15 +45,14 @@ const add = storeCommand({
     const response = await job.caller.writeOnce(Membership.add, { peerUrls, isLearner: isSet(job.flags, "learner") });
     const { id } = response.member;
     const cluster = response.members.flatMap((each) => each.peerUrls.map((url) => `${each.id === id ? name : each.name}=${url}`));
-    await job.show(
-      changed(id, "added to", response, [
-        "",
-        `ETCD_NAME=${quote(name)}`,
-        `ETCD_INITIAL_CLUSTER=${quote(cluster.join())}`,
-        `ETCD_INITIAL_ADVERTISE_PEER_URLS=${quote(peerUrls.join())}`,
-        'ETCD_INITIAL_CLUSTER_STATE="existing"',
-      ]),
-    );
+    const { simple, json } = changed(job, id, "added to", response);
+    const variables = [
+      `ETCD_NAME=${quote(name)}`,
+      `ETCD_INITIAL_CLUSTER=${quote(cluster.join())}`,
+      `ETCD_INITIAL_ADVERTISE_PEER_URLS=${quote(peerUrls.join())}`,
+      'ETCD_INITIAL_CLUSTER_STATE="existing"',
+    ];
+    await job.show({ simple: () => [...simple(), "", ...variables], json });
   },
 });
 
@@ -62,7 +62,7 @@ const remove = storeCommand({
   summary: "remove a member for good",
   async run(job) {
     const id = idOf(job);
-    await job.show(changed(id, "removed from", await job.caller.writeOnce(Membership.remove, { id })));
+    await job.show(changed(job, id, "removed from", await job.caller.writeOnce(Membership.remove, { id })));
   },
 });
 
@@ -72,7 +72,7 @@ const promote = storeCommand({
   summary: "give a learner a vote",
   async run(job) {
     const id = idOf(job);
-    await job.show(changed(id, "promoted in", await job.caller.writeOnce(Membership.promote, { id })));
+    await job.show(changed(job, id, "promoted in", await job.caller.writeOnce(Membership.promote, { id })));
   },
 });
 
@@ -83,7 +83,7 @@ const update = storeCommand({
   flags: PEER_URLS_FLAG,
   async run(job) {
     const id = idOf(job);
-    await job.show(changed(id, "updated in", await job.caller.writeOnce(Membership.update, { id, peerUrls: peerUrlsOf(job) })));
+    await job.show(changed(job, id, "updated in", await job.caller.writeOnce(Membership.update, { id, peerUrls: peerUrlsOf(job) })));
   },
 });
 
@@ -110,17 +110,16 @@ export const moveLeader = storeCommand({
   },
 });
 
-/** For tools such as jq, which round large numbers. `clientURLS` is etcdctl's spelling here. */
-function withHexIds({ clusterId, memberId, raftTerm }: ResponseHeader, members: ReadonlyArray<Decoded<typeof Member>>): object {
-  return {
-    header: goMessage({ clusterId: clusterId.toString(16), memberId: memberId.toString(16), raftTerm }),
-    members: members.map(({ id, name, peerUrls, clientUrls }) => ({
-      ID: id.toString(16),
-      name,
-      peerURLs: peerUrls,
-      clientURLS: clientUrls,
-    })),
+/** With --hex, etcdctl prints ids for tools such as jq, which round large numbers. Its release 3.5 writes `clientURLS` then. */
+function jsonOf({ connection, flags }: Job, response: object): object {
+  const isHex = connection.isEtcdctl && isSet(flags, "hex");
+  const convert = (_name: string, value: unknown): unknown => {
+    if (typeof value === "object" && value !== null && "ID" in value) {
+      return { ...value, clientURLS: "clientURLs" in value ? value.clientURLs : undefined };
+    }
+    return typeof value === "bigint" ? value.toString(16) : value;
   };
+  return isHex ? JSON.parse(JSON.stringify(goMessage(response), convert)) : goMessage(response);
 }
 
 function idOf({ args: [text = ""] }: Job): bigint {
@@ -138,9 +137,14 @@ function peerUrlsOf({ flags }: Job): readonly string[] {
   return urls.split(",");
 }
 
-function changed(id: bigint, verb: string, response: { readonly header: ResponseHeader }, more: readonly string[] = []): Result {
+function changed(
+  job: Job,
+  id: bigint,
+  verb: string,
+  response: { readonly header: ResponseHeader },
+): Required<Pick<Result, "simple" | "json">> {
   const [member, cluster] = [id, response.header.clusterId].map((each) => each.toString(16).padStart(16));
-  return { simple: () => [`Member ${member} ${verb} cluster ${cluster}`, ...more], json: () => goMessage(response) };
+  return { simple: () => [`Member ${member} ${verb} cluster ${cluster}`], json: () => jsonOf(job, response) };
 }
 
 function memberRow({ id, name, peerUrls, clientUrls, isLearner }: Decoded<typeof Member>): readonly unknown[] {

@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { IS_35, ONCE_EXPERIMENTAL, type Runbook } from "./play.js";
 
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
-/** With --hex, etcdctl 3.5 misspells this field, and so does ours: scripts rely on it. */
+/** With --hex, etcdctl 3.5 misspells this field. Ours has both spellings, since scripts rely on each. */
 const LATER_SPELLING = "clientURLs";
+const BOTH_SPELLINGS = /"clientURLs":(\[.*?\]),"clientURLS":\1/;
 
 export const SCRIPTS: Readonly<Record<string, Runbook>> = {
   "a script adds users while the server starts": async (host) => {
@@ -42,7 +43,7 @@ export const SCRIPTS: Readonly<Record<string, Runbook>> = {
     }
     for (const words of ["member list -w json --hex", "member list -w protobuf", "alarm list -w fields"]) {
       assert.equal(
-        await host.run(`synodctl --as-etcdctl ${words}`),
+        (await host.run(`synodctl --as-etcdctl ${words}`)).replace(BOTH_SPELLINGS, '"clientURLS":$1'),
         (await host.run(`$REAL/etcdctl ${words}`)).replace(LATER_SPELLING, "clientURLS"),
       );
     }
