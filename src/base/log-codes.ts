@@ -51,7 +51,7 @@ export const LOG_CODES = {
   "memory-kept": "Compacted history fills the memory, as during a slow backup or snapshot. Wait for its end, or add memory.",
   "memory-limit": "The memory limit of the container or machine has changed, and the server follows it.",
   "memory-quota": "The quota does not fit the memory. Lower it, or add memory.",
-  moved: "This server's address is not the listed one. If it does not vote, correct DNS or run `synodctl member update`.",
+  moved: "This server's address is not the listed one. If it does not vote, correct DNS or run `synod member update`.",
   "no-secret": "There is no secret. Copy a member's secret file, or set `SYNOD_SECRET`.",
   "old-disk": "A peer runs on an old copy of its directory. Reset that peer.",
   "open-to-all": "Other machines may read and write without a login. Turn on users or `client_ca`.",

@@ -3,6 +3,7 @@
  * decides whether the change would leave a quorum.
  */
 
+import { parseAddress } from "../../base/address.js";
 import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
 import type { Server } from "../../core/server/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
@@ -32,11 +33,11 @@ export function memberService(options: MemberServiceOptions): readonly Rpc[] {
   return [
     cold(
       Admin.method.changeMembers,
-      { access: "operator", needs: "caught-up", audit: ({ change }) => `${change.case} ${change.value}` },
+      { access: "operator", needs: "caught-up", audit: ({ change, address }) => `${change.case} ${change.value} ${address}`.trim() },
       async (request, call) => {
-        const change = changeOf(request.change);
+        const change = changeOf(request);
         if (change === null) {
-          const text = `The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0, or raise_level up to ${LEVEL_MAX}.`;
+          const text = `The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0, move with that and an address, or raise_level up to ${LEVEL_MAX}.`;
           throw new Refusal({ status: GRPC_STATUS.INVALID_ARGUMENT, text });
         }
         refuseIf(targetProblem(server.replicaStatus(), request.target));
@@ -62,14 +63,19 @@ function waitMs({ responder, stream }: Call, usualMs: number): number {
   return Math.max(1, Math.min(usualMs, (responder.deadlineMs(stream) ?? usualMs) - ANSWER_AHEAD_MS));
 }
 
-function changeOf({ case: kind, value }: ChangeMembersRequest["change"]): MembershipChange | null {
+function changeOf({ change: { case: kind, value }, address }: ChangeMembersRequest): MembershipChange | null {
   if (kind === undefined || value < 1n || value > BigInt(Number.MAX_SAFE_INTEGER)) {
     return null;
   }
   if (kind === "raiseLevel") {
     return value <= LEVEL_MAX ? { kind, level: Math.max(Number(value), LEVEL_MIN) } : null;
   }
-  return { kind, replica: replicaId(Number(value)) };
+  const replica = replicaId(Number(value));
+  if (kind === "move") {
+    const parsed = parseAddress(address);
+    return "problem" in parsed ? null : { kind, replica, address: addressOf(parsed.canonical) };
+  }
+  return { kind, replica };
 }
 
 /** The named successor or, by default, the most advanced live voter that is not the coordinator. */

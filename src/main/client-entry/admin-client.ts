@@ -31,6 +31,7 @@ export type OperatorRequestOptions = RequestOptions & {
 /** One change of membership. `moveTieBreak` makes the voter decide between two equal halves. `replica` is a ReplicaId. */
 export type MemberChange =
   | { readonly kind: "promote" | "remove" | "moveTieBreak"; readonly replica: number }
+  | { readonly kind: "move"; readonly replica: number; readonly address: string }
   | { readonly kind: "raiseLevel"; readonly level: number };
 
 /** The client waits this much longer than the server, so that it hears why the server gave up. Milliseconds. */
@@ -73,7 +74,7 @@ export class AdminClient {
   async changeMembers(wanted: MemberChange, options: OperatorRequestOptions = {}): Promise<number> {
     const value = wanted.kind === "raiseLevel" ? wanted.level : checkWhole("the id of the member", wanted.replica, 1);
     const change = { case: wanted.kind, value: BigInt(value) };
-    const request = { change, target: await this.target(options) };
+    const request = { change, address: wanted.kind === "move" ? wanted.address : "", target: await this.target(options) };
     return Number((await this.caller.writeOnce(methodOf(Admin.method.changeMembers), request, options)).slot);
   }
 

@@ -26,7 +26,7 @@ export function tickMoving(state: ReplicaState, out: Outbox): void {
   }
   if (configuration.roster.length > 1) {
     const text = `This server runs at ${address}, but the members know it at ${listed}, so it does not vote.`;
-    const remedy = `Start it at ${listed}, or give it this address with \`etcdctl member update\`.`;
+    const remedy = `Start it at ${listed}, or give it this address with \`synod member update\`.`;
     notice(state, out, "warn", "moved", `${text} ${remedy} If ${listed} is its name, it votes once DNS is right.`);
   } else if (state.membership.changedAt === NEVER && currentLevel(state) >= MOVE_LEVEL && mayChange(state)) {
     const result = applyChange(configuration, { kind: "move", replica, address }, replica);

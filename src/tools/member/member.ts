@@ -40,6 +40,17 @@ export async function runMemberChange(kind: "remove" | "promote", name: string, 
   return change(operator, flags, { change: { kind, replica }, done, wasSo, waitMs });
 }
 
+/** Tells the cluster a member's new address. */
+export async function runMemberUpdate(name: string, text: string, flags: Flags): Promise<number> {
+  const waitMs = waitOf(flags, SETTLE_MS);
+  using operator = await operatorOf(flags);
+  const view = await operator.view();
+  const replica = idOf(view, name, await operator.self());
+  const address = newAddress(view, text);
+  const done = `server ${replica} is listed at ${address}; start it with that my_paxos`;
+  return change(operator, flags, { change: { kind: "move", replica, address }, done, wasSo: done, waitMs });
+}
+
 /** Waits for a new server and makes it a voter; without an address it says how to start one. */
 export async function runMemberAdd(text: string | undefined, flags: Flags): Promise<number> {
   const waitMs = waitOf(flags, ARRIVE_MS);

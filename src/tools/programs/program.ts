@@ -238,6 +238,13 @@ const member: Group = {
       run: async ({ args: [name = ""], flags }) => (await tools()).runMemberChange("promote", name, flags),
     },
     {
+      ...ONE_MEMBER,
+      name: "update",
+      summary: "give a member a new address; then start its server there",
+      args: { ...ONE_MEMBER.args, "<address>": "its new address (my_paxos)" },
+      run: async ({ args: [name = "", address = ""], flags }) => (await tools()).runMemberUpdate(name, address, flags),
+    },
+    {
       ...CHANGE,
       name: "replace",
       summary: "add a new server, wait until it votes, then remove the old one",

@@ -52,7 +52,7 @@ async function idOf(cluster: Cluster, index: number): Promise<string> {
 
 async function move(cluster: Cluster, index: number): Promise<void> {
   const [server, address] = [cluster.server(index), `127.0.0.1:${(await freePorts(1))[0]}`];
-  await operate(cluster, SYNODCTL, `member update ${await idOf(cluster, index)} --peer-urls=http://${address}`);
+  await operate(cluster, SYNOD, `member update ${await idOf(cluster, index)} ${address}`);
   await server.stop();
   server.start({ my_paxos: address }, [cluster.server(0).paxosAddress]);
   await awaitProbe(server.clientAddress, ["/readyz"]);
