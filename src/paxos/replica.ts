@@ -51,7 +51,7 @@ export { fullDisksSentence } from "./views/disks.js";
 export { isMemoryKnown, smallestMemory } from "./views/memory.js";
 export { riskSentence } from "./views/risk.js";
 export { awaitsVote, isListedAt, unconnectedVoters } from "./views/standing.js";
-export { blockedSentence, type ReplicaStatus, statusOf } from "./views/status.js";
+export { blockedSentence, type ReplicaStatus, statusOf, strandedSentence } from "./views/status.js";
 
 /** Advances the replica by one event. `event.now` never goes back. Throws AssertionFailure where an invariant does not hold. */
 export function step(state: ReplicaState, event: Event): readonly Effect[] {

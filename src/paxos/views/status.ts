@@ -312,6 +312,15 @@ export function blockedSentence(state: ReplicaState): string | null {
     : (leftBehindSentence(state) ?? contradictionSentence(state) ?? missingSentence(state));
 }
 
+/** Why this server would have no quorum even if all its members came back; null if nothing shows that (PROTOCOL §5.6). */
+export function strandedSentence(state: ReplicaState): string | null {
+  if (!hasIdentity(state)) {
+    return null;
+  }
+  const leftBehind = hasQuorum(state, (replica) => counts(state, replica)) ? null : leftBehindSentence(state);
+  return claimedText(state) ?? (hasRoundLeft(state) ? leftBehind : forgedRoundText(state));
+}
+
 /** Our coordinator proposes a change whose new voters have no quorum, and nothing is decided before it is (PROTOCOL §4.3). */
 function openChangeSentence(state: ReplicaState): string | null {
   const open = state.durable.accepted.get(slotAfter(state.decided));
