@@ -12,7 +12,7 @@ import { StoreError } from "./terms/store-error.js";
 import { type Outage, verdictOf } from "./terms/wait-policy.js";
 
 /**
- * In rising order. A server keeps a stage once it has reached it, except while it has dropped its state to load another.
+ * In rising order. A server keeps a stage once it has reached it, except while it has dropped its state to load another, or is stranded.
  *
  * | stage       | the server                                                                                   |
  * |-------------|----------------------------------------------------------------------------------------------|
@@ -34,6 +34,7 @@ const LARGE_CHANGES_MIN = 10_000;
 export type KnowledgeOptions = {
   readonly server: {
     readonly serves: boolean;
+    readonly isStranded: boolean;
     readonly withoutCoordinatorMs: number;
     nowMicros(): number;
     read(waiter: ReadWaiter): void;
@@ -65,7 +66,8 @@ export class Knowledge {
   }
 
   has(need: Stage): boolean {
-    return RANK[need] <= (this.options.applier.isDropped ? RANK.nothing : RANK[this.stage]);
+    const { applier, server } = this.options;
+    return RANK[need] <= (applier.isDropped ? RANK.nothing : RANK[this.stage]) && (!server.isStranded || RANK[need] < RANK.data);
   }
 
   /** The calls that wait. */

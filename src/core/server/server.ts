@@ -10,7 +10,7 @@
 
 import { unreachable } from "../../base/assert.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { CHECKPOINT_SLOTS, configurationAt, type ReplicaState, type ReplicaStatus } from "../../paxos/replica.js";
+import { CHECKPOINT_SLOTS, configurationAt, type ReplicaState, type ReplicaStatus, strandedSentence } from "../../paxos/replica.js";
 import { levelOf } from "../../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../paxos/terms/message.js";
@@ -69,6 +69,8 @@ export class Server {
   readonly happenings: Happenings;
   /** Why this server applies nothing more; null while it does. */
   private unreadable: string | null = null;
+  /** Why this server waits for no quorum, and refuses its clients; null while it has one or waits for one. */
+  private stranded: string | null = null;
   /** When this server lost its coordinator, in microseconds; null while it has one. */
   private coordinatorLostAt: number | null = Number.NEGATIVE_INFINITY;
 
@@ -199,9 +201,14 @@ export class Server {
     return units;
   }
 
-  /** Whether requests are taken: not before the start, after the end, or in quarantine. */
+  /** Whether requests are taken: not before the start, after the end, in quarantine, or while stranded. */
   get serves(): boolean {
     return this.life.serves;
+  }
+
+  /** Whether this server is cut off, and knows that no returning member would end that. */
+  get isStranded(): boolean {
+    return this.stranded !== null;
   }
 
   /** Whether a restart is of no use: the server takes requests, or loads a state and will then. */
@@ -314,6 +321,7 @@ export class Server {
       this.coordinatorLostAt ??= this.clock.nowMicros();
     } else {
       this.coordinatorLostAt = null;
+      this.checkStranded();
       work.onCoordinator(coordinator);
     }
     proposals.onCoordination(coordinator, active);
@@ -403,6 +411,7 @@ export class Server {
   /** See pulse.ts for how often. */
   private onTick(): void {
     const now = this.nowMicros();
+    this.checkStranded(); // before `knowledge` lets waiting calls read what a server that is cut off has
     for (const chore of this.chores) {
       chore.tick?.(now);
     }
@@ -437,6 +446,19 @@ export class Server {
     this.unreadable = text;
     this.parts.driver.stop();
     this.onQuarantined(text);
+  }
+
+  /** Refuses clients as a quarantine does, but only while the reason lasts. A server that has just started first has time to find its quorum. */
+  private checkStranded(): void {
+    const why = this.knowledge.isCutOff ? strandedSentence(this.parts.replica) : null;
+    if (why !== null && this.life.serves) {
+      this.stranded = why;
+      this.life.refuseRequests(why);
+      this.failAll(why);
+    } else if (why === null && this.stranded !== null) {
+      this.life.takeRequests(this.stranded);
+      this.stranded = null;
+    }
   }
 
   private failAll(why: string): void {
