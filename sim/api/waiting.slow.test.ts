@@ -6,10 +6,11 @@ import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import type { DescMessage, DescMethod, MessageInitShape } from "@bufbuild/protobuf";
+import { Election } from "../../src/api/gen/etcd/election_pb.js";
 import { Lock } from "../../src/api/gen/etcd/lock_pb.js";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
+import { Auth, AuthenticateResponseSchema, Cluster, KV, Lease, Maintenance, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
 import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { encode } from "../../src/api/rpc/messages.js";
+import { decode, encode } from "../../src/api/rpc/messages.js";
 import { present } from "../../src/base/assert.js";
 import { utf8Encode } from "../../src/base/utf8.js";
 import { OPERATOR } from "../../src/core/kv/auth/model.js";
@@ -26,13 +27,14 @@ const TABLE = new URL("../../../sim/api/waiting.txt", import.meta.url);
 const SETTINGS = { requestTimeoutMs: 5000, quorum: "majority" } as const;
 const DEADLINE_MS = 12_000;
 
-type Client = { readonly metadata: Metadata; readonly deadlineMs: number | undefined };
+type Client = { readonly metadata: Metadata; readonly deadlineMs: number | undefined; readonly logsIn?: true };
 const grpc = (headers: Record<string, string>): Client => ({ metadata: Object.entries(headers), deadlineMs: DEADLINE_MS });
 const GO = { "user-agent": "grpc-go/1.59.0", "client-api-version": "3.5" };
 
 const CLIENTS: Readonly<Record<string, Client>> = {
   go: grpc(GO),
   "go+hasleader": grpc({ ...GO, hasleader: "true" }),
+  "go+password": { ...grpc(GO), logsIn: true },
   python: grpc({ "user-agent": "grpc-python" }),
   "python without deadline": { ...grpc({ "user-agent": "grpc-python" }), deadlineMs: undefined },
   nameless: grpc({}),
@@ -60,6 +62,7 @@ const CALLS: Readonly<Record<string, Request>> = {
   LeaseKeepAlive: request(Lease.method.leaseKeepAlive, { ID: 1n }),
   Watch: request(Watch.method.watch, { requestUnion: { case: "createRequest", value: { key } } }),
   Lock: request(Lock.method.lock, { name: key }),
+  Observe: request(Election.method.observe, { name: key }),
   MemberList: request(Cluster.method.memberList, { linearizable: true }),
   RoleList: request(Auth.method.roleList, {}),
   Snapshot: request(Maintenance.method.snapshot, {}),
@@ -83,6 +86,32 @@ async function restart(cluster: TestCluster, at: number, agoMs: number): Promise
   await cluster.run(agoMs);
 }
 
+const CALLER = callerOf({ remoteAddress: "127.0.0.1", remotePort: 1 });
+
+/** Turns users on, and returns the header with a token of root. */
+async function logIn(cluster: TestCluster, at: number): Promise<Metadata> {
+  const root = { name: "root", password: "secret" };
+  let answer = new Uint8Array();
+  for (const { path, message } of [
+    request(Auth.method.userAdd, root),
+    request(Auth.method.userGrantRole, { user: "root", role: "root" }),
+    request(Auth.method.authEnable, {}),
+    request(Auth.method.authenticate, root),
+  ]) {
+    const endings: string[] = [];
+    const onMessage = (bytes: Uint8Array): void => {
+      answer = bytes.slice();
+    };
+    const onEnd = (ending: Ending) => endings.push(describe(ending));
+    present(cluster.machine(at).port, "the server listens")
+      .begin(path, { ...grpc({}), caller: CALLER, windowBytes: 2 ** 20, onMessage, onEnd })
+      .request(message);
+    await cluster.until(() => endings.length > 0);
+    deepEqual(endings, ["OK"], path);
+  }
+  return [["token", decode(AuthenticateResponseSchema, answer).token]];
+}
+
 /** Synod's own texts go on to name servers, which is left out. */
 function describe({ status, text, trailers }: Ending): string {
   const name = Object.entries(GRPC_STATUS).find(([, number]) => number === status)?.[0];
@@ -95,17 +124,17 @@ async function answersTo(client: Client, reach: (typeof STATES)[string]): Promis
   const cluster = await TestCluster.started(3, SETTINGS);
   const at = (present(cluster.coordinator(), "there is a coordinator") + 1) % 3;
   await cluster.outcomeOf(cluster.put(at, "k", "v"));
+  const metadata = [...client.metadata, ...(client.logsIn ? await logIn(cluster, at) : [])];
   await cluster.run(1500);
   cluster.kill((at + 1) % 3);
   cluster.kill((at + 2) % 3);
   await reach(cluster, at);
   const port = present(cluster.machine(at).port, "the server listens");
-  const caller = callerOf({ remoteAddress: "127.0.0.1", remotePort: 1 });
   const from = cluster.engine.now;
   const answers = new Map<string, string>();
   for (const [name, { path, message }] of Object.entries(CALLS)) {
     const onEnd = (ending: Ending) => answers.set(name, `${Math.round((cluster.engine.now - from) / 1e6)} s ${describe(ending)}`);
-    port.begin(path, { ...client, caller, windowBytes: 2 ** 20, onMessage: () => {}, onEnd }).request(message.slice());
+    port.begin(path, { ...client, metadata, caller: CALLER, windowBytes: 2 ** 20, onMessage: () => {}, onEnd }).request(message.slice());
   }
   await cluster.run(DEADLINE_MS);
   return answers;
@@ -141,7 +170,7 @@ test("calls at a server without a quorum end as waiting.txt says", async () => {
 
 test("root gets a snapshot that it asks for just before the server misses its coordinator, whatever its client", async () => {
   const answers: Record<string, string> = {};
-  const patient = Object.entries(CLIENTS).filter(([name]) => !name.endsWith("hasleader"));
+  const patient = Object.entries(CLIENTS).filter(([name, { logsIn }]) => !name.endsWith("hasleader") && !logsIn);
   for (const [name, { metadata }] of patient) {
     const cluster = await TestCluster.started(3, { ...SETTINGS, certUsers: "true" });
     const at = (present(cluster.coordinator(), "there is a coordinator") + 1) % 3;
@@ -153,7 +182,7 @@ test("root gets a snapshot that it asks for just before the server misses its co
     equal(server.store.auth.isEnabled, true);
     cluster.lose = () => true; // unlike a kill, this is not noticed at once
     const proof = { kind: "certificate", commonName: "root", authority: "" } as const;
-    const caller = { ...callerOf({ remoteAddress: "127.0.0.1", remotePort: 1 }), proof };
+    const caller = { ...CALLER, proof };
     const { path, message } = present(CALLS["Snapshot"], "it is in the table");
     const onEnd = (ending: Ending) => Object.assign(answers, { [name]: describe(ending) });
     const port = present(cluster.machine(at).port, "the server listens");

@@ -1,11 +1,19 @@
 /**
- * Ends long-lived streams when this server stops. When it has had no coordinator for so long that other servers may have one, it ends
- * those whose clients have asked for that, or will move to another server. Other clients would never hear an event again.
+ * Ends long-lived streams that this server cannot serve. A lost quorum ends a stream only in these cases, because many clients never hear
+ * an event again once theirs has ended.
+ *
+ * | the client                                   | that is                                                              | error     |
+ * |----------------------------------------------|----------------------------------------------------------------------|-----------|
+ * | would otherwise wait for ever                | any, at a stranded server: like one that stops, it takes no streams  | `stopped` |
+ * | has asked for it                             | one that sends `hasleader`                                           | NO_LEADER |
+ * | can open it again without the missing quorum | Synod's, and Go's unless it may have to log in; no library's Observe | CUT_OFF   |
  */
 
+import type { Auth } from "../../core/kv/auth/auth-table.js";
 import type { Server } from "../../core/server/server.js";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { ServerStream } from "../../grpc/terms/service.js";
-import { policyOf, reopensStreams } from "../rpc/client-policy.js";
+import { GO_HEADER, OWN_AGENT, policyOf } from "../rpc/client-policy.js";
 import { CUT_OFF, NO_LEADER, stopped } from "../rpc/terms/etcd-errors.js";
 import type { Failure } from "../rpc/terms/failure.js";
 import { Poller } from "../rpc/terms/timers.js";
@@ -13,7 +21,8 @@ import { Poller } from "../rpc/terms/timers.js";
 /** As in etcd, a stream survives this many election timeouts without a leader. */
 const ELECTIONS_MAX = 3;
 
-type GuardedServer = Pick<Server, "clock" | "withoutCoordinatorMs" | "takesStreams">;
+type Users = Pick<Auth, "isEnabled" | "isUnused">;
+type GuardedServer = Pick<Server, "clock" | "withoutCoordinatorMs" | "takesStreams"> & { readonly store: { readonly auth: Users } };
 
 export class StreamGuard {
   private readonly server: GuardedServer;
@@ -26,9 +35,9 @@ export class StreamGuard {
   }
 
   /** Calls `end` when `stream` has to end. */
-  add(stream: ServerStream, end: (why: Failure) => void, { isReopened = reopensStreams(stream.metadata) } = {}): void {
+  add(stream: ServerStream, end: (why: Failure) => void, { mayBeReopened = true } = {}): void {
     const { server } = this;
-    const withoutLeader = policyOf(stream.metadata) === "needs-leader" ? NO_LEADER : isReopened ? CUT_OFF : undefined;
+    const { metadata } = stream;
     let misses = 0;
     this.poller.add(() => {
       if (stream.closed) {
@@ -37,10 +46,21 @@ export class StreamGuard {
       misses = server.withoutCoordinatorMs > 0 ? misses + 1 : 0;
       if (!server.takesStreams) {
         end(stopped("This server takes no requests any more."));
-      } else if (misses >= ELECTIONS_MAX && withoutLeader !== undefined) {
-        end(withoutLeader);
+      } else if (misses >= ELECTIONS_MAX && policyOf(metadata) === "needs-leader") {
+        end(NO_LEADER);
+      } else if (misses >= ELECTIONS_MAX && mayBeReopened && reopensWithoutQuorum(metadata, server.store.auth)) {
+        end(CUT_OFF);
       }
       return false;
     });
   }
+}
+
+/**
+ * Synod's client keeps its token. Go's logs in before each stream if it has a password, and gives its watchers up if that fails. A login
+ * needs a quorum once a store has had users. While they are off, no token shows which client has a password.
+ */
+function reopensWithoutQuorum(metadata: Metadata, { isEnabled, isUnused }: Users): boolean {
+  const mayLogIn = isEnabled ? metadataGet(metadata, "token") !== undefined : !isUnused;
+  return metadataGet(metadata, "user-agent") === OWN_AGENT || (metadataGet(metadata, GO_HEADER) !== undefined && !mayLogIn);
 }

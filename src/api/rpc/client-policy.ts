@@ -9,7 +9,7 @@ import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/
 import { Refusal } from "./terms/etcd-errors.js";
 
 /** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */
-const OWN_AGENT = "synod";
+export const OWN_AGENT = "synod";
 /** The gateway gives this name to each call by JSON. */
 export const GATEWAY_AGENT = "synod-gateway";
 
@@ -42,12 +42,7 @@ const GO_STREAM: Redirect = { waitMs: 0, code: "unavailable", drains: true };
 const OWN_CALL: Redirect = { waitMs: 250, code: "unavailable", drains: false };
 
 /** Set by the interceptor of Go's etcd client that also repeats its calls. */
-const GO_HEADER = "client-api-version";
-
-/** Whether the client is known to open a stream of watches or renewals again when that ends. */
-export function reopensStreams(metadata: Metadata): boolean {
-  return metadataGet(metadata, "user-agent") === OWN_AGENT || metadataGet(metadata, GO_HEADER) !== undefined;
-}
+export const GO_HEADER = "client-api-version";
 
 type Door = { readonly method: DescMethod; readonly needs: Stage; readonly needsQuorum?: (message: Uint8Array) => boolean };
 

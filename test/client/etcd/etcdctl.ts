@@ -44,9 +44,9 @@ export class Etcdctl {
     return `$ etcdctl ${words}\n${comparable(stdout + stderr)}[${status}]\n`;
   }
 
-  /** Starts a line that goes on until it is ended. */
-  start(words: string): RunningEtcdctl {
-    return new RunningEtcdctl(this.program, this.argumentsOf(words));
+  /** Starts a line that goes on until it is ended. `user`: a name and a password, which may have spaces. */
+  start(words: string, user?: string): RunningEtcdctl {
+    return new RunningEtcdctl(this.program, [...(user === undefined ? [] : [`--user=${user}`]), ...this.argumentsOf(words)]);
   }
 
   private argumentsOf(words: string): readonly string[] {

@@ -5,6 +5,9 @@ import { test } from "node:test";
 import { connect, type StoreError } from "../../../src/client/index.js";
 import { withCluster } from "../../support/cluster.js";
 import { RawChannel } from "../../support/grpc-call.js";
+import { askHttp } from "../../support/http-ask.js";
+import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth } from "../../support/stores.js";
+import { pause, until } from "../../support/wait.js";
 import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.js";
 
 const REQUEST_TIMEOUT_MS = 1000;
@@ -51,3 +54,34 @@ test("patient clients outlast a loss of quorum, and their writes are applied onc
     assert.equal(Number((await cluster.awaitEqual()).revision - before), 2);
   });
 });
+
+/** Without a leader for this long, a server has had time to end a stream, and then to fail a login. */
+const OUTAGE_MS = 12_000;
+
+for (const users of LACKS_ETCDCTL ? [] : (["on", "off again", "unused"] as const)) {
+  const options = { ...CHEAP_LOGINS, size: 3, byEtcdFlags: true };
+  testOnBoth(`a Go client with a password keeps its watch through a loss of quorum, with users ${users}`, options, async (servers) => {
+    const at = ((await servers.leader()) + 1) % 3;
+    const others = servers.cluster.others(at).map(({ index }) => index);
+    const put = (value: string) => until("a put", () => servers.ask(at, "kv/put", { key: btoa("job/1"), value: btoa(value) }));
+    await (users !== "unused" && servers.enableUsers());
+    if (users === "off again") {
+      await servers.ask(at, "auth/disable");
+      servers.token = "";
+    }
+    await put("first");
+    // `etcdctl watch` would require a leader.
+    const observer = new Etcdctl(servers.endpoint(at)).start("elect -l job", `root:${ROOT_PASSWORD}`);
+    await observer.prints("first");
+    await put("second");
+    await observer.prints("second");
+    others.forEach(servers.pause, servers);
+    const metrics = async () => (await askHttp(servers.endpoint(at), "/metrics", "", { method: "GET" })).text;
+    await until("the server to miss its leader", async () => /^etcd_server_has_leader 0$/m.test(await metrics()) || null);
+    await pause(OUTAGE_MS);
+    others.forEach(servers.resume, servers);
+    await put("third");
+    await observer.prints("third");
+    await observer.end("SIGKILL");
+  });
+}

@@ -144,7 +144,7 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
       seen = await next(seen);
     }
   };
-  options.guard.add(stream, end, { isReopened: false }); // no library does that for an observer
+  options.guard.add(stream, end, { mayBeReopened: false }); // no library does that for an observer
   stream.onCancel(() => client.cancel());
   stream.sendHeaders();
   follow().catch((error: unknown) => end(failureOf(error)));
