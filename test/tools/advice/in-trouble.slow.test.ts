@@ -15,6 +15,8 @@ const TROUBLES = {
   "is fenced": "synod fence --endpoints $C1",
   "has a learner": `etcdctl ${ADD} --learner`,
 };
+/** What ours keeps of etcdctl 3.5, as docs/reference/commands.md says. */
+const OF_RELEASE_35 = /,"clientURLS":\[.*?\]|(?<=alarm:\w+) /g;
 const COMMANDS = ["endpoint health", "endpoint health -w json", "alarm list", "get k", "member list", "member list -w json --hex"];
 
 for (const [trouble, cause] of Object.entries(TROUBLES)) {
@@ -24,9 +26,7 @@ for (const [trouble, cause] of Object.entries(TROUBLES)) {
     await desk.shows("etcdctl put k v", /^OK/);
     await desk.run(cause);
     const shownBy = async (program: string, command: string): Promise<string> =>
-      (await desk.run(`${program} ${command} 2>&- && echo 0 || echo $?`))
-        .replace(/[\d.]+[mµ]s/g, "TIME")
-        .replace(/,"clientURLS":\[.*?\]/g, "");
+      (await desk.run(`${program} ${command} 2>&- && echo 0 || echo $?`)).replace(/[\d.]+[mµ]s/g, "TIME").replace(OF_RELEASE_35, "");
     for (const command of COMMANDS) {
       equal(await shownBy("etcdctl", command), await shownBy(REAL, command), command);
     }
