@@ -27,11 +27,11 @@ export class Login {
   }
 
   /** Runs one attempt with a token, and again with a new one if that was refused. If the new one has never worked, a third would not help. */
-  async run<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds, kind: RequestKind): Promise<T> {
+  async run<T>(send: (token: Metadata, isFirst: boolean) => Promise<T>, bounds: Bounds, kind: RequestKind): Promise<T> {
     for (let isFirst = true; ; isFirst = false) {
       const token = await this.token.get(bounds);
       try {
-        const result = await send(token);
+        const result = await send(token, isFirst);
         this.accepted.add(token);
         return result;
       } catch (error) {

@@ -21,7 +21,7 @@ export type RequestKind = "read" | "repeatable" | "once";
 /** What `ask` uses of a `Login`, which itself asks the servers. */
 type TokenSource = {
   readonly token: { get(bounds: Bounds): Promise<Metadata> };
-  run<T>(send: (token: Metadata) => Promise<T>, bounds: Bounds, kind: RequestKind): Promise<T>;
+  run<T>(send: (token: Metadata, isFirst: boolean) => Promise<T>, bounds: Bounds, kind: RequestKind): Promise<T>;
 };
 
 /** What has to succeed before each attempt, in this order. Both have the time of the whole request. */
@@ -111,12 +111,16 @@ export class Servers {
     for (let round = 0; ; round++) {
       // A server answers just ahead of the deadline. In the time that is left then, a second refusal might not get back.
       const lastMs = kind === "once" && round > 0 ? Math.max(LAST_MS, spareMs) : LAST_MS;
-      for (const endpoint of this.order) {
+      for (let endpoint of this.order) {
         if (failures.length > 0 && (runtime.steadyMs() + lastMs >= bounds.endsAt || bounds.signal?.aborted === true)) {
           throw combine(failures, outcome);
         }
+        const send = (token: Metadata, isFirst = true): Promise<T> => {
+          endpoint = isFirst ? endpoint : this.endpoint; // the new login may have found this server silent
+          return attemptAt(endpoint, token);
+        };
         try {
-          const answer = await (login?.run((token) => attemptAt(endpoint, token), bounds, kind) ?? attemptAt(endpoint, EMPTY_METADATA));
+          const answer = await (login?.run(send, bounds, kind) ?? send(EMPTY_METADATA));
           this.refusedSince = undefined;
           return answer;
         } catch (error) {

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "../../../../src/client/index.js";
 import { root } from "../../../release/house/texts.js";
+import { Relay } from "../../../support/relay.js";
 import { type Servers, testOnBoth } from "../../../support/stores.js";
 import { PATIENCE_MS, pause } from "../../../support/wait.js";
 import { patient } from "../faults/cast.js";
@@ -77,6 +78,31 @@ testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
     });
     const [written] = await Promise.all([counts, change]);
     deepEqual(await atOnce(20, async (index) => (await db.entry(`busy/${index}`))?.version), written);
+  });
+
+  await t.test("after a login that has failed over, a write leaves the server that refused its token", async () => {
+    const relay = await Relay.to(servers.endpoint(0));
+    let isLeaving = false;
+    let attempts = 0;
+    const password = (): string => {
+      if (isLeaving) {
+        relay.close();
+      }
+      return "pass:word";
+    };
+    await using moving = patient([relay.endpoint, servers.endpoint(0)], {
+      tls: { ca },
+      login: { user: "app", password },
+      observe: (event) => {
+        attempts = event.kind === "request" ? event.attempts : attempts;
+      },
+    });
+    await moving.put("app/moving", "1");
+    await servers.logIn("root", "pass:word");
+    await servers.ask(0, "auth/user/changepw", { name: "app", password: "pass:word" });
+    isLeaving = true;
+    await moving.put("app/moving", "2");
+    equal(attempts, 2);
   });
 
   await t.test("refusals have their codes", async () => {
