@@ -5,7 +5,7 @@ import { isLoopback, socketPathOf } from "../../base/address.js";
 import { commonNameOf, hostNamesOf, namesHost } from "./certificate.js";
 import { certificatesIn, shownOn, verify } from "./chain.js";
 import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
-import { CLOSED_EARLY, type HandshakeProblem, handshakeProblem, NO_TLS, ofItsCertificate, otherProblem, REFUSED } from "./reasons.js";
+import { CLOSED_EARLY, type HandshakeProblem, handshakeProblem, ofItsCertificate, otherProblem, REFUSED } from "./reasons.js";
 import type { Revoked } from "./revocation.js";
 import { commonSecret, differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
 
@@ -149,7 +149,7 @@ function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolic
   });
   return explained(socket, (error) => {
     const problem = handshakeProblem(error);
-    if (problem?.code === NO_TLS) {
+    if (problem?.code === REFUSED.noTls) {
       return problem;
     }
     const isOtherVersion = problem?.code === REFUSED.otherVersion;

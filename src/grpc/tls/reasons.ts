@@ -10,11 +10,11 @@ export const REFUSED = {
   otherVersion: "EOTHERVERSION",
   /** A Synod server without a certificate answers so. */
   noCommonCipher: "ENOCIPHER",
+  /** The handshake was answered in plain text. */
+  noTls: "ENOTLS",
   other: "EPROOF",
 } as const;
 
-/** The code of a handshake that was answered in plain text. That is no refusal: a proxy may answer so for a server that is down. */
-export const NO_TLS = "ENOTLS";
 /** The code of a handshake that got no answer but the end of its connection: from a plain etcd, or a proxy whose server is down. */
 export const CLOSED_EARLY = "ECLOSEDEARLY";
 
@@ -37,7 +37,7 @@ const FLAWS: Readonly<Record<string, HandshakeProblem>> = {
 
 const REJECTED = { code: REFUSED.ourCertificate, text: "it does not accept our certificate" };
 const OTHER_VERSION = { code: REFUSED.otherVersion, text: "it allows no version of TLS that we do (tls_min_version, tls_max_version)" };
-const PLAIN_TEXT = { code: NO_TLS, text: "it does not speak TLS" };
+const PLAIN_TEXT = { code: REFUSED.noTls, text: "it does not speak TLS" };
 /** By what OpenSSL says of the handshake: what the other side did or lacks. From version 3.2 on it says "ssl/tls" for "sslv3". */
 const REASONS: Readonly<Record<string, HandshakeProblem>> = {
   "no shared cipher": otherProblem("it knows no cipher that we use"),

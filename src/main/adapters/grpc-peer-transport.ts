@@ -12,7 +12,7 @@ import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { StreamHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Security } from "../../grpc/tls/client.js";
-import { isRefusedProof, NO_TLS } from "../../grpc/tls/reasons.js";
+import { isRefusedProof, REFUSED } from "../../grpc/tls/reasons.js";
 import { buildHeaders, buildInHeaders } from "./build-headers.js";
 import type { LookUp } from "./name-lookup.js";
 import { decodePeerFrame, encodePeerFrame, PieceJoiner, piecesOf } from "./peer-frame.js";
@@ -205,7 +205,7 @@ class ExchangeCall implements OutboundStream {
 
 /** `isUnanswered`: the handshake was done, and no SETTINGS came. As `lost`, it would be dialled again without a pause, for ever. */
 function endOfConnection(reason: string, code: string | undefined, isUnanswered: boolean): StreamEnd {
-  if (code === NO_TLS) {
+  if (code === REFUSED.noTls) {
     return { kind: "turned-away", reason: "its address answers, but not by TLS; a proxy there must pass TCP through" };
   }
   if (isRefusedProof(code)) {

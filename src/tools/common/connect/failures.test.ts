@@ -47,15 +47,15 @@ test("a refused certificate ends a lasting command, with its hint", async (conte
   match(explainRequest(error).hint ?? "", /^--endpoints with a host that the certificate names/);
 });
 
-for (const [what, answer] of [
-  ["hangs up", ""],
-  ["answers in plain text", "HTTP/1.1 503 Service Unavailable\r\n\r\n"],
+for (const [what, answer, isRefusal] of [
+  ["hangs up", "", false],
+  ["answers in plain text", "HTTP/1.1 503 Service Unavailable\r\n\r\n", true],
 ] as const) {
   for (const [proof, options] of Object.entries({ certificates: { tls: { ca: pem("ca") } }, "a secret": SECRET })) {
-    test(`a proxy that ${what} is an outage for a client with ${proof}`, async (context) => {
+    test(`a proxy that ${what} is ${isRefusal ? "a refusal" : "an outage"} for a client with ${proof}`, async (context) => {
       const error = await lastingFailure(context, await callerOf(context, proxy(answer), options));
-      equal(isRefusedByAll(error), false);
-      equal(isServerAway(error), true);
+      equal(isRefusedByAll(error), isRefusal);
+      equal(isRefusal || isServerAway(error), true);
     });
   }
 }

@@ -16,7 +16,7 @@ import { LOOKING_UP } from "../../../client/calls/line.js";
 import { OTHER_CLUSTER } from "../../../client/calls/own-cluster.js";
 import type { StoreError, StoreErrorCode } from "../../../client/error.js";
 import { FIRST_KEY } from "../../../client/wire/keys.js";
-import { CLOSED_EARLY, NO_TLS, REFUSED } from "../../../grpc/tls/reasons.js";
+import { CLOSED_EARLY, REFUSED } from "../../../grpc/tls/reasons.js";
 import { asTyped, shellWord } from "../../../terminal/as-typed.js";
 import { CliError, EXIT } from "../../../terminal/errors.js";
 import { printable, textOf } from "../../../terminal/output/text.js";
@@ -63,7 +63,7 @@ export const hintsWith = (of: "--" | "--dest-"): Hints => ({
     [REFUSED.otherHost, "--endpoints with a host that the certificate names, or a certificate with this host as subjectAltName"],
     [REFUSED.outOfDate, "a new certificate on that server; it takes the new files while it runs"],
     [REFUSED.noCommonCipher, withoutTls(of)],
-    [NO_TLS, withoutTls(of)],
+    [REFUSED.noTls, withoutTls(of)],
     [CLOSED_EARLY, withoutTls(of)],
     [UNUSABLE_TLS, `${of}cacert, ${of}cert and ${of}key with files in PEM form that belong together`],
     [LOOKING_UP, "--command-timeout 30s\nwaits longer; a silent name server in /etc/resolv.conf delays every lookup"],

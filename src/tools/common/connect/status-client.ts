@@ -6,7 +6,7 @@
 import type { StatusResponse } from "../../../api/gen/admin_pb.js";
 import { failedBy, hasServerCode, isHandshakeRefused } from "../../../client/calls/call-error.js";
 import { StoreError } from "../../../client/error.js";
-import { NO_TLS, REFUSED } from "../../../grpc/tls/reasons.js";
+import { REFUSED } from "../../../grpc/tls/reasons.js";
 import { AdminClient, type AdminOptions } from "../../../main/client-entry/admin-client.js";
 import type { Refusal } from "../operator/gather.js";
 
@@ -64,7 +64,7 @@ export class StatusClient {
   }
 
   lacksTls(error: unknown): boolean {
-    return error instanceof StoreError && (failedBy(error, NO_TLS) || failedBy(error, REFUSED.noCommonCipher));
+    return error instanceof StoreError && (failedBy(error, REFUSED.noTls) || failedBy(error, REFUSED.noCommonCipher));
   }
 
   close(): void {
