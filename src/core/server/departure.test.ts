@@ -59,7 +59,7 @@ for (const electable of [true, false]) {
     cluster.machine(0).stop();
     await cluster.until(() => cluster.machine(0).server === null, electable ? 1000 : 100);
     equal((await cluster.outcomeOf(cluster.put(1, "k", "v"))) === "ok", electable);
-    equal(cluster.logged.filter(({ text }) => text.includes("until this server is back")).length, electable ? 0 : 1);
+    equal(cluster.logged.filter(({ text }) => text.includes("no quorum until")).length, electable ? 0 : 1);
   });
 }
 

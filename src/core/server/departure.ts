@@ -96,7 +96,7 @@ export class Departure {
       const text = `The voters were not changed within ${SHRINK_MS / 1000} s, so the others may have no quorum until this server is back.`;
       log.log("warn", "stop-ends-quorum", text);
     } else if (life.serves && strandsObservers(driver.replica)) {
-      log.log("warn", "stop-ends-quorum", "No voter goes on, so the other members have no quorum until this server is back.");
+      log.log("warn", "stop-ends-quorum", "No voter goes on, so the other members have no quorum until the voters are back.");
     }
   }
 

@@ -72,7 +72,12 @@ export function changeForStop(state: ReplicaState): StopChange | null {
   }
   if (!areEnoughVoters(state, census.staying.length)) {
     const heir = runningObservers(state).find((observer) => mayInherit(state, observer));
-    return heir === undefined ? null : { kind: "promote", replica: heir.replica };
+    if (heir === undefined) {
+      return null;
+    }
+    // Beside a voter that is down, the new one would be needed for a quorum even before it has taken over.
+    const lost = currentConfiguration(state).voters.length > state.options.minVoters ? census.lost[0] : undefined;
+    return lost === undefined ? { kind: "promote", replica: heir.replica } : { kind: "suspend", replica: lost };
   }
   if (state.isStopping) {
     return null; // each change gives its proposer the tie-break, so the rest is left to a voter that goes on
