@@ -30,6 +30,8 @@ const ATTEMPT_MS = 2000;
 const TRIPS = 4;
 /** How many syncs and round trips another candidate is given: its own promise, which may wait behind one sync, and those of the voters. */
 const RIVAL_STEPS = 3;
+/** Servers that run have said Hello within this time, ms. */
+const JOINERS_MS = 1000;
 
 /**
  * A restarted replica waits two Pings plus its ranked delay, so that a coordinator can reach it first. A lone voter waits only for the
@@ -39,10 +41,9 @@ export function scheduleFirstNomination(state: ReplicaState): void {
   if (!votes(state)) {
     return;
   }
-  const { pingMs, foundingWaitMs = 0 } = state.options;
-  const aloneMs = awaitedJoiners(state).length > 0 ? foundingWaitMs : 0;
+  const aloneMs = awaitedJoiners(state).length > 0 ? JOINERS_MS : 0;
   const isAlone = otherVoters(state).length === 0;
-  state.election.waitUntil = state.now + (isAlone ? micros(aloneMs) : micros(2 * pingMs) + rankedDelay(state, null));
+  state.election.waitUntil = state.now + (isAlone ? micros(aloneMs) : micros(2 * state.options.pingMs) + rankedDelay(state, null));
 }
 
 /** Whether this replica may stand for election once its wait is over. */

@@ -49,7 +49,7 @@ for (const hasServed of [true, false]) {
   test(`a copy of the founder's disk from before the joins stops if it starts ${hasServed ? "before" : "after"} the members`, () => {
     const runner = new Runner();
     runner.cluster.checksInvariants = !hasServed; // it decides other values until it meets the members
-    const script = `new-servers n1 ${SETTINGS} founding-wait=1000; start n1; tick 2s; crash n1; copy n1; lists n1 join=n2,n3
+    const script = `new-servers n1 ${SETTINGS}; start n1; tick 2s; crash n1; copy n1; lists n1 join=n2,n3
       joiner n2 join=n1; joiner n3 join=n1; start n1; start n2; start n3; tick 5s; crash n1; crash n2; crash n3; put-back n1
       ${hasServed ? 'start n1; tick 6s; propose n1 "x"; start n2; start n3' : `start n2; start n3; hold hello; start n1; tick 500ms; propose n1 "x"; pass`}; tick 5s`;
     for (const command of script.split(/[;\n] */)) {
@@ -63,3 +63,15 @@ for (const hasServed of [true, false]) {
     equal(states.filter((state) => state?.coordinator).length, 1);
   });
 }
+
+test("a copy of a removed founder's disk stops although its first minute is silent", () => {
+  const runner = new Runner();
+  runner.cluster.checksInvariants = false;
+  const script = `new-servers n1 ${SETTINGS}; start n1; tick 2s; crash n1; copy n1; lists n1 join=n2
+    joiner n2 join=n1; start n1; start n2; tick 5s; change n2 remove n1; tick 2s; crash n1; tick 70s
+    put-back n1; cut n1; start n1; tick 70s; heal; tick 5s`;
+  for (const command of script.split(/[;\n] */)) {
+    runner.run(`quietly ${command}`);
+  }
+  equal(runner.cluster.server("n1").state?.durable.quarantinedAt === 0, false);
+});

@@ -3,7 +3,7 @@
  * answered, and never counted.
  */
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
+import { awaitedJoiners, hasIdentity } from "../safety/peers.js";
 import { MEMBERS_MAX, rosterEntry } from "../terms/configuration.js";
 import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
@@ -46,15 +46,15 @@ export function admitStranger(state: ReplicaState, out: Outbox, address: Address
   return isWelcome && state.peers.size < PEERS_MAX && address !== state.options.address ? addPeer(state, out, address) : undefined;
 }
 
-/** Forgets servers that are not members and were silent for STRANGER_MS. If one comes back, it says Hello. */
+/** Forgets servers that are neither members nor awaited, and were silent for STRANGER_MS. If one comes back, it says Hello. */
 export function forgetStrangers(state: ReplicaState, out: Outbox): void {
   if (!hasIdentity(state)) {
     return;
   }
-  const { roster } = currentConfiguration(state);
+  const kept = [...currentConfiguration(state).roster.map(({ address }) => address), ...awaitedJoiners(state)];
   for (const { address, lastHeard, heardOf } of state.peers.values()) {
     const silentSince = Math.max(lastHeard, heardOf);
-    if (state.now - silentSince > micros(STRANGER_MS) && !roster.some((entry) => entry.address === address)) {
+    if (state.now - silentSince > micros(STRANGER_MS) && !kept.includes(address)) {
       state.peers.delete(address);
       out.push({ kind: "forget", address });
     }

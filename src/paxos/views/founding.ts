@@ -60,7 +60,7 @@ function joinersText(state: ReplicaState, among: readonly Address[]): string[] {
     ? []
     : [
         `An empty server with --initial-cluster-state existing, or whose founded_file exists, only joins: ${joiners.map(({ address }) => address).join(", ")}.`,
-        "Start a member that has the data, or restore a backup. To found a new, empty cluster, restart each without that state or file.",
+        "If the cluster exists, start a member that has the data, or restore a backup. To found a new, empty cluster, restart each without that state or file.",
       ];
 }
 
