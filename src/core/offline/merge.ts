@@ -238,7 +238,7 @@ function collect(disks: readonly Disk[], first: Disk): MergeResult {
     decided = choice.isDecided && decided === line.last ? slotAfter(decided) : decided;
     append(line, choice.batch, decided);
   }
-  if (line.last === SLOT_ZERO && disks.some(({ decidedLast = 0 }) => decidedLast > 0)) {
+  if (line.last === SLOT_ZERO && !disks.every(isWhole)) {
     return refused(NO_BEGINNING);
   }
   if (decided > line.last) {

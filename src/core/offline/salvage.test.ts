@@ -1,0 +1,47 @@
+/** What `synod recover --salvage` keeps and says, on logs of three voters that are made by hand. Seeded damage: salvage.slow.test.ts. */
+import { rejects } from "node:assert/strict";
+import { test } from "node:test";
+import { TestClock } from "../../../sim/testing/test-clock.js";
+import { TestDisk } from "../../../sim/testing/test-disk.js";
+import { address, replicaId, slot } from "../../paxos/terms/ids.js";
+import type { WalRecord } from "../../paxos/terms/record.js";
+import type { Storage } from "../storage/storage.js";
+import { accept, CONFIGURATION, commit, DIRECTORY, IDENTITY, openWorld, seededRandom } from "../storage/testing/storage-world.js";
+import { prepareRecovery } from "./forced-recovery.js";
+
+type Files = Map<string, Uint8Array>;
+type Step = readonly WalRecord[] | ((storage: Storage) => Promise<readonly WalRecord[]>);
+
+const value = (fill: number): Uint8Array => new Uint8Array(100).fill(fill);
+const decided = (at: number): WalRecord => ({ kind: "decided", slot: slot(at) });
+/** A batch with this value is damaged. */
+const LOST = value(255);
+
+async function directoryOf(replica: number, steps: readonly Step[], configuration = CONFIGURATION): Promise<Files> {
+  const disk = new TestDisk();
+  const { storage } = await openWorld(disk, replica);
+  for (const step of [[{ ...IDENTITY, replica: replicaId(replica), configuration } as WalRecord], ...steps]) {
+    await commit(storage, typeof step === "function" ? await step(storage) : step);
+  }
+  await storage.close();
+  const files = new Map(disk.copy().get(DIRECTORY));
+  for (const bytes of files.values()) {
+    const at = Buffer.from(bytes).indexOf(LOST);
+    bytes.fill(0, Math.max(at, 0), at + 1);
+  }
+  return files;
+}
+
+function salvage(...directories: readonly Files[]) {
+  const disk = new TestDisk();
+  directories.forEach((files, i) => void disk.place(`/${i}`, files));
+  const tools = { fileSystem: disk.fileSystem(), clock: new TestClock(), random: seededRandom(1) };
+  const from = directories.map((_, i) => `/${i}`);
+  return prepareRecovery({ ...tools, from, salvages: true, to: "/new", address: address("127.0.0.1:9001") });
+}
+
+test("a salvage makes no empty store of a log that has lost the segment with all its values", async () => {
+  const files = await directoryOf(1, [[accept(1, 1, value(1)), decided(1)]]);
+  const left = new Map([...files].filter(([, bytes]) => !Buffer.from(bytes).includes(Buffer.from(value(1)))));
+  await rejects(salvage(left), /No sound snapshot is left, and no log holds the first slot/);
+});
