@@ -194,7 +194,7 @@ function choose(disks: readonly Disk[], { last, possible }: Line): Choice {
     }
     decided ??= value === undefined ? null : { name, batch: value, isDecided: true };
     const held = durable.accepted.get(slot);
-    if (held !== undefined && isWhole(disk) && (accepted === null || compareBallots(held.ballot, accepted.ballot) > 0)) {
+    if (held !== undefined && (accepted === null || compareBallots(held.ballot, accepted.ballot) > 0)) {
       accepted = held;
     }
   }
@@ -204,7 +204,8 @@ function choose(disks: readonly Disk[], { last, possible }: Line): Choice {
   // A damaged disk may have lost a later value of this slot. So its value needs a quorum, and a guess must not fill a gap in its log.
   const configuration = present(possible.at(-1), "a configuration is in force");
   const isGuess = disks.some(({ decidedLast = 0 }) => decidedLast >= slot) && isQuorum(configuration, (voter) => isAbsent(disks, voter));
-  return acceptedByQuorum(disks, slot, configuration) ?? (isGuess ? null : accepted);
+  const isHeld = disks.some((disk) => isWhole(disk) && disk.durable.accepted.has(slot));
+  return acceptedByQuorum(disks, slot, configuration) ?? (isHeld && !isGuess ? accepted : null);
 }
 
 function acceptedByQuorum(disks: readonly Disk[], slot: Slot, configuration: Configuration): Choice {

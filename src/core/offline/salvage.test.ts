@@ -1,5 +1,5 @@
 /** What `synod recover --salvage` keeps and says, on logs of three voters that are made by hand. Seeded damage: salvage.slow.test.ts. */
-import { rejects } from "node:assert/strict";
+import { deepEqual, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
@@ -44,4 +44,15 @@ test("a salvage makes no empty store of a log that has lost the segment with all
   const files = await directoryOf(1, [[accept(1, 1, value(1)), decided(1)]]);
   const left = new Map([...files].filter(([, bytes]) => !Buffer.from(bytes).includes(Buffer.from(value(1)))));
   await rejects(salvage(left), /No sound snapshot is left, and no log holds the first slot/);
+});
+
+test("a whole directory's value gives way to a damaged one's of a higher ballot", async () => {
+  const first = [accept(1, 1, value(1)), decided(1)];
+  const stale = await directoryOf(1, [first, [accept(2, 1, value(2))]]);
+  const damaged = await directoryOf(2, [first, [accept(2, 2, value(3))], [accept(3, 2, LOST)]]);
+  const { entries } = (await salvage(stale, damaged)).merged;
+  deepEqual(
+    entries.map(({ payload }) => payload[0]),
+    [1, 3],
+  );
 });
