@@ -42,6 +42,8 @@ export type Merged = {
   readonly last: Slot;
   /** Up to here the values are known to be decided; those above it may have been. */
   readonly decided: Slot;
+  /** The highest slot that a damaged survivor knows to be decided, if that is above `last`; otherwise null. */
+  readonly lostLast: Slot | null;
   /** Governs the slot after `last`. */
   readonly configuration: Configuration;
   /** Those that may have been in force since `decided`. */
@@ -51,7 +53,7 @@ export type Merged = {
   readonly knowledge: readonly Knowledge[];
   /** Voters that are not among the whole survivors, of every configuration that may have been in force since `decided`. */
   readonly absent: readonly RosterEntry[];
-  /** Whether the absent voters could have decided something on their own. Only then can acknowledged writes be lost. */
+  /** Whether the absent voters could have decided something on their own. Only then, or with `lostLast`, are acknowledged writes lost. */
   readonly absentQuorum: boolean;
   /** Whether the survivors with a sound state are a quorum: their servers can simply be started. */
   readonly canStart: boolean;
@@ -247,6 +249,7 @@ function collect(disks: readonly Disk[], first: Disk): MergeResult {
   }
   const { entries, last, possible } = line;
   const configuration = present(possible.at(-1), "a configuration is in force");
+  const decidedLast = disks.reduce<Slot>((most, { decidedLast: known = most }) => (known > most ? known : most), last);
   const isOut = (replica: ReplicaId): boolean => !disks.some((disk) => disk.durable.replica === replica && isSound(disk) && isWhole(disk));
   return {
     kind: "merged",
@@ -256,6 +259,7 @@ function collect(disks: readonly Disk[], first: Disk): MergeResult {
     entries,
     last,
     decided,
+    lostLast: decidedLast > last ? decidedLast : null,
     configuration,
     possible,
     promised: disks.reduce<Ballot>((most, { durable }) => higher(most, durable.promised), BALLOT_ZERO),

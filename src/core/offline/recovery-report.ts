@@ -24,7 +24,7 @@ export function recoveryReport(
       : []),
     ...beyondLines(merged),
     ...absentLines(merged, isSalvaged),
-    ...(merged.absentQuorum ? stateLines(state) : []),
+    ...(merged.absentQuorum || merged.lostLast !== null ? stateLines(state) : []),
     `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. Revisions move forward by ${skip.by}, and the history is compacted.`,
     ...(skip.warning === null ? [] : [skip.warning]),
     ...addressLines(merged, address),
@@ -55,20 +55,19 @@ function beyondLines({ last, beyond }: Merged): readonly string[] {
   ];
 }
 
-function absentLines({ absent, absentQuorum, canStart, last }: Merged, isSalvaged: boolean): readonly string[] {
+function absentLines({ absent, absentQuorum, canStart, last, lostLast }: Merged, isSalvaged: boolean): readonly string[] {
   const lost = isSalvaged ? "missing or damaged" : "missing";
-  const starting = canStart ? [STARTING] : [];
-  if (absent.length === 0) {
-    return ["No voter is missing among the directories: nothing that was acknowledged is lost.", ...starting];
-  }
   const names = absent.map((entry) => `replica ${entry.replica} (${entry.address})`).join(", ");
-  const head = `${isSalvaged ? "Missing or damaged" : "Missing"}: ${names}.`;
-  return absentQuorum
-    ? [
-        head,
-        `MAY BE LOST: every write that was acknowledged after slot ${last} and is only on the ${lost} disks. Nobody can tell whether there are any.`,
-      ]
-    : [head, "They are not a quorum: nothing that was acknowledged is lost.", ...starting];
+  const head = absent.length === 0 ? [] : [`${isSalvaged ? "Missing or damaged" : "Missing"}: ${names}.`];
+  if (absentQuorum || lostLast !== null) {
+    return [
+      ...head,
+      ...(lostLast === null ? [] : [`LOST: the writes of ${slots(last + 1, lostLast)}, which a damaged directory knows to be decided.`]),
+      `MAY BE LOST: every write that was acknowledged after slot ${lostLast ?? last} and is only on the ${lost} disks. Nobody can tell whether there are any.`,
+    ];
+  }
+  const reason = absent.length === 0 ? "No voter is missing among the directories" : "They are not a quorum";
+  return [...head, `${reason}: nothing that was acknowledged is lost.`, ...(canStart ? [STARTING] : [])];
 }
 
 /** Among the lost writes may be those that shut somebody out. */

@@ -1,5 +1,5 @@
 /** What `synod recover --salvage` keeps and says, on logs of three voters that are made by hand. Seeded damage: salvage.slow.test.ts. */
-import { deepEqual, rejects } from "node:assert/strict";
+import { deepEqual, doesNotMatch, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
@@ -8,6 +8,7 @@ import type { WalRecord } from "../../paxos/terms/record.js";
 import type { Storage } from "../storage/storage.js";
 import { accept, CONFIGURATION, commit, DIRECTORY, IDENTITY, openWorld, seededRandom } from "../storage/testing/storage-world.js";
 import { prepareRecovery } from "./forced-recovery.js";
+import { recoveryReport } from "./recovery-report.js";
 
 type Files = Map<string, Uint8Array>;
 type Step = readonly WalRecord[] | ((storage: Storage) => Promise<readonly WalRecord[]>);
@@ -55,4 +56,17 @@ test("a whole directory's value gives way to a damaged one's of a higher ballot"
     entries.map(({ payload }) => payload[0]),
     [1, 3],
   );
+});
+
+const reportOf = async (...directories: readonly Files[]) =>
+  recoveryReport(await salvage(...directories), "/new", "127.0.0.1:9001").join("\n");
+
+test("the report names the decided slots that are lost, also beside a quorum of old copies", async () => {
+  const first = [accept(1, 1, value(1)), decided(1)];
+  const damaged = await directoryOf(1, [first, [accept(2, 1, LOST)], [accept(3, 1, value(3)), decided(3)]]);
+  for (const copies of [[], [await directoryOf(2, [first]), await directoryOf(3, [first])]]) {
+    const report = await reportOf(damaged, ...copies);
+    match(report, /^LOST: the writes of slots 2 to 3, .*^MAY BE LOST: .* after slot 3 .*AUTHENTICATION IS DISABLED/ms);
+    doesNotMatch(report, /nothing that was acknowledged is lost|can simply be started/);
+  }
 });
