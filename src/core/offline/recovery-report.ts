@@ -50,9 +50,8 @@ function beyondLines({ last, beyond }: Merged): readonly string[] {
     return [];
   }
   const { first, last: highest, count } = beyond;
-  return [
-    `Given up: ${count === 1 ? `the value of slot ${first}` : `${count} values of ${slots(first, highest)}`}, because no directory holds the earlier slot ${last + 1}.`,
-  ];
+  const reason = first === last + 1 ? `the damage hides which value slot ${first} has` : `no directory holds the earlier slot ${last + 1}`;
+  return [`Given up: ${count === 1 ? `the value of slot ${first}` : `${count} values of ${slots(first, highest)}`}, because ${reason}.`];
 }
 
 function absentLines({ absent, absentQuorum, canStart, last, lostLast }: Merged, isSalvaged: boolean): readonly string[] {

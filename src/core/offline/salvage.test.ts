@@ -70,3 +70,8 @@ test("the report names the decided slots that are lost, also beside a quorum of 
     doesNotMatch(report, /nothing that was acknowledged is lost|can simply be started/);
   }
 });
+
+test("the report does not say that no directory holds a slot whose value it gives up", async () => {
+  const damaged = await directoryOf(1, [[accept(1, 1, value(1)), decided(1)], [accept(2, 1, value(2))], [accept(3, 1, LOST)]]);
+  match(await reportOf(damaged), /Given up: the value of slot 2, because the damage hides which value slot 2 has\./);
+});
