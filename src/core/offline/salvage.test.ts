@@ -3,8 +3,13 @@ import { deepEqual, doesNotMatch, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
+import { chainHash, ZERO_HASH } from "../../base/hash64.js";
+import { commandsBatch } from "../../paxos/terms/batch.js";
 import { address, replicaId, slot } from "../../paxos/terms/ids.js";
+import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { WalRecord } from "../../paxos/terms/record.js";
+import { Store } from "../kv/store.js";
+import { chunksOf } from "../kv/testing/kit.js";
 import type { Storage } from "../storage/storage.js";
 import { accept, CONFIGURATION, commit, DIRECTORY, IDENTITY, openWorld, seededRandom } from "../storage/testing/storage-world.js";
 import { prepareRecovery } from "./forced-recovery.js";
@@ -74,4 +79,30 @@ test("the report names the decided slots that are lost, also beside a quorum of 
 test("the report does not say that no directory holds a slot whose value it gives up", async () => {
   const damaged = await directoryOf(1, [[accept(1, 1, value(1)), decided(1)], [accept(2, 1, value(2))], [accept(3, 1, LOST)]]);
   match(await reportOf(damaged), /Given up: the value of slot 2, because the damage hides which value slot 2 has\./);
+});
+
+/** Writes the snapshot after slot 1, which held `value(1)`. */
+async function snapshotOf({ snapshots }: Storage, configuration = CONFIGURATION): Promise<SnapshotMeta> {
+  const store = Store.empty();
+  store.skipSlot(1);
+  const chain = chainHash(ZERO_HASH, commandsBatch(value(1)).digest);
+  const writer = await snapshots.create({ index: slot(1), chain, stateHash: store.stateHash(), configuration });
+  for (const chunk of chunksOf(store.openReadView())) {
+    await writer.push(chunk);
+  }
+  return await writer.finish();
+}
+
+const JOINED = { ...CONFIGURATION, epoch: 2, prevEpoch: 1 };
+
+test("a joiner that has lost the record of its first snapshot has not skipped that snapshot", async () => {
+  const install: Step = async (storage) => [{ kind: "snapshotInstalled", meta: await snapshotOf(storage, JOINED) }, accept(3, 1, LOST)];
+  const report = await reportOf(await directoryOf(1, [install, [accept(2, 1, value(2)), decided(2)]], JOINED));
+  match(report, /Kept: everything up to slot 2\./);
+  doesNotMatch(report, /joined without a snapshot/);
+});
+
+test("a joiner that has skipped its first snapshot is salvaged, with the warning", async () => {
+  const report = await reportOf(await directoryOf(1, [[accept(1, 1, value(1)), decided(1)], [accept(2, 1, LOST)]], JOINED));
+  match(report, /joined without a snapshot.*Kept: everything up to slot 1\./s);
 });

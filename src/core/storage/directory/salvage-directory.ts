@@ -1,6 +1,7 @@
 /** Takes what is sound from a damaged data directory: its newest whole snapshot, and the values in its log (STORAGE §4). It only reads. */
-import { UNASSIGNED } from "../../../paxos/terms/ids.js";
+import { SLOT_ZERO, UNASSIGNED } from "../../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
+import { applyRecord } from "../../../paxos/terms/record.js";
 import type { FileSystem } from "../../ports/file.js";
 import { examineSnapshot } from "../snapshots/snapshot-choice.js";
 import { failureOf, isDamage, StorageFailure } from "../storage-failure.js";
@@ -20,7 +21,11 @@ export async function salvageDirectory(fileSystem: FileSystem, directory: string
     throw new StorageFailure("corrupt", "no sound part of its log says which cluster it belongs to", { path: directory, remedy });
   }
   if (snapshot === null) {
-    return { durable: { ...durable, ...beginning }, decidedLast };
+    return { durable: { ...durable, ...beginning, snapshot }, decidedLast };
+  }
+  if (durable.snapshot === null && durable.hint === SLOT_ZERO) {
+    // Nothing shows that this server has applied slot 1, so it did not skip the snapshot that it got when it joined.
+    applyRecord(durable, { kind: "snapshotInstalled", meta: snapshot });
   }
   const accepted = new Map([...durable.accepted].filter(([slot]) => slot > snapshot.index));
   return { durable: { ...durable, snapshot, accepted }, decidedLast };

@@ -5,7 +5,7 @@
  * in the same unbroken run of batches.
  */
 import { ZERO_HASH } from "../../../base/hash64.js";
-import { diskId, SLOT_ZERO, type Slot, UNASSIGNED } from "../../../paxos/terms/ids.js";
+import { diskId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.js";
 import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { pathIn, segmentName } from "../directory/layout.js";
@@ -17,7 +17,7 @@ import { decodeSegmentHeader } from "./segment-header.js";
 import { readAround, type ScannedBatch, type SegmentMark, soundBatches } from "./segment-scan.js";
 
 export type SalvagedLog = {
-  /** `learned` has the values that are known to be decided, with gaps, and `accepted` the others. It names no snapshot and no hint. */
+  /** `learned` has the values that are known to be decided, with gaps, and `accepted` the others. The hint ends before the first gap. */
   readonly durable: Durable;
   /** The highest slot that is known to be decided, whether or not its value is left. */
   readonly decidedLast: Slot;
@@ -111,11 +111,11 @@ class Salvage {
 
   result(): SalvagedLog {
     const { facts, values, decidedLast, beginning } = this;
-    return {
-      durable: { ...facts, accepted: values.accepted, learned: values.learned, hint: SLOT_ZERO, snapshot: null },
-      decidedLast,
-      beginning,
-    };
+    let hint = SLOT_ZERO;
+    while (values.learned.has(slotAfter(hint))) {
+      hint = slotAfter(hint);
+    }
+    return { durable: { ...facts, accepted: values.accepted, learned: values.learned, hint }, decidedLast, beginning };
   }
 
   private addValue(record: WalRecord): void {
