@@ -73,8 +73,10 @@ export function mergeSurvivors(given: readonly Survivor[]): MergeResult {
     return refused(refusal);
   }
   const survivors = given.map((one): Disk => ({ ...one, decided: decidedOf(one.durable) }));
-  const holders = [...survivors.filter(isWhole), ...survivors.filter((one) => !isWhole(one))].filter(holdsState);
-  const sound = holders.filter(isSound);
+  const holders = survivors.filter(holdsState);
+  // A damaged disk may have lost the record of its quarantine, so its state is used only if it is ahead of every whole one.
+  const isAhead = (one: Disk): boolean => !holders.some((other) => isWhole(other) && isSound(other) && other.decided >= baseSlot(one));
+  const sound = holders.filter((one) => isSound(one) && (isWhole(one) || isAhead(one)));
   // A state that is not sound is used only as a last resort. Its log counts like any other.
   const first = (sound.length > 0 ? sound : holders).reduce<Disk | null>(
     (best, one) => (best === null || baseSlot(one) > baseSlot(best) ? one : best),

@@ -1,5 +1,5 @@
 /** What `synod recover --salvage` keeps and says, on logs of three voters that are made by hand. Seeded damage: salvage.slow.test.ts. */
-import { deepEqual, doesNotMatch, match, rejects } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
@@ -105,4 +105,12 @@ test("a joiner that has lost the record of its first snapshot has not skipped th
 test("a joiner that has skipped its first snapshot is salvaged, with the warning", async () => {
   const report = await reportOf(await directoryOf(1, [[accept(1, 1, value(1)), decided(1)], [accept(2, 1, LOST)]], JOINED));
   match(report, /joined without a snapshot.*Kept: everything up to slot 1\./s);
+});
+
+test("a damaged directory's snapshot is used only if no whole directory reaches as far", async () => {
+  const first = [accept(1, 1, value(1)), decided(1)];
+  const own: Step = async (storage) => [{ kind: "snapshot", meta: await snapshotOf(storage) }];
+  const damaged = await directoryOf(1, [first, own, [{ kind: "quarantine", slot: slot(1), cause: "state" }, accept(2, 1, LOST)]]);
+  equal((await salvage(damaged, await directoryOf(2, [first]))).merged.survivor.name, "/1");
+  equal((await salvage(damaged, await directoryOf(2, []))).merged.survivor.name, "/0");
 });
