@@ -3,6 +3,7 @@ import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/stri
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
+import { crc32c } from "../../base/crc32c.js";
 import { chainHash, ZERO_HASH } from "../../base/hash64.js";
 import { commandsBatch } from "../../paxos/terms/batch.js";
 import { address, replicaId, slot } from "../../paxos/terms/ids.js";
@@ -10,6 +11,7 @@ import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { WalRecord } from "../../paxos/terms/record.js";
 import { Store } from "../kv/store.js";
 import { chunksOf } from "../kv/testing/kit.js";
+import { FORMAT_VERSION } from "../storage/limits.js";
 import type { Storage } from "../storage/storage.js";
 import { accept, CONFIGURATION, commit, DIRECTORY, IDENTITY, openWorld, seededRandom } from "../storage/testing/storage-world.js";
 import { prepareRecovery } from "./forced-recovery.js";
@@ -113,4 +115,14 @@ test("a damaged directory's snapshot is used only if no whole directory reaches 
   const damaged = await directoryOf(1, [first, own, [{ kind: "quarantine", slot: slot(1), cause: "state" }, accept(2, 1, LOST)]]);
   equal((await salvage(damaged, await directoryOf(2, [first]))).merged.survivor.name, "/1");
   equal((await salvage(damaged, await directoryOf(2, []))).merged.survivor.name, "/0");
+});
+
+test("a segment of a newer format is refused, also if synod-format is empty", async () => {
+  const files = await directoryOf(1, [[accept(1, 1, value(1)), decided(1)]]);
+  for (const bytes of [...files.values()].filter((one) => Buffer.from(one).includes(Buffer.from(value(1))))) {
+    const view = new DataView(bytes.buffer, bytes.byteOffset);
+    view.setUint32(8, FORMAT_VERSION + 1, true);
+    view.setUint32(16, crc32c(bytes, 20, view.getUint32(12, true), crc32c(bytes, 0, 16)), true);
+  }
+  await rejects(salvage(files.set("synod-format", new Uint8Array(0))), { kind: "newer-format" });
 });

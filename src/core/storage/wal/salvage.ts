@@ -8,7 +8,7 @@ import { ZERO_HASH } from "../../../base/hash64.js";
 import { diskId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.js";
 import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
-import { pathIn, segmentName } from "../directory/layout.js";
+import { newerFormat, pathIn, segmentName } from "../directory/layout.js";
 import { BLOCK_BYTES, LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
 import { StorageFailure } from "../storage-failure.js";
 import { BATCH_HEADER_BYTES, decodeBatchHeader } from "./batch-header.js";
@@ -73,7 +73,10 @@ async function withFile<T>(fileSystem: FileSystem, path: string, work: (file: Fi
 async function identify(file: File, path: string): Promise<readonly Segment[]> {
   const head = await readAround(file, 0, SEGMENT_HEADER_MAX);
   const header = decodeSegmentHeader(head);
-  if (header !== null && !("newerVersion" in header)) {
+  if (header !== null && "newerVersion" in header) {
+    throw newerFormat(path, header.newerVersion);
+  }
+  if (header !== null) {
     return [{ ...header, path }];
   }
   const first = decodeBatchHeader(head.subarray(BLOCK_BYTES, BLOCK_BYTES + BATCH_HEADER_BYTES));
