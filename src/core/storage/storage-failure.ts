@@ -49,8 +49,8 @@ export const REMEDY_FULL = "Free space on this disk, then start the server again
 /** The remedy for a corrupt disk. An empty server can join only a cluster that decides without it. */
 export const REMEDY_CORRUPT =
   "Do not edit the file, and do not start from an older copy. Set the data directory aside. If the other servers serve without this one " +
-  "(see `synod status`), start it with an empty one: it joins them again by itself. If they cannot, stop them and run `synod recover` " +
-  "on their directories. If there are no others, `synod recover --salvage` saves what is sound in this one; or restore a backup.";
+  "(see `synod status`), start it with an empty one: it joins them again by itself. If they cannot, or there are no others, stop all and " +
+  "run `synod recover --salvage` on their directories, this one included; or restore a backup.";
 
 /** Remedies for the error codes that point to a bad path rather than a bad disk. */
 const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {

@@ -23,7 +23,7 @@ test("recover --salvage brings back the writes before a zeroed block, and warns 
     writeFileSync(path, at < 0 ? bytes : bytes.fill(0, at - (at % 4096), at - (at % 4096) + 4096));
   }
 
-  match(await desk.fails(etcd("old")), /damaged at byte.*synod recover --salvage/s);
+  match(await desk.fails(etcd("old")), /damaged at byte.*synod recover --salvage` on their directories, this one included/s);
   match(await desk.fails(RECOVER), /damaged at byte.*synod recover --salvage/s);
   const report = await desk.run(`${RECOVER} --salvage`);
   match(report, /DAMAGED: .*MAY BE LOST: .* has 1 key, at revision 2.*Authentication is enabled .* revoked later return/s);
