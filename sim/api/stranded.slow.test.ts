@@ -111,10 +111,11 @@ test("a server without a quorum that hears a newer lineage ends every stream, an
   await forceNewCluster(cluster);
   deepEqual(await statusesOf(cluster, streams, LONG_MS), ENDED);
   await assertRefuses(cluster, /from before a forced recovery/);
-  // Go's client repeats a login or a write only after this status, and then at its next server.
+  // Go's client repeats a login or a write only after these errors, and then at its next server.
   const go: Metadata = [["client-api-version", "3.7"]];
   const ofGo = [begin(cluster, Auth.method.authenticate, {}, go), begin(cluster, KV.method.put, { key: name }, go)];
-  deepEqual(await statusesOf(cluster, ofGo), [DEADLINE_EXCEEDED, DEADLINE_EXCEEDED]);
+  deepEqual(await statusesOf(cluster, ofGo), [UNAVAILABLE, DEADLINE_EXCEEDED]);
+  equal(ofGo[0]?.ending?.text, "there is no connection available");
 
   await cluster.start(1);
   await cluster.until(() => cluster.server(AT).coordinator !== null);

@@ -64,6 +64,7 @@ const CALLS: Readonly<Record<string, Request>> = {
   Lock: request(Lock.method.lock, { name: key }),
   Observe: request(Election.method.observe, { name: key }),
   MemberList: request(Cluster.method.memberList, { linearizable: true }),
+  Authenticate: request(Auth.method.authenticate, {}),
   RoleList: request(Auth.method.roleList, {}),
   Snapshot: request(Maintenance.method.snapshot, {}),
   PutPair: request(KeyValueStore.method.putPair, { key: "k" }),

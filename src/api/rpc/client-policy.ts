@@ -6,7 +6,9 @@ import type { Knowledge, Stage } from "../../core/server/knowledge.js";
 import type { StoreErrorCode } from "../../core/server/terms/store-error.js";
 import type { WaitPolicy } from "../../core/server/terms/wait-policy.js";
 import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import { Refusal } from "./terms/etcd-errors.js";
+import { Auth } from "../gen/etcd/rpc_pb.js";
+import { Refusal, TRY_AGAIN } from "./terms/etcd-errors.js";
+import type { Failure } from "./terms/failure.js";
 
 /** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */
 export const OWN_AGENT = "synod";
@@ -32,12 +34,15 @@ export type Redirect = {
   readonly waitMs: number;
   /** The error after which its client tries again. */
   readonly code: StoreErrorCode;
+  /** Replaces the usual status and text of `code`. */
+  readonly words?: Pick<Failure, "status" | "text">;
   /** Whether the client is told to dial again. Its next handshake is held, which takes this server out of its rotation. */
   readonly drains: boolean;
 };
 
 const GO_CALL: Redirect = { waitMs: 0, code: "cut-off", drains: true };
-const GO_STREAM: Redirect = { waitMs: 0, code: "unavailable", drains: true };
+/** Also for a login, with which each stream of a client that has a password begins. */
+const GO_STREAM: Redirect = { waitMs: 0, code: "unavailable", words: TRY_AGAIN, drains: true };
 /** Synod's client stays with the next server, so it does not leave one that is a round trip from ready. */
 const OWN_CALL: Redirect = { waitMs: 250, code: "unavailable", drains: false };
 
@@ -55,7 +60,7 @@ export function redirectOf(knowledge: Pick<Knowledge, "has">, door: Door, metada
   if (knowledge.has("caught-up") || door.needs === "nothing" || door.needs === "own-log" || door.method.methodKind === "server_streaming") {
     return undefined;
   }
-  const ofGo = message === undefined ? GO_STREAM : GO_CALL;
+  const ofGo = message === undefined || door.method === Auth.method.authenticate ? GO_STREAM : GO_CALL;
   const has = (header: string): boolean => metadataGet(metadata, header) !== undefined;
   const redirect = has(GO_HEADER) ? ofGo : has(HAS_OTHER_SERVERS) ? OWN_CALL : undefined;
   const needsLeader = policyOf(metadata) === "needs-leader";

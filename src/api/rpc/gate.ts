@@ -211,13 +211,13 @@ export class Gate {
   }
 
   /** Refuses the call so that its client repeats it elsewhere, unless the server catches up in time. */
-  private redirect(call: Held, { waitMs, code }: Redirect): void {
+  private redirect(call: Held, { waitMs, code, words }: Redirect): void {
     const { door, caller, metadata, deadline, then } = call;
     const { server } = this.guard;
     server.knowledge.await("caught-up", {
       deadline: Math.min(deadline, server.nowMicros() + waitMs * MICROS_A_MILLI),
       answer: () => this.decide(call, this.identify(door, caller, metadata)),
-      fail: ({ outcome, message }) => then(worded(door, new StoreError(code, outcome, message))),
+      fail: ({ outcome, message }) => then({ ...worded(door, new StoreError(code, outcome, message)), ...words }),
     });
   }
 

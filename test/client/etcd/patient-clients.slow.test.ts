@@ -6,7 +6,7 @@ import { connect, type StoreError } from "../../../src/client/index.js";
 import { withCluster } from "../../support/cluster.js";
 import { RawChannel } from "../../support/grpc-call.js";
 import { askHttp } from "../../support/http-ask.js";
-import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth } from "../../support/stores.js";
+import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth, withServers } from "../../support/stores.js";
 import { pause, until } from "../../support/wait.js";
 import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.js";
 
@@ -85,3 +85,26 @@ for (const users of LACKS_ETCDCTL ? [] : (["on", "off again", "unused"] as const
     await observer.end("SIGKILL");
   });
 }
+
+test("a Go client keeps its watch when its login uses up all attempts at a server that restarts alone", { skip: LACKS_ETCDCTL }, () =>
+  withServers("Synod", { ...CHEAP_LOGINS, size: 3, byEtcdFlags: true }, async (servers) => {
+    const put = (value: string) => until("a put", () => servers.ask(0, "kv/put", { key: btoa("job/1"), value: btoa(value) }));
+    await servers.enableUsers();
+    await put("first");
+    const observer = new Etcdctl(servers.endpoint(0)).start("elect -l job", `root:${ROOT_PASSWORD}`);
+    await observer.prints("first");
+    await put("second");
+    await observer.prints("second");
+    await Promise.all([servers.kill(1), servers.kill(2)]);
+    await servers.stop(0);
+    servers.restart(0);
+    // The client logs each attempt. All of them take longer than one call of `prints` waits.
+    for (const attempt of [1, 25, 50, 75, 99]) {
+      await observer.prints(`"attempt":${attempt},`);
+    }
+    servers.restart(1);
+    await put("third");
+    await observer.prints("third");
+    await observer.end("SIGKILL");
+  }),
+);

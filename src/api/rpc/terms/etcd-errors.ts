@@ -32,6 +32,12 @@ const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set(["quota-exceeded", "key-to
 /** For calls that require a leader. Go's client does not retry it, and returns it to its caller. */
 export const NO_LEADER: Failure = { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: no leader", trailers: [] };
 
+/**
+ * For a stream of Go's client, or the login before it, that was not served. That client repeats any call after this text. Unlike
+ * DEADLINE_EXCEEDED and etcd's own texts, it also leaves the client's watchers trying once the attempts are used up.
+ */
+export const TRY_AGAIN = { status: GRPC_STATUS.UNAVAILABLE, text: "there is no connection available" } as const;
+
 const TEXT_OF: Readonly<Record<StoreError["code"], Pick<Failure, "status"> & { readonly text?: string }>> = {
   unavailable: { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: request timed out" },
   "cut-off": { status: GRPC_STATUS.DEADLINE_EXCEEDED, text: "context deadline exceeded" }, // Go's client repeats a write only after this
