@@ -12,6 +12,7 @@ import { Auth, AuthenticateResponseSchema, Cluster, KV, Lease, Maintenance, Watc
 import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
 import { decode, encode } from "../../src/api/rpc/messages.js";
 import { present } from "../../src/base/assert.js";
+import { hashBytes } from "../../src/base/hash64.js";
 import { utf8Encode } from "../../src/base/utf8.js";
 import { OPERATOR } from "../../src/core/kv/auth/model.js";
 import { settingUp } from "../../src/core/kv/testing/users.js";
@@ -20,6 +21,7 @@ import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../src/grpc/te
 import { pathOf } from "../../src/grpc/terms/path.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import { metadataOf } from "../../src/main/http/request.js";
+import { slot } from "../../src/paxos/terms/ids.js";
 import { TestCluster } from "../testing/test-cluster.js";
 import type { Ending } from "./call.js";
 
@@ -193,4 +195,23 @@ test("root gets a snapshot that it asks for just before the server misses its co
     await cluster.run(DEADLINE_MS);
   }
   deepEqual(answers, Object.fromEntries(patient.map(([name]) => [name, "OK"])));
+});
+
+test("a server in quarantine refuses the login of Go's client so that its watchers go on elsewhere", async () => {
+  const cluster = await TestCluster.started(3, SETTINGS);
+  await logIn(cluster, 2);
+  cluster.unchecked.add(2);
+  for (const at of [0, 1, 2]) {
+    const checkpoint = { slot: slot(1), chain: hashBytes(Uint8Array.of(0)), stateHash: hashBytes(Uint8Array.of(at === 2 ? 1 : 0)) };
+    Object.assign(cluster.server(at).replicaState, { checkpoint });
+  }
+  await cluster.until(() => !cluster.server(2).serves);
+  const endings: string[] = [];
+  const onEnd = (ending: Ending) => endings.push(describe(ending));
+  const { path, message } = request(Auth.method.authenticate, { name: "root", password: "secret" });
+  present(cluster.machine(2).port, "the server listens")
+    .begin(path, { ...grpc(GO), caller: CALLER, windowBytes: 2 ** 20, onMessage: () => {}, onEnd })
+    .request(message);
+  await cluster.run(100);
+  deepEqual(endings, ['UNAVAILABLE "there is no connection available" not-applied']);
 });

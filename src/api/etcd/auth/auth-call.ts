@@ -13,6 +13,7 @@ import type { Sender } from "../../rpc/auth/passwords.js";
 import type { Users } from "../../rpc/auth/users.js";
 import type { Call } from "../../rpc/calls.js";
 import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
+import type { Failure } from "../../rpc/terms/failure.js";
 
 export type AuthOptions = { readonly server: Server; readonly config: ServerConfig; readonly users: Users; readonly random: Random };
 
@@ -20,10 +21,12 @@ export class AuthCall {
   readonly options: AuthOptions;
   readonly sender: Sender;
   private readonly wait: Omit<ReadWaiter, "answer" | "fail">;
+  private readonly wordingOf: (error: StoreError) => Failure;
 
-  constructor(options: AuthOptions, { responder, stream, deadline, policy }: Call) {
+  constructor(options: AuthOptions, { responder, stream, deadline, policy }: Call, wordingOf = ofStoreError) {
     const isGone = (): boolean => !responder.isOpen(stream);
     this.options = options;
+    this.wordingOf = wordingOf;
     const connection = responder.caller.address;
     this.sender = { origin: originOf({ remoteAddress: connection.replace(/:\d+$/, "") }), connection, isGone };
     this.wait = { deadline, policy, isGone };
@@ -32,13 +35,13 @@ export class AuthCall {
   /** Waits until this server has applied everything that was decided before. */
   catchUp(): Promise<void> {
     return new Promise((answer, reject) =>
-      this.options.server.read({ ...this.wait, answer, fail: (error) => reject(new Refusal(ofStoreError(error))) }),
+      this.options.server.read({ ...this.wait, answer, fail: (error) => reject(new Refusal(this.wordingOf(error))) }),
     );
   }
 
   async submit(change: AuthChange, caller: UserId = NOBODY): Promise<Extract<Reply, { readonly kind: "auth" }>> {
     const reply = await new Promise<Reply>((done, reject) => {
-      const fail = (error: StoreError): void => reject(new Refusal(ofStoreError(error)));
+      const fail = (error: StoreError): void => reject(new Refusal(this.wordingOf(error)));
       this.options.server.submit({ kind: "auth", change }, { ...this.wait, done, fail }, undefined, caller);
     });
     if (reply.kind === "error") {

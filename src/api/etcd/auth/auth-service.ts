@@ -7,6 +7,8 @@ import { compareNames } from "../../../core/kv/auth/listing.js";
 import { type Permission, ROOT, type User } from "../../../core/kv/auth/model.js";
 import { checkRoot } from "../../../core/kv/auth/rights.js";
 import type { KvErrorKind } from "../../../core/kv/error.js";
+import type { StoreError } from "../../../core/server/terms/store-error.js";
+import { metadataGet } from "../../../grpc/terms/metadata.js";
 import { pathOf } from "../../../grpc/terms/path.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { Auth } from "../../gen/etcd/rpc_pb.js";
@@ -14,8 +16,10 @@ import { FIELD_LENGTH_MAX } from "../../rpc/audit/audit.js";
 import { entryOf, type Management } from "../../rpc/audit/changes.js";
 import { isBcryptHash, PASSWORD_BYTES_MAX } from "../../rpc/auth/passwords.js";
 import type { Call } from "../../rpc/calls.js";
+import { GO_HEADER } from "../../rpc/client-policy.js";
 import { cold, type Rpc, type RpcOptions } from "../../rpc/rpc.js";
-import { Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
+import { ofStoreError, Refusal, refusal, TRY_AGAIN } from "../../rpc/terms/etcd-errors.js";
+import type { Failure } from "../../rpc/terms/failure.js";
 import { trailersOf } from "../../rpc/terms/synod-errors.js";
 import { headerOf } from "../header.js";
 import { AuthCall, type AuthOptions } from "./auth-call.js";
@@ -48,7 +52,8 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
     return { header: header(), enabled: server.store.auth.isEnabled, authRevision: BigInt(server.store.auth.revision) };
   };
   const login = async (call: Call, name: string, password: string) => {
-    const steps = new AuthCall(options, call);
+    const isGo = metadataGet(call.responder.metadata(call.stream), GO_HEADER) !== undefined;
+    const steps = new AuthCall(options, call, isGo ? ofGoLogin : ofStoreError);
     if (needsQuorum()) {
       await steps.catchUp();
     }
@@ -72,6 +77,11 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
       login(call, server.store.auth.users.get(name)?.name ?? cut(name, FIELD_LENGTH_MAX), cut(password, PASSWORD_BYTES_MAX)),
     ),
   ];
+}
+
+/** Go's client logs in before each stream, and etcd's "request timed out" would then end its watchers. */
+function ofGoLogin(error: StoreError): Failure {
+  return { ...ofStoreError(error), ...(error.code === "unavailable" && TRY_AGAIN) };
 }
 
 /** Keeps one character more than `length`. It is a copy, because a slice would hold all of `text`. */
