@@ -120,6 +120,7 @@ test("defaults", () => {
     removeAfterMs: 5000,
     stableMs: 3000,
     foundingWaitMs: 1000,
+    onlyJoins: false,
     minVoters: 1,
     coordinatorPriority: 0,
     quorum: "shrinking",
