@@ -4,9 +4,10 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Desk } from "../advice/desk.js";
+import { blockWith } from "../drills/pages.js";
 
 const etcd = (dataDir: string): string => `etcd --data-dir ${dataDir} --listen-client-urls http://$C1 --listen-peer-urls http://$P1`;
-const RECOVER = "synod recover --from old --to new --address $P1 --yes";
+const SALVAGE = `${blockWith("recovery", "--salvage").replace("/var/lib/synod", "old").replace("10.0.0.1:9000", "$P1")} --yes`;
 
 test("recover --salvage brings back the writes before a zeroed block, and warns of a right that was revoked later", async () => {
   await using desk = await Desk.create();
@@ -24,10 +25,10 @@ test("recover --salvage brings back the writes before a zeroed block, and warns 
   }
 
   match(await desk.fails(etcd("old")), /damaged at byte.*synod recover --salvage` on their directories, this one included/s);
-  match(await desk.fails(RECOVER), /damaged at byte.*synod recover --salvage/s);
-  const report = await desk.run(`${RECOVER} --salvage`);
+  match(await desk.fails(SALVAGE.replace("--salvage", "")), /damaged at byte.*synod recover --salvage/s);
+  const report = await desk.run(SALVAGE);
   match(report, /DAMAGED: .*MAY BE LOST: .* has 1 key, at revision 2.*Authentication is enabled .* revoked later return/s);
-  desk.start(etcd("new"));
+  desk.start(etcd("saved"));
   await desk.shows(`${root} get --prefix ""`, /^before\nkept\n$/);
   equal((await desk.fails("etcdctl get before")).includes("kept"), false);
   await desk.run(`${root} put again works`);

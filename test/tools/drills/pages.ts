@@ -41,7 +41,7 @@ export const EXCUSED: Readonly<Record<Page, Readonly<Record<string, string>>>> =
     "helm upgrade": "It needs Kubernetes. test/release/deploy/archiver.slow.test.ts runs the commands that the chart makes of such values.",
     "TIMELINE/base/": "It shows the names of objects, and has no command.",
   },
-  recovery: {},
+  recovery: { "--salvage": "It needs a damaged directory. test/tools/commands/salvage.slow.test.ts runs it." },
 };
 
 function textOf(page: keyof typeof PAGES): string {

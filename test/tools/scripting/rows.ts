@@ -65,6 +65,7 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   "member remove": OF_CLUSTER,
   "member promote": OF_CLUSTER,
   "member replace": OF_CLUSTER,
+  "member update": OF_CLUSTER,
   handover: OF_CLUSTER,
   "move-leader": OF_CLUSTER,
   "upgrade finish": {},
