@@ -1,6 +1,6 @@
 /**
- * A run of Synod, under one or two versions of Node.js, and of etcd, as docs/internals/performance.md and the README show it. Pure. It must
- * never leave out a row that etcd wins.
+ * A run of Synod, under one or two versions of Node.js, and of etcd, as docs/internals/performance.md and the README show it. Pure. The
+ * manual must never leave out a row that etcd wins.
  */
 import { tableOf } from "../test/support/page.js";
 import { ratioText } from "./chart.js";
@@ -8,14 +8,14 @@ import { cell, fullName, pairsOf, type RowResult, type Run, rangeText, ratioOf, 
 import type { Row } from "./rows.js";
 import { type Spread, spread } from "./statistics.js";
 
-/** The wins that the README shows, and the losses, with titles that need no other page. A loss that is not here keeps its own title. */
+/** The rows that the README shows, whoever wins them, with titles that need no other page. The last two are etcd's strengths. */
 const HEADLINE_ROWS: ReadonlyMap<string, string> = new Map([
   ["production at saturation", "calls a second at saturation, under a load like Kubernetes'"],
   ["put 16x16", "small writes a second, 256 at once"],
-  ["coordinator killed", "pause of writes when the leader's process is killed"],
   ["memory with a million keys", "memory of a server with a million keys"],
-  ["one put every 20 ms", "time of one write on a quiet cluster"],
-  ["keep-alive 16x16", "lease renewals a second"],
+  ["coordinator killed", "pause of writes when the leader's process is killed"],
+  ["API server", "CPU time while Kubernetes' API server starts"],
+  ["memory of a server under an API server", "memory of a server under that API server"],
 ]);
 
 /** The tables of the page, by their marks. */
@@ -50,25 +50,20 @@ export function publishedTable(run: Run, table: Table): string {
   );
 }
 
-/** For the README, in their units: the API server's rows, a few that Synod wins, and every row that etcd wins. The better figure is bold. */
+/** For the README: those of `HEADLINE_ROWS` that the run has measured, in their units. The better figure is bold. */
 export function headline(run: Run, cores: number): string {
   const [main = run] = pairsOf(run);
-  const isOfApiServer = ({ row }: RowResult): boolean => row.kind === "api-server";
-  const others = main.results.filter((result) => !isOfApiServer(result));
-  const shown = [
-    ...others.filter((result) => betterOne(result) === "Synod" && HEADLINE_ROWS.has(result.row.name)),
-    ...main.results.filter(isOfApiServer),
-    ...others.filter((result) => betterOne(result) === "etcd"),
-  ];
-  const lineOf = (result: RowResult): string[] => {
-    const { name, title, judged } = result.row;
+  const lineOf = (title: string, result: RowResult): string[] => {
+    const { judged } = result.row;
     const unit = judged.unit.replace(/^\/s$| CPU$/, "");
     const bold = ["Synod", "etcd"].indexOf(betterOne(result));
     const figures = cell(result.figures, judged.figure).split(" / ");
-    return [HEADLINE_ROWS.get(name) ?? title, ...figures.map((figure, side) => (side === bold ? `**${figure}${unit}**` : figure + unit))];
+    return [title, ...figures.map((figure, side) => (side === bold ? `**${figure}${unit}**` : figure + unit))];
   };
   return tableOf(
     [`On one machine with ${cores} cores`, `Synod on ${majorOf(main)}`, ...main.systems.slice(1).map(fullName)],
-    shown.map(lineOf),
+    [...HEADLINE_ROWS].flatMap(([name, title]) =>
+      main.results.filter(({ row }) => row.name === name).map((result) => lineOf(title, result)),
+    ),
   );
 }

@@ -178,7 +178,7 @@ export interface Store<V> {
   /** The value with its revisions and lease. */
   entry(key: Key, options?: ReadOptions): Promise<Entry<V> | undefined>;
   /**
-   * Resolves once a majority of the servers has it on disk.
+   * Resolves once a quorum of the servers has it on disk.
    * @example
    * await db.put("session/ada", "active", { ttlSeconds: 60 });
    */

@@ -114,42 +114,27 @@ test("the manual has the first runtime in full, and the ratio of the second", ()
   assert.doesNotMatch(text, /small writes/);
 });
 
-test("the headline has its units, a few wins and every loss, and no row without a winner", () => {
+test("the headline has the same six rows whoever wins them, in their units, and no bold figure for a tie", () => {
   const run = runOfThree();
-  const tie = {
-    row: rowNamed("keep-alive 16x16"),
-    figures: [
-      [9, 12],
-      [9, 12],
-      [10, 10],
-    ].map((side) => side.map((perSecond) => ({ perSecond }))),
-  };
-  const results = run.results.filter(({ row }) => !row.isExtra).map((result) => (result.row === tie.row ? tie : result));
-  const text = headline({ ...run, results }, 2);
-  assert.ok(text.includes("| small writes a second, 256 at once | **20** | 10 |"), text);
-  assert.ok(text.includes("| memory of a server with a million keys | 20 MiB | **10 MiB** |"), text);
-  assert.ok(text.includes("| 600 calls a second: p99 of updates | 20 ms | **10 ms** |"), text);
-  assert.doesNotMatch(text, /renewals|rate of reads/);
-});
-
-test("the headline has all rows of the API server, whoever wins them", () => {
-  const rounds = (cpuPercent: readonly number[], startCpuMs: number, clusterMicros: number) =>
-    cpuPercent.map((percent) => ({ cpuPercent: percent, startCpuMs, clusterMicros, residentMiB: 100 }));
-  const figures = [rounds([1, 3], 20, 5), rounds([1, 3], 20, 5), rounds([2, 2], 10, 6)];
-  const text = headline({ ...runOfThree(), results: [{ row: API_SERVER, figures }] }, 2);
+  const rounds = (startCpuMs: readonly number[], residentMiB: number) => startCpuMs.map((ms) => ({ startCpuMs: ms, residentMiB }));
+  const apiServer = { row: API_SERVER, figures: [rounds([1, 3], 50), rounds([1, 3], 50), rounds([2, 2], 100)] };
+  const text = headline({ ...run, results: run.results.map((result) => (result.row === API_SERVER ? apiServer : result)) }, 2);
   assert.deepEqual(text.split("\n").slice(2), [
-    "| CPU time while an API server starts | 20 ms | **10 ms** |",
-    "| CPU time of a server beside an API server at rest | 2 % | 2 % |",
-    "| CPU time for an object that an API server creates | **5 µs** | 6 µs |",
-    "| memory of a server under an API server | 100 MiB | 100 MiB |",
+    "| calls a second at saturation, under a load like Kubernetes' | **20** | 10 |",
+    "| small writes a second, 256 at once | **20** | 10 |",
+    "| memory of a server with a million keys | 20 MiB | **10 MiB** |",
+    "| pause of writes when the leader's process is killed | 20 ms | **10 ms** |",
+    "| CPU time while Kubernetes' API server starts | 2 ms | 2 ms |",
+    "| memory of a server under that API server | **50 MiB** | 100 MiB |",
   ]);
 });
 
-test("the README has the headline of the last benchmark", () => {
+test("the README has the headline of the last benchmark, with two rows that etcd wins", () => {
   const latest = JSON.parse(readFileSync(join(RESULTS, "latest.json"), "utf8"));
   const systems = latest.systems.map((system: { readonly node?: string }) => ({ ...system, node: { version: system.node } }));
   const table = headline({ ...latest, systems }, latest.machine.cores);
   assert.ok(readFileSync(join(ROOT, "README.md"), "utf8").includes(table), `the README must have this table:\n${table}`);
+  assert.equal(table.match(/\*\* \|$/gm)?.length, 2, table);
 });
 
 test("half as fast is drawn as long as twice as fast, on the other side of the middle", () => {
