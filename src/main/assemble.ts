@@ -24,7 +24,7 @@ import { GrpcServer } from "../grpc/server.js";
 import type { GrpcServices } from "../grpc/terms/service.js";
 import { address, UNASSIGNED } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
-import { accessSettings } from "./access-settings.js";
+import { accessSettings, clusterSettings } from "./access-settings.js";
 import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX } from "./adapters/grpc-peer-transport.js";
 import { lookUp } from "./adapters/name-lookup.js";
 import { NodeClock } from "./adapters/node-clock.js";
@@ -246,6 +246,7 @@ function portsOf({ disk, config, credentials, supervisor }: Parts, server: Serve
     proofs: {
       secretFingerprints: () => credentials.secrets.map(({ fingerprint }) => fingerprint),
       access: (isRoot: boolean) => accessSettings(config, isRoot),
+      clusterSettings: clusterSettings(config),
       tokenKey: users.jwt?.fingerprint ?? "simple tokens",
       warnings: (isRoot: boolean) => [
         ...users.rootPassword.warnings(isRoot),

@@ -27,6 +27,7 @@ export type Proofs = {
   readonly secretFingerprints: () => readonly string[];
   readonly tokenKey: string;
   readonly access: (isRoot: boolean) => Record<string, string>;
+  readonly clusterSettings: readonly string[];
   readonly warnings: (isRoot: boolean) => readonly string[];
 };
 
@@ -85,6 +86,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
     warnings: [...status.warnings, ...(proofs?.warnings(isRoot) ?? [])],
     secretFingerprints: [...(proofs?.secretFingerprints() ?? [])],
     access: proofs?.access(isRoot) ?? {},
+    clusterSettings: [...(proofs?.clusterSettings ?? [])],
     tokenKey: (isRoot && proofs?.tokenKey) || "",
     snapshotSlot: BigInt(replica.snapshotSlot),
     stateHash: status.stateHash ?? "",

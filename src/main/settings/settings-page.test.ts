@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
-import { type Setting, settingsBySubject } from "./settings.js";
+import { SETTINGS, type Setting, settingsBySubject } from "./settings.js";
 
 const PAGE = new URL("../../../../docs/reference/settings.md", import.meta.url);
 const HEAD = "| Setting | Default | Values | Meaning |\n|---|---|---|---|\n";
@@ -27,12 +27,22 @@ function rowOf(setting: Setting): string {
   return `| \`${name}\` | ${usual} | ${values} | ${summary.replace(/\b[a-z]+(_[a-z]+)+\b/g, "`$&`")} |\n`;
 }
 
+/** The settings of the cluster. Those that begin with the same word are written as `word_*`, if that takes in no other. */
+function sameOnEveryServer(): string {
+  const names = SETTINGS.filter(({ scope }) => scope === "cluster").map(({ name }) => {
+    const start = name.replace(/_.*/, "_");
+    const family = SETTINGS.filter((other) => start.endsWith("_") && other.name.startsWith(start));
+    return family.length > 1 && family.every(({ scope }) => scope === "cluster") ? `\`${start}*\`` : `\`${name}\``;
+  });
+  return `## The same on every server\n${`${[...new Set(names)].join(", ")}.`.replace(/(.{1,120})(?: |$)/g, "$1\n")}\n`;
+}
+
 test("the page on settings is up to date", () => {
   const page = readFileSync(PAGE, "utf8");
   const tables = settingsBySubject().map(({ title, settings }) => `## ${title}\n${HEAD}${settings.map(rowOf).join("")}\n`);
   const marked = /(?<=<!-- Generated [^\n]* -->\n\n).*(?=<!-- end -->)/s;
   assert.match(page, marked, "the page has its marks");
-  const fresh = page.replace(marked, () => tables.join(""));
+  const fresh = page.replace(marked, () => tables.join("") + sameOnEveryServer());
   if (process.argv.includes("--rewrite")) {
     writeFileSync(PAGE, fresh);
   } else {

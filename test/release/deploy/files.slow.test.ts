@@ -5,6 +5,9 @@ import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
+import { resolve } from "../../../src/main/settings/sources/testing/resolve.js";
+import { rowsOf } from "../../../src/main/testing/settings-row.js";
+import { differingSettings } from "../../../src/tools/common/operator/differences.js";
 import { ROOT, runProgram, synod } from "../../support/processes.js";
 import { ALERTS, ARCHIVE_ALERTS, CHART, DEPLOY, missing, output } from "./tools.js";
 
@@ -61,6 +64,19 @@ test("each pod gets its own coordinator_priority", { skip: missing("helm") }, as
     words.map((line) => line.trim()),
     ["2 --replica", "1 --replica", "--replica", "--join"],
   );
+});
+
+test("the chart's founders and later pods do not differ in a setting of the cluster", { skip: missing("helm") }, async () => {
+  const values = ["tls.secretName=tls", "tls.clientCertificates=true"];
+  const [{ env, command }] = (await render(values, "coordinatorPriorities: [2, 1]")).StatefulSet.spec.template.spec.containers;
+  const script = command[2].replaceAll(/exec synod server --(\w+) /g, (_: string, list: string) => `exec env SYNOD_${list.toUpperCase()}=`);
+  const configs = [0, 1, 3].map(async (pod) => {
+    const POD = `synod-db-${pod}`;
+    const given = env.map(({ name, value = POD }: { name: string; value?: string }) => `${name}=${value.replace("$(POD)", POD)}`);
+    const lines = (await output(["env", "-i", ...given, "sh", "-c", script])).trim().split("\n");
+    return resolve({ env: Object.fromEntries(lines.map((line) => line.split("="))) }).config;
+  });
+  assert.deepEqual(differingSettings(rowsOf(await Promise.all(configs))), []);
 });
 
 test("the job may mark only its ConfigMap, and either key of it is the pods' founded_file", { skip: missing("helm") }, async (t) => {

@@ -107,6 +107,27 @@ test("the command of member add keeps a cluster closed, and status warns of a me
   match(await desk.run("synod console --secret-file secret"), /^https:.*With a client certificate/s);
 });
 
+test("the command of member add keeps audit_writes and quota_bytes, and status warns of a member without them", async () => {
+  await using desk = await Desk.create();
+  const first = "--audit-log audit.log --audit-writes true --quota-bytes 64MiB";
+  desk.start(`synod server --my-addr $C1 --my-paxos $P1 --replica $P1 --stable-ms 200 ${first}`);
+  await desk.shows("synod put k v", /^OK/);
+  const adding = desk.start("synod member add $P2");
+  const [, command = ""] = await adding.prints(/^ {2}(synod server .*)\n/m);
+  const added = desk.start(command.replace("AUDIT_LOG", "added.log"));
+  equal(await adding.status(), 0, adding.output);
+  await desk.shows("synod handover $P2", /coordinates/);
+  await desk.run("synod put audited v --endpoints $C2");
+  await desk.shows("cat added.log", /"audited"/);
+  deepEqual((await desk.run("synod status -w json")).match(/(?<="quotaBytes": "?)\d+/g), ["67108864", "67108864"]);
+  doesNotMatch(await desk.run("synod status"), /different settings/);
+
+  await added.status("SIGTERM");
+  desk.start(command.replace(" --audit-writes true --quota-bytes 64MiB", ""));
+  const at = `at ${desk.at("C1")}; not set at ${desk.at("C2")}`;
+  await desk.shows("synod status", new RegExp(`audit_writes is true ${at}.*quota_bytes is 64MiB ${at}`, "s"));
+});
+
 for (const [kind, tls] of Object.entries(SETTINGS)) {
   test(`with ${kind}: the advice on members and on the quorum`, { skip: ONLY_IN_FULL }, async () => {
     await using desk = await Desk.create();

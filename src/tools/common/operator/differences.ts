@@ -1,5 +1,11 @@
 /** Compares the servers' answers: their clusters, their data, and the settings that must be equal. It must never ask a server. */
+import type { StatusResponse } from "../../../api/gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
+
+/** Stand for a value that is not told, such as a path, and for the default. */
+const [SET, UNSET] = ["set", "not set"];
+/** Servers of 0.7.0 tell these, but not that they belong to the cluster. */
+const LISTS_OF_OLDER_SERVERS = ["client_names", "client_cert_hosts"];
 
 /** The servers that answer, by the id of their cluster. */
 export function clustersOf(rows: readonly ServerRow[]): ReadonlyMap<string, readonly ServerRow[]> {
@@ -30,7 +36,11 @@ export function dataDifferences(rows: readonly ServerRow[]): readonly string[] {
 
 /** Warnings of settings that should be the same on all servers, and are not. */
 export function differingSettings(rows: readonly ServerRow[]): readonly string[] {
-  return [...laxAccess(rows), ...differentLists(rows), ...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
+  const [lax, tokens] = [laxAccess(rows), differentTokens(rows)];
+  const isCovered = (name: string): boolean =>
+    (lax.length > 0 && /^(plain_text|cert|key|client_\w+)$/.test(name)) || (tokens.length > 0 && name === "jwt_method");
+  const values = [...clustersOf(rows).values()].flatMap((cluster) => differentValues(cluster, isCovered));
+  return [...lax, ...mixedPolicies(rows), ...differentSecrets(rows), ...tokens, ...values];
 }
 
 /** A store is as open as the member that asks least of its clients. */
@@ -53,11 +63,36 @@ function demandsOf({ status, lacksTls }: ServerRow): readonly string[] | undefin
   return isPlain === "true" ? [] : ["TLS", ...Object.keys(others).filter((name) => /^client_(?!listen)/.test(name))];
 }
 
-function differentLists(rows: readonly ServerRow[]): readonly string[] {
-  return ["client_names", "client_cert_hosts"].flatMap((name) => {
-    const groups = groupsOf(rows, ({ status }) => (status?.access[name] ? [status.access[name].split(",").sort().join()] : []));
-    return groups.size < 2 ? [] : `The servers admit different clients: ${name} is ${groupsText(groups)}. Give all the same list.`;
-  });
+/** One warning for each way in which the servers of a cluster are divided. `isCovered`: another warning is about that setting. */
+function differentValues(rows: readonly ServerRow[], isCovered: (name: string) => boolean): readonly string[] {
+  const answers = rows.flatMap(({ status }) => status ?? []);
+  const all = new Set([...answers.flatMap(({ clusterSettings }) => clusterSettings), ...LISTS_OF_OLDER_SERVERS]);
+  const divisions = new Map<string, readonly string[]>();
+  for (const name of [...all].filter((one) => !isCovered(one))) {
+    if (differIn(name, answers)) {
+      const text = groupsText(groupsOf(rows, ({ status }) => (status ? toldOf(name, status) : [])));
+      divisions.set(text, [...(divisions.get(text) ?? []), name]);
+    }
+  }
+  return [...divisions].map(
+    ([text, names]) =>
+      `The servers have different settings: ${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${text}. Give all the same.`,
+  );
+}
+
+/** Whether the servers are known to differ in a setting. A value that is not told may equal any other. */
+export function differIn(name: string, answers: readonly StatusResponse[]): boolean {
+  const values = new Set(answers.flatMap((status) => toldOf(name, status)));
+  return values.size > (values.has(SET) && !values.has(UNSET) ? 2 : 1);
+}
+
+/** The value of a setting at a server, with a list in a fixed order; none if the server says nothing about it. */
+function toldOf(name: string, { access, clusterSettings }: StatusResponse): readonly string[] {
+  const value = access[name];
+  if (value === undefined) {
+    return clusterSettings.includes(name) ? [UNSET] : [];
+  }
+  return [value.split(",").sort().join() || SET];
 }
 
 /** While the secret is being changed, servers have several. One that all know is enough. */

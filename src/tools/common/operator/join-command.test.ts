@@ -17,7 +17,12 @@ test("a cluster on one machine gets the next ports there, and its quorum policy"
 
 test("joinCommand keeps clients on loopback, quotes a list, and leaves lists that differ to the operator", () => {
   const [view, wider] = ["Ann Lee", "Ann Lee,bob"].map((client_names) =>
-    create(StatusResponseSchema, { paxosAddress: "10.0.0.1:9000", clientAddress: "127.0.0.1:8000", access: { client_names } }),
+    create(StatusResponseSchema, {
+      clusterId: "c1",
+      paxosAddress: "10.0.0.1:9000",
+      clientAddress: "127.0.0.1:8000",
+      access: { client_names },
+    }),
   ) as [StatusResponse, StatusResponse];
   match(joinCommand(view, "10.0.0.4:9000", false), / --my-addr 127\.0\.0\.1:8000 --client-names 'Ann Lee'$/);
   match(joinCommand(withAllRestrictions(wider, [view]), undefined, false), / --client-names CLIENT_NAMES$/);

@@ -3,6 +3,7 @@
 import type { StatusResponse } from "../../../api/gen/admin_pb.js";
 import { isLoopback, splitAddress } from "../../../base/address.js";
 import { shellWord } from "../../../base/shell-word.js";
+import { differIn } from "./differences.js";
 import { membersOf } from "./members.js";
 
 /** The most addresses shown in the command. One is enough as long as it answers. */
@@ -30,7 +31,7 @@ export function joinCommand(view: StatusResponse, address: string | undefined, s
 }
 
 /** What the operator must add to `joinCommand`, in sentences. */
-export function joinNeeds({ access }: StatusResponse): string {
+export function joinNeeds({ access, clusterSettings }: StatusResponse): string {
   const secret = access["secret_file"] === undefined ? "~/.synod_secret or SYNOD_SECRET" : "the file of --secret-file";
   return [
     access["peer_ca"] === undefined
@@ -38,20 +39,19 @@ export function joinNeeds({ access }: StatusResponse): string {
       : `If you run commands with the members' secret, the new server needs that too, in ${secret}.`,
     Object.values(access).includes("") && "Put its own files and values in place of the words in capitals.",
     access["plain_text"] === undefined && "Add the members' settings for TLS, if they have any: their release does not tell them.",
+    clusterSettings.length === 0 && 'The command may lack settings that are "the same on every server" in docs/reference/settings.md.',
   ]
     .filter(Boolean)
     .join(" ");
 }
 
-/** `view` with each restriction that one of the servers has, since its own server may be the one that lacks it. */
+/** `view` with the settings of all servers, since its own may lack or not tell one. Where they differ, the operator has to choose. */
 export function withAllRestrictions(view: StatusResponse, answers: readonly StatusResponse[]): StatusResponse {
-  const all = [...answers.filter(({ clusterId }) => clusterId === view.clusterId), view].map(({ access }) => access);
-  // Of lists that differ, the operator has to choose.
-  const doubtful = Object.keys(view.access).filter(
-    (name) => /_(names|hosts)$/.test(name) && all.some((one) => name in one && one[name] !== view.access[name]),
-  );
-  const forTls = all.some((access) => access["plain_text"] === "false") && { plain_text: "false" };
-  return { ...view, access: Object.assign({}, ...all, forTls, ...doubtful.map((name) => ({ [name]: "" }))) };
+  const all = [...answers.filter(({ clusterId }) => clusterId === view.clusterId), view];
+  const told = all.flatMap(({ access }) => Object.entries(access));
+  const access = Object.fromEntries(told.map(([name, value]) => [name, differIn(name, all) ? "" : value]));
+  const forTls = all.some((one) => one.access["plain_text"] === "false") && { plain_text: "false" };
+  return { ...view, access: { ...access, ...forTls }, clusterSettings: [...new Set(all.flatMap((one) => one.clusterSettings))] };
 }
 
 function accessFlags({ access: { plain_text, ...others } }: StatusResponse): string {
