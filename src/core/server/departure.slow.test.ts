@@ -2,7 +2,7 @@
  * A server that is removed answers what its clients asked before it goes: nothing is left in doubt, and it ends with its own status. One in
  * quarantine answers nobody, and stays.
  */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { Outcome } from "../../../sim/testing/test-cluster.js";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
@@ -39,6 +39,22 @@ for (const who of ["a follower", "the coordinator"]) {
     );
   });
 }
+
+test("a removed server that starts again does not log that it has caught up, and its last line says why it ends", async () => {
+  const cluster = await TestCluster.started(3);
+  const coordinator = present(cluster.coordinator(), "one coordinates");
+  const leaver = (coordinator + 1) % 3;
+  void cluster.server(coordinator).change({ kind: "remove", replica: replicaId(leaver + 1) }, 5000);
+  await cluster.until(() => cluster.server(leaver).replicaState.membership.removal !== null);
+  await cluster.run(50);
+  cluster.kill(leaver);
+  cluster.logged.length = 0;
+  await cluster.start(leaver);
+  await cluster.until(() => cluster.exits.length > 0);
+  const lines = cluster.logged.filter(({ server }) => server === leaver).map(({ level, text }) => `${level} ${text}`);
+  doesNotMatch(lines.join("\n"), /has caught up/);
+  match(lines.at(-1) ?? "", /^fatal .* was removed from the cluster/);
+});
 
 test("a removed server that cannot be answered waits for drainMs, and then goes", async () => {
   const cluster = await TestCluster.started(3, { drainMs: 5000 });

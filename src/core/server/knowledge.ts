@@ -135,7 +135,8 @@ export class Knowledge {
     if (this.stage !== "caught-up") {
       const before = this.stage;
       this.stage = this.reached();
-      if (this.stage === "caught-up") {
+      // Launchers take this line for readiness, and a removed server is about to halt.
+      if (this.stage === "caught-up" && this.options.replica.membership.removal === null) {
         this.options.log.log("info", "caught-up", `This server has caught up, at slot ${this.options.applier.applied}.`);
       }
       if (this.stage !== before) {
