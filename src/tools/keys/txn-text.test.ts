@@ -37,3 +37,15 @@ test("a long word is read, and an error quotes only the start of its line", { sk
   equal((await wordsOf("a", `"${long}"`)).join() === `a,${long},a,${long}`, true);
   await rejects(wordsOf("a", `"${long}`), { message: /^line 1, 'value\(a\) = "0{68}\.\.\.': expected a comparison$/ });
 });
+
+test("get takes --print-value-only and --stream, which change nothing, as in etcdctl", async () => {
+  const txnOf = (line: string) => {
+    const lines = ["", line, "", ""];
+    return readTxn(
+      async () => lines.shift(),
+      () => undefined,
+    );
+  };
+  deepEqual(await txnOf("get k --print-value-only --stream"), await txnOf("get k"));
+  await rejects(txnOf("get k --hex"), /unknown option/);
+});

@@ -15,6 +15,8 @@ type NextLine = () => Promise<string | undefined>;
 
 /** As in etcdctl, only ASCII separates words: a no-break space is text. */
 const DIALECT = { unquote, bareWord: /[^ \t\f\v]*/y, hasComments: false };
+/** etcdctl takes these two flags of `get` in a transaction too, where they have no effect. */
+const GET_IN_TXN = { ...GET, flags: { ...GET.flags, "--print-value-only": "", "--stream": "" } };
 /** An error quotes this many characters of its line. */
 const QUOTED_LENGTH_MAX = 80;
 const RESULTS: Readonly<Record<string, number>> = {
@@ -107,7 +109,7 @@ function targetOf(target: string | undefined, operand: string): Compare {
 function requestOf(line: string): RequestOp {
   switch (line.split(/\s/)[0]) {
     case "get":
-      return { requestRange: rangeOf(parseRequestLine(line, GET)) };
+      return { requestRange: rangeOf(parseRequestLine(line, GET_IN_TXN)) };
     case "put":
       return { requestPut: putOf(parseRequestLine(line, PUT)) };
     case "del":
