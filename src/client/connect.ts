@@ -7,6 +7,7 @@ import { StoreClient } from "./client.js";
 import { CONNECT, CONNECT_BY_DEFAULT, checked, warnOnce } from "./fields.js";
 
 const DEFAULT_ENDPOINT = "localhost:2379";
+const DEFAULT_ADVICE = "; for another address, set SYNOD_ENDPOINTS or pass it to connect()";
 
 /**
  * Returns at once and connects with the first request. Throws only if an argument is wrong.
@@ -25,11 +26,12 @@ export function connect(endpoints?: string | readonly string[], options: Connect
     return new StoreClient(new Caller(endpoints, options));
   }
   const { timeoutMs = duration("COMMAND_TIMEOUT"), dialTimeoutMs = duration("DIAL_TIMEOUT"), tls = tlsFiles(), login = user() } = options;
-  const found = process.env["SYNOD_ENDPOINTS"] || (variable("ENDPOINTS") ?? DEFAULT_ENDPOINT);
+  const found = process.env["SYNOD_ENDPOINTS"] || variable("ENDPOINTS");
   if (variable("DISCOVERY_SRV") !== undefined) {
     warnOnce("ETCDCTL_DISCOVERY_SRV is ignored, so connect() may reach another cluster than commands do; give it the endpoints");
   }
-  return new StoreClient(new Caller(found, { ...options, timeoutMs, dialTimeoutMs, tls, login }));
+  const dialAdvice = found === undefined ? DEFAULT_ADVICE : undefined;
+  return new StoreClient(new Caller(found ?? DEFAULT_ENDPOINT, { ...options, timeoutMs, dialTimeoutMs, tls, login, dialAdvice }));
 }
 
 function variable(name: string): string | undefined {

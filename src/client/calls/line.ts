@@ -11,7 +11,7 @@ import { type Bounds, redial, waitFor, within } from "../waiting.js";
 import { MESSAGE_BYTES_MAX, type Settings } from "./settings.js";
 
 /** The settings that concern one connection. */
-export type LineSettings = Pick<Settings, "dialTimeoutMs" | "security" | "observe" | "requestBytesMax" | "responseBytesMax">;
+export type LineSettings = Pick<Settings, "dialTimeoutMs" | "security" | "observe" | "requestBytesMax" | "responseBytesMax" | "dialAdvice">;
 
 /** `waitsForLookup`: no other server can take the call, so the dial timeout does not end its wait for DNS. */
 export type DialBounds = Bounds & { readonly waitsForLookup?: boolean };
@@ -211,7 +211,8 @@ export class Line {
   /** `code`, that of the socket's error, is in the cause. */
   private noConnection(reason: string, code?: string): StoreError {
     const { endpoint } = this;
-    return new StoreError(`no connection to ${endpoint} (${reason})`, { code: "connection", endpoint }, code && { code });
+    const advice = this.settings.dialAdvice ?? "";
+    return new StoreError(`no connection to ${endpoint} (${reason})${advice}`, { code: "connection", endpoint }, code && { code });
   }
 
   private tooLate(waitMs: number): StoreError {

@@ -36,6 +36,8 @@ export type CallerOptions = Omit<ConnectOptions, "login"> & {
   readonly endsIfRefused?: boolean | undefined;
   /** For endpoints that the user has not named: as `discover`, but all servers must be of one cluster, by default the first that answers. */
   readonly follows?: { readonly clusterId?: bigint | undefined } | undefined;
+  /** Ends the message of each failure to connect. */
+  readonly dialAdvice?: string | undefined;
   /** Told of each failure that `waitForStartMs` waits out. */
   readonly onWait?: ((error: StoreError) => void) | undefined;
 };
@@ -52,6 +54,7 @@ export type Settings = {
   readonly endsIfRefused: boolean;
   readonly requestBytesMax: number;
   readonly responseBytesMax: number;
+  readonly dialAdvice?: string | undefined;
   readonly observe?: ((event: ClientEvent) => void) | undefined;
 };
 
@@ -77,6 +80,7 @@ export function settingsOf(endpoints: string | readonly string[], options: Calle
     endsIfRefused: options.endsIfRefused === true,
     requestBytesMax: options.requestBytesMax ?? MESSAGE_BYTES_MAX,
     responseBytesMax: options.responseBytesMax ?? MESSAGE_BYTES_MAX,
+    dialAdvice: options.dialAdvice,
     // Deferred, so that an observer that throws or calls the client never meets it halfway through a change.
     observe: observe === undefined ? undefined : (event) => queueMicrotask(() => observe(event)),
   };
