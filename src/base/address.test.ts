@@ -117,3 +117,14 @@ test("a Unix socket keeps its path as written, and is taken only where it is all
   assert.ok("problem" in parseAddress(address, { allowScheme: true }));
   assert.ok("problem" in parseAddress("unixs:///Run/a:1", { allowSocket: true }), "a setting must not drop the TLS");
 });
+
+test("the examples for a wrong address have the default port, or the usual one of clients or of servers", () => {
+  for (const [options, port] of [
+    [{}, 9000],
+    [{ allowSocket: true }, 8000],
+    [{ allowSocket: true, defaultPort: 2379 }, 2379],
+  ] as const) {
+    const result = parseAddress("a:b:c", options);
+    assert.match("allowed" in result ? result.allowed : "", new RegExp(`such as 127.0.0.1:${port}, `));
+  }
+});

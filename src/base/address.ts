@@ -36,7 +36,8 @@ const SOCKET = "unix://";
 const SOCKET_PATH_BYTES_MAX = 107;
 export const PORT_MAX = 65_535;
 const HOST_LENGTH_MAX = 253;
-const ALLOWED_FORM = "host:port, such as 127.0.0.1:9000, localhost:9000, [::1]:9000 or db1.example.org:9000";
+const USUAL_CLIENT_PORT = 8000;
+const USUAL_PAXOS_PORT = 9000;
 const ALLOWED_PORT = `a port from 1 to ${PORT_MAX}`;
 const HOST_NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/;
 
@@ -67,9 +68,16 @@ function socketAddress(path: string): Address | AddressProblem {
   return { host: SOCKET + path, port: 0, canonical: SOCKET + path };
 }
 
+/** Only the addresses for clients may be sockets. */
+function allowedForm({ defaultPort, allowSocket }: AddressOptions): string {
+  const port = defaultPort ?? (allowSocket === true ? USUAL_CLIENT_PORT : USUAL_PAXOS_PORT);
+  return `host:port, such as 127.0.0.1:${port}, localhost:${port}, [::1]:${port} or db1.example.org:${port}`;
+}
+
 function networkAddress(text: string, options: AddressOptions): Address | AddressProblem {
+  const allowed = allowedForm(options);
   if (text.includes("@")) {
-    return { problem: "has a user or a password in it, which must be given separately", allowed: ALLOWED_FORM };
+    return { problem: "has a user or a password in it, which must be given separately", allowed };
   }
   const written =
     options.allowScheme === true
@@ -80,24 +88,24 @@ function networkAddress(text: string, options: AddressOptions): Address | Addres
       : text.trim();
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(written);
   if (scheme !== null) {
-    return { problem: `begins with ${scheme[1]}://, which is not part of an address here`, allowed: ALLOWED_FORM };
+    return { problem: `begins with ${scheme[1]}://, which is not part of an address here`, allowed };
   }
   if (written === "") {
-    return { problem: "is empty", allowed: ALLOWED_FORM };
+    return { problem: "is empty", allowed };
   }
   const split = splitHostPort(written);
   if ("problem" in split) {
-    return split;
+    return { problem: split.problem, allowed };
   }
   const host = split.host.toLowerCase();
   const wrongHost = hostProblem(host);
   if (wrongHost !== undefined) {
-    return { problem: wrongHost, allowed: ALLOWED_FORM };
+    return { problem: wrongHost, allowed };
   }
   const port = split.port === undefined ? options.defaultPort : parsePort(split.port);
   if (port === undefined) {
     return split.port === undefined
-      ? { problem: "has no port", allowed: ALLOWED_FORM }
+      ? { problem: "has no port", allowed }
       : { problem: `has the port '${split.port}'`, allowed: ALLOWED_PORT };
   }
   const plain = host === "" ? "0.0.0.0" : host;
@@ -184,18 +192,18 @@ export function splitAddress(address: string): { readonly host: string; readonly
   return { host, port: Number(address.slice(colon + 1)) };
 }
 
-function splitHostPort(text: string): { readonly host: string; readonly port: string | undefined } | AddressProblem {
+function splitHostPort(text: string): { readonly host: string; readonly port: string | undefined } | Pick<AddressProblem, "problem"> {
   if (text.startsWith("[")) {
     const match = /^\[([^\]]*)\](?::(.*))?$/.exec(text);
     if (match === null) {
-      return { problem: "opens a bracket that does not end before the port", allowed: ALLOWED_FORM };
+      return { problem: "opens a bracket that does not end before the port" };
     }
     const host = match[1] ?? "";
-    return host.includes(":") ? { host, port: match[2] } : { problem: "has brackets, but is not an IPv6 address", allowed: ALLOWED_FORM };
+    return host.includes(":") ? { host, port: match[2] } : { problem: "has brackets, but is not an IPv6 address" };
   }
   const parts = text.split(":");
   if (parts.length > 2) {
-    return { problem: "has more than one colon: IPv6 goes in brackets", allowed: ALLOWED_FORM };
+    return { problem: "has more than one colon: IPv6 goes in brackets" };
   }
   return { host: parts[0] ?? "", port: parts[1] };
 }

@@ -10,6 +10,7 @@ const wrong = (value: unknown): never => value as never;
 
 const ARGUMENTS: ReadonlyArray<readonly [() => unknown, RegExp]> = [
   [() => connect(wrong({ hosts: "a:1" })), /^endpoints is of type object; expected at least one address/],
+  [() => connect("localhost"), /has no port; .* 127.0.0.1:8000, localhost:8000, \[::1\]:8000 or db1.example.org:8000$/],
   [() => connect("a:1", { silenceMs: 1 }), /^silenceMs is 1; expected .* at least 500$/],
   [() => connect("a:1", { login: wrong({ username: "a" }) }), /^login.user is undefined/],
   [() => db.get(wrong(null)), /^the key is null; expected a string or a Uint8Array$/],

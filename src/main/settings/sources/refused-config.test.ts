@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Input, refusal, THREE, temporaryFile } from "./testing/resolve.js";
 
-const ADDRESS_FORM = "host:port, such as 127.0.0.1:9000, localhost:9000, [::1]:9000 or db1.example.org:9000";
+const ADDRESS_FORM = "host:port, such as 127.0.0.1:8000, localhost:8000, [::1]:8000 or db1.example.org:8000";
 const REPLICAS = "replica:'127.0.0.1:9000' replica:'127.0.0.1:9001'";
 const ADDRESSES = "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000'";
 const START_HINT = `synod server "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000' replica:'127.0.0.1:9000'"\nfor several servers on this machine: synod up`;
