@@ -118,3 +118,8 @@ test("among three releases, the upgrade leads to the newest", () => {
   const rows = [10, 11].map((levelMax) => row(levelMax - 8, { configuration: { epoch: 1n }, members, level: 9, levelMax }));
   assert.match(judge(rows).members.at(-1) ?? "", /to reach level 11, start servers 1, 2 with/);
 });
+
+test("the sentence about a removed endpoint is printed once", () => {
+  const rows = [row(1), row(2), row(3), silent(4)];
+  assert.equal(renderStatus(rows, judge(rows), PLAIN).match(/take it out of the endpoints/g)?.length, 1);
+});

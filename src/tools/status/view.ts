@@ -9,7 +9,7 @@ import { asTyped } from "../../terminal/as-typed.js";
 import { type Paint, renderTable, width } from "../../terminal/output/table.js";
 import type { ServerRow } from "../common/operator/gather.js";
 import type { Health } from "../common/operator/health.js";
-import { explain } from "../common/operator/verdict.js";
+import { explain, type Verdict } from "../common/operator/verdict.js";
 
 export type StatusView = {
   readonly format: "table" | "simple" | "json";
@@ -53,15 +53,17 @@ function renderPeople(rows: readonly ServerRow[], health: Health, view: StatusVi
   const fits = (text: string): boolean => text.split("\n").every((line) => width(line) <= (view.columns ?? Number.POSITIVE_INFINITY));
   const body = [whole, halves].find(fits) ?? blocks;
   const style = health.state === "healthy" ? "green" : health.state === "degraded" ? "yellow" : "red";
-  const notes = [...advice(rows, health), ...health.members, ...health.notes].map((note) => `  ${asTyped(note)}\n`).join("");
+  const verdict = explain(rows);
+  const adviceLines = advice(verdict, rows, health);
+  const others = health.notes.filter((note) => adviceLines.length === 0 || note !== verdict.remedy);
+  const notes = [...adviceLines, ...health.members, ...others].map((note) => `  ${asTyped(note)}\n`).join("");
   return `${body}\n${view.paint(health.summary, style)}\n${notes}`;
 }
 
 const URGENCY = { none: "", later: "Not urgent. ", now: "Urgent. " } as const;
 
 /** The headline of the web page; nothing if all is well, and every server has told its status. */
-function advice(rows: readonly ServerRow[], health: Health): readonly string[] {
-  const { headline, remedy, urgency } = explain(rows);
+function advice({ headline, remedy, urgency }: Verdict, rows: readonly ServerRow[], health: Health): readonly string[] {
   return health.state === "healthy" && rows.every(({ status }) => status !== undefined)
     ? []
     : [headline, ...(remedy === "" ? [] : [`${URGENCY[urgency]}${remedy}`])];
