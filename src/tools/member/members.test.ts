@@ -139,7 +139,8 @@ test("the command for a new machine names live members, and keeps the distance b
 });
 
 test("members as a table, as lines and as JSON", () => {
-  const view = viewOf(MEMBERS, { blocked: "Start 10.0.0.3:9000." });
+  const voters = [1n, 2n, 3n].map((replicaId) => ({ replicaId, live: replicaId !== 3n }));
+  const view = viewOf(MEMBERS, { blocked: "Start 10.0.0.3:9000.", voters });
   assert.equal(
     renderMembers(view, "table", (text) => text),
     [

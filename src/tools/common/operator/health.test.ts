@@ -57,7 +57,7 @@ const MEMBERSHIPS: ReadonlyArray<readonly [what: string, coordinator: ServerRow,
     "it is to observe",
     without3({ live: true, lag: 0n }),
     "healthy",
-    [SETTLED, "observer 3 (10.0.0.3:9000): has no vote; synod member promote 3 gives it one (lacks 0 slots)"],
+    [SETTLED, "observer 3 (10.0.0.3:9000): has no vote; synod member promote 3 gives it one"],
   ],
   [
     "the autopilot is off",
@@ -82,6 +82,13 @@ for (const [what, coordinator, state, members] of MEMBERSHIPS) {
     assert.deepEqual([health.state, health.members], [state, members]);
   });
 }
+
+test("members: an observer that has all slots waits for a quorum while the voters are down", () => {
+  const voters = [1, 2].map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), live: false }));
+  const blocked = { role: "observer", coordinator: "", blocked: "Only 0 of 2 voters answer", voters };
+  const { members } = judge([without3({ electable: true, live: true, lag: 0n }, blocked)]);
+  assert.equal(members.at(-1), "observer 3 (10.0.0.3:9000): has no vote, and waits for a quorum");
+});
 
 test("members: one voter that is left is said loudly, unless the cluster never had another", () => {
   const voters = [{ replicaId: 2n, paxosAddress: paxos(2), live: true }];

@@ -146,8 +146,7 @@ function memberLines(view: StatusResponse, connecting: readonly string[]): reado
   }
   const noted = membersOf(view).flatMap((member) => {
     const note = !member.live && connecting.includes(member.paxosAddress) ? "is starting" : memberNote(view, member);
-    const lag =
-      member.kind === "observer" && member.live && member.disk === "" && member.lag !== undefined ? ` (lacks ${member.lag} slots)` : "";
+    const lag = member.kind === "observer" && member.live && member.disk === "" && member.lag ? ` (lacks ${member.lag} slots)` : "";
     return note === "" ? [] : [`${member.kind} ${describeMember(member)}: ${note}${lag}`];
   });
   return [configurationLine(view), ...noted];

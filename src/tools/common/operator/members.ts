@@ -107,6 +107,9 @@ export function memberNote(view: StatusResponse, member: Member): string {
   if (!member.live) {
     return returns ? "has no vote; becomes a voter once it is back and has caught up" : "has no vote, and does not answer";
   }
+  if (view.blocked !== "" && !isQuorumIn(view, ({ live }) => live)) {
+    return "has no vote, and waits for a quorum";
+  }
   return returns ? "becomes a voter once it has caught up" : `has no vote; synod member promote ${member.replicaId} gives it one`;
 }
 

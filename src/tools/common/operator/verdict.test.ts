@@ -41,6 +41,12 @@ test("too few voters: who is missing by name, that one is enough, and no advice 
   match(explain([silent(1), silent(3), silent(4), silent(5), seen(2, [2], blocked)]).remedy, / One alone is not enough\.$/);
 });
 
+test("of one voter, 1 is needed", () => {
+  const voters = [{ replicaId: 1n, paxosAddress: paxos(1), live: false }];
+  const observer = row(2, { role: "observer", coordinator: "", blocked: "Only 0 of 1 voters answer", voters });
+  equal(explain([silent(1), observer]).headline, "Writes and reads wait. 0 of 1 voters answer, 1 is needed.");
+});
+
 test("nobody is told to start a server that runs", () => {
   const blocked = { role: "candidate", coordinator: "", blocked: "Only 1 of 5 voters answers" };
   const rows = [seen(1, [1], blocked), refusing(2), seen(3, [3], blocked), silent(4), silent(5)];

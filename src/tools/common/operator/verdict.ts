@@ -119,7 +119,8 @@ function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: 
   const { voters } = view;
   const { start, isOneEnough } = shortage;
   const count = `${voters.filter(({ live }) => live).length} of ${voters.length} voters answer`;
-  const needed = voters.length % 2 === 1 ? `${(voters.length + 1) / 2} are needed` : "too few for a quorum";
+  const majority = voters.length === 1 ? "1 is" : `${(voters.length + 1) / 2} are`;
+  const needed = voters.length % 2 === 1 ? `${majority} needed` : "too few for a quorum";
   const ofSeveral = isOneEnough
     ? " One is enough."
     : isOneEnough === false
