@@ -104,6 +104,13 @@ export function inspectSnapshot(
   });
 }
 
+/** The store in a backup or in a snapshot of etcd. Rejects with a StorageFailure. */
+export function loadBackup(path: string, options: Reading): Promise<OpenedBackup> {
+  return withTools({ ...options, input: path }, ({ fileSystem }) =>
+    openBackup(fileSystem, path, { memoryBytesMax: machineMemoryBytes(), ...options }),
+  );
+}
+
 /** Makes the first data directory of a new cluster. Rejects with a StorageFailure. */
 export async function restore(
   path: string,

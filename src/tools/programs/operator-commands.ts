@@ -6,6 +6,7 @@
 export { runBackup, runRestore } from "../backup.js";
 export { runCheckHistory } from "../check-history.js";
 export { runConsole } from "../console.js";
+export { runHashkv } from "../hashkv.js";
 export * from "../member/member.js";
 export { runClient } from "../prompt/client.js";
 export { runRecover } from "../recover.js";

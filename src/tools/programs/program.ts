@@ -339,6 +339,15 @@ const snapshotStatus: Command = {
   run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotStatus(file, flags),
 };
 
+const hashkv: Command = {
+  name: "hashkv",
+  summary: "show the checksum that 'endpoint hashkv' gives for the data in a snapshot or a backup",
+  args: { "<file>": "a snapshot or a backup, also in gzip or zip; - is stdin" },
+  flags: { "--rev <revision>": "the revision (default: the newest)" },
+  formats: ["simple", "json", "fields", "table"],
+  run: async ({ args: [file = ""], flags }) => (await tools()).runHashkv(file, flags),
+};
+
 /** Only this program knows the files of a server. */
 function withFileCommands(command: Command | Group): Command | Group {
   const own = (one: Command): Command => [snapshotRestore, snapshotStatus].find(({ name }) => name === one.name) ?? one;
@@ -414,6 +423,7 @@ export const SYNOD: Program = {
       restore,
       archive,
       recover,
+      hashkv,
       ...COMMANDS.operate.map(withFileCommands),
     ],
     Test: [...COMMANDS.test, checkHistory, sim],

@@ -47,6 +47,14 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       assert.match(await output("synod restore - --to b --address 127.0.0.1:1 < own.gz"), facts);
     });
 
+    await cluster.step(t, "hashkv gives both formats the hash of the server", async () => {
+      const hashAt = async (flags: string): Promise<string> => (await output(`synod endpoint hashkv ${flags}`)).split(/, |\n/)[1] ?? "";
+      const [newest, earlier] = [await hashAt(""), await hashAt("--rev 2")];
+      assert.equal(await output("synod hashkv own.gz; synod hashkv etcd.gz"), `${newest}, 3, -1\n`.repeat(2));
+      assert.equal(await output("synod hashkv etcd.gz --rev 2 -w json"), `{"hash":${earlier},"hashRevision":2,"compactRevision":-1}\n`);
+      assert.match(await output("! synod hashkv own.gz --rev 4 2>&1"), /future revision\ntry: --rev with a revision from 1 to 3\n/);
+    });
+
     await cluster.step(t, "mistakes are named", async () => {
       for (const [line, status, text] of [
         ["true | synod snapshot status -", 1, /stdin: it holds no data.*\ntry: Check the command that writes/],

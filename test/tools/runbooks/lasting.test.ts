@@ -12,7 +12,7 @@ const OTHERS = `
   server, down, get, put, del, txn, ls, tree, history, diff, revert, edit, export, import, status, du, console, config show
   lease grant, lease revoke, lease timetolive, lease list
   member list, member add, member remove, member promote, member replace, member update, handover, move-leader, upgrade finish
-  migrate, backup, restore, recover, snapshot save, snapshot restore, snapshot status, fence, compare
+  migrate, backup, restore, recover, snapshot save, snapshot restore, snapshot status, hashkv, fence, compare
   archive list, archive changes, archive verify, archive extract, archive revert
   endpoint health, endpoint status, endpoint hashkv, alarm list, alarm disarm, compaction, defrag
   auth enable, auth disable, auth status

@@ -88,6 +88,7 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   "snapshot save": SAVED,
   "snapshot restore": { words: '"$SHARED"/backup --data-dir out/d', ...MADE },
   "snapshot status": { words: '"$SHARED"/backup', isLocal: true },
+  hashkv: { words: '"$SHARED"/backup', isLocal: true },
   fence: { check: "! synod put fenced 1", after: "synod fence --lift" },
   "make-mirror": {
     words: '$ETCDCTL_ENDPOINTS --prefix "$P" --dest-prefix copy$N',

@@ -1,0 +1,38 @@
+/** `synod hashkv`: etcdutl's command. It gives a file the checksum that `endpoint hashkv` gives a Synod server with the same data. */
+
+import { errorText } from "../core/kv/error.js";
+import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../core/kv/model.js";
+import { compactRevisionOf, PairsHash } from "../core/kv/versions/pairs-hash.js";
+import { EXIT, refusal } from "../terminal/errors.js";
+import { type Flags, numberFlag, textFlag } from "../terminal/flags.js";
+import { fieldLines } from "../terminal/output/go.js";
+import { show } from "../terminal/output/print.js";
+import { inputPath, reading, told, warn } from "./common/file-work.js";
+import { rowsResult } from "./endpoint.js";
+
+/** Resolves to the exit status. */
+export async function runHashkv(file: string, flags: Flags): Promise<number> {
+  const revision = numberFlag(flags, "rev") ?? REVISION_NOW;
+  const { loadBackup } = await import("../main/files/last-resort.js");
+  const { store, warnings } = await told(loadBackup(inputPath(file), reading()));
+  const hasher = new PairsHash();
+  const scan = store.openRange({ key: FIRST_KEY, rangeEnd: OPEN_END, revision }, (pair) => hasher.add(pair));
+  while (!scan.step(Number.MAX_SAFE_INTEGER)) {
+    // A slice of this size ends only with the read.
+  }
+  const read = scan.result();
+  if ("kind" in read) {
+    throw refusal(errorText(read.kind), `--rev with a revision from ${store.compactedRevision + 1} to ${store.revision}`);
+  }
+  const hash = hasher.end();
+  const hashRevision = revision === REVISION_NOW ? read.revision : revision;
+  const compactRevision = compactRevisionOf(store.compactedRevision);
+  const result = {
+    ...rowsResult(["HASH", "HASH REVISION", "COMPACT REVISION"], [[hash, hashRevision, compactRevision]]),
+    json: () => ({ hash, hashRevision, compactRevision }),
+    fields: () => fieldLines({ Hash: hash, "Hash revision": hashRevision, "Compact revision": compactRevision }),
+  };
+  await show(result, textFlag(flags, "writeOut"));
+  warn(warnings);
+  return EXIT.ok;
+}
