@@ -25,7 +25,7 @@ export class Host {
   readonly env: Record<string, string>;
   private readonly shell: Shell;
   /** Since the last `stop`. */
-  private readonly started: Running[] = [];
+  protected readonly started: Running[] = [];
   private readonly stopped: Running[] = [];
 
   constructor({ folder, env, address = "127.0.0.1", shell = (script) => ["sh", "-ec", script] }: HostOptions) {

@@ -1,22 +1,21 @@
 /** An operator's shell in a folder of its own, with the commands of the image. It ends the servers that it has started. */
-import { equal, notEqual, ok } from "node:assert/strict";
+import { notEqual, ok } from "node:assert/strict";
 import { chmodSync, copyFileSync, mkdirSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { freePorts, ROOT, runProgram, SYNOD, SYNODCTL, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
+import { Host } from "../../support/host.js";
+import { freePorts, ROOT, SYNOD, SYNODCTL } from "../../support/processes.js";
 import { until } from "../../support/wait.js";
 
 const SERVERS_MAX = 6;
 
-export class Desk {
-  readonly cwd = temporaryFolder();
-  /** `$C1` and `$P1` are the addresses of server 1 for clients and for peers, and so on. */
-  readonly env: Record<string, string> = { HOME: this.cwd };
-  private readonly started: Running[] = [];
+/** `$C1` and `$P1` are the addresses of server 1 for clients and for peers, and so on. The stdout of a line includes its stderr. */
+export class Desk extends Host {
+  readonly cwd = this.folder;
 
   static async create(): Promise<Desk> {
-    const desk = new Desk();
+    const folder = temporaryFolder();
+    const desk = new Desk({ folder, env: { HOME: folder }, shell: (line) => ["bash", "--norc", "-ec", `exec 2>&1; ${line}`] });
     const bin = join(desk.cwd, "bin");
     mkdirSync(bin);
     for (const name of ["etcd", "etcdctl", "etcdutl"]) {
@@ -35,13 +34,6 @@ export class Desk {
     return String(this.env[name]);
   }
 
-  /** All that a line prints, which must succeed. */
-  async run(line: string): Promise<string> {
-    const { status, stdout } = await this.attempt(line);
-    equal(status, 0, `${line}\n${stdout}`);
-    return stdout;
-  }
-
   async fails(line: string): Promise<string> {
     const { status, stdout } = await this.attempt(line);
     notEqual(status, 0, `${line}\n${stdout}`);
@@ -57,21 +49,12 @@ export class Desk {
     });
   }
 
-  start(command: string): Running {
-    const running = new Running(spawnProgram("bash", ["--norc", "-c", `exec ${command}`], this));
-    this.started.push(running);
-    return running;
-  }
-
+  /** Kills all at once, so that no server sees another fail. */
   async stopAll(): Promise<void> {
     await Promise.all(this.started.splice(0).map((running) => running.status("SIGKILL")));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stopAll();
-  }
-
-  private attempt(line: string) {
-    return runProgram("bash", ["--norc", "-ec", `exec 2>&1; ${line}`], this);
   }
 }
