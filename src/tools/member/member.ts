@@ -4,16 +4,17 @@
  */
 
 import type { StatusResponse } from "../../api/gen/admin_pb.js";
+import { StoreError } from "../../client/error.js";
 import type { MemberChange } from "../../main/client-entry/admin-client.js";
 import { asTyped } from "../../terminal/as-typed.js";
-import { badInput, EXIT } from "../../terminal/errors.js";
+import { badInput, CliError, EXIT } from "../../terminal/errors.js";
 import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { painter } from "../../terminal/output/table.js";
 import { operatorOptions } from "../common/connect/client-options.js";
 import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../common/operator/members.js";
 import { arrive, newAddress } from "./arrive.js";
-import { findMember, idOf, isIdentity, isNobody, noMember } from "./names.js";
+import { etcdIdOf, findMember, idOf, isIdentity, isNobody, noMember } from "./names.js";
 import { Operator } from "./operator.js";
 import { type MembersFormat, renderChange, renderMembers } from "./view.js";
 
@@ -48,7 +49,20 @@ export async function runMemberUpdate(name: string, text: string, flags: Flags):
   const replica = idOf(view, name, await operator.self());
   const address = newAddress(view, text);
   const done = `server ${replica} is listed at ${address}; start it with that my_paxos`;
-  return change(operator, flags, { change: { kind: "move", replica, address }, done, wasSo: done, waitMs });
+  try {
+    return await change(operator, flags, { change: { kind: "move", replica, address }, done, wasSo: done, waitMs });
+  } catch (error) {
+    // The id and the address are checked, so only a server that does not know this change calls it invalid.
+    if (!(error instanceof StoreError && error.code === "invalid-argument")) {
+      throw error;
+    }
+    const words = `member update ${etcdIdOf(view, replica).toString(16)} --peer-urls http://${address} --endpoints ${error.endpoint}`;
+    throw new CliError(`${error.endpoint} runs a release before 0.8.0, which lacks this command`, {
+      exitCode: EXIT.serverError,
+      hint: `synodctl ${words}\nwith synodctl of the package synod-client, or etcd's etcdctl; or upgrade the servers first`,
+      cause: error,
+    });
+  }
 }
 
 /** Waits for a new server and makes it a voter; without an address it says how to start one. */
