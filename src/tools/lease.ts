@@ -93,6 +93,7 @@ const renew = storeCommand({
   args: ID,
   flags: { "--once": "renew it once" },
   formats,
+  failureStatus: (flags) => (isSet(flags, "once") ? EXIT.badConnection : undefined),
   async run({ args, flags, caller, show }) {
     const id = leaseOf(args[0]);
     let answer = await caller.read(Lease.keepAlive, { id });

@@ -5,7 +5,7 @@ import { StoreClient } from "../../client/client.js";
 import { StoreError } from "../../client/error.js";
 import { NEVER } from "../../client/waiting.js";
 import { EXIT } from "../../terminal/errors.js";
-import { parseSwitch, textFlag, variable } from "../../terminal/flags.js";
+import { type Flags, parseSwitch, textFlag, variable } from "../../terminal/flags.js";
 import { noteInBackground, type Result, show } from "../../terminal/output/print.js";
 import { outageText, requestExitCode } from "./connect/failures.js";
 import type { ConnectionOptions } from "./connect/options.js";
@@ -25,20 +25,32 @@ export type StoreCommand = Omit<Command, "run" | "connects"> & {
   readonly run: (job: Job) => Promise<number> | Promise<void>;
   /** etcdctl has no timeout for this command, so scripts count on it to wait for the store however late that starts. */
   readonly isPatient?: boolean;
+  /** The exit status after a failed request, where etcdctl has an unusual one. */
+  readonly failureStatus?: (flags: Flags) => number | undefined;
 };
 
 /** Makes a command that uses a store. As in etcdctl, each of them accepts --hex and --write-out. */
-export function storeCommand({ run, isPatient = false, formats = ["simple"], flags, ...rest }: StoreCommand): Command {
+export function storeCommand({
+  run,
+  isPatient = false,
+  failureStatus = () => undefined,
+  formats = ["simple"],
+  flags,
+  ...rest
+}: StoreCommand): Command {
   return {
     ...rest,
     formats,
     flags: { ...flags, "--hex": flags?.["--hex"] ?? "" },
     connects: true,
-    run: (invocation) => runJob(run, isPatient, invocation),
+    run: (invocation) => runJob({ run, isPatient, failureStatus }, invocation),
   };
 }
 
-async function runJob(run: StoreCommand["run"], isPatient: boolean, { program, ...input }: Invocation): Promise<number> {
+async function runJob(
+  { run, isPatient, failureStatus }: Required<Pick<StoreCommand, "run" | "isPatient" | "failureStatus">>,
+  { program, ...input }: Invocation,
+): Promise<number> {
   const flags = { hex: parseSwitch(variable(process.env, "ETCDCTL_HEX") ?? "false", "ETCDCTL_HEX"), ...input.flags };
   const given = await program.connection(flags);
   const connection = isPatient && given.isEtcdctl && given.mayWaitForEver ? { ...given, waitForStartMs: NEVER } : given;
@@ -50,7 +62,7 @@ async function runJob(run: StoreCommand["run"], isPatient: boolean, { program, .
       (await run({ ...input, flags, connection, caller, client, show: (result) => show(result, textFlag(flags, "writeOut")) })) ?? EXIT.ok
     );
   } catch (error) {
-    throw error instanceof StoreError ? program.explain(error)?.with({ exitCode: requestExitCode(error) }) : error;
+    throw error instanceof StoreError ? program.explain(error)?.with({ exitCode: failureStatus(flags) ?? requestExitCode(error) }) : error;
   } finally {
     await client.close();
   }
