@@ -19,8 +19,6 @@ export type LoadOptions = {
   readonly paceMs?: number;
   /** Patience of one write. */
   readonly timeoutMs?: number;
-  /** How long a writer rests after each answer; it does not by default. */
-  readonly restMs?: number;
   readonly login?: ConnectOptions["login"];
 };
 
@@ -133,9 +131,6 @@ export class Load {
         this.acknowledgedAt = now;
         if (this.options.paceMs !== undefined) {
           await pause(this.options.paceMs);
-        }
-        if (this.options.restMs !== undefined) {
-          await pause(this.options.restMs);
         }
       } catch (error) {
         if (!(error instanceof StoreError)) {

@@ -208,7 +208,7 @@ class Campaign {
     this.nemesis = new Nemesis({ cluster, network, disks, users, tell: this.log });
     this.windows = new Windows(cluster.folder, options.out);
     this.watch = new Watch(cluster);
-    this.load = cluster.load({ writers: WRITERS, name: "own", timeoutMs: WRITER_TIMEOUT_MS, restMs: WRITER_REST_MS, login });
+    this.load = cluster.load({ writers: WRITERS, name: "own", timeoutMs: WRITER_TIMEOUT_MS, paceMs: WRITER_REST_MS, login });
     this.recorders = new Recorders(cluster, { clients, keys: KEYS, seed, login, restMsMax: Math.ceil((2 * clients * 1000) / rate) });
     this.followers = new Followers(cluster.endpoints, revision + 1, tokens?.app);
     this.locks = new Locks(cluster.endpoints, tokens?.app);

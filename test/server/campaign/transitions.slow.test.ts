@@ -33,7 +33,7 @@ test("restarts and replacements lose no write, and answer no caller without a ri
       users: { rootToken, outsiders },
       tell: (text) => t.diagnostic(text),
     });
-    const load = cluster.load({ writers: 2, name: "own", restMs: 20, login: APP });
+    const load = cluster.load({ writers: 2, name: "own", paceMs: 20, login: APP });
     for (const fault of FAULTS) {
       await nemesis.rage({ needsWhole: true, faults: [{ afterMs: 0, fault }], calmMs: 0 });
       await cluster.awaitCoordinator();

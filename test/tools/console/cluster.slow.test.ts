@@ -80,7 +80,7 @@ test("the console", { skip: LACKS_BROWSER }, async (t) => {
 
     await t.test("when the coordinator is killed, the page names it and shows how long no write was answered", async () => {
       const page = await open();
-      const load = cluster.load({ writers: 2, name: "gap", restMs: 20 });
+      const load = cluster.load({ writers: 2, name: "gap", paceMs: 20 });
       await load.awaitAcknowledged(10);
       const index = await cluster.awaitCoordinator();
       const { replicaId } = await cluster.statusOf(index);

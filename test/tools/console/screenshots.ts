@@ -46,7 +46,7 @@ if (process.argv[2] === "story") {
 }
 
 await withConsole({ size: 5 }, async ({ cluster, open }) => {
-  cluster.load({ writers: 8, name: "shop", restMs: 5 });
+  cluster.load({ writers: 8, name: "shop", paceMs: 5 });
   const page = await open({ height: 820 });
   await pause(BEFORE_MS);
   const index = await cluster.awaitCoordinator();
