@@ -5,7 +5,7 @@ import { FREE_BYTES } from "./connection-memory.js";
 import { ERROR, encodeFrame, FRAME, SETTING } from "./http2/frames.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
-import { requestFields, u32, WireClient } from "./testing/wire.js";
+import { dataFrame, grpcMessage, requestFields, u32, WireClient } from "./testing/wire.js";
 
 const HOLD = "/test.Service/Hold";
 /** The calls that the smallest share has room for. */
@@ -71,6 +71,19 @@ test("a waiting call that is cancelled or refused never begins, and leaves no me
   }
   client.frames();
   deepEqual([connection.held, connection.expected], [0, 0]);
+});
+
+test("shed refuses a unary call whose request is incomplete, and spares a stream", () => {
+  const { client, log, connection } = crowded(AT_ONCE);
+  const request = grpcMessage(new Uint8Array(100));
+  client.send(client.headers(101, requestFields(HOLD)));
+  client.send(dataFrame(101, request.subarray(0, 50), false));
+  client.send(client.headers(103, requestFields("/test.Service/Raw")));
+  client.send(dataFrame(103, request.subarray(0, 50), false));
+  connection.shed(Number.MAX_SAFE_INTEGER);
+  equal(client.framesOf(101)[0]?.fields?.["grpc-status"], String(GRPC_STATUS.RESOURCE_EXHAUSTED));
+  client.send(dataFrame(103, request.subarray(50), false));
+  deepEqual([log.cancels, log.received], [[], [Buffer.alloc(100)]]);
 });
 
 test("a waiting call that passes its deadline is known not to be applied", () => {
