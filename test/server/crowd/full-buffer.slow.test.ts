@@ -152,7 +152,8 @@ test(
     const trickle = setInterval(() => trickler.pass(10_000), 100);
     t.after(() => clearInterval(trickle));
 
-    await serve([busy], swaps);
+    // A deaf client is ended after 10 s, and all the swaps would take about that much CPU time.
+    await serve([busy], { ...swaps, count: Math.ceil(swaps.count / 8) });
     const watcher = http1Reader(path);
     t.after(() => watcher.close());
     const small = { key: btoa("small"), value: btoa("v".repeat(5000)) };
