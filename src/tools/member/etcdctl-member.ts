@@ -110,12 +110,12 @@ export const moveLeader = storeCommand({
   },
 });
 
-/** With --hex, etcdctl prints ids for tools such as jq, which round large numbers. Its release 3.5 writes `clientURLS` then. */
+/** With --hex, etcdctl prints ids for tools such as jq, which round large numbers. Its release 3.5 writes `clientURLS` then, and empty fields. */
 function jsonOf({ connection, flags }: Job, response: object): object {
   const isHex = connection.isEtcdctl && isSet(flags, "hex");
   const convert = (_name: string, value: unknown): unknown => {
     if (typeof value === "object" && value !== null && "ID" in value) {
-      return { ...value, clientURLS: "clientURLs" in value ? value.clientURLs : undefined };
+      return { ...value, name: "name" in value ? value.name : "", clientURLS: "clientURLs" in value ? value.clientURLs : [] };
     }
     return typeof value === "bigint" ? value.toString(16) : value;
   };

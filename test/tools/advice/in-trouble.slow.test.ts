@@ -78,7 +78,7 @@ const OF_THE_RUN = /(?<=took = |"took":")[\d.]+[mµ]?s|(?<=^lease )\w{16}|(?<=re
 /** Errors may be worded differently. */
 const TIMED_OUT = /(?<="error":")(?:context deadline exceeded|[^"]* in time[^"]*)/g;
 /** What ours keeps of etcdctl 3.5, as docs/reference/commands.md says. */
-const OF_RELEASE_35 = /,"clientURLS":\[.*?\]|(?<=alarm:\w+) |(?<=^Finished defragmenting .*\])\. took.*/gm;
+const OF_RELEASE_35 = /,"name":""|,"clientURLS":\[.*?\]|(?<=alarm:\w+) |(?<=^Finished defragmenting .*\])\. took.*/gm;
 
 async function startLearner(desk: Desk): Promise<Running> {
   await desk.run(`etcdctl ${ADD} --learner`);
@@ -120,6 +120,9 @@ test("member add with --hex prints an id that member remove takes", async () => 
   await desk.shows("etcdctl put k v", /^OK/);
   const { member } = JSON.parse(await desk.run(`etcdctl ${ADD} --learner -w json --hex`));
   equal(member.isLearner, true);
+  const listed = JSON.parse(await desk.run("etcdctl member list -w json --hex"));
+  const unstarted = listed.members.find(({ ID }: { ID: string }) => ID === member.ID);
+  deepEqual([unstarted.name, unstarted.clientURLS], ["", []], "scripts tell an unstarted member by its empty fields");
   const { members } = JSON.parse(await desk.run(`etcdctl member remove ${member.ID} -w json --hex`));
   deepEqual(members[0].clientURLS, members[0].clientURLs);
   await desk.run("etcdctl user add root:pw; etcdctl auth enable");
