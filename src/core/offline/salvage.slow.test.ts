@@ -16,7 +16,8 @@ import type { FileSystem } from "../ports/file.js";
 import type { ServerConfig } from "../server/terms/config.js";
 import { readDirectory } from "../storage/directory/read-directory.js";
 import { BLOCK_BYTES } from "../storage/limits.js";
-import { accept, commit, DIRECTORY, IDENTITY, openWorld, seededRandom } from "../storage/testing/storage-world.js";
+import { openStorage } from "../storage/storage.js";
+import { accept, commit, DIRECTORY, IDENTITY, openWorld, seededRandom, worldParts } from "../storage/testing/storage-world.js";
 import { mergeDirectories, prepareRecovery } from "./forced-recovery.js";
 import { recoveryReport } from "./recovery-report.js";
 
@@ -165,6 +166,8 @@ test("a block that the disk cannot read is damage", async () => {
     return file;
   };
   await rejects(prepare(fileSystem, from, false), /i\/o error .*`synod recover --salvage`/);
+  const start = openStorage({ ...worldParts(new TestDisk(), 1).options, fileSystem, directory: "/0" });
+  await rejects(start, /i\/o error .* stays unreadable.*`synod recover --salvage`/);
   equal((await prepare(fileSystem, from)).state.keys, 39);
 });
 

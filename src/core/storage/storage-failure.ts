@@ -46,11 +46,15 @@ const REMEDY_IO = "Check the disk and the system's log, then start the server ag
 /** The remedy for a full disk. */
 export const REMEDY_FULL = "Free space on this disk, then start the server again; nothing that was acknowledged is lost.";
 
-/** The remedy for a corrupt disk. An empty server can join only a cluster that decides without it. */
-export const REMEDY_CORRUPT =
-  "Do not edit the file, and do not start from an older copy. Set the data directory aside. If the other servers serve without this one " +
+/** The way out of a damaged directory. An empty server can join only a cluster that decides without it. */
+const WAY_OUT =
+  "Set the data directory aside. If the other servers serve without this one " +
   "(see `synod status`), start it with an empty one: it joins them again by itself. If they cannot, or there are no others, stop all and " +
   "run `synod recover --salvage` on their directories, this one included; or restore a backup.";
+/** The remedy for a corrupt disk. */
+export const REMEDY_CORRUPT = `Do not edit the file, and do not start from an older copy. ${WAY_OUT}`;
+/** The remedy for EIO: a block that the disk cannot read fails every further start. */
+const REMEDY_EIO = `${REMEDY_IO} If a file of the data directory stays unreadable, it is damaged. ${WAY_OUT}`;
 
 /** Remedies for the error codes that point to a bad path rather than a bad disk. */
 const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
@@ -100,7 +104,7 @@ export function failureOf(error: unknown, path: string, action: string): Storage
   const reason = messageOf(error);
   return new StorageFailure(full ? "full" : "io", `cannot ${action}: ${reason}`, {
     path,
-    remedy: full ? REMEDY_FULL : REMEDY_IO,
+    remedy: full ? REMEDY_FULL : codeOf(error) === "EIO" ? REMEDY_EIO : REMEDY_IO,
     cause: error,
   });
 }
