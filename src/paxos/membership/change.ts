@@ -65,7 +65,7 @@ function join(
   if (before.length === 0 && alike !== undefined) {
     return {
       kind: "refused",
-      text: `Replica ${alike.replica} is listed as ${alike.address}. If that is this server, start it with that spelling. If not, add it first with \`etcdctl member add\`.`,
+      text: `Replica ${alike.replica} is listed as ${alike.address}. If that is this server, start it with that spelling. If not, give it another port, or add it first with etcd's \`etcdctl member add\`.`,
     };
   }
   return add(current, { address, diskId, electable: before.length === 0 ? electable : before.some((entry) => entry.electable) }, by);
