@@ -1,6 +1,6 @@
 // Only in a full run.
 /**
- * Runs the text of "Secure a running cluster" in docs/operate/security.md with real etcdctl, but for its addresses. A program writes all
+ * Runs the text of "Secure a running cluster" in docs/operate/security.md, but for its addresses. The real etcdctl writes all
  * the time. Whenever a member is down, the other two must take a write, so no step can rely on a quick restart.
  */
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
@@ -63,7 +63,7 @@ class Site {
   }
 
   healthy(): Promise<string> {
-    return until("all members to be healthy", () => this.run("etcdctl endpoint health --cluster"));
+    return until("all members to be healthy", () => this.run("synod endpoint health --cluster; etcdctl endpoint health --cluster"));
   }
 
   async restartEach(flags: string): Promise<void> {
