@@ -128,6 +128,17 @@ test("the command of member add keeps audit_writes and quota_bytes, and status w
   await desk.shows("synod status", new RegExp(`audit_writes is true ${at}.*quota_bytes is 64MiB ${at}`, "s"));
 });
 
+test("the command of member add names the program as it was typed, and leaves a value with that word alone", async () => {
+  await using desk = await Desk.create();
+  desk.start("synod server --my-addr $C1 --my-paxos $P1 --replica $P1 --secret-file 'my synod secret'");
+  await desk.shows("synod put k v", /^OK/);
+  await desk.run('ln -s "$(command -v synod)" synod');
+  for (const words of ["", "$P2 --wait 1s"]) {
+    const printed = await desk.run(`./synod member add ${words} --secret-file 'my synod secret' 2>&1 || true`);
+    match(printed, /^ *\.\/synod server .* --secret-file '.*\/my synod secret'$/m);
+  }
+});
+
 for (const [kind, tls] of Object.entries(SETTINGS)) {
   test(`with ${kind}: the advice on members and on the quorum`, { skip: ONLY_IN_FULL }, async () => {
     await using desk = await Desk.create();
