@@ -139,6 +139,18 @@ test("the command of member add names the program as it was typed, and leaves a 
   }
 });
 
+test("status lists a stopped server once after member update, at its new address", async () => {
+  await using desk = await Desk.create();
+  const command = (n: number) => `synod server --my-addr $C${n} --my-paxos $P${n} --replica $P1,$P2,$P3 --quorum majority`;
+  const [, , third] = [1, 2, 3].map((n) => desk.start(command(n)));
+  await desk.shows("synod status", /^healthy: 3 of 3/m);
+  await third?.status("SIGTERM");
+  await desk.shows("synod member update $P3 $P4", /is listed at/);
+  const status = await desk.fails("synod status");
+  match(status, new RegExp(`${desk.at("C3")} +${desk.at("P4")} +no answer`));
+  doesNotMatch(status, new RegExp(`${desk.at("P3")}|take it out of the endpoints`));
+});
+
 for (const [kind, tls] of Object.entries(SETTINGS)) {
   test(`with ${kind}: the advice on members and on the quorum`, { skip: ONLY_IN_FULL }, async () => {
     await using desk = await Desk.create();

@@ -151,11 +151,12 @@ function withoutRepetition(rows: readonly ServerRow[]): readonly ServerRow[] {
       seen.add(identity);
       continue;
     }
-    const member =
-      members.findLast((one) => {
-        const address = parseAddress(one.clientAddress);
-        return "canonical" in address && address.canonical === row.endpoint;
-      }) ?? newestOf(members, row.paxosAddress);
+    const here = members.filter((one) => {
+      const address = parseAddress(one.clientAddress);
+      return "canonical" in address && address.canonical === row.endpoint;
+    });
+    // A member that has moved is also known at its former address.
+    const member = here.findLast(({ kind }) => kind !== "other") ?? here.at(-1) ?? newestOf(members, row.paxosAddress);
     const known = member === undefined ? row : { ...row, paxosAddress: member.paxosAddress, replicaId: Number(member.replicaId) };
     kept.push(known);
   }
