@@ -77,7 +77,7 @@ test("a server that has moved is named with both addresses, and is not one to st
   const moved = { ...seen(5, IDS, { role: "observer", paxosAddress: paxos(9) }), paxosAddress: paxos(9) };
   const { headline, remedy } = explain([...four.map((id) => seen(id, four)), moved]);
   equal(headline, "Server 5 does not vote: the members know it at 10.0.0.5:9000.");
-  equal(remedy, "Correct that name in DNS, or use `synod member update` to set 10.0.0.9:9000.");
+  equal(remedy, "Restart it there, correct that name in DNS, or use `synod member update` to set 10.0.0.9:9000.");
   const blocked = { role: "replica", blocked: "Only 2 of 5 voters answer" };
   const rows = [seen(1, [1, 2], blocked), seen(2, [1, 2], blocked), silent(3), silent(4), moved];
   equal(explain(rows).remedy, "Start server 3 (10.0.0.3:8000) and server 4 (10.0.0.4:8000). Begin with the one that stopped last.");

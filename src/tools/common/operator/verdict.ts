@@ -174,7 +174,7 @@ function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: 
         "and",
       );
       const headline = `${about(servers, "does not vote", "do not vote")}: the members know ${isOne ? "it" : "them"} at ${listedAt}.`;
-      const remedy = `Correct that name in DNS, or use \`synod member update\` to set ${joined(
+      const remedy = `Restart ${isOne ? "it" : "them"} there, correct that name in DNS, or use \`synod member update\` to set ${joined(
         servers.map(({ paxosAddress }) => paxosAddress),
         "and",
       )}.`;
