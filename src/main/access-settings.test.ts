@@ -121,6 +121,10 @@ test("where members differ, status names the values, and the command leaves the 
   ]);
 });
 
+test("the command has quorum majority if any member has it, as status advises", () => {
+  equal(flagsFor(rowsOf([member("--quorum majority"), member()])), "--quorum majority");
+});
+
 test("only root learns lists, jwt_method and secret_file, and nobody another path", () => {
   const lists =
     "--client-names hidden --peer-cert-hosts hidden --allowed-origins https://hidden --strict-hosts true --allowed-hosts hidden";

@@ -51,7 +51,8 @@ export function withAllRestrictions(view: StatusResponse, answers: readonly Stat
   const told = all.flatMap(({ access }) => Object.entries(access));
   const access = Object.fromEntries(told.map(([name, value]) => [name, differIn(name, all) ? "" : value]));
   const forTls = all.some((one) => one.access["plain_text"] === "false") && { plain_text: "false" };
-  return { ...view, access: { ...access, ...forTls }, clusterSettings: [...new Set(all.flatMap((one) => one.clusterSettings))] };
+  const quorum = all.some((one) => one.quorum === "majority") ? "majority" : view.quorum;
+  return { ...view, quorum, access: { ...access, ...forTls }, clusterSettings: [...new Set(all.flatMap((one) => one.clusterSettings))] };
 }
 
 function accessFlags({ access: { plain_text, ...others } }: StatusResponse): string {
