@@ -147,6 +147,15 @@ for (const [what, change, pattern] of [
   });
 }
 
+test("refused: a move to the address of another member, however it is spelled", () => {
+  const current = next(genesis(1), { kind: "join", address: address("[::1]:2"), diskId: disk(2), electable: true });
+  for (const taken of [address("[::1]:2"), address("[0::1]:2")]) {
+    const result = applyChange(current, { kind: "move", replica: ONE, address: taken }, ONE);
+    assert.match(result.kind === "refused" ? result.text : "", /Another member is at/);
+  }
+  next(current, { kind: "move", replica: replicaId(2), address: address("[0::1]:2") });
+});
+
 test("refused: a member more than MEMBERS_MAX", () => {
   let current = genesis(1);
   for (let n = 2; n <= MEMBERS_MAX; n++) {

@@ -159,7 +159,7 @@ function move(current: Configuration, { replica, address }: Pick<RosterEntry, "r
   if (entry.address === address) {
     return DONE;
   }
-  if (current.roster.some((other) => other.address === address)) {
+  if (current.roster.some((other) => other !== entry && isSameAddress(other.address, address))) {
     return { kind: "refused", text: `Another member is at ${address}: remove it first.` };
   }
   const roster = current.roster.map((one) => (one === entry ? { ...one, address } : one));
