@@ -109,7 +109,7 @@ function currentReason({ now }: ReplicaState, refusal: StreamRefusal | null): st
 }
 
 function movedText(runsAt: Address, listedAt: Address): string {
-  return `The member ${listedAt} runs at ${runsAt}, where it does not vote: correct its name in DNS, or its address with \`synod member update\`.`;
+  return `The member ${listedAt} runs at ${runsAt}, where it does not vote: restart it at the first address, correct its name in DNS, or move it with \`synod member update\`.`;
 }
 
 /** A peer that has just been heard again has had no time to answer a Ping. A server that still joins sends and answers none. */
