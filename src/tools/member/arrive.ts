@@ -44,7 +44,7 @@ export function newAddress(view: StatusResponse, text: string): string {
 
 /** `joinCommand` with the program as it is typed here. The values of its flags are data, even if they have the word "synod". */
 export function typedJoinCommand(view: StatusResponse, address: string | undefined, staysObserver: boolean): string {
-  return joinCommand(view, address, staysObserver).replace(/^synod server/, (words) => asTyped(words));
+  return joinCommand(view, address, staysObserver).replace(/^\w+ server/, (words) => asTyped(words));
 }
 
 /** Waits until the server has joined and, unless it stays an observer, votes. Throws `CliError` at the timeout. */
