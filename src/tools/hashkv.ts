@@ -22,7 +22,9 @@ export async function runHashkv(file: string, flags: Flags): Promise<number> {
   }
   const read = scan.result();
   if ("kind" in read) {
-    throw refusal(errorText(read.kind), `--rev with a revision from ${store.compactedRevision + 1} to ${store.revision}`);
+    // After a recovery even the newest revision counts as compacted, and can still be read.
+    const oldest = Math.min(store.compactedRevision + 1, store.revision);
+    throw refusal(errorText(read.kind), `--rev with a revision from ${oldest} to ${store.revision}`);
   }
   const hash = hasher.end();
   const hashRevision = revision === REVISION_NOW ? read.revision : revision;

@@ -53,6 +53,9 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       assert.equal(await output("synod hashkv own.gz; synod hashkv etcd.gz"), `${newest}, 3, -1\n`.repeat(2));
       assert.equal(await output("synod hashkv etcd.gz --rev 2 -w json"), `{"hash":${earlier},"hashRevision":2,"compactRevision":-1}\n`);
       assert.match(await output("! synod hashkv own.gz --rev 4 2>&1"), /future revision\ntry: --rev with a revision from 1 to 3\n/);
+      await output("synod snapshot restore own.gz --data-dir compacted --bump-revision 10 --mark-compacted");
+      const refused = await output("! synod hashkv compacted/member/snapshot-*.snap --rev 2 2>&1");
+      assert.match(refused, /compacted\ntry: --rev with a revision from 13 to 13\n/);
     });
 
     await cluster.step(t, "mistakes are named", async () => {
