@@ -25,7 +25,7 @@ export type StoreCommand = Omit<Command, "run" | "connects"> & {
   readonly run: (job: Job) => Promise<number> | Promise<void>;
   /** etcdctl has no timeout for this command, so scripts count on it to wait for the store however late that starts. */
   readonly isPatient?: boolean;
-  /** The exit status after a failed request, where etcdctl has an unusual one. */
+  /** The exit status after a failed request under the name etcdctl, where that has an unusual one. */
   readonly failureStatus?: (flags: Flags) => number | undefined;
 };
 
@@ -62,7 +62,8 @@ async function runJob(
       (await run({ ...input, flags, connection, caller, client, show: (result) => show(result, textFlag(flags, "writeOut")) })) ?? EXIT.ok
     );
   } catch (error) {
-    throw error instanceof StoreError ? program.explain(error)?.with({ exitCode: failureStatus(flags) ?? requestExitCode(error) }) : error;
+    const unusual = given.isEtcdctl ? failureStatus(flags) : undefined;
+    throw error instanceof StoreError ? program.explain(error)?.with({ exitCode: unusual ?? requestExitCode(error) }) : error;
   } finally {
     await client.close();
   }

@@ -114,6 +114,16 @@ for (const [name, { cause, again, flags = "", endless }] of Object.entries(TROUB
   });
 }
 
+test("a refused keep-alive --once exits with 2 as etcdctl, and with 1 as synod", async () => {
+  await using desk = await Desk.create();
+  desk.start(SERVER);
+  await desk.shows("etcdctl put k v", /^OK/);
+  const { LEASE } = await ownOf(desk, "own");
+  await desk.run(`etcdctl put k v --lease ${LEASE}; etcdctl user add root:pw; etcdctl auth enable`);
+  const statusOf = (program: string) => desk.run(`${program} lease keep-alive --once ${LEASE} --endpoints $C1 2>&- || echo $?`);
+  deepEqual([await statusOf("etcdctl"), await statusOf("synod")], ["2\n", "1\n"]);
+});
+
 test("member add with --hex prints an id that member remove takes", async () => {
   await using desk = await Desk.create();
   desk.start(SERVER);
