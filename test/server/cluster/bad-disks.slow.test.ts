@@ -75,7 +75,8 @@ await networkTest(import.meta.url, "full disks: of all servers, then of one", 30
     const degraded = await awaitText(cluster, /no further server may fail\n(.*\n)+ *voter 3 \(.*\): its disk is full: free space there/);
     assert.equal(degraded.status, 5);
     assert.match((await ask(cluster, "member", "list")).stdout, /voter .*its disk is full/);
-    assert.equal((await ask(cluster, "put", "after", "value")).status, 0);
+    // The server that gets the write may hear of the free space a heartbeat later than the one that told the status.
+    await until("a write to be taken", async () => assert.equal((await ask(cluster, "put", "after", "value")).status, 0));
     assert.equal((await ask(cluster, "get", "refused")).stdout, "", "what was refused was not stored");
 
     disks[2]?.free();
