@@ -11,8 +11,8 @@ import { TROUBLES } from "./plan.js";
 import { PROMISES } from "./promises.js";
 import { runClientSeed } from "./run.js";
 
-/** A token that ends during a hurried write or at a frozen stream, and a grant that is outrun. Few seeds draw these. */
-const RARE = [110_301, 111_503, 110_346];
+/** A token that ends during a hurried write or at a frozen stream, a grant that is outrun, and a look at a resuming map. Few seeds draw these. */
+const RARE = [110_301, 111_503, 110_346, 993_785_770];
 const SEEDS = [...range(70).map((at) => at + 1), ...RARE];
 const HANDLES = ["Client", "Store", "Pages", "Live", "Transaction", "Planner", "Held", "Lock", "Term", "Announcement"];
 const covered = new Tally();

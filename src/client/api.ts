@@ -316,7 +316,10 @@ export type Change<V> = { readonly key: string; readonly revision: Revision; rea
 export interface Live<V> extends ReadonlyMap<string, V>, AsyncDisposable {
   /** The map shows the store as of this revision; changes of one revision appear together. */
   readonly revision: Revision;
-  /** False while no server can be reached, at the latest after `silenceMs`: the map then shows what it last knew. */
+  /**
+   * False while no server can be reached, at the latest after `silenceMs`: the map then shows what it last knew. After an outage of that
+   * length, it stays false until the map has the changes that it missed.
+   */
   readonly isCurrent: boolean;
   /** Waits until the map shows everything that was written before this call, or before `revision`. */
   catchUp(revision?: Revision, options?: RequestOptions): Promise<void>;

@@ -32,6 +32,8 @@ export class Mirror<V> {
   private watching: AbortController | undefined;
   /** How far that has come. With a quiet range, it is far ahead of `revision`. */
   private watched = 0;
+  /** The store's revision after the last long outage. Until the mirror has reached it, what it shows may be as old as that outage. */
+  private owed = 0;
   private needsReload = false;
 
   private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision }: Snapshot) {
@@ -53,7 +55,11 @@ export class Mirror<V> {
 
   /** See `Live.isCurrent`. */
   get isCurrent(): boolean {
-    return !this.stop.signal.aborted && !this.needsReload && !this.scope.core.watches.isInterrupted;
+    return !this.stop.signal.aborted && !this.needsReload && !this.isBehind && !this.scope.core.watches.isInterrupted;
+  }
+
+  private get isBehind(): boolean {
+    return Math.max(this.revision, this.watched) < this.owed;
   }
 
   /**
@@ -139,6 +145,13 @@ export class Mirror<V> {
     const onProgress = (revision: number): void => {
       this.watched = revision;
     };
+    const onChecked = (revision: number, isAfterGap: boolean): void => {
+      this.owed = isAfterGap ? revision : this.owed;
+      if (this.isBehind) {
+        // No event tells a quiet range that it has missed nothing. After a failure, the next check tries again.
+        this.catchUp(undefined, { signal: options.signal }).catch(() => {});
+      }
+    };
     let hasWarned = false;
     for (let failures = 0; !options.signal.aborted; failures++) {
       try {
@@ -147,7 +160,7 @@ export class Mirror<V> {
         }
         this.watching = linkedTo(options.signal);
         const request = { ...this.span, startRevision: this.revision + 1 };
-        for await (const { events } of core.watches.from(request, { ...options, onProgress, signal: this.watching.signal })) {
+        for await (const { events } of core.watches.from(request, { ...options, onProgress, onChecked, signal: this.watching.signal })) {
           this.apply(events);
           failures = 0;
           hasWarned = false;
@@ -178,6 +191,7 @@ export class Mirror<V> {
     const { pairs, revision } = await readSnapshot(this.scope, this.span, options);
     this.needsReload = false;
     this.watched = 0;
+    this.owed = 0;
     if (before <= revision && revision < this.revision) {
       return this.advance(this.revision, []); // `catchUp` has gone ahead
     }

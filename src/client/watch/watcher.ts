@@ -25,6 +25,8 @@ export class Watcher {
   wantsProgress: ((isForAll: boolean) => boolean) | undefined;
   /** See `FollowOptions.onProgress`. */
   onProgress: ((revision: number) => void) | undefined;
+  /** See `FollowOptions.onChecked`. */
+  onChecked: ((revision: number, isAfterGap: boolean) => void) | undefined;
   private queue: WatchResponse[] = [];
   private queuedBytes = 0;
   private wake = (): void => {};

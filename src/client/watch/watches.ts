@@ -28,6 +28,11 @@ export type FollowOptions = {
   readonly wantsProgress?: (isForAll: boolean) => boolean;
   /** Told how far the changes have arrived, which may be ahead of those that were yielded. */
   readonly onProgress?: (revision: number) => void;
+  /**
+   * Told the store's revision at each check that the stream passes. The changes up to it may still be on their way. `isAfterGap`: no check
+   * has passed for `silenceMs`.
+   */
+  readonly onChecked?: (revision: number, isAfterGap: boolean) => void;
 };
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
@@ -47,6 +52,8 @@ export class Watches {
   private isRunning = false;
   /** `silenceMs` after the last time at which the server of the stream was known to have all. */
   private currentUntil = ALWAYS;
+  /** As `currentUntil`, but the loss of a stream does not end it. */
+  private checkedUntil = ALWAYS;
   /** Streams in a row that failed before their second check. */
   private failures = 0;
   /** That of the newest stream. */
@@ -84,6 +91,7 @@ export class Watches {
     const watcher = new Watcher(request, options.isResumed === true, options.heardOf);
     watcher.wantsProgress = options.wantsProgress;
     watcher.onProgress = options.onProgress;
+    watcher.onChecked = options.onChecked;
     const stop = linkedTo(options.signal, this.closing);
     onAbort(stop.signal, () => this.fail(watcher, stop.signal.reason));
     try {
@@ -124,6 +132,7 @@ export class Watches {
   private async run(): Promise<void> {
     this.isRunning = true;
     this.currentUntil = expiryIn(this.caller.settings.silenceMs);
+    this.checkedUntil = this.currentUntil;
     while (this.watchers.size > 0) {
       try {
         await this.serve(await this.open().catch((error: unknown) => this.onNoServer(error)));
@@ -215,7 +224,12 @@ export class Watches {
         }
         shown = stream.probe(key);
       }
+      const isAfterGap = isPast(this.checkedUntil);
+      for (const { onChecked } of this.watchers) {
+        onChecked?.(revision, isAfterGap);
+      }
       this.currentUntil = currentUntil;
+      this.checkedUntil = currentUntil;
     } catch (error) {
       if (stream.inflow === inflow) {
         throw error;

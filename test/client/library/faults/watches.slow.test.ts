@@ -1,6 +1,7 @@
 /** Watches and live maps at their edges: slow readers, compactions, dead connections and a store that starts over. */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
+import { setImmediate } from "node:timers/promises";
 import type { Change, Client } from "../../../../src/client/index.js";
 import { testOnBoth } from "../../../support/stores.js";
 import { useDefaultTimeouts } from "../../../support/timeouts.js";
@@ -106,6 +107,27 @@ testOnBoth("watches", {}, async (servers, t) => {
       await other.put("stranded", "second");
       await reader.sees("the second put", ({ value }) => value === "second");
       await eventually("the dead connection to be closed", () => relay.connections === 1);
+    },
+    { silenceMs: 1000 },
+  );
+
+  await scene(
+    "after a long outage, isCurrent waits for the missed changes, and returns for a quiet map too",
+    async ({ db, relay, other }) => {
+      const [busy, quiet] = [await db.namespace("missed/").live(), await db.namespace("quiet/").live()];
+      relay.lose("everything");
+      await eventually("the maps to admit that they are not current", () => !busy.isCurrent && !quiet.isCurrent);
+      for (let round = 0; round < 20; round++) {
+        await other.put("missed/large", "x".repeat(500_000));
+      }
+      await other.put("missed/last", "value");
+      await pause(1000); // the outage must outlast silenceMs
+      relay.reset();
+      while (!busy.isCurrent && !t.signal.aborted) {
+        await setImmediate(); // a timer would miss the moment
+      }
+      assert.equal(busy.get("last"), "value");
+      await eventually("the quiet map to be current", () => quiet.isCurrent);
     },
     { silenceMs: 1000 },
   );
