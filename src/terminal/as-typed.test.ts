@@ -1,7 +1,7 @@
 /** Tests what a reader has to type for `synod`, for each way in which the program is started, and that only commands are rewritten. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { asTyped, commandName } from "./as-typed.js";
+import { asTyped, commandName, shellWord } from "./as-typed.js";
 
 const PATH = "/usr/local/bin:/usr/bin";
 const STARTS: ReadonlyArray<readonly [what: string, script: string, workingDir: string, typed: string]> = [
@@ -29,4 +29,12 @@ for (const [what, script, workingDir, typed] of STARTS) {
 test("only commands are rewritten: not names, paths or data", () => {
   const text = "synod get k; `synod recover`; ./synod-data; /usr/bin/synod up; Synod is";
   assert.equal(asTyped(text, "npx synod"), "npx synod get k; `npx synod recover`; ./synod-data; /usr/bin/synod up; Synod is");
+});
+
+test("asTyped leaves quoted values alone, and takes no apostrophe for a quote", () => {
+  for (const value of ["synod peer", "/my synod secret", "it's synod x"].map(shellWord)) {
+    assert.equal(asTyped(`synod user get ${value}; synod status`, "npx synod"), `npx synod user get ${value}; npx synod status`);
+  }
+  const prose = "The members' logs, synod status and a server's disk";
+  assert.equal(asTyped(prose, "npx synod"), prose.replace("synod", "npx synod"));
 });

@@ -53,7 +53,7 @@ export function nameProgram(program: string): void {
   typedName = commandName({ script: process.argv[1] ?? "", workingDir: process.cwd(), path: process.env["PATH"] ?? "" }, program);
 }
 
-/** `text` with each command in it as it is typed here. */
+/** `text` with each command in it as it is typed here. What stands in single quotes, as `shellWord` writes them, is data. */
 export function asTyped(text: string, name = typedName): string {
-  return text.replace(/(?<![\w./-])synod (?=[a-z[-])/g, () => `${name} `);
+  return text.replace(/((?<!\w)'(?:'\\''|[^'\n])*')|(?<![\w./-])synod (?=[a-z[-])/g, (_, quoted?: string) => quoted ?? `${name} `);
 }

@@ -7,7 +7,6 @@ import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import { StoreError } from "../../client/error.js";
-import { asTyped } from "../../terminal/as-typed.js";
 import { badInput, refusal } from "../../terminal/errors.js";
 import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
 import { membersOf, newestAt } from "../common/operator/members.js";
@@ -42,11 +41,6 @@ export function newAddress(view: StatusResponse, text: string): string {
   return parsed.canonical;
 }
 
-/** `joinCommand` with the program as it is typed here. The values of its flags are data, even if they have the word "synod". */
-export function typedJoinCommand(view: StatusResponse, address: string | undefined, staysObserver: boolean): string {
-  return joinCommand(view, address, staysObserver).replace(/^\w+ server/, (words) => asTyped(words));
-}
-
 /** Waits until the server has joined and, unless it stays an observer, votes. Throws `CliError` at the timeout. */
 export async function arrive(operator: Operator, arrival: Arrival): Promise<{ readonly member: Member; readonly slot: number }> {
   const { address, waitMs, staysObserver } = arrival;
@@ -61,7 +55,7 @@ export async function arrive(operator: Operator, arrival: Arrival): Promise<{ re
       if (member === undefined && !hasAdvised) {
         hasAdvised = true;
         const all = withAllRestrictions(view, await operator.answers());
-        say(`${address} is not a member yet. On its machine, run:\n  ${typedJoinCommand(all, address, staysObserver)}\n${joinNeeds(all)}`);
+        say(`${address} is not a member yet. On its machine, run:\n  ${joinCommand(all, address, staysObserver)}\n${joinNeeds(all)}`);
       }
       last = member === undefined ? "it has not joined" : `it is server ${member.replicaId}, and does not answer`;
       return false;

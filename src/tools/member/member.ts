@@ -11,9 +11,9 @@ import { badInput, CliError, EXIT } from "../../terminal/errors.js";
 import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { painter } from "../../terminal/output/table.js";
 import { operatorOptions } from "../common/connect/client-options.js";
-import { joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../common/operator/members.js";
-import { arrive, newAddress, typedJoinCommand } from "./arrive.js";
+import { arrive, newAddress } from "./arrive.js";
 import { etcdIdOf, findMember, idOf, isIdentity, isNobody, noMember } from "./names.js";
 import { Operator } from "./operator.js";
 import { type MembersFormat, renderChange, renderMembers } from "./view.js";
@@ -73,7 +73,7 @@ export async function runMemberAdd(text: string | undefined, flags: Flags): Prom
   const staysObserver = isSet(flags, "observer");
   if (text === undefined) {
     const all = withAllRestrictions(view, await operator.answers());
-    process.stdout.write(`${typedJoinCommand(all, undefined, staysObserver)}\n`);
+    process.stdout.write(asTyped(`${joinCommand(all, undefined, staysObserver)}\n`));
     say(joinNeeds(all));
     return EXIT.ok;
   }
@@ -171,7 +171,7 @@ function unsettledText(view: StatusResponse, slot: number): string {
 }
 
 function say(line: string): void {
-  process.stderr.write(`${line}\n`);
+  process.stderr.write(asTyped(`${line}\n`));
 }
 
 async function operatorOf(flags: Flags): Promise<Operator> {

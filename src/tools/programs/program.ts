@@ -78,7 +78,7 @@ The exit status is 5 if the cluster is not healthy.
 
 const MEMBER_HELP = `
 A member is named by its id, its name, or its address for servers (my_paxos) or clients (my_addr).
-The id is the short one of 'synod member list', or the long one of etcdctl.
+The id is the short one of \`synod member list\`, or the long one of etcdctl.
 The name 'self' means the server that this command connects to.
 The command returns when all live voters have the change on disk.
 

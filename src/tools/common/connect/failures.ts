@@ -35,7 +35,7 @@ export type Hints = {
 export const hintsWith = (of: "--" | "--dest-"): Hints => ({
   byServerCode: [
     ["fenced", undefined],
-    ["corrupt", "synod alarm list\nafter 'synod fence', 'synod fence --lift' lets writes in again"],
+    ["corrupt", "synod alarm list\nafter `synod fence`, `synod fence --lift` lets writes in again"],
     ["key-not-provided", "a key; --prefix with an empty one means all keys"],
     ["key-not-found", "the same without --ignore-value and --ignore-lease, which need an existing key"],
     ["lease-not-found", "synod lease list"],
