@@ -318,7 +318,7 @@ export interface Live<V> extends ReadonlyMap<string, V>, AsyncDisposable {
   readonly revision: Revision;
   /**
    * False while no server can be reached, at the latest after `silenceMs`: the map then shows what it last knew. After an outage of that
-   * length, it stays false until the map has the changes that it missed.
+   * length, or a read of the range that took as long, it is false until the map is known to have the changes that it missed.
    */
   readonly isCurrent: boolean;
   /** Waits until the map shows everything that was written before this call, or before `revision`. */

@@ -10,13 +10,14 @@ import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import { changeTo, type Scope } from "../scope.js";
 import { readPages } from "../store/reads.js";
-import { type Bounds, backOff, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
+import { type Bounds, backOff, expiryIn, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
 import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.js";
 import { idOf, type Span } from "../wire/keys.js";
 
 /** Called after each step of the mirror. A step that only met refused values has no changes. */
 type Listener<V> = (changes: ReadonlyArray<Change<V>>) => void;
-type Snapshot = { readonly pairs: ReadonlyMap<string, KeyValue>; readonly revision: number };
+/** `isOld`: the read took longer than `silenceMs`, so it may have spanned an outage that no watch stream saw. */
+type Snapshot = { readonly pairs: ReadonlyMap<string, KeyValue>; readonly revision: number; readonly isOld: boolean };
 
 export class Mirror<V> {
   /** By `idOf` the key. Each has its last value that the codec took, or undefined if there was none. */
@@ -32,14 +33,18 @@ export class Mirror<V> {
   private watching: AbortController | undefined;
   /** How far that has come. With a quiet range, it is far ahead of `revision`. */
   private watched = 0;
-  /** The store's revision after the last long outage. Until the mirror has reached it, what it shows may be as old as that outage. */
-  private owed = 0;
+  /**
+   * The store's revision after the last long outage. Until the mirror has reached it, what it shows may be as old as that outage. After an
+   * old snapshot it is `NEVER`, until the stream's next check tells it.
+   */
+  private owed: number;
   private needsReload = false;
 
-  private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision }: Snapshot) {
+  private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision, isOld }: Snapshot) {
     this.scope = scope;
     this.span = span;
     this.revision = revision;
+    this.owed = isOld ? NEVER : 0;
     for (const pair of pairs.values()) {
       this.put(pair);
     }
@@ -146,7 +151,7 @@ export class Mirror<V> {
       this.watched = revision;
     };
     const onChecked = (revision: number, isAfterGap: boolean): void => {
-      this.owed = isAfterGap ? revision : this.owed;
+      this.owed = isAfterGap || this.owed === NEVER ? revision : this.owed;
       if (this.isBehind) {
         // No event tells a quiet range that it has missed nothing. After a failure, the next check tries again.
         this.catchUp(undefined, { signal: options.signal }).catch(() => {});
@@ -188,10 +193,10 @@ export class Mirror<V> {
 
   private async reload(options: CallOptions): Promise<void> {
     const before = this.revision;
-    const { pairs, revision } = await readSnapshot(this.scope, this.span, options);
+    const { pairs, revision, isOld } = await readSnapshot(this.scope, this.span, options);
     this.needsReload = false;
     this.watched = 0;
-    this.owed = 0;
+    this.owed = isOld ? NEVER : 0;
     if (before <= revision && revision < this.revision) {
       return this.advance(this.revision, []); // `catchUp` has gone ahead
     }
@@ -245,6 +250,7 @@ function stampOf({ modRevision, value }: KeyValue): string {
 }
 
 async function readSnapshot<V>({ core }: Scope<V>, span: Required<Span>, options: CallOptions): Promise<Snapshot> {
+  const freshUntil = expiryIn(core.caller.settings.silenceMs);
   const snapshot = { pairs: new Map<string, KeyValue>(), revision: 0 };
   for await (const { pairs, revision } of readPages(core.caller, span, options)) {
     snapshot.revision = revision;
@@ -252,5 +258,5 @@ async function readSnapshot<V>({ core }: Scope<V>, span: Required<Span>, options
       snapshot.pairs.set(idOf(pair.key), pair);
     }
   }
-  return snapshot;
+  return { ...snapshot, isOld: isPast(freshUntil) };
 }

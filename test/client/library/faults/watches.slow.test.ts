@@ -133,6 +133,26 @@ testOnBoth("watches", {}, async (servers, t) => {
   );
 
   await scene(
+    "isCurrent waits for the changes that a map missed during a long read of its range",
+    async ({ db, relay, other }) => {
+      await other.put("late/first", "value");
+      await db.get("late/first"); // the relay holds only connections that are open
+      const held = relay.holdAnswers(async () => {
+        await pause(200); // the server has answered
+        await other.put("late/last", "value");
+        await pause(1200); // the change must be older than silenceMs
+      });
+      const [busy, quiet] = await Promise.all([db.namespace("late/").live(), db.namespace("still/").live(), held]);
+      while (!busy.isCurrent && !t.signal.aborted) {
+        await setImmediate();
+      }
+      assert.equal(busy.get("last"), "value");
+      await eventually("the quiet map to be current", () => quiet.isCurrent);
+    },
+    { silenceMs: 1000 },
+  );
+
+  await scene(
     "a store that starts over with lower revisions: watch throws, live shows the new content",
     async ({ db, other }) => {
       await other.put("wiped/gone", "");
