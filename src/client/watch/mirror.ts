@@ -10,7 +10,7 @@ import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import { changeTo, type Scope } from "../scope.js";
 import { readPages } from "../store/reads.js";
-import { type Bounds, backOff, expiryIn, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
+import { type Bounds, backOff, expiryIn, insist, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
 import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.js";
 import { idOf, type Span } from "../wire/keys.js";
 
@@ -18,6 +18,7 @@ import { idOf, type Span } from "../wire/keys.js";
 type Listener<V> = (changes: ReadonlyArray<Change<V>>) => void;
 /** `isOld`: the read took longer than `silenceMs`, so it may have spanned an outage that no watch stream saw. */
 type Snapshot = { readonly pairs: ReadonlyMap<string, KeyValue>; readonly revision: number; readonly isOld: boolean };
+type Wait = Bounds & Pick<CallOptions, "isBackground">;
 
 export class Mirror<V> {
   /** By `idOf` the key. Each has its last value that the codec took, or undefined if there was none. */
@@ -33,18 +34,14 @@ export class Mirror<V> {
   private watching: AbortController | undefined;
   /** How far that has come. With a quiet range, it is far ahead of `revision`. */
   private watched = 0;
-  /**
-   * The store's revision after the last long outage. Until the mirror has reached it, what it shows may be as old as that outage. After an
-   * old snapshot it is `NEVER`, until the stream's next check tells it.
-   */
-  private owed: number;
+  /** Aborts when the mirror is known to have what it missed in the last long outage. */
+  private recovery: AbortController | undefined;
   private needsReload = false;
 
-  private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision, isOld }: Snapshot) {
+  private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision }: Snapshot) {
     this.scope = scope;
     this.span = span;
     this.revision = revision;
-    this.owed = isOld ? NEVER : 0;
     for (const pair of pairs.values()) {
       this.put(pair);
     }
@@ -53,38 +50,36 @@ export class Mirror<V> {
 
   /** Reads the range and starts to follow it in the background. The options bound only the first read. */
   static async open<V>(scope: Scope<V>, span: Required<Span>, options: RequestOptions): Promise<Mirror<V>> {
-    const mirror = new Mirror(scope, span, await readSnapshot(scope, span, boundsOf(options)));
+    const snapshot = await readSnapshot(scope, span, boundsOf(options));
+    const mirror = new Mirror(scope, span, snapshot);
+    if (snapshot.isOld) {
+      mirror.recover();
+    }
     void mirror.follow();
     return mirror;
   }
 
   /** See `Live.isCurrent`. */
   get isCurrent(): boolean {
-    return !this.stop.signal.aborted && !this.needsReload && !this.isBehind && !this.scope.core.watches.isInterrupted;
+    const isBehind = this.recovery?.signal.aborted === false;
+    return !this.stop.signal.aborted && !this.needsReload && !isBehind && !this.scope.core.watches.isInterrupted;
   }
 
-  private get isBehind(): boolean {
-    return Math.max(this.revision, this.watched) < this.owed;
-  }
-
-  /**
-   * See `Live.catchUp`. Old versions of etcd cannot be trusted to report a watch's progress, so this asks for the range's newest write and
-   * its number of keys. A mirror that has seen that write and has as many keys equals the store.
-   */
+  /** See `Live.catchUp`. */
   async catchUp(revision: number | undefined, options: RequestOptions): Promise<void> {
     const { caller } = this.scope.core;
     const bounds = caller.withDeadline(boundsOf(options));
     if ((checkWhole("revision", revision, 0) ?? NEVER) <= this.revision) {
       return;
     }
-    const { responses, header } = await this.readNewest(bounds);
-    const { kvs = [], count = 0 } = responses[0]?.responseRange ?? {};
+    const newest = await this.readNewest(bounds);
+    const { header } = newest;
     if (revision !== undefined && revision > header.revision) {
       throw invalid("revision", revision, `at most ${header.revision}, the store's newest`);
     }
     await this.until(() => {
       // No await may come between the test and the jump: the next event could add a key whose deletion the jump skips.
-      if (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count) {
+      if (this.hasReached(newest)) {
         this.revision = Math.max(this.revision, header.revision);
       }
       return this.revision >= header.revision;
@@ -92,7 +87,7 @@ export class Mirror<V> {
   }
 
   /** Waits until `holds` is true after a step of the mirror. */
-  async until(holds: () => boolean, { endsAt, signal }: Bounds): Promise<void> {
+  async until(holds: () => boolean, { endsAt, signal, isBackground }: Wait): Promise<void> {
     const stop = linkedTo(signal, this.stop.signal);
     let wake = (): void => {};
     const listener = (): void => wake();
@@ -103,11 +98,10 @@ export class Mirror<V> {
         if (runtime.steadyMs() >= endsAt) {
           throw timedOut("the map to catch up");
         }
-        await keepAlive(
-          waitFor({ endsAt, signal: stop.signal }, (resolve) => {
-            wake = resolve;
-          }),
-        );
+        const step = waitFor({ endsAt, signal: stop.signal }, (resolve) => {
+          wake = resolve;
+        });
+        await (isBackground === true ? step : keepAlive(step));
       }
     } finally {
       this.listeners.delete(listener);
@@ -119,8 +113,32 @@ export class Mirror<V> {
     this.stop.abort(new StoreError("the map is closed", { code: "cancelled" }));
   }
 
+  /** Finds out in the background when the mirror has all earlier writes. No event tells a quiet range that it has missed nothing. */
+  private recover(): void {
+    this.recovery?.abort(null);
+    const recovery = linkedTo(this.stop.signal);
+    this.recovery = recovery;
+    const endless = { endsAt: NEVER, signal: recovery.signal };
+    const attempt = async (): Promise<void> => {
+      const bounds = { ...this.scope.core.caller.withDeadline(endless), isBackground: true };
+      const newest = await this.readNewest(bounds);
+      await this.until(() => this.hasReached(newest), bounds);
+    };
+    const end = (): void => recovery.abort(null);
+    insist(attempt, endless, () => true).then(end, end);
+  }
+
+  /**
+   * Old versions of etcd cannot be trusted to report a watch's progress, so `readNewest` asks for the range's newest write and its number
+   * of keys. A mirror that has seen that write and has as many keys equals the store.
+   */
+  private hasReached({ responses, header }: TxnResponse): boolean {
+    const { kvs = [], count = 0 } = responses[0]?.responseRange ?? {};
+    return this.revision >= header.revision || (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count);
+  }
+
   /** The answer counts only if the store has the last revision that was watched. If not, it may have been restored, so the mirror reads again. */
-  private async readNewest(bounds: Bounds): Promise<TxnResponse> {
+  private async readNewest(bounds: Wait): Promise<TxnResponse> {
     for (;;) {
       const { revision, span } = this;
       const newest = { ...span, sortTarget: SORT_TARGET.mod, sortOrder: SORT_ORDER.descend, minModRevision: revision + 1, limit: 1 };
@@ -150,13 +168,7 @@ export class Mirror<V> {
     const onProgress = (revision: number): void => {
       this.watched = revision;
     };
-    const onChecked = (revision: number, isAfterGap: boolean): void => {
-      this.owed = isAfterGap || this.owed === NEVER ? revision : this.owed;
-      if (this.isBehind) {
-        // No event tells a quiet range that it has missed nothing. After a failure, the next check tries again.
-        this.catchUp(undefined, { signal: options.signal }).catch(() => {});
-      }
-    };
+    const hooks = { onProgress, onGap: () => this.recover(), reached: () => this.revision };
     let hasWarned = false;
     for (let failures = 0; !options.signal.aborted; failures++) {
       try {
@@ -165,7 +177,7 @@ export class Mirror<V> {
         }
         this.watching = linkedTo(options.signal);
         const request = { ...this.span, startRevision: this.revision + 1 };
-        for await (const { events } of core.watches.from(request, { ...options, onProgress, onChecked, signal: this.watching.signal })) {
+        for await (const { events } of core.watches.from(request, { ...options, ...hooks, signal: this.watching.signal })) {
           this.apply(events);
           failures = 0;
           hasWarned = false;
@@ -173,6 +185,7 @@ export class Mirror<V> {
       } catch (error) {
         this.needsReload = true;
         this.watching?.abort(null);
+        this.recovery?.abort(null);
         if (error === null) {
           continue; // `catchUp` has asked for the reload
         }
@@ -196,7 +209,9 @@ export class Mirror<V> {
     const { pairs, revision, isOld } = await readSnapshot(this.scope, this.span, options);
     this.needsReload = false;
     this.watched = 0;
-    this.owed = isOld ? NEVER : 0;
+    if (isOld) {
+      this.recover();
+    }
     if (before <= revision && revision < this.revision) {
       return this.advance(this.revision, []); // `catchUp` has gone ahead
     }

@@ -25,8 +25,10 @@ export class Watcher {
   wantsProgress: ((isForAll: boolean) => boolean) | undefined;
   /** See `FollowOptions.onProgress`. */
   onProgress: ((revision: number) => void) | undefined;
-  /** See `FollowOptions.onChecked`. */
-  onChecked: ((revision: number, isAfterGap: boolean) => void) | undefined;
+  /** See `FollowOptions.onGap`. */
+  onGap: (() => void) | undefined;
+  /** See `FollowOptions.reached`. */
+  reached: (() => number) | undefined;
   private queue: WatchResponse[] = [];
   private queuedBytes = 0;
   private wake = (): void => {};

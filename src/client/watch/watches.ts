@@ -28,11 +28,10 @@ export type FollowOptions = {
   readonly wantsProgress?: (isForAll: boolean) => boolean;
   /** Told how far the changes have arrived, which may be ahead of those that were yielded. */
   readonly onProgress?: (revision: number) => void;
-  /**
-   * Told the store's revision at each check that the stream passes. The changes up to it may still be on their way. `isAfterGap`: no check
-   * has passed for `silenceMs`.
-   */
-  readonly onChecked?: (revision: number, isAfterGap: boolean) => void;
+  /** Told when the stream passes a check after `silenceMs` without one. The changes of that time may still be on their way. */
+  readonly onGap?: () => void;
+  /** A revision that the reader knows the store to have reached, perhaps from a read. A store below it went back. */
+  readonly reached?: () => number;
 };
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
@@ -91,7 +90,8 @@ export class Watches {
     const watcher = new Watcher(request, options.isResumed === true, options.heardOf);
     watcher.wantsProgress = options.wantsProgress;
     watcher.onProgress = options.onProgress;
-    watcher.onChecked = options.onChecked;
+    watcher.onGap = options.onGap;
+    watcher.reached = options.reached;
     const stop = linkedTo(options.signal, this.closing);
     onAbort(stop.signal, () => this.fail(watcher, stop.signal.reason));
     try {
@@ -224,9 +224,10 @@ export class Watches {
         }
         shown = stream.probe(key);
       }
-      const isAfterGap = isPast(this.checkedUntil);
-      for (const { onChecked } of this.watchers) {
-        onChecked?.(revision, isAfterGap);
+      if (isPast(this.checkedUntil)) {
+        for (const { onGap } of this.watchers) {
+          onGap?.();
+        }
       }
       this.currentUntil = currentUntil;
       this.checkedUntil = currentUntil;
@@ -240,7 +241,7 @@ export class Watches {
 
   /** 0 if the store does not tell it. Fails the watchers that have seen a higher one, since the server would send them nothing. */
   private async readRevision(endpoint: string, key: Uint8Array, bounds: Bounds): Promise<number> {
-    const before = Array.from(this.watchers, (watcher) => ({ watcher, heardOf: watcher.heardOf }));
+    const before = Array.from(this.watchers, (watcher) => ({ watcher, heardOf: Math.max(watcher.heardOf, watcher.reached?.() ?? 0) }));
     try {
       const { revision } = (await this.caller.at(endpoint, KV.range, { key, countOnly: true }, { ...bounds, isBackground: true })).header;
       for (const { watcher, heardOf } of before.filter(({ heardOf }) => heardOf > revision)) {

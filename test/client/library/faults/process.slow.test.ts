@@ -40,6 +40,15 @@ testOnBoth("a process with a client", {}, async (servers, t) => {
         }),
       ),
 
+      scene("while a map finds out what it has missed", async ({ relay }) => {
+        const body = `
+          const opening = db.namespace("old/").live();
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1200); // the read must outlast silenceMs
+          const live = await opening;
+          console.log(live.isCurrent, process.getActiveResourcesInfo().includes("Timeout"));`;
+        assert.equal(await program(relay.endpoint, body), "false false");
+      }),
+
       scene("but not while it waits for a lock, works under it, or watches", async ({ relay, other }) => {
         const lock = await other.lock("awaited");
         const body = `

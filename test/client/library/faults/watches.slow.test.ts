@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
-import type { Change, Client } from "../../../../src/client/index.js";
-import { testOnBoth } from "../../../support/stores.js";
+import type { Change, Client, Live } from "../../../../src/client/index.js";
+import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth } from "../../../support/stores.js";
 import { useDefaultTimeouts } from "../../../support/timeouts.js";
 import { pause, until } from "../../../support/wait.js";
-import { eventually, Reader, scenesOf } from "./cast.js";
+import { eventually, patient, Reader, scenesOf } from "./cast.js";
 
 useDefaultTimeouts();
 
@@ -20,9 +20,22 @@ async function watching(db: Client, key: string): Promise<Reader<Change<string>>
   return reader;
 }
 
-testOnBoth("watches", {}, async (servers, t) => {
+/** Changes that take a while to arrive. The last one is to the key `last`. */
+async function writeBacklog(db: Client, prefix: string): Promise<void> {
+  for (let round = 0; round < 20; round++) {
+    await db.put(`${prefix}large`, "x".repeat(500_000));
+  }
+  await db.put(`${prefix}last`, "value");
+}
+
+testOnBoth("watches", CHEAP_LOGINS, async (servers, t) => {
   const scene = scenesOf(servers, t);
   const compact = async (db: Client) => await servers.ask(0, "kv/compaction", { revision: await db.revision(), physical: true });
+  const turnsCurrent = async (live: Live<string>): Promise<void> => {
+    while (!live.isCurrent && !t.signal.aborted) {
+      await setImmediate(); // a timer would miss the moment
+    }
+  };
 
   await scene("a slow reader gets every change once, and holds up no other watch", async ({ db, relay, other }) => {
     const changes = db.watch("slow");
@@ -117,17 +130,32 @@ testOnBoth("watches", {}, async (servers, t) => {
       const [busy, quiet] = [await db.namespace("missed/").live(), await db.namespace("quiet/").live()];
       relay.lose("everything");
       await eventually("the maps to admit that they are not current", () => !busy.isCurrent && !quiet.isCurrent);
-      for (let round = 0; round < 20; round++) {
-        await other.put("missed/large", "x".repeat(500_000));
-      }
-      await other.put("missed/last", "value");
+      await writeBacklog(other, "missed/");
       await pause(1000); // the outage must outlast silenceMs
       relay.reset();
-      while (!busy.isCurrent && !t.signal.aborted) {
-        await setImmediate(); // a timer would miss the moment
-      }
+      await turnsCurrent(busy);
       assert.equal(busy.get("last"), "value");
       await eventually("the quiet map to be current", () => quiet.isCurrent);
+    },
+    { silenceMs: 1000 },
+  );
+
+  await scene(
+    "after a long outage, onChange does not see isCurrent before the missed changes are in the map",
+    async ({ db, relay, other }) => {
+      const maps = [await db.namespace("one/").live(), await db.namespace("two/").live()];
+      relay.lose("everything");
+      await eventually("the maps to admit that they are not current", () => maps.every((map) => !map.isCurrent));
+      await writeBacklog(other, "one/");
+      await other.put("two/last", "value");
+      const early: number[] = [];
+      for (const map of maps) {
+        map.onChange(() => early.push(...maps.filter((seen) => seen.isCurrent && !seen.has("last")).map(({ revision }) => revision)));
+      }
+      await pause(1000); // the outage must outlast silenceMs
+      relay.reset();
+      await eventually("the maps to be current", () => maps.every((map) => map.isCurrent));
+      assert.deepEqual(early, []);
     },
     { silenceMs: 1000 },
   );
@@ -143,9 +171,7 @@ testOnBoth("watches", {}, async (servers, t) => {
         await pause(1200); // the change must be older than silenceMs
       });
       const [busy, quiet] = await Promise.all([db.namespace("late/").live(), db.namespace("still/").live(), held]);
-      while (!busy.isCurrent && !t.signal.aborted) {
-        await setImmediate();
-      }
+      await turnsCurrent(busy);
       assert.equal(busy.get("last"), "value");
       await eventually("the quiet map to be current", () => quiet.isCurrent);
     },
@@ -169,5 +195,47 @@ testOnBoth("watches", {}, async (servers, t) => {
       await assert.rejects(reader.ended, { code: "compacted", message: /went back/ });
     },
     { silenceMs: 1000 },
+  );
+
+  await scene("a store that goes back behind the revision of a catchUp: live shows the new content", async ({ db, relay, other }) => {
+    const live = await db.namespace("rewound/").live();
+    const opened = live.revision;
+    for (let count = 0; count < 20; count++) {
+      await other.put("elsewhere", "");
+    }
+    await live.catchUp();
+    relay.lose("everything");
+    await servers.kill(0);
+    rmSync(servers.cluster.server(0).dataDir, { recursive: true });
+    servers.restart(0);
+    await eventually("the revision at which the map was opened", async () => (await other.put("elsewhere", "")) >= opened);
+    assert.ok((await other.put("rewound/key", "new")) < live.revision);
+    relay.reset();
+    await eventually("the map to follow", () => live.get("key") === "new");
+  });
+
+  await scene(
+    "after a long outage, isCurrent waits for the missed changes although another map has lost its permission",
+    async ({ relay }) => {
+      const range = (prefix: string) => ({ key: btoa(`${prefix}/`), range_end: btoa(`${prefix}0`) });
+      await servers.addUser("reader", "secret", "denied/");
+      await servers.ask(0, "auth/role/grant", { name: "reader", perm: { permType: "READ", ...range("allowed") } });
+      await servers.enableUsers();
+      const root = patient(servers.endpoints, { login: { user: "root", password: ROOT_PASSWORD } });
+      const db = patient(relay.endpoint, { silenceMs: 1000, login: { user: "reader", password: "secret" }, observe: () => {} });
+      try {
+        const [denied, allowed] = [await db.namespace("denied/").live(), await db.namespace("allowed/").live()];
+        relay.lose("everything");
+        await eventually("the map to admit that it is not current", () => !allowed.isCurrent);
+        await writeBacklog(root, "allowed/");
+        await servers.ask(0, "auth/role/revoke", { role: "reader", ...range("denied") });
+        await pause(1000); // the outage must outlast silenceMs
+        relay.reset();
+        await turnsCurrent(allowed);
+        assert.deepEqual([allowed.get("last"), denied.isCurrent], ["value", false]);
+      } finally {
+        await Promise.all([db.close(), root.close()]);
+      }
+    },
   );
 });
