@@ -67,23 +67,10 @@ export class Mirror<V> {
 
   /** See `Live.catchUp`. */
   async catchUp(revision: number | undefined, options: RequestOptions): Promise<void> {
-    const { caller } = this.scope.core;
-    const bounds = caller.withDeadline(boundsOf(options));
-    if ((checkWhole("revision", revision, 0) ?? NEVER) <= this.revision) {
-      return;
+    const bounds = boundsOf(options);
+    if ((checkWhole("revision", revision, 0) ?? NEVER) > this.revision) {
+      await this.reachStore(revision, bounds);
     }
-    const newest = await this.readNewest(bounds);
-    const { header } = newest;
-    if (revision !== undefined && revision > header.revision) {
-      throw invalid("revision", revision, `at most ${header.revision}, the store's newest`);
-    }
-    await this.until(() => {
-      // No await may come between the test and the jump: the next event could add a key whose deletion the jump skips.
-      if (this.hasReached(newest)) {
-        this.revision = Math.max(this.revision, header.revision);
-      }
-      return this.revision >= header.revision;
-    }, bounds);
   }
 
   /** Waits until `holds` is true after a step of the mirror. */
@@ -113,28 +100,35 @@ export class Mirror<V> {
     this.stop.abort(new StoreError("the map is closed", { code: "cancelled" }));
   }
 
-  /** Finds out in the background when the mirror has all earlier writes. No event tells a quiet range that it has missed nothing. */
+  /** Catches up in the background. No event tells a quiet range that it has missed nothing. */
   private recover(): void {
     this.recovery?.abort(null);
-    const recovery = linkedTo(this.stop.signal);
-    this.recovery = recovery;
-    const endless = { endsAt: NEVER, signal: recovery.signal };
-    const attempt = async (): Promise<void> => {
-      const bounds = { ...this.scope.core.caller.withDeadline(endless), isBackground: true };
-      const newest = await this.readNewest(bounds);
-      await this.until(() => this.hasReached(newest), bounds);
-    };
-    const end = (): void => recovery.abort(null);
-    insist(attempt, endless, () => true).then(end, end);
+    this.recovery = linkedTo(this.stop.signal);
+    const endless = { endsAt: NEVER, signal: this.recovery.signal, isBackground: true };
+    const attempt = (): Promise<void> => this.reachStore(undefined, endless);
+    insist(attempt, endless, () => true).catch(() => {});
   }
 
   /**
-   * Old versions of etcd cannot be trusted to report a watch's progress, so `readNewest` asks for the range's newest write and its number
-   * of keys. A mirror that has seen that write and has as many keys equals the store.
+   * Old versions of etcd cannot be trusted to report a watch's progress, so this asks for the range's newest write and its number of keys.
+   * A mirror that has seen that write and has as many keys equals the store. That ends a recovery which began before this call.
    */
-  private hasReached({ responses, header }: TxnResponse): boolean {
+  private async reachStore(revision: number | undefined, wait: Wait): Promise<void> {
+    const { recovery } = this;
+    const bounds = { ...wait, ...this.scope.core.caller.withDeadline(wait) };
+    const { responses, header } = await this.readNewest(bounds);
     const { kvs = [], count = 0 } = responses[0]?.responseRange ?? {};
-    return this.revision >= header.revision || (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count);
+    if (revision !== undefined && revision > header.revision) {
+      throw invalid("revision", revision, `at most ${header.revision}, the store's newest`);
+    }
+    await this.until(() => {
+      // No await may come between the test and the jump: the next event could add a key whose deletion the jump skips.
+      if (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count) {
+        this.revision = Math.max(this.revision, header.revision);
+      }
+      return this.revision >= header.revision;
+    }, bounds);
+    recovery?.abort(null);
   }
 
   /** The answer counts only if the store has the last revision that was watched. If not, it may have been restored, so the mirror reads again. */
@@ -209,11 +203,13 @@ export class Mirror<V> {
     const { pairs, revision, isOld } = await readSnapshot(this.scope, this.span, options);
     this.needsReload = false;
     this.watched = 0;
+    const isOvertaken = before <= revision && revision < this.revision; // `catchUp` has gone ahead
+    this.revision = isOvertaken ? this.revision : revision;
     if (isOld) {
-      this.recover();
+      this.recover(); // it asks for the writes after `this.revision`, which a restore may have lowered
     }
-    if (before <= revision && revision < this.revision) {
-      return this.advance(this.revision, []); // `catchUp` has gone ahead
+    if (isOvertaken) {
+      return this.advance(this.revision, []);
     }
     const written = [...pairs].flatMap(([id, pair]) => (this.stamps.get(id) === stampOf(pair) ? [] : pair));
     const gone = [...this.entries.keys()].filter((id) => !pairs.has(id));

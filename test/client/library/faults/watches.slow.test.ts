@@ -179,6 +179,28 @@ testOnBoth("watches", CHEAP_LOGINS, async (servers, t) => {
   );
 
   await scene(
+    "a current map shows no key that came and went during a long read of its range",
+    async ({ db, relay, other }) => {
+      await db.get("passing/key"); // the relay holds only connections that are open
+      const held = relay.holdAnswers(async () => {
+        await pause(200); // the server has answered
+        await other.put("passing/key", "value");
+        await writeBacklog(other, "passing/"); // the deletion must come in a later response
+        await other.deleteRange({ prefix: "passing/" });
+        await pause(1200); // the deletion must be older than silenceMs
+      });
+      const [live] = await Promise.all([db.namespace("passing/").live(), held]);
+      const shownAt: number[] = [];
+      live.onChange(() => live.isCurrent && live.has("key") && shownAt.push(live.revision));
+      await turnsCurrent(live);
+      await other.put("passing/end", "value");
+      await eventually("the last put", () => live.has("end"));
+      assert.deepEqual(shownAt, []);
+    },
+    { silenceMs: 1000 },
+  );
+
+  await scene(
     "a store that starts over with lower revisions: watch throws, live shows the new content",
     async ({ db, other }) => {
       await other.put("wiped/gone", "");
