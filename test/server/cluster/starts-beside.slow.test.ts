@@ -71,6 +71,7 @@ async function prepare(desk: Desk, program: string, { before, flags }: Start): P
   if (before > 0) {
     await desk.shows("etcdctl put k v", /^OK/);
     await desk.shows("etcdctl get k", /^k\nv/);
+    await desk.run("etcdctl put synced v"); // a killed etcd may not have stored that its last entry is committed
     await desk.stopAll();
     await desk.run("rm -rf m2.etcd");
   }
