@@ -186,6 +186,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
   const budget = server.buffers.open("connections", () => heldBytes);
   const limitAt = (bytes: number): number => {
     heldBytes = bytes;
+    server.expectGarbage(); // answers are also made when clients take them, between the server's turns
     return Math.max(budget.limitBytes(), REQUESTS_HELD_MIN * config.maxRequestBytes);
   };
   const heldBytesMax = limitAt(0);

@@ -39,6 +39,21 @@ test("near the limit, every few MiB of new arrays bring a collection, counted fr
   deepEqual([5, 5, 5, -15, 5, 5].map(processOf(820).allocate), [0, 1, 1, 1, 1, 2]);
 });
 
+test("watch collects within one long turn, in which no timer runs", () => {
+  const seen = { nowMs: 0, arrayMib: 0, collections: 0 };
+  const collector = new Collector(() => 1024 * MIB, {
+    nowMs: () => seen.nowMs,
+    residentBytes: () => 900 * MIB,
+    arrayBytes: () => seen.arrayMib * MIB,
+    collect: () => void seen.collections++,
+  });
+  for (; seen.nowMs < 20; seen.nowMs += 5) {
+    seen.arrayMib += 10;
+    collector.watch();
+  }
+  equal(seen.collections, 4);
+});
+
 test("an idle process is left alone", () => {
   const { seen, allocate } = processOf(900);
   allocate(1);

@@ -41,7 +41,7 @@ const V8: Runtime = {
 export class Collector implements MemoryLimit {
   private readonly limit: () => number;
   private readonly runtime: Runtime;
-  private isWatching = false;
+  private timer: NodeJS.Timeout | undefined;
   private leftMs = 0;
   /** How long the room that was left at the last change lasts at least, and when `watch` looks again. */
   private waitMs = 0;
@@ -59,9 +59,10 @@ export class Collector implements MemoryLimit {
     return this.limit();
   }
 
+  /** Does not wait for the timer: one turn of the event loop may serve hundreds of connections. */
   watch(): void {
     this.leftMs = WATCH_MS;
-    if (!this.isWatching && this.runtime.nowMs() >= this.dueMs) {
+    if (this.runtime.nowMs() >= this.dueMs) {
       this.look();
       this.dueMs = this.runtime.nowMs() + this.waitMs;
     }
@@ -71,7 +72,7 @@ export class Collector implements MemoryLimit {
   private look(): void {
     const { runtime } = this;
     const bytes = runtime.arrayBytes();
-    this.isWatching = false;
+    clearTimeout(this.timer);
     if (Math.abs(bytes - this.seenBytes) < CHANGE_BYTES_MIN) {
       return;
     }
@@ -85,8 +86,7 @@ export class Collector implements MemoryLimit {
     this.waitMs = Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, Math.floor(roomBytes / BYTES_A_MILLI)));
     if (this.leftMs > 0) {
       this.leftMs -= this.waitMs;
-      this.isWatching = true;
-      setTimeout(() => this.look(), this.waitMs).unref();
+      this.timer = setTimeout(() => this.look(), this.waitMs).unref();
     }
   }
 }
