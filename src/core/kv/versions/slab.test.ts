@@ -27,6 +27,17 @@ test("a load that never yields has one page prepared, not a second one for each 
   equal(mock.callCount(), 2);
 });
 
+test("the slab of a small server leaves the allocator no more small pages than fit into one of its large ones", () => {
+  const slab = new Slab();
+  slab.fitPagesTo(512 * PAGE_BYTES);
+  const sizes = new Map<number, number>();
+  for (let bytes = 0; bytes < LARGE_PAGE_BYTES; bytes += OWN_PAGE_BYTES) {
+    slab.allocate(OWN_PAGE_BYTES);
+    sizes.set(slab.page, slab.pageAt(slab.page).bytes.length / PAGE_BYTES);
+  }
+  equal([...sizes.values()].join(" "), "1 1 1 1 1 1 1 1 8 8 8");
+});
+
 test("a slab that was large once takes large pages again after it was emptied", () => {
   const slab = new Slab();
   const fill = (bytes: number): readonly number[] =>

@@ -24,7 +24,7 @@ export const PAGE_BYTES = 1 << 20;
 export const OWN_PAGE_SHARE = 1 / 4;
 /** The first page of a slab: a small store needs no more. */
 export const FIRST_PAGE_BYTES = PAGE_BYTES / 16;
-/** The pages of a slab that has held this much. They go back to the system when they are freed. */
+/** The pages of a slab that has held as much as it may use of one. They go back to the system when they are freed. */
 export const LARGE_PAGE_BYTES = MAPPED_BYTES;
 /** The largest share of a server's memory that one page takes. */
 const PAGE_SHARE_MAX = 1 / 64;
@@ -198,7 +198,7 @@ export class Slab {
     if (this.pages.length === 0 && size <= FIRST_PAGE_BYTES) {
       return FIRST_PAGE_BYTES;
     }
-    this.hasGrown ||= this.liveTotal >= LARGE_PAGE_BYTES;
+    this.hasGrown ||= this.liveTotal >= Math.min(LARGE_PAGE_BYTES, this.pageBytesMax);
     return this.hasGrown ? LARGE_PAGE_BYTES : PAGE_BYTES;
   }
 
