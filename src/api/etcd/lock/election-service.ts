@@ -120,6 +120,12 @@ function sendLeader(server: Backend, stream: ServerStream, pair: Pair, revision:
   return isTaken;
 }
 
+/** As `sendLeader` for a pair that was read without its value. Also false if the key has changed since. */
+function sendFromStore(server: Backend, stream: ServerStream, pair: Pair, revision: number): boolean {
+  const lent = server.store.peek(pair.key);
+  return lent?.modRevision === pair.modRevision && sendLeader(server, stream, { ...lent, key: pair.key }, revision);
+}
+
 function observe(options: ElectionOptions, message: Uint8Array, stream: ServerStream, who: Who): void {
   const client = new LocalClient(options, who);
   const queue = new LockQueue(client, decode(LeaderRequestSchema, message).name);
@@ -135,11 +141,18 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
     }
     return { key: pair?.key, revision };
   };
+  // A crowd of observers reads at once, so the value is copied only for one that cannot take it now.
+  const reportNewest = async (): Promise<Seen> => {
+    const { pair, revision } = await queue.holder({ keysOnly: true });
+    const isReported = pair === undefined || sendFromStore(options.server, stream, pair, revision);
+    return isReported ? { key: pair?.key, revision } : await queue.holder().then(report);
+  };
   // Each holder passes through a function of its own: a suspended function keeps its temporary values too.
-  const next = (seen?: Seen): Promise<Seen> => (seen === undefined ? queue.holder() : queue.holderAfter(seen)).then(report);
+  const next = (seen: Seen): Promise<Seen> =>
+    queue.holderAfter(seen).then((holder) => (holder === undefined ? reportNewest() : report(holder)));
   const follow = async (): Promise<never> => {
     await queue.admit("observer");
-    let seen: Seen | undefined;
+    let seen = await reportNewest();
     for (;;) {
       seen = await next(seen);
     }

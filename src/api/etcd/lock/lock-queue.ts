@@ -129,9 +129,9 @@ export class LockQueue {
     return { pair: pairs[0], revision };
   }
 
-  /** Waits until the holder writes its key or loses it, or until an empty queue gets a holder. */
-  async holderAfter({ key, revision }: Seen): Promise<Holder> {
+  /** Waits until the holder writes its key or loses it, or until an empty queue gets a holder. Undefined: ask `holder`. */
+  async holderAfter({ key, revision }: Seen): Promise<Holder | undefined> {
     const event = await this.client.nextEvent([{ ...(key === undefined ? this.keys : { key }), ...CHANGES }], revision);
-    return event?.kind === "put" ? { pair: event.pair, revision: event.pair.modRevision } : await this.holder();
+    return event?.kind === "put" ? { pair: event.pair, revision: event.pair.modRevision } : undefined;
   }
 }
