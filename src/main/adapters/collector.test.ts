@@ -54,6 +54,18 @@ test("watch collects within one long turn, in which no timer runs", () => {
   equal(seen.collections, 4);
 });
 
+test("a watch that finds no change leaves the timer running", () => {
+  const { seen, collector } = processOf(900);
+  for (let millis = 0; millis < 100; millis++) {
+    seen.arrayMib++;
+    mock.timers.tick(1);
+    if (millis === 0 || millis === 4) {
+      collector.watch();
+    }
+  }
+  equal(seen.collections, 12);
+});
+
 test("an idle process is left alone", () => {
   const { seen, allocate } = processOf(900);
   allocate(1);

@@ -72,7 +72,6 @@ export class Collector implements MemoryLimit {
   private look(): void {
     const { runtime } = this;
     const bytes = runtime.arrayBytes();
-    clearTimeout(this.timer);
     if (Math.abs(bytes - this.seenBytes) < CHANGE_BYTES_MIN) {
       return;
     }
@@ -86,6 +85,7 @@ export class Collector implements MemoryLimit {
     this.waitMs = Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, Math.floor(roomBytes / BYTES_A_MILLI)));
     if (this.leftMs > 0) {
       this.leftMs -= this.waitMs;
+      clearTimeout(this.timer);
       this.timer = setTimeout(() => this.look(), this.waitMs).unref();
     }
   }
