@@ -323,7 +323,10 @@ export interface Live<V> extends ReadonlyMap<string, V>, AsyncDisposable {
   readonly isCurrent: boolean;
   /** Waits until the map shows everything that was written before this call, or before `revision`. */
   catchUp(revision?: Revision, options?: RequestOptions): Promise<void>;
-  /** Calls `listener` after each change of the map; several that came together count as one. Returns a function that ends it. */
+  /**
+   * Calls `listener` after each change of the map; several that came together count as one. A key that came and went during an outage may
+   * be left out. Returns a function that ends it.
+   */
   onChange(listener: (changes: ReadonlyArray<Change<V>>) => void): () => void;
   /** Stops following. The map keeps its entries. */
   close(): Promise<void>;

@@ -141,7 +141,7 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
     }
     return { key: pair?.key, revision };
   };
-  // A crowd of observers reads at once, so the value is copied only for one that cannot take it now.
+  // A crowd of observers reads at once, so a long value leaves from the store if the stream has room now.
   const reportNewest = async (): Promise<Seen> => {
     const { pair, revision } = await queue.holder({ keysOnly: true });
     const isReported = pair === undefined || sendFromStore(options.server, stream, pair, revision);
