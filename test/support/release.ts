@@ -7,7 +7,7 @@ import { DISK_TMPDIR, ONLY_IN_FULL } from "../../src/base/testing/run-settings.j
 import { ROOT, runProgram } from "./processes.js";
 
 /** The released commits, oldest first. */
-export const RELEASES = ["8fd0f06", "3278735", "63da72f3", "dc01e650", "c451f8e7", "c147493d", "17c6ce29", "2444eee6"] as const;
+export const RELEASES = ["8fd0f06", "3278735", "63da72f3", "dc01e650", "c451f8e7", "c147493d", "17c6ce29", "2444eee6", "49cc86ab"] as const;
 /** The one that the gate of CI runs beside the checkout. */
 export const LAST_RELEASE = RELEASES.at(-1) ?? RELEASES[0];
 

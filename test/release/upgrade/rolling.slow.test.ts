@@ -31,6 +31,7 @@ const FOURTH = { version: "0.4.0", level: 12, format: "10", ...(await buildOf(RE
 const FIFTH = { version: "0.5.0", level: 13, format: "11", ...(await buildOf(RELEASES[5])) };
 const SIXTH = { version: "0.6.0", level: 13, format: "11", ...(await buildOf(RELEASES[6])) };
 const SEVENTH = { version: "0.7.0", level: 13, format: "11", ...(await buildOf(RELEASES[7])) };
+const EIGHTH = { version: "0.8.0", level: 13, format: "11", ...(await buildOf(RELEASES[8])) };
 const OURS = { version: readVersion(), level: 13, format: "11" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
@@ -187,7 +188,7 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   });
 }
 
-for (const release of [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH]) {
+for (const release of [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH]) {
   test(`from ${release.version}: one server at a time, back, and on to level ${OURS.level}`, needing(release), (t) =>
     upgradeFrom(release, t),
   );
@@ -220,7 +221,7 @@ test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgr
   });
 });
 
-test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[7]));
+test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[8]));
 
 for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
   test(`kill -9 while the upgrade is finished, round ${round + 1}`, needing(SECOND), async (t) => {
