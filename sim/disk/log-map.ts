@@ -1,8 +1,10 @@
 /**
  * Locates the log's segment headers, batches and seals on a disk, so that faults damage only what checksums can detect. It must only read.
  */
+import { END_NOTE_FILE } from "../../src/core/storage/directory/layout.js";
 import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "../../src/core/storage/wal/batch-header.js";
 import { alignUp } from "../../src/core/storage/wal/block.js";
+import { decodeEndNote } from "../../src/core/storage/wal/end-note.js";
 import { decodeSegmentHeader, type SegmentHeader } from "../../src/core/storage/wal/segment-header.js";
 import type { Inode } from "./inode.js";
 
@@ -15,6 +17,8 @@ export type LogMap = {
   readonly live: ReadonlySet<Inode>;
   /** The items before the last synced one, in order. Damage to any of them can be detected. */
   readonly provable: readonly LogItem[];
+  /** The batches and seals of the newest segment that the note of the log's end covers. */
+  readonly noted: readonly LogItem[];
 };
 
 type Segment = { readonly inode: Inode; readonly header: SegmentHeader };
@@ -45,7 +49,10 @@ export function mapLog(names: ReadonlyMap<string, Inode>): LogMap {
     }
   }
   const last = items.findLastIndex(({ inode, position, bytes }) => inode.isSynced(position, position + bytes));
-  return { live, provable: items.slice(0, Math.max(0, last)) };
+  const note = decodeEndNote(names.get(END_NOTE_FILE)?.view() ?? new Uint8Array(0));
+  const newest = segments.at(-1)?.header;
+  const notedCount = note !== null && newest !== undefined && isOf(note, newest) ? note.lsn + 1 - newest.firstLsn : 0;
+  return { live, provable: items.slice(0, Math.max(0, last)), noted: walks.at(-1)?.items.slice(1, 1 + notedCount) ?? [] };
 }
 
 /** The items of one segment, and what the last of them says is the oldest segment needed. */
@@ -68,6 +75,6 @@ function walk({ inode, header }: Segment): { readonly items: readonly LogItem[];
   }
 }
 
-function isOf(batch: BatchHeader, segment: SegmentHeader): boolean {
+function isOf(batch: Pick<BatchHeader, "generation" | "salt">, segment: SegmentHeader): boolean {
   return batch.generation === segment.generation && batch.salt === segment.salt;
 }

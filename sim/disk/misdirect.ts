@@ -4,9 +4,10 @@
  * - A log write that misses its place lands later in the same segment, where its header reveals the loss.
  * - Any other write may vanish, because snapshots are read back before they count.
  *
- * The last item of the log is never damaged or dropped: no single disk can tell that from a crash (STORAGE §8).
+ * The end of the log is lost only from a batch that is noted as synced: no single disk can tell the rest from a crash (STORAGE §8).
  */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import { END_NOTE_FILE } from "../../src/core/storage/directory/layout.js";
 import { type Inode, PAGE_BYTES } from "./inode.js";
 import { isSegmentName, type LogItem, type LogMap, mapLog } from "./log-map.js";
 
@@ -71,6 +72,19 @@ export function rot(prng: Prng, names: ReadonlyMap<string, Inode>, what: "log" |
     const { inode, position, bytes } = synced[nextInt(prng, 0, synced.length)] as LogItem;
     inode.rot(position + nextInt(prng, 0, bytes), 1 << nextInt(prng, 0, 8));
   }
+  return true;
+}
+
+/** Zeroes the log from a noted batch on, after the system has written the note back. Returns whether there was such a batch. */
+export function zeroEnd(prng: Prng, names: ReadonlyMap<string, Inode>): boolean {
+  const { noted } = mapLog(names);
+  const note = names.get(END_NOTE_FILE);
+  if (note === undefined || noted.length === 0) {
+    return false;
+  }
+  note.write(0, note.view().slice(), true);
+  const { inode, position } = noted[nextInt(prng, 0, noted.length)] as LogItem;
+  inode.write(position, new Uint8Array(inode.size - position), true);
   return true;
 }
 

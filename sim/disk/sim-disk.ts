@@ -13,7 +13,7 @@ import type { Speeds } from "../scenario/scenario.js";
 import { BegunFaults } from "./begun-faults.js";
 import { attempt, DiskError } from "./disk-error.js";
 import { Inode } from "./inode.js";
-import { misdirect, rot, type WriteRequest } from "./misdirect.js";
+import { misdirect, rot, type WriteRequest, zeroEnd } from "./misdirect.js";
 import { type DiskCopy, Volume } from "./volume.js";
 
 /** The disk's time, randomness and speed. */
@@ -74,6 +74,7 @@ export class SimDisk extends Volume {
   private readonly faults = new BegunFaults();
   /** Faults that wait for the process to die. */
   private atDeath: { readonly wipe: boolean; readonly restore: DiskCopy | null } = { wipe: false, restore: null };
+  private losesEndAtDeath = false;
   private readonly backups = new Map<number, DiskCopy>();
   private isDamaged = false;
   private wasWiped = false;
@@ -142,6 +143,10 @@ export class SimDisk extends Volume {
       if (nextChance(this.fate, EVICTED)) {
         inode.evict();
       }
+    }
+    if (this.losesEndAtDeath) {
+      this.losesEndAtDeath = false;
+      this.decay("end", 0);
     }
     const { wipe, restore } = this.atDeath;
     this.atDeath = { wipe: false, restore: null };
@@ -219,7 +224,7 @@ export class SimDisk extends Volume {
   }
 
   /**
-   * Begins a fault; the result ends it, once. `wipe` and `restoreOld` are done at the next death, whenever their windows end.
+   * Begins a fault; the result ends it, once. `wipe`, `restoreOld` and the rot of the log's end are done at the next death.
    * A `restoreOld` that was not announced takes its copy now.
    */
   begin(fault: DiskFault): () => void {
@@ -234,7 +239,11 @@ export class SimDisk extends Volume {
       case "misdirect":
         return this.faults.beginNext(fault.kind);
       case "rot":
-        this.decay(fault.what, fault.flips);
+        if (fault.what === "end") {
+          this.losesEndAtDeath = true;
+        } else {
+          this.decay(fault.what, fault.flips);
+        }
         return NOTHING;
       case "wipe":
         this.atDeath = { ...this.atDeath, wipe: true };
@@ -377,18 +386,18 @@ export class SimDisk extends Volume {
     }
   }
 
-  private decay(what: "log" | "snapshot", flips: number): void {
+  private decay(what: "log" | "end" | "snapshot", flips: number): void {
     if (!this.mayDamage()) {
       return;
     }
     for (const { names } of this.directories.values()) {
-      if (what === "log" && this.logDamaged) {
+      if (what !== "snapshot" && this.logDamaged) {
         return;
       }
-      if (rot(this.fate, names, what, flips)) {
+      if (what === "end" ? zeroEnd(this.fate, names) : rot(this.fate, names, what, flips)) {
         this.isDamaged = true;
         this.mayLose ||= what === "snapshot";
-        this.logDamaged ||= what === "log";
+        this.logDamaged ||= what !== "snapshot";
         this.options.tally.add("disk rot");
       }
     }

@@ -157,7 +157,7 @@ function drawDamage(
   }
   const server = pick(prng, sacrificed);
   return kind === "rot"
-    ? { kind, ...when, forMs: 0, server, what: pick(prng, ["log", "log", "snapshot"]), flips: pick(prng, [1, 8]) }
+    ? { kind, ...when, forMs: 0, server, what: pick(prng, ["log", "log", "end", "snapshot"]), flips: pick(prng, [1, 8]) }
     : { kind, ...when, server };
 }
 

@@ -64,7 +64,7 @@ export type NetworkFault = Window &
 export type DiskFault = Window & { readonly server: number } & (
     | { readonly kind: "stall" | "full" | "failSync" | "misdirect" | "wipe" }
     | { readonly kind: "slow"; readonly byMs: number }
-    | { readonly kind: "rot"; readonly what: "log" | "snapshot"; readonly flips: number }
+    | { readonly kind: "rot"; readonly what: "log" | "end" | "snapshot"; readonly flips: number }
     | { readonly kind: "restoreOld"; readonly of: number }
   );
 

@@ -77,7 +77,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
     faults: [],
     ...whole(5),
   }),
-  /** Old data rots in the middle of a segment, and the server restarts. It must refuse the disk or have lost nothing. */
+  /** Old data rots in the middle of a segment or at its end, and the server restarts. It must refuse the disk or have lost nothing. */
   "a rotten log": (base, prng) => {
     const server = nextInt(prng, 0, 3);
     return {
@@ -85,7 +85,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
       durationMs: 14_000,
       settings: { ...base.settings, segmentBytes: 4 * 1024 * 1024, keepSlots: 1000, failRate: 0 },
       faults: [
-        { kind: "rot", at: 8000, forMs: 0, server, what: "log", flips: pick(prng, [1, 3]) },
+        { kind: "rot", at: 8000, forMs: 0, server, what: pick(prng, ["log", "end"]), flips: pick(prng, [1, 3]) },
         { kind: "kill", at: 8050, forMs: 500, server },
       ],
       core: range(3).filter((index) => index !== server),

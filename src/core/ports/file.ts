@@ -33,6 +33,8 @@ export interface File {
   read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array>;
   /** The SHA-256 of the bytes before `end`, from another thread. The file must stay open until it settles. */
   readonly sha256?: ((end: number) => Promise<Uint8Array>) | undefined;
+  /** The file's number on its file system, which a copy does not share. */
+  readonly inodeNumber?: (() => Promise<bigint>) | undefined;
   /** Resolves when all written data is on disk. After a rejection the file's content is unknown. */
   sync(): Promise<void>;
   /** Bytes. */

@@ -13,7 +13,7 @@ import { commandsBatch, configurationBatch, NOOP_BATCH } from "../../paxos/terms
 import { slot } from "../../paxos/terms/ids.js";
 import type { WalRecord } from "../../paxos/terms/record.js";
 import { segmentName, writeAt } from "./directory/layout.js";
-import { FORMAT_VERSION, SEAL_BUSY_MS, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "./limits.js";
+import { FORMAT_VERSION, SEAL_BUSY_MS, SPACE_POLL_MS, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "./limits.js";
 import { openStorage } from "./storage.js";
 import { StorageFailure, type StorageFailureKind } from "./storage-failure.js";
 import {
@@ -185,7 +185,7 @@ test("after 10 ms of quiet the last batch is sealed; a commit that meets a seal 
   const parts = worldParts(disk, 1);
   const storage = await openStorage(parts.options);
   await commit(storage, [IDENTITY]);
-  await parts.clock.run(2 * SEAL_BUSY_MS);
+  await parts.clock.run(2 * SEAL_BUSY_MS + SPACE_POLL_MS); // until the end is noted too
   const prefilled = disk.changes;
   await parts.clock.run(1000);
   assert.equal(disk.changes, prefilled, "what is sealed is not sealed again");

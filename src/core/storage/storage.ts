@@ -31,6 +31,7 @@ import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.js";
 import { chooseSnapshot } from "./snapshots/snapshot-choice.js";
 import { corrupt, failureOf, failureOfPlace, isForbidden, StorageFailure } from "./storage-failure.js";
 import { detach } from "./wal/detach.js";
+import { checkEnd, EndNoteKeeper } from "./wal/end-note.js";
 import { inBatches, liveTail } from "./wal/live-tail.js";
 import { type RecoveredLog, recoverLog } from "./wal/recovery.js";
 import { rewind } from "./wal/rewind.js";
@@ -134,7 +135,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   const start = drawSalt(settings.random);
   const first: WalRecord = { kind: "boot", diskId: found.state.diskId, boot: found.state.boot + 1, start };
   applyRecord(found.state, first);
-  const parts = await makeParts(settings, found, inventory);
+  const parts = await makeParts(settings, found, inventory, () => endNote.update());
   const { space, pool, snapshots } = parts;
   const log = found.log === null ? null : await rewound(settings, found.log, space);
   const wal = new SegmentedWal(
@@ -147,6 +148,12 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
     },
     log ?? { generation: 0, lastLsn: 0, newest: null, resumable: null, unmarked: null, oldestLive: 0, live: [] },
   );
+  const endNote: EndNoteKeeper = new EndNoteKeeper({
+    ...settings,
+    syncedEnd: () => wal.syncedEnd(),
+    isSpaceLow: () => space.low,
+    onFailure: parts.fail,
+  });
   parts.stopWith(() => wal.stop());
   await wal.begin(firstBatches(settings, found, first));
   if (inventory.kind === "empty") {
@@ -172,6 +179,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
       await pinningWal.drain();
       await wal.close();
       await Promise.all([space.close(), pool.close(), snapshots.close()]);
+      await endNote.close();
       await lock.release();
     },
   };
@@ -218,6 +226,7 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
   if (log === null) {
     throw corrupt(directory, "the log is gone: no segment of it is left");
   }
+  const ofEnd = await checkEnd(fileSystem, directory, log);
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
   if (settings.isLean && chosen?.meta.index !== log.durable.snapshot?.index) {
     return recover({ ...settings, isLean: false }, { ...inventory, temporaries: [] }, lock); // all values are copied: see `firstBatches`
@@ -229,7 +238,7 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
     }
   }
   const own = lock.mayHaveEvicted === true ? await detach(fileSystem, directory, log) : log;
-  return { state: { ...log.durable, snapshot: chosen?.meta ?? null }, log: own, snapshot: chosen, warnings };
+  return { state: { ...log.durable, snapshot: chosen?.meta ?? null }, log: own, snapshot: chosen, warnings: [...ofEnd, ...warnings] };
 }
 
 /**
@@ -254,7 +263,8 @@ type Parts = {
   readonly stopWith: (stop: () => void) => void;
 };
 
-async function makeParts(settings: Settings, { log, snapshot }: Beginning, inventory: Inventory): Promise<Parts> {
+/** `onPoll` is called after each check of the free space, so it needs no timer of its own. */
+async function makeParts(settings: Settings, { log, snapshot }: Beginning, inventory: Inventory, onPoll: () => void): Promise<Parts> {
   const { fileSystem, directory } = settings;
   let failed = false;
   let stop: (() => void) | null = null;
@@ -266,7 +276,10 @@ async function makeParts(settings: Settings, { log, snapshot }: Beginning, inven
     }
   };
   const hasBallast = inventory.kind === "ours" && inventory.ballast;
-  const onCheck = (): void => pool.prepare();
+  const onCheck = (): void => {
+    pool.prepare();
+    onPoll();
+  };
   const space = new SpaceKeeper({ ...settings, onFailure: fail, onCheck }, await fileSystem.freeBytes(directory), hasBallast);
   // A creation that was interrupted has been cleared away: its numbers are free.
   const lastNumber = inventory.kind === "ours" ? Math.max(0, ...inventory.segments) : 0;

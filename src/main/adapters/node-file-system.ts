@@ -146,6 +146,12 @@ class NodeFile implements File {
     });
   }
 
+  inodeNumber(): Promise<bigint> {
+    return new Promise((resolve, reject) => {
+      fs.fstat(this.descriptor, { bigint: true }, (error, stats) => (error === null ? resolve(stats.ino) : reject(error)));
+    });
+  }
+
   truncate(size: number): Promise<void> {
     return settled((done) => fs.ftruncate(this.descriptor, size, done));
   }

@@ -6,7 +6,7 @@
 import { codeOf } from "../../base/errors.js";
 import type { FileSystem } from "../../core/ports/file.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
-import { writeAt } from "../../core/storage/directory/layout.js";
+import { END_NOTE_FILE, writeAt } from "../../core/storage/directory/layout.js";
 import { failureOfPlace, StorageFailure } from "../../core/storage/storage-failure.js";
 
 export const MEMBER = "member";
@@ -43,7 +43,7 @@ export function holdsStore(names: readonly string[] | null | undefined): boolean
 
 /** Whether a name in a flat directory belongs to its store, beside `member`. */
 export function isOfFlatStore(name: string): boolean {
-  return SIGN_OF_STORE.test(name) || SIGN_OF_FORMER_STORE.test(name);
+  return SIGN_OF_STORE.test(name) || SIGN_OF_FORMER_STORE.test(name) || name === END_NOTE_FILE;
 }
 
 /** The folder of the store's files. `layout` counts only for a new directory. */

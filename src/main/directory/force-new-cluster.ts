@@ -20,7 +20,7 @@ export const BUILT = "forced.built";
 const CLEARED = "forced.cleared";
 export const OLD = "before-force";
 /** Other files, such as certificates, stay where they are. */
-const STORE_FILE = /^(synod-format(\.tmp)?|ballast|wal-\d+\.log|snapshot-(\d+\.snap|\w+\.tmp))$/;
+const STORE_FILE = /^(synod-format(\.tmp)?|ballast|log-end|wal-\d+\.log|snapshot-(\d+\.snap|\w+\.tmp))$/;
 
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string, bump = 0): Promise<string> {

@@ -80,6 +80,7 @@ function heldFile(file: File, check: Check, isDurable: boolean): File {
     },
     read: (position, length, room) => file.read(position, length, room),
     sha256: file.sha256?.bind(file),
+    inodeNumber: file.inodeNumber?.bind(file),
     sync: () => file.sync(),
     size: () => file.size(),
     async truncate(size) {

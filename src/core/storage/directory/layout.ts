@@ -15,6 +15,7 @@ export const FORMAT_TEMP = "synod-format.tmp";
 /** In place of the format file while a directory is being made from a state; renamed to it at the very end. */
 export const UNFINISHED_FILE = "synod-unfinished";
 export const BALLAST_FILE = "ballast";
+export const END_NOTE_FILE = "log-end";
 export const SNAPSHOT_WRITE_TEMP = "snapshot-write.tmp";
 export const SNAPSHOT_RECEIVE_TEMP = "snapshot-receive.tmp";
 /** A segment that is being rewound, at a start. It borrows a name that every version deletes. */
@@ -176,7 +177,7 @@ async function readSmall(fileSystem: FileSystem, path: string): Promise<Uint8Arr
 }
 
 function isOurs(name: string): boolean {
-  return TEMPORARIES.includes(name) || name === BALLAST_FILE || SEGMENT_NAME.test(name) || SNAPSHOT_NAME.test(name);
+  return [...TEMPORARIES, BALLAST_FILE, END_NOTE_FILE].includes(name) || SEGMENT_NAME.test(name) || SNAPSHOT_NAME.test(name);
 }
 
 function numbersOf(names: readonly string[], pattern: RegExp): number[] {

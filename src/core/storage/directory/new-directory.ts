@@ -14,6 +14,7 @@ import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.js
 import { SEGMENT_BYTES_DEFAULT, TAIL_BATCH_BYTES } from "../limits.js";
 import { DiskSnapshotWriter } from "../snapshots/snapshot-writing.js";
 import { failureOf, failureOfPlace, StorageFailure } from "../storage-failure.js";
+import { EndNoteKeeper } from "../wal/end-note.js";
 import { inBatches } from "../wal/live-tail.js";
 import { SegmentPool } from "../wal/segment-pool.js";
 import { SegmentedWal } from "../wal/segmented-wal.js";
@@ -139,6 +140,7 @@ async function writeLog(options: NewDirectoryOptions, id: DiskId, records: reado
     await pool.close();
     await space.close();
   }
+  await new EndNoteKeeper({ ...settings, syncedEnd: () => wal.syncedEnd(), isSpaceLow: () => false }).close();
   const [failure] = failures;
   if (failure !== undefined) {
     throw failure;

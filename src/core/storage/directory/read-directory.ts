@@ -11,6 +11,7 @@ import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
 import { chunksOf } from "../snapshots/snapshot-file.js";
 import { verifySnapshot } from "../snapshots/snapshot-writing.js";
 import { corrupt, failureOf, isDamage, StorageFailure } from "../storage-failure.js";
+import { checkEnd } from "../wal/end-note.js";
 import { recoverLog } from "../wal/recovery.js";
 import { FORMAT_FILE, missingFormat, pathIn, snapshotName, takeInventory } from "./layout.js";
 import { salvageDirectory } from "./salvage-directory.js";
@@ -140,7 +141,11 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Sta
   if (log === null) {
     throw corrupt(directory, "the log is gone: no segment of it is left");
   }
+  const ofEnd = await checkEnd(fileSystem, directory, log);
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
   // If an older snapshot replaces a damaged one, the slots that the damaged one covered are still known to be decided.
-  return { durable: { ...log.durable, snapshot: chosen?.meta ?? null, hint: durableDecided(log.durable) }, warnings };
+  return {
+    durable: { ...log.durable, snapshot: chosen?.meta ?? null, hint: durableDecided(log.durable) },
+    warnings: [...ofEnd, ...warnings],
+  };
 }

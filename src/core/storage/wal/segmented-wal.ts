@@ -19,6 +19,7 @@ import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_BUSY_MS, SEAL_IDLE_MS, SEAL_WAIT_MS
 import { failureOf, StorageFailure } from "../storage-failure.js";
 import { alignUp, viewOf } from "./block.js";
 import { CommitBuffer } from "./commit-buffer.js";
+import type { SyncedEnd } from "./end-note.js";
 import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
 import { readBack } from "./read-back.js";
 import type { RecoveredLog, SegmentEnd } from "./recovery.js";
@@ -79,6 +80,8 @@ export class SegmentedWal implements Wal {
   private generation: number;
   /** The lsn of the next batch or seal. */
   private lsn: number;
+  /** The lsn of the last batch on disk that this life has written. */
+  private syncedLsn = 0;
   /** The oldest segment needed, according to the newest item on disk. */
   private statedOldest: number;
   private readonly recovered: SegmentEnd | null;
@@ -179,6 +182,13 @@ export class SegmentedWal implements Wal {
       text: `${failure.path}: ${failure.finding}. This server goes on, and replaces that part of its log by a snapshot. Check the disk.`,
       last: slot(held.reduce((last, { maxSlot }) => Math.max(last, maxSlot), 0)),
     };
+  }
+
+  /** How far the log is on disk; null after a failure. */
+  syncedEnd(): SyncedEnd | null {
+    const { diskId, boot, start } = this.state;
+    const { generation, salt } = this.segment();
+    return this.failed ? null : { diskId, boot, start, generation, salt, lsn: this.syncedLsn };
   }
 
   diskBytes(): number {
@@ -317,6 +327,7 @@ export class SegmentedWal implements Wal {
         notePlace(segment, place);
         this.statedOldest = oldestLive;
         this.lsn = lsn + 1;
+        this.syncedLsn = place.bodyBytes > 0 ? lsn : this.syncedLsn;
       }
       written(error);
     });
