@@ -2,7 +2,7 @@
 import { runtime, useRuntime } from "../../src/client/runtime.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
-import { BUMP, RUNBOOK, restoreAll, saveSnapshot } from "../operator/runbooks.js";
+import { RUNBOOK, restoreAll, saveSnapshot } from "../operator/runbooks.js";
 import { Actor } from "./actor.js";
 import { WORK_END_MS } from "./plan.js";
 import { begin, close, idle } from "./programs/life.js";
@@ -74,7 +74,7 @@ async function followRunbook(stage: Stage): Promise<void> {
       await site.sleep(at - BACKUP_AGE_MS - stage.now);
       const snapshot = await saveSnapshot(site);
       await site.sleep(BACKUP_AGE_MS);
-      return await stage.during(kind, () => restoreAll(site, snapshot, BUMP));
+      return await stage.during(kind, () => restoreAll(site, snapshot));
     }
     if (kind === "force" || kind === "replace") {
       await site.sleep(at - stage.now);

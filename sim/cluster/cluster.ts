@@ -252,6 +252,7 @@ function configOf(
     openStatus: "false",
     peerAllowSecret: "false",
     forceNewCluster: "false",
+    keepRevisions: "false",
     adminFrom: "loopback",
     auditLog: users === undefined ? null : "/audit.log",
     auditWrites: "true",

@@ -25,7 +25,7 @@ const CORRECTION_MS = 15_000;
 const ON_DISK_MS = 2000;
 const UNPLUGGED_MS = 4000;
 const SNAPSHOT_MS = 10_000;
-export const BUMP = 1_000_000_000;
+const BUMP = 1_000_000_000;
 
 type Snapshot = { readonly file: Uint8Array; readonly revision: number };
 
@@ -128,26 +128,29 @@ async function restore(site: Site): Promise<void> {
   const snapshot = await saveSnapshot(site);
   await site.sleep(nextInt(prng, 0, TYPING_MS));
   const corrected = nextChance(prng, 0.5) ? shuffled(prng, members) : [];
-  await restoreAll(site, snapshot, pick(prng, [0, BUMP]), corrected);
+  await restoreAll(site, snapshot, pick(prng, [0, BUMP, undefined]), corrected);
 }
 
+/** Without a bump, revisions must go on above all that anybody was told. */
 export async function restoreAll(
   site: Site,
   { file, revision }: Snapshot,
-  bump: number,
+  bump?: number,
   [wrong, again]: readonly number[] = [],
 ): Promise<void> {
   const { members } = site;
-  const restoreOn = async (index: number, by: number): Promise<void> => {
+  const restoreOn = async (index: number, by: number | undefined): Promise<void> => {
     const founders = members.map((one) => site.addressOf(one));
     const task = { file, founders, bump: by, address: site.addressOf(index), segmentBytes: site.scenario.settings.segmentBytes };
     site.setDirectory(index, await restoreOnBench(benchOf(site), task));
   };
+  const otherBump = bump === undefined ? 0 : bump + 1;
   await stopAll(site);
-  site.say(`every member is restored to revision ${revision}, with a bump of ${bump}`);
-  site.visitors.history.beginEra({ kept: revision, revision: revision + bump });
+  site.say(`every member is restored to revision ${revision}, with ${bump === undefined ? "no bump" : `a bump of ${bump}`}`);
+  const { history } = site.visitors;
+  history.beginEra({ kept: revision, revision: bump === undefined ? history.revision + 1 : revision + bump });
   for (const index of members) {
-    await restoreOn(index, index === wrong ? bump + 1 : bump);
+    await restoreOn(index, index === wrong ? otherBump : bump);
   }
   if (wrong !== undefined && again !== undefined) {
     // A founder that cannot see the others stop may name a disk that is gone, and a restored one never joins.

@@ -40,7 +40,11 @@ export type Task = {
 };
 
 /** The input of `snapshot restore` on one member. */
-export type RestoreTask = Omit<Task, "from"> & { readonly file: Uint8Array; readonly founders: readonly Address[]; readonly bump: number };
+export type RestoreTask = Omit<Task, "from"> & {
+  readonly file: Uint8Array;
+  readonly founders: readonly Address[];
+  readonly bump: number | undefined;
+};
 
 /** A finished recovery: the tool's `report`, the new directory's `files`, and the `durable` state that a start finds there. */
 export type Made = {

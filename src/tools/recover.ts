@@ -71,9 +71,9 @@ function realPath(text: string): string {
 }
 
 /** The data directory to make, and the Paxos address of the server that will run on it, as the configuration lists it. */
-export function target(flags: Flags): { readonly to: string; readonly address: string; readonly bump: number } {
-  const bump = numberFlag(flags, "bump-revision") ?? 0;
-  if (bump > LIMITS.bumpRevision.max) {
+export function target(flags: Flags): { readonly to: string; readonly address: string; readonly bump: number | undefined } {
+  const bump = numberFlag(flags, "bump-revision");
+  if (bump !== undefined && bump > LIMITS.bumpRevision.max) {
     throw badArgument(
       `--bump-revision is ${bump}; expected at most ${LIMITS.bumpRevision.max}`,
       "leaving it out, so that the clock decides",

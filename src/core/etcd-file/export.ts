@@ -11,6 +11,7 @@ import {
   BUCKETS,
   type BucketName,
   COMPACTION_MARKS,
+  FENCED_AT,
   writeLease,
   writeNumber,
   writeRole,
@@ -44,7 +45,10 @@ function bucketsOf(image: HistoryImage): Buckets {
     authUsers: entriesOf(users.users, writeUser),
     key: historyOf(image),
     lease: entriesOf(image.leases(), writeLease),
-    meta: compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark })),
+    meta: [
+      ...(compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark }))),
+      ...(image.isFenced ? [{ key: utf8Encode(FENCED_AT), value: writeNumber(revision) }] : []),
+    ],
   };
   return BUCKETS.map((name) => [name, filled[name] ?? []]);
 }

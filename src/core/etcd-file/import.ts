@@ -20,6 +20,7 @@ import {
   type BucketName,
   COMPACTION_MARKS,
   EtcdFileRefused,
+  FENCED_AT,
   readAlarm,
   readLease,
   readNumber,
@@ -42,19 +43,31 @@ export type ImportOptions = {
   readonly onLeaf: () => void;
 };
 
+/** What a file tells about the revisions that may follow its own. */
+export type Marks = {
+  /** It was saved under the write fence. */
+  readonly isFenced: boolean;
+  /** etcd's `snapshot restore` has bumped its revision, and no server has run on it since. */
+  readonly isBumped: boolean;
+};
+
 /** `missingRevision`: the first revision after the last compaction that has lost writes. etcd leaves no such gap. */
-export type Imported = { readonly store: KvStore; readonly warnings: readonly string[]; readonly missingRevision: number | undefined };
+export type Imported = Marks & {
+  readonly store: KvStore;
+  readonly warnings: readonly string[];
+  readonly missingRevision: number | undefined;
+};
 
 /** Takes the leases of a database, and then its versions. */
 export type Load = Pick<HistoryLoad, "addLease" | "addVersion" | "memoryBytes">;
 
 export async function importStore(bolt: BoltReader, options: ImportOptions): Promise<Imported> {
   const load = Store.load();
-  const { users, warnings, missingRevision, ...revisions } = await readDatabase(bolt, load, options);
+  const { users, warnings, missingRevision, marks, ...revisions } = await readDatabase(bolt, load, options);
   const { store, orphans } = load.finish(revisions);
   store.loadUsers(users);
   const orphaned = `The leases of ${orphans} keys are not in the file. As in etcd, these keys stay until they are deleted.`;
-  return { store, warnings: orphans > 0 ? [orphaned, ...warnings] : warnings, missingRevision };
+  return { store, warnings: orphans > 0 ? [orphaned, ...warnings] : warnings, missingRevision, ...marks };
 }
 
 /** The release that the file names. Empty if etcd before 3.6, or Synod, has written it. */
@@ -68,11 +81,11 @@ export async function readDatabase(bolt: BoltReader, load: Load, options: Import
     throw new EtcdFileRefused("this is a bbolt database, but not one of etcd", "Check the path.");
   }
   const meta = new Map(await listOf(bolt, "meta", named));
-  const marks = COMPACTION_MARKS.map((name) => meta.get(name)).map((mark) => (mark === undefined ? 0 : readStamp(mark).revision));
-  const mark = checkRevision(Math.max(...marks));
+  const [finished = 0, begun = 0] = COMPACTION_MARKS.map((name) => meta.get(name)).map((mark) => mark && readStamp(mark).revision);
+  const mark = checkRevision(Math.max(finished, begun));
   const alarms = await listOf(bolt, "alarm", readAlarm);
   await loadLeases(bolt, load, alarms.includes("fence"));
-  const { lastRevision, missingRevision } = await loadHistory(bolt, load, { ...options, mark });
+  const { lastRevision, lastWrite, missingRevision } = await loadHistory(bolt, load, { ...options, mark });
   const users = await usersOf(bolt);
   const version = byteString(meta.get(STORAGE_VERSION) ?? new Uint8Array());
   const foreign = bolt.bucketNames.filter((name) => !BUCKETS.some((known) => known === name));
@@ -82,14 +95,27 @@ export async function readDatabase(bolt: BoltReader, load: Load, options: Import
     !KNOWN_STORAGE_VERSION.test(version) && "The file is from an etcd after 3.7. Whatever that release has added to it is left out.",
     foreign.length > 0 && `Buckets that etcd 3.7 does not have are left out: ${foreign.map(encodeURIComponent).join(", ")}.`,
   ];
+  const revision = Math.max(EMPTY_REVISION, lastRevision, mark);
+  const marks: Marks = {
+    isFenced: alarms.includes("fence") || (await fencedAtOf(bolt, meta)) === revision,
+    // A bump is an entry without a key, and a compaction up to it that the first server finishes.
+    isBumped: lastWrite < lastRevision && begun === lastRevision && finished < begun,
+  };
   return {
-    revision: Math.max(EMPTY_REVISION, lastRevision, mark),
+    revision,
+    marks,
     // etcd keeps the events at its mark, and Synod drops those at its compacted revision.
     compactedRevision: Math.max(0, mark - 1),
     users,
     warnings: warnings.filter((warning) => warning !== false),
     missingRevision,
   };
+}
+
+/** An etcd keeps the key for ever, so it counts only until one has run on the file. That fills the bucket `cluster`. */
+async function fencedAtOf(bolt: BoltReader, meta: ReadonlyMap<string, Uint8Array>): Promise<number | undefined> {
+  const fencedAt = meta.get(FENCED_AT);
+  return fencedAt === undefined || (await listOf(bolt, "cluster", named)).length > 0 ? undefined : readNumber(fencedAt);
 }
 
 function named({ key, value }: Entry): readonly [string, Uint8Array] {
@@ -124,8 +150,9 @@ async function loadHistory(
   bolt: BoltReader,
   load: Load,
   { mark, memoryBytesMax, onLeaf }: ImportOptions & { readonly mark: number },
-): Promise<{ readonly lastRevision: number; readonly missingRevision: number | undefined }> {
+): Promise<{ readonly lastRevision: number; readonly lastWrite: number; readonly missingRevision: number | undefined }> {
   let last = { revision: 0, position: 0 };
+  let lastWrite = 0;
   let missingRevision: number | undefined;
   for await (const entries of bolt.leavesOf("key")) {
     for (const { key, value } of entries) {
@@ -140,6 +167,7 @@ async function loadHistory(
       if (pair.key.length > 0) {
         missingRevision ??= follows || stamp.revision <= mark ? undefined : Math.min(stamp.revision, next);
         load.addVersion(pair);
+        lastWrite = stamp.revision;
       }
       last = stamp;
     }
@@ -149,7 +177,7 @@ async function loadHistory(
     }
     onLeaf();
   }
-  return { lastRevision: last.revision, missingRevision };
+  return { lastRevision: last.revision, lastWrite, missingRevision };
 }
 
 function checkRevision(revision: number): number {

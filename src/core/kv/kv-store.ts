@@ -102,6 +102,7 @@ export interface HistoryImage {
   readonly revision: Revision;
   readonly compactedRevision: Revision;
   readonly users: UserListing;
+  readonly isFenced: boolean;
   /** All retained versions by their revisions. A deletion has version 0. Key and value are the store's own bytes. */
   versions(): Iterable<Pair | undefined>;
   /** By their ids, as unsigned numbers. */

@@ -10,21 +10,23 @@ import { atLevel, type Configuration, genesisConfiguration, levelOf } from "../.
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { isBolt } from "../etcd-file/bolt-reader.js";
+import type { Marks } from "../etcd-file/import.js";
 import { EtcdFileRefused } from "../etcd-file/records.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
 import { TornSessions } from "../kv/snapshot/torn-sessions.js";
 import type { File, FileSystem } from "../ports/file.js";
+import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
 import { chunksOf, isMarked, readContent } from "../storage/snapshots/snapshot-file.js";
 import { failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
 import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.js";
+import { firstEntries } from "./first-entries.js";
 import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";
 import { recordsOfNewLife } from "./new-life.js";
-import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
 import { chunksOfStore, stateOf, TORN } from "./state.js";
 
-export type OpenedBackup = {
+export type OpenedBackup = Marks & {
   readonly kind: "synod" | "etcd";
   readonly store: KvStore;
   /** The store's state hash. It is the same wherever this file is opened. */
@@ -61,8 +63,8 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
     try {
       const bytes = await file.size();
       if (await isBolt((position, length) => file.read(position, length))) {
-        const { store, isVerified, warnings } = await openEtcdSnapshot(file, options);
-        return { kind: "etcd", store, hash: store.stateHash(), level: importLevel(store), meta: null, bytes, isVerified, warnings };
+        const { store, ...found } = await openEtcdSnapshot(file, options);
+        return { kind: "etcd", store, hash: store.stateHash(), level: importLevel(store), meta: null, bytes, ...found };
       }
       const meta = await readMeta(file, path);
       const torn = new TornSessions();
@@ -80,6 +82,8 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
         meta,
         bytes,
         isVerified,
+        isFenced: store.isFenced,
+        isBumped: false,
         warnings: isVerified ? [] : [TORN],
       };
     } finally {
@@ -148,7 +152,7 @@ export async function aboutBackup<T>(path: string, work: () => Promise<T>): Prom
 }
 
 export type RestoreOptions = Tools &
-  OpenOptions & { readonly path: string; readonly to: string; readonly address: Address; readonly bump?: number };
+  OpenOptions & { readonly path: string; readonly to: string; readonly address: Address; readonly bump?: number | undefined };
 
 /** Creates the data directory `to` for the only voter of a new cluster with the backup's state. Rejects with a StorageFailure. */
 export async function restoreBackup(
@@ -172,7 +176,7 @@ export async function restoreBackup(
       replica: replicaId(1),
       snapshot: isEmpty ? null : await storeSnapshot(disk, backup, configuration),
       baseConfiguration: configuration,
-      entries: [skipRevisions(skip)],
+      entries: firstEntries(store, skip.by),
       round: 1,
     });
   });

@@ -3,7 +3,7 @@ import { equalBytes, MalformedBytes } from "../../base/bytes.js";
 import { sha256 } from "../../base/native.js";
 import { formatBytes } from "../../base/quantities.js";
 import { BoltReader } from "../etcd-file/bolt-reader.js";
-import { importStore, storageVersionOf } from "../etcd-file/import.js";
+import { importStore, type Marks, storageVersionOf } from "../etcd-file/import.js";
 import { statusHashOf } from "../etcd-file/status-hash.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { QUOTA_BYTES_DEFAULT } from "../kv/limits.js";
@@ -34,7 +34,7 @@ export type OpenOptions = {
 export async function openEtcdSnapshot(
   file: File,
   options: OpenOptions,
-): Promise<{ readonly store: KvStore; readonly isVerified: boolean; readonly warnings: string[] }> {
+): Promise<Marks & { readonly store: KvStore; readonly isVerified: boolean; readonly warnings: string[] }> {
   const { onProgress = () => {}, memoryBytesMax = Number.POSITIVE_INFINITY } = options;
   const size = await file.size();
   const bolt = await BoltReader.open((position, length) => file.read(position, length), size);
@@ -66,9 +66,11 @@ export async function openEtcdSnapshot(
     distrust(`writes of revision ${imported.missingRevision} are missing`);
   }
   onProgress(size, size);
-  const { store } = imported;
+  const { store, isFenced, isBumped } = imported;
   return {
     store,
+    isFenced,
+    isBumped,
     isVerified: warnings.length === 0,
     warnings: [...warnings, ...imported.warnings, ...sizeWarnings(store.liveBytes, memoryBytesMax)],
   };

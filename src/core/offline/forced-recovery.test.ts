@@ -17,6 +17,7 @@ import { decodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
 import { chunksOf } from "../kv/testing/kit.js";
 import { applyEntries } from "../server/start/replay.js";
+import { REVISIONS_SKIPPED, skipRevisions } from "../server/start/revision-skip.js";
 import { openStorage } from "../storage/storage.js";
 import type { StorageFailure } from "../storage/storage-failure.js";
 import {
@@ -31,7 +32,6 @@ import {
 } from "../storage/testing/storage-world.js";
 import { prepareRecovery, type RecoveryOptions } from "./forced-recovery.js";
 import { recoveryReport } from "./recovery-report.js";
-import { REVISIONS_SKIPPED, skipRevisions } from "./revision-skip.js";
 
 const SNAPSHOT_AT = 4;
 const BYTES = 3000;
@@ -137,7 +137,7 @@ test("two directories become one, and neither is written to", async () => {
 test("a second recovery from the same directory starts above the first, by the clock alone", async () => {
   const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1, { directory: "/one" });
-  await commit(storage, [identity(1), accept(1, 1, skipRevisions({ by: 500, warning: null }).payload), accept(2, 1, bytesOf(2))]);
+  await commit(storage, [identity(1), accept(1, 1, skipRevisions({ by: 500 }).payload), accept(2, 1, bytesOf(2))]);
   await storage.close();
   const revisions: number[] = [];
   for (const seconds of [1, 2]) {
@@ -156,7 +156,7 @@ test("at level 10, a slot that no server can read is left out, and the report sa
   const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1, { directory: "/one" });
   const founded = { ...identity(1), configuration: { ...CONFIGURATION, level: 10 } } as WalRecord;
-  await commit(storage, [founded, accept(1, 1, bytesOf(255)), accept(2, 1, skipRevisions({ by: 500, warning: null }).payload)]);
+  await commit(storage, [founded, accept(1, 1, bytesOf(255)), accept(2, 1, skipRevisions({ by: 500 }).payload)]);
   await storage.close();
   const recovery = await prepareRecovery(options(disk, { from: ["/one"] }));
   assert.match(recovery.warnings.join(), /Slot 1 holds a command that cannot be read/);

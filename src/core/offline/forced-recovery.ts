@@ -6,7 +6,7 @@
 import { chainHash, ZERO_HASH } from "../../base/hash64.js";
 import { LEVEL_MIN } from "../../base/levels.js";
 import { hasSkippedSnapshot } from "../../paxos/safety/log.js";
-import { configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
+import { type Batch, configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
 import { MEMBERS_MAX } from "../../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
@@ -21,11 +21,12 @@ import type { Random } from "../ports/random.js";
 import type { SnapshotBase } from "../ports/snapshot-store.js";
 import { takeOrigin } from "../server/lifecycle/origin.js";
 import { applyEntries, levelsOf } from "../server/start/replay.js";
+import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
 import { type ReadDirectory, readDirectory } from "../storage/directory/read-directory.js";
+import { firstEntries } from "./first-entries.js";
 import { type Merged, mergeSurvivors } from "./merge.js";
 import { onlyVoter, recordsOfNewLife } from "./new-life.js";
-import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
 import { chunksOfStore, stateOf, stopsServers, TORN } from "./state.js";
 
 /** The ports needed to create a data directory. */
@@ -43,7 +44,7 @@ export type RecoveryOptions = Tools & {
   /** Whether what is sound in a damaged directory is used. By default such a directory is refused. */
   readonly salvages?: boolean;
   /** See `revisionSkip`. */
-  readonly bump?: number;
+  readonly bump?: number | undefined;
 };
 
 /** The directories cannot be merged; the message says why, for people. */
@@ -112,6 +113,7 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
   refuseOneTooMany(merged, options.address);
   const own = merged.survivor.durable;
   const skip = revisionSkip(options.clock.wallMillis(), store.revision, options.bump);
+  const first = firstEntries(store, skip.by);
   return {
     merged,
     skip,
@@ -121,7 +123,7 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
     lineage: own.lineage,
     replica: merged.configuration.nextReplicaId,
     warnings,
-    carryOut: () => carryOut(options, { merged, skip, isTorn }, source),
+    carryOut: () => carryOut(options, { merged, first, isTorn }, source),
   };
 }
 
@@ -197,7 +199,7 @@ function refuseOneTooMany({ configuration: { roster } }: Merged, address: Addres
 
 function carryOut(
   options: RecoveryOptions,
-  { merged, skip, isTorn }: Pick<Recovery, "merged" | "skip"> & Pick<Rehearsal, "isTorn">,
+  { merged, first, isTorn }: Pick<Rehearsal, "isTorn"> & { readonly merged: Merged; readonly first: readonly Batch[] },
   source: ReadDirectory | undefined,
 ): Promise<void> {
   const { clusterId, lineage } = merged.survivor.durable;
@@ -216,7 +218,7 @@ function carryOut(
       replica: configuration.tieBreak,
       snapshot,
       baseConfiguration: merged.baseConfiguration,
-      entries: [...(base === null && snapshot !== null ? [] : merged.entries), skipRevisions(skip), configurationBatch(configuration)],
+      entries: [...(base === null && snapshot !== null ? [] : merged.entries), ...first, configurationBatch(configuration)],
       round: merged.promised.round,
     });
   });

@@ -11,6 +11,7 @@ export function recoveryReport(
   address: string,
 ): readonly string[] {
   const { knowledge, last, decided } = merged;
+  const revisions = skip.by > 0 ? `Revisions move forward by ${skip.by}, and the history is compacted.` : "Revisions and history are kept.";
   return [
     `Cluster ${formatClusterId(clusterId)}, lineage ${lineage.number}. Found:`,
     ...knowledge.map(
@@ -25,7 +26,7 @@ export function recoveryReport(
     ...beyondLines(merged),
     ...absentLines(merged, isSalvaged),
     ...(merged.absentQuorum || merged.lostLast !== null ? stateLines(state) : []),
-    `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. Revisions move forward by ${skip.by}, and the history is compacted.`,
+    `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. ${revisions}`,
     ...(skip.warning === null ? [] : [skip.warning]),
     ...addressLines(merged, address),
     "After that the servers of the old lineage are turned away for ever. The directories read are not changed.",

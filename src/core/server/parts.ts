@@ -102,7 +102,7 @@ function createLoop(given: Omit<ServerOptions, "store">, { onEffect, onTurnEnd, 
   const startedAt = clock.nowMicros();
   const meter = new RequestMeter(clock);
   const work = new WorkMeter(clock);
-  const replica = createReplica({ ...replicaOptions(config, drawSeed(random)), origin: given.rootPasswordHash });
+  const replica = createReplica({ ...replicaOptions(config, drawSeed(random)), origin: given.rootPasswordHash, jump: given.jump });
   const happenings = new Happenings(clock, given.log, () => replica.durable.replica);
   const options = { ...given, log: happenings, replica };
   const ring = new EventRing();

@@ -60,15 +60,20 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
   const isListed = members.map(({ name, peerUrls }) => `${name}=${peerUrls}`).join() !== DEFAULT_LIST;
   const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom(), memoryBytesMax: config.maxMemoryBytes };
   // etcd's tool has verified the checksum, and cut it off.
-  const source = { path: `${member}/snap/db`, skipHashCheck: true, bump: 0 };
+  const source = { path: `${member}/snap/db`, skipHashCheck: true, isRestoredByEtcd: true, bump: bumpOf(config) };
   const notes = [`The snapshot that etcd's tool restored here was converted. Its files are in ${member}/${OLD}-*, and may be deleted.`];
   const lock = await fileSystem.lock(dataDir);
   await replaceFiles(fileSystem, member, async (to) => {
-    const { warnings } = await restoreFounder({ ...tools, ...source, to, address: own, founders, isListed });
-    notes.push(...warnings.filter((text) => text !== NO_CHECKSUM));
+    const { outlook, warnings } = await restoreFounder({ ...tools, ...source, to, address: own, founders, isListed });
+    notes.push(outlook, ...warnings.filter((text) => text !== NO_CHECKSUM));
     await guardMember(fileSystem, to);
   }).finally(() => lock.release());
   return notes;
+}
+
+/** Undefined for the clock's step, which is what a `bump_revision` of 0 stands for. */
+function bumpOf({ bumpRevision, keepRevisions }: ServerConfig): number | undefined {
+  return bumpRevision > 0 || keepRevisions === "true" ? bumpRevision : undefined;
 }
 
 async function readMembers(fileSystem: FileSystem, folder: string): Promise<readonly RestoredMember[] | undefined> {

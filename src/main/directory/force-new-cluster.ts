@@ -26,7 +26,7 @@ const STORE_FILE = /^(synod-format(\.tmp)?|ballast|log-end|wal-\d+\.log|snapshot
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string, bump = 0): Promise<string> {
   const { prepareRecovery, RecoveryRefused } = await import("../../core/offline/forced-recovery.js");
   const { merged, skip, warnings } = await replaceFiles(fileSystem, directory, async (to, held) => {
-    const tools = { bump, fileSystem: held, clock: new NodeClock(), random: new NodeRandom() };
+    const tools = { bump: bump > 0 ? bump : undefined, fileSystem: held, clock: new NodeClock(), random: new NodeRandom() };
     const recovery = await prepareRecovery({ ...tools, from: [directory], to, address: address(owner), isAlone: true }).catch((error) => {
       const remedy = "Nothing was changed. Force the new cluster on another member, or restore a backup.";
       throw error instanceof RecoveryRefused

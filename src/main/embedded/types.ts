@@ -118,8 +118,10 @@ export type ClusterOptions = {
   readonly jwtPublicKey?: string;
   /** After the quorum is lost for good: make this server the only member; acts once. */
   readonly forceNewCluster?: boolean;
-  /** With force_new_cluster: how far the revision moves forward; 0: by the clock. */
+  /** Step of the revision after force_new_cluster or etcdutl's restore; 0: by the clock. */
   readonly bumpRevision?: number;
+  /** After etcdutl's restore, without bump_revision: make no step, as a mirror needs. */
+  readonly keepRevisions?: boolean;
   /** Whether a client without a token is the user that its certificate names. */
   readonly certUsers?: boolean;
   /** Whether etcd's MemberList needs no login while users are on, for older Patroni. */

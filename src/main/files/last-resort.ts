@@ -9,7 +9,7 @@ import { type OpenOptions, statusOfEtcdSnapshot } from "../../core/offline/etcd-
 import { prepareRecovery, type Recovery, type Tools } from "../../core/offline/forced-recovery.js";
 import { recoveryReport } from "../../core/offline/recovery-report.js";
 import { type FounderOptions, type RestoredFounder, restoreFounder } from "../../core/offline/restored-founder.js";
-import type { RevisionSkip } from "../../core/offline/revision-skip.js";
+import type { RevisionSkip } from "../../core/server/start/revision-skip.js";
 import { refuseOccupied } from "../../core/storage/directory/new-directory.js";
 import { failureOf } from "../../core/storage/storage-failure.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";
@@ -22,7 +22,7 @@ import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
 
 /** How a command shows its progress, and learns of Ctrl-C. */
 type Watching = Omit<CommandFilesOptions, "input">;
-type Bump = { readonly bump?: number };
+type Bump = { readonly bump?: number | undefined };
 type Reading = Watching & OpenOptions;
 
 function toolsOf(options: CommandFilesOptions): Tools & { readonly fileSystem: CommandFiles } {
@@ -45,7 +45,7 @@ export async function prepare(
   from: readonly string[],
   to: string,
   address: string,
-  { bump = 0, salvages = false, ...watching }: Watching & Bump & { readonly salvages?: boolean },
+  { bump, salvages = false, ...watching }: Watching & Bump & { readonly salvages?: boolean },
 ): Promise<PreparedRecovery> {
   const tools = toolsOf(watching);
   const stores = await Promise.all(from.map((directory) => findStore(tools.fileSystem, directory, "flat")));

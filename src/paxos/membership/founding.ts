@@ -21,7 +21,7 @@ import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { listDifference, peerWarnings, sorted } from "../views/explain.js";
 import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
-import { AFTER_SNAPSHOT, fingerprintOf, genesisRecords } from "./restored.js";
+import { AFTER_SNAPSHOT, announcedFingerprint, fingerprintOf, genesisRecords } from "./restored.js";
 import { buildOf, isTooOld, tooOldText } from "./upgrade.js";
 import { answerNewServer } from "./welcome.js";
 
@@ -58,7 +58,7 @@ export function plainHello(state: ReplicaState): Hello {
  * is a cluster of such builds that exists already: this server has lost its disk, and must be heard to join.
  */
 function originPart(state: ReplicaState): Partial<Pick<Hello, "peerVersion" | "origin" | "restored">> {
-  const restored = fingerprintOf(state.durable);
+  const restored = announcedFingerprint(state);
   if (restored !== undefined) {
     return { peerVersion: ORIGIN_LEVEL, restored };
   }
@@ -224,7 +224,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     return;
   }
   const members: { address: Address; diskId: DiskId }[] = [];
-  const restored = fingerprintOf(state.durable);
+  const restored = announcedFingerprint(state);
   let level = state.options.build.levelMax;
   let origin: Uint8Array | undefined;
   for (const listed of list) {
@@ -244,7 +244,9 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     return; // `peerWarnings` names the server that is too old
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;
-  const lineage = { number: 1, random: (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) };
+  // The new clusterId tells this history from all others, so the lineage is free to carry the step to the other founders.
+  const step = state.options.jump?.stepAfter(state.now - state.founding.startedAt);
+  const lineage = { number: 1, random: step ?? (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) };
   const first = atLevel(withLabels(state, genesisConfiguration(members)), level);
   const configuration = { ...first, ...(origin && { origin }), ...(restored && AFTER_SNAPSHOT) };
   giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration });
@@ -261,7 +263,7 @@ export function takeIdentity(
   assert(!hasIdentity(state), "a new server takes one identity in its life");
   assertListed(state, configuration, replica);
   const to = allPeers(state);
-  const entries = genesisRecords(state.durable, configuration);
+  const entries = genesisRecords(state, given);
   const isFounder = configuration.epoch === FOUNDING_EPOCH || entries.length > 0;
   const before = ownHello(state);
   const hello = { ...before, peerVersion: Math.max(before.peerVersion, levelOf(configuration)), highestRound: state.highestRound };

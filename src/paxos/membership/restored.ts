@@ -3,12 +3,14 @@
  * state. Such a disk must never join a cluster, nor found one with a disk that holds anything else.
  */
 import { present } from "../../base/assert.js";
-import type { Hash64 } from "../../base/hash64.js";
+import { chainHash, type Hash64 } from "../../base/hash64.js";
 import { ORIGIN_LEVEL } from "../../base/levels.js";
 import { configurationBatch } from "../terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH, genesisConfiguration } from "../terms/configuration.js";
 import { type Address, type DiskId, SLOT_ZERO, slotAfter, UNASSIGNED } from "../terms/ids.js";
+import type { Genesis } from "../terms/message.js";
 import type { Durable, WalRecord } from "../terms/record.js";
+import type { ReplicaState } from "../terms/state.js";
 
 /** The epochs of a restored cluster's Genesis. It follows the configuration in the snapshots, which only names the founders. */
 export const AFTER_SNAPSHOT = { epoch: FOUNDING_EPOCH + 1, prevEpoch: FOUNDING_EPOCH } as const;
@@ -34,9 +36,29 @@ export function fingerprintOf({ replica, trimmed, trimmedChain }: Durable): Hash
   return replica === UNASSIGNED && trimmed > SLOT_ZERO ? trimmedChain : undefined;
 }
 
-/** What a disk writes together with its identity. For a restored one, Genesis is the first entry after the snapshot. */
-export function genesisRecords(durable: Durable, configuration: Configuration): readonly WalRecord[] {
-  return fingerprintOf(durable) === undefined
-    ? []
-    : [{ kind: "learn", slot: slotAfter(durable.trimmed), batch: configurationBatch(configuration) }];
+/** Builds that know no jump announce the chain itself. They would found without the jump, so a disk that jumps announces another hash. */
+export function jumpingFingerprint(chain: Hash64): Hash64 {
+  return chainHash(chain, chain);
+}
+
+/** The fingerprint that our Hello carries, and that the other founders must have too. */
+export function announcedFingerprint({ durable, options }: ReplicaState): Hash64 | undefined {
+  const chain = fingerprintOf(durable);
+  return chain !== undefined && options.jump !== undefined ? jumpingFingerprint(chain) : chain;
+}
+
+/**
+ * What a disk writes together with its identity. For a restored one, Genesis is the first entry after the snapshot, and the jump is the
+ * second. So no member ever holds the cluster's identity and the old revision.
+ */
+export function genesisRecords(
+  { durable, options }: ReplicaState,
+  { configuration, lineage }: Pick<Genesis, "configuration" | "lineage">,
+): readonly WalRecord[] {
+  if (fingerprintOf(durable) === undefined) {
+    return [];
+  }
+  const genesis = { kind: "learn", slot: slotAfter(durable.trimmed), batch: configurationBatch(configuration) } as const;
+  const jump = options.jump?.batchOf(lineage.random);
+  return jump === undefined ? [genesis] : [genesis, { kind: "learn", slot: slotAfter(genesis.slot), batch: jump }];
 }

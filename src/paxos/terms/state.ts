@@ -49,6 +49,8 @@ export type ReplicaOptions = {
   readonly list: readonly Address[];
   /** What the state machine shall begin with, if this server is a founder. */
   readonly origin?: Uint8Array | undefined;
+  /** Set if our disk was restored, and its revisions shall jump at the founding. */
+  readonly jump?: Jump | undefined;
   /** Whether a batch may use the disk space that is kept for promises. Such batches must be as small and as rare as those. */
   readonly isVital?: (batch: Batch) => boolean;
   /** Seeds the replica's generator; from true randomness outside tests. */
@@ -82,6 +84,13 @@ export type ReplicaOptions = {
   readonly onlyJoins?: boolean;
   /** A coordinator hands over to a voter whose priority is higher. Default 0. */
   readonly priority?: number;
+};
+
+/** The jump of revisions with which restored founders begin (PROTOCOL §4.8). Both functions are pure. */
+export type Jump = {
+  /** How far to jump in a founding so many microseconds after this server's start. */
+  readonly stepAfter: (elapsed: number) => bigint;
+  readonly batchOf: (step: bigint) => Batch;
 };
 
 type Changing<T> = { -readonly [K in keyof T]: T[K] };

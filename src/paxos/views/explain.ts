@@ -3,7 +3,7 @@
  */
 
 import { ORIGIN_LEVEL, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
-import { fingerprintOf } from "../membership/restored.js";
+import { announcedFingerprint, fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
@@ -40,7 +40,7 @@ function diskDifference(state: ReplicaState, { address, replica, hello }: Peer):
   if (hello.diskId === state.durable.diskId) {
     return `${address} runs on a copy of this server's data directory. Remove the copy; to restore a snapshot, run the command on each server.`;
   }
-  const own = fingerprintOf(state.durable);
+  const own = announcedFingerprint(state);
   const held = (fingerprint: string | undefined): string => (fingerprint === undefined ? "no data" : `the snapshot ${fingerprint}`);
   return own === hello.restored
     ? null

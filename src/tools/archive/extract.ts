@@ -14,7 +14,8 @@ import { describePoint, isoTime } from "./read/point.js";
 import { readKeys } from "./read/state.js";
 import { chooseUsers, describeUsers } from "./read/users.js";
 
-const NEXT = "Give it to `synod restore`, or to `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.";
+const NEXT =
+  "Give it to `synod restore` or `synod snapshot restore`. For an etcd: `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.";
 
 export async function runExtract([url = "", file = ""]: readonly string[], flags: Flags): Promise<number> {
   const pipe = await pipeFor(file, "archive extract URL");

@@ -5,7 +5,9 @@ import { CliError, EXIT } from "../../terminal/errors.js";
 export const LIFT_TARGET = "synod fence --lift TARGET";
 export const LIFT_SOURCE = "synod fence --lift SOURCE";
 
-const ANEW = "a new snapshot of the source: restore the target from it, and start the mirror again";
+const ANEW =
+  "a new snapshot of the source: restore the target from it with --bump-revision 0, and start the mirror again\n" +
+  "If etcd's own etcdutl restores for a Synod, start that server with --keep-revisions=true instead.";
 const AGAIN = "start the mirror again\nIf a lease has run out in the target by then, it needs a new snapshot.";
 const STAKES = "While an old server runs, its clients read stale values, and keep locks that the new cluster gives to others.";
 const SWITCH = "Then switch the clients, if you have not, before the shortest lease runs out.";

@@ -14,9 +14,12 @@ import { inputPath, reading, told, warn } from "../common/file-work.js";
 
 /** Resolves to the exit status. */
 export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {
-  const bump = numberFlag(flags, "bump-revision") ?? 0;
-  if (bump > 0 !== isSet(flags, "markCompacted")) {
-    throw badArgument("--bump-revision and --mark-compacted are needed together", "--bump-revision 1000000000 --mark-compacted");
+  const bump = numberFlag(flags, "bump-revision");
+  if ((bump ?? 0) > 0 !== isSet(flags, "markCompacted")) {
+    throw badArgument(
+      "--mark-compacted and a --bump-revision above 0 are needed together",
+      "leaving both out, so that the clock decides, or --bump-revision 1000000000 --mark-compacted",
+    );
   }
   const { dataDir: to, paxosAddress: address, replicas: founders } = await memberOf(flags);
   const path = inputPath(file);
@@ -24,7 +27,7 @@ export async function runSnapshotRestore(file: string, flags: Flags): Promise<nu
   const { onUnpacked, onProgress } = reading();
   const isListed = String(flags["initialCluster"] ?? "") !== "";
   const options = { path, to, address, founders, isListed, bump, skipHashCheck: isSet(flags, "skipHashCheck"), onProgress };
-  const { store, fingerprint, warnings } = await told(
+  const { store, fingerprint, outlook, warnings } = await told(
     restoreAsFounder({ ...options, onWritten: progressLine("Writing") }, { onUnpacked, catchSignals: interruption }),
   );
   warn([...warnings, textFlag(flags, "walDir") ? "--wal-dir is ignored: Synod keeps its log in the data directory." : null]);
@@ -33,11 +36,8 @@ export async function runSnapshotRestore(file: string, flags: Flags): Promise<nu
       ? `Restore the same file on each of ${founders.join(", ")}, and start them. The cluster forms once all of them run.`
       : `Start the server on it. It forms a cluster ${isListed ? "alone" : "with the servers that its settings list, which need the same snapshot"}.`;
   process.stdout.write(
-    `Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.\n${next}\n`,
+    `Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.\n${next}\n${outlook}\n`,
   );
-  if (bump === 0) {
-    process.stdout.write("If the old cluster went on after this snapshot, revisions will repeat: restore with --bump-revision instead.\n");
-  }
   return EXIT.ok;
 }
 

@@ -100,7 +100,7 @@ async function moveThereAndBack(t: TestContext, etcd: string, origin: Servers): 
   const first = await logIn(t, origin);
   const compactedFirst = await fill(origin, first, "ann", 2n ** 62n + 1n);
   await save(origin, "there.db");
-  const there = await restore("Synod", "there.db");
+  const there = await restore("Synod", "there.db", "--bump-revision=0");
   assert.deepEqual(await contentOf(there.client, compactedFirst), await contentOf(first, compactedFirst));
 
   await origin.stop(0);

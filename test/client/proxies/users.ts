@@ -197,7 +197,7 @@ export const COMMANDS: readonly User[] = [
       await runTool([SYNOD, "snapshot", "save", file, ...flagsFor(site.healthy)]);
       const { servers: target, command: restore } = await restoring("Synod", file, "etcd");
       site.t.after(() => target.close());
-      await runTool(restore);
+      await runTool([...restore, "--bump-revision=0"]);
       target.restart(0);
       const metrics = `127.0.0.1:${(await freePorts(1))[0]}`;
       const running = command(site, `make-mirror ${target.endpoint(0)} --exact --metrics=${metrics}`);

@@ -190,7 +190,7 @@ async function restore(directory: string): Promise<void> {
   const folder = await folderOf("synod-backups");
   for (const pod of FOUNDERS) {
     await kubectl(`cp ${folder}/${readdirSync(folder).sort().at(-1)} ${pod}:backup`);
-    await exec(pod, `synod snapshot restore backup --data-dir ${directory} --bump-revision 1000000000 --mark-compacted`);
+    await exec(pod, `synod snapshot restore backup --data-dir ${directory}`);
   }
   await set("synod", "replicas=0");
   await kubectl(`wait --for=delete pod -l ${SERVERS} --timeout 2m`);

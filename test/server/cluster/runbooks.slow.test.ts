@@ -138,7 +138,7 @@ test("a damaged file, a wrong list or half a bump makes nothing", async () => {
 });
 
 test("a restored server joins no running cluster, and founds none with an empty or different one", async () => {
-  await Promise.all([b.restore(), c.restore("--bump-revision=1000", "--mark-compacted")]);
+  await Promise.all([b.restore("--bump-revision=0"), c.restore()]);
   b.start([]);
   c.start([]);
   await b.logs(/has a restored snapshot, but \S+ is a member of a cluster already/);
@@ -149,8 +149,8 @@ test("a restored server joins no running cluster, and founds none with an empty 
   await a.logs(/has the snapshot \w+, but this server has no data/);
 });
 
-test("restored on each member, a backup gives one cluster with its revisions and history", async () => {
-  await Promise.all([a.restore(), c.restore()]);
+test("restored on each member with a bump of 0, a backup gives one cluster with its revisions and history", async () => {
+  await Promise.all([a.restore("--bump-revision=0"), c.restore("--bump-revision=0")]);
   a.start([a], "--force-new-cluster"); // the list of the restore beats both
   writeFileSync(join(folder, "password"), "unused");
   c.start(ALL, "--initial-cluster-state=existing", `--root-password-file=${join(folder, "password")}`);

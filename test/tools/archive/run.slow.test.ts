@@ -92,13 +92,15 @@ async function stageFor(servers: Servers, t: TestContext) {
 
 type Stage = Awaited<ReturnType<typeof stageFor>>;
 
+/** The revisions repeat, which is the hardest case for the archiver. */
 async function restore(servers: Servers, file: string): Promise<void> {
   const { dataDir, paxosAddress } = servers.cluster.server(0);
   await servers.kill(0);
   rmSync(dataDir, { recursive: true });
   const peer = `http://${paxosAddress}`;
   const flags = ["--name=member0", `--data-dir=${dataDir}`, `--initial-cluster=member0=${peer}`, `--initial-advertise-peer-urls=${peer}`];
-  await runTool([servers.kind === "etcd" ? toolOf(etcd?.program ?? "", "etcdutl") : SYNOD, "snapshot", "restore", file, ...flags]);
+  const [tool, ...bump] = servers.kind === "etcd" ? [toolOf(etcd?.program ?? "", "etcdutl")] : [SYNOD, "--bump-revision=0"];
+  await runTool([tool, "snapshot", "restore", file, ...flags, ...bump]);
   servers.restart(0);
   await servers.leader();
 }

@@ -58,7 +58,7 @@ async function moveByThePage(source: Store, target: Store): Promise<void> {
   await mirror.prints(/^Waiting for the target/m);
   await run(SAVE);
   await source.put("city", "after the snapshot");
-  await run(target.servers.kind === "etcd" ? RESTORE.replace("synod", toolOf(ETCD, "etcdutl")) : RESTORE);
+  await run(target.servers.kind === "etcd" ? RESTORE.replace("synod", toolOf(ETCD, "etcdutl")).replace(" --bump-revision 0", "") : RESTORE);
   target.servers.restart(0);
   await mirror.prints(/^Following/m);
   await source.put("lock", "again", 7);

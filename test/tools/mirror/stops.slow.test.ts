@@ -139,7 +139,7 @@ describe("the exact mirror stops", { skip: LACKS_ETCD, concurrency: 3 }, () => {
       await store.start();
       return store;
     };
-    await using synod = await restored("Synod");
+    await using synod = await restored("Synod", ["--keep-revisions=true"]);
     await using plain = await restored("etcd");
     await using advised = await restored(
       "etcd",

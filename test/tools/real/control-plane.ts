@@ -101,13 +101,13 @@ export class ControlPlane {
   }
 
   /** Sets the data directory of each stopped server aside, and restores `file` in its place. */
-  async restore({ tool }: Programs, file: string): Promise<void> {
+  async restore({ tool }: Programs, file: string, ...flags: readonly string[]): Promise<void> {
     for (const node of NODES) {
       const dataDir = this.pathOf(node, "data");
       if (existsSync(dataDir)) {
         renameSync(dataDir, `${dataDir}-${Date.now()}`);
       }
-      const member = [`--name=node${node}`, `--initial-advertise-peer-urls=${this.urlOf(node, 2380)}`];
+      const member = [`--name=node${node}`, `--initial-advertise-peer-urls=${this.urlOf(node, 2380)}`, ...flags];
       await run([tool, "snapshot", "restore", file, `--data-dir=${dataDir}`, `--initial-cluster=${this.listOf(NODES)}`, ...member]);
     }
   }

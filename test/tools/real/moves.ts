@@ -49,7 +49,7 @@ export async function moveByMirror(trip: Trip, to: Programs): Promise<void> {
       CATCH_UP_MS_MAX,
     );
   await run([SYNOD, "snapshot", "save", file, `--endpoints=https://${plane.addressOf(0)}`, ...login]);
-  await spare.restore(to, file);
+  await spare.restore(to, file, ...(to.tool === SYNOD ? ["--bump-revision=0"] : []));
   await spare.start(to, "joined");
   await says("a short backlog; the machine may be too slow for this rate", IN_STEP);
   const revision = /\d+/.exec(await run([SYNOD, "fence", ...old]));

@@ -30,6 +30,7 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
     revision: revision(mvcc.visibleRevision),
     compactedRevision: revision(compactedRevision),
     users: listUsers(auth),
+    isFenced,
     *versions(): Paced<Pair> {
       oldRows ??= yield* sorted(
         rowsAt(mvcc, oldestRevision, compactedRevision),

@@ -18,13 +18,15 @@ import type { Logger } from "../terms/logger.js";
 import type { ServerOptions } from "../terms/server-options.js";
 import { awaitsMembers, checkDirectory, withFounders, withSpellings } from "./directory-checks.js";
 import type { EarlyReplay } from "./early-replay.js";
+import { jumpOf } from "./founding-jump.js";
 import { replayStored } from "./replay.js";
+import { revisionSkip } from "./revision-skip.js";
 
 const REMEDY_TORN =
   "No key is lost. If the other servers serve without this one (see `synod status`), set its data directory aside and start it with an " +
   "empty one. If they cannot, or there are no others, stop all and run `synod recover` on their directories, this one included.";
 
-export type StartOptions = Omit<ServerOptions, "storage" | "durable" | "store" | "restore"> & {
+export type StartOptions = Omit<ServerOptions, "storage" | "durable" | "store" | "restore" | "jump"> & {
   readonly storage: Storage;
   readonly sessions?: SessionLimits;
   /** It has followed the opening of `storage`. */
@@ -59,7 +61,13 @@ export async function loadServer({
       : "They are off, so everybody may read and write: run `synod user add root` and `synod auth enable`.";
     log.log("warn", "configuration", `The root password is not used, because a restored cluster has the users of its snapshot. ${outcome}`);
   }
-  return { server: new Server({ ...options, config, durable, store, restore }), config };
+  const wallMillis = options.clock.wallMillis();
+  const jump = jumpOf(durable, store.revision, wallMillis);
+  const { warning } = revisionSkip(wallMillis, store.revision);
+  if (jump !== undefined && warning !== null) {
+    log.log("warn", "recovery", warning);
+  }
+  return { server: new Server({ ...options, config, durable, store, restore, jump }), config };
 }
 
 async function loadState(options: StartOptions, onProgress: StartOptions["onProgress"]): Promise<KvStore> {

@@ -128,7 +128,18 @@ export const SETTING_TABLE = {
     "false",
     "after the quorum is lost for good: make this server the only member; acts once",
   ),
-  bumpRevision: number("own", "count", [0, 0, 10 ** 12], "with force_new_cluster: how far the revision moves forward; 0: by the clock"),
+  bumpRevision: number(
+    "own",
+    "count",
+    [0, 0, 10 ** 12],
+    "step of the revision after force_new_cluster or etcdutl's restore; 0: by the clock",
+  ),
+  keepRevisions: choice(
+    "own",
+    ["true", "false"],
+    "false",
+    "after etcdutl's restore, without bump_revision: make no step, as a mirror needs",
+  ),
   name: text("own", "name", "node1", "name of this server in lists of members; default: my_paxos"),
   clientListen: text(
     "own",

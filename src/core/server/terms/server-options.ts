@@ -1,6 +1,7 @@
 /** The options of a server: settings, clock, network and disk, the recovered state, and callbacks for its end. Types only. */
 
 import type { Durable } from "../../../paxos/terms/record.js";
+import type { Jump } from "../../../paxos/terms/state.js";
 import type { KvStore, Restore } from "../../kv/kv-store.js";
 import type { LeaseTiming } from "../../kv/leases/beats.js";
 import type { Clock } from "../../ports/clock.js";
@@ -39,6 +40,8 @@ export type ServerOptions = {
   readonly leaseTiming?: LeaseTiming | undefined;
   /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */
   readonly rootPasswordHash?: Uint8Array | undefined;
+  /** Set for a restored disk whose revisions jump at the founding. */
+  readonly jump?: Jump | undefined;
   /** The state that recovery read from the log, with its boot raised and synced. */
   readonly durable: Durable;
   /** The state of the newest snapshot, or an empty one. */

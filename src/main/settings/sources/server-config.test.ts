@@ -81,6 +81,7 @@ test("defaults", () => {
     peerAllowSecret: "false",
     forceNewCluster: "false",
     bumpRevision: 0,
+    keepRevisions: "false",
     adminFrom: "loopback",
     auditLog: null,
     auditWrites: "false",

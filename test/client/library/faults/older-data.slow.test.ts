@@ -21,7 +21,7 @@ test("a restore that raises the revision", (t) =>
     await runTool([SYNOD, "snapshot", "save", file, `--endpoints=${lost.endpoint(0)}`]);
     const { servers: restored, command } = await restoring("Synod", file, "etcd");
     t.after(() => restored.close());
-    await runTool([...command, "--bump-revision=1000", "--mark-compacted"]);
+    await runTool(command);
     restored.restart(0);
     await restored.leader();
 

@@ -3,10 +3,10 @@
  * restored from the same file, or on another machine. Only the clock knows of these, so a cluster starts at the revision that it shows.
  */
 
-import { type Batch, commandsBatch } from "../../paxos/terms/batch.js";
-import { NO_SESSION } from "../kv/model.js";
-import { BatchBuilder } from "../kv/operations/batch.js";
-import { encodeCommand, SKIP_REVISIONS_MAX } from "../kv/operations/command.js";
+import { type Batch, commandsBatch } from "../../../paxos/terms/batch.js";
+import { NO_SESSION } from "../../kv/model.js";
+import { BatchBuilder } from "../../kv/operations/batch.js";
+import { encodeCommand, SKIP_REVISIONS_MAX } from "../../kv/operations/command.js";
 
 /** The clock shows revision 0 at the start of 2025. Never change these two: clusters of earlier versions rely on them. */
 const ORIGIN_MS = 1_735_689_600_000;
@@ -21,10 +21,10 @@ export const REVISIONS_SKIPPED = 1_000_000_000;
 /** `warning`: for the operator, if the clock was not used. */
 export type RevisionSkip = { readonly by: number; readonly warning: string | null };
 
-/** How far to move `revision`. A least step would put a cluster ahead of the clock, so there is none. `bump` is the operator's step, or 0. */
-export function revisionSkip(wallMillis: number, revision: number, bump = 0): RevisionSkip {
-  if (bump > 0) {
-    return { by: bump, warning: `If an earlier cluster has reached revision ${revision + bump}, revisions and fencing tokens repeat.` };
+/** How far to move `revision`. A least step would put a cluster ahead of the clock, so there is none. `bump` is the operator's step. */
+export function revisionSkip(wallMillis: number, revision: number, bump?: number): RevisionSkip {
+  if (bump !== undefined) {
+    return { by: bump, warning: repeatWarning(revision + bump) };
   }
   const shown = (wallMillis - ORIGIN_MS) * REVISIONS_A_MILLI;
   const by = shown > 0 && shown <= CLOCK_REVISION_MAX ? shown - revision : 0;
@@ -34,8 +34,13 @@ export function revisionSkip(wallMillis: number, revision: number, bump = 0): Re
   return by > 0 ? { by, warning: null } : { by: REVISIONS_SKIPPED, warning };
 }
 
+/** For a cluster that goes on at `revision`, which the clock has not chosen. */
+export function repeatWarning(revision: number): string {
+  return `If an earlier cluster has gone beyond revision ${revision}, revisions and fencing tokens repeat.`;
+}
+
 /** The log entry that moves revisions forward and compacts the history. */
-export function skipRevisions({ by }: RevisionSkip): Batch {
+export function skipRevisions({ by }: Pick<RevisionSkip, "by">): Batch {
   const builder = new BatchBuilder();
   for (let left = by; left > 0; left -= SKIP_REVISIONS_MAX) {
     builder.add(NO_SESSION, 0, 0, encodeCommand({ kind: "skipRevisions", by: Math.min(left, SKIP_REVISIONS_MAX) }));

@@ -1,0 +1,31 @@
+/** The log entries that follow the old state after a restore or a recovery. */
+import { type Batch, commandsBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
+import { SERVER } from "../kv/auth/model.js";
+import type { KvStore } from "../kv/kv-store.js";
+import { NO_SESSION } from "../kv/model.js";
+import { BatchBuilder } from "../kv/operations/batch.js";
+import { type Command, encodeSigned } from "../kv/operations/command.js";
+import { skipRevisions } from "../server/start/revision-skip.js";
+
+/** They move the revision forward `by` so much, end all tokens and lift the fence. There is always at least one. */
+export function firstEntries(store: KvStore, by: number): readonly Batch[] {
+  if (by > 0) {
+    return [skipRevisions({ by })];
+  }
+  return [endTokens(store), ...(store.isFenced ? [ownBatch({ kind: "setFence", isRaised: false })] : [])];
+}
+
+/** The old cluster may have ended some tokens since the snapshot, so all end. A skip does that by itself. */
+function endTokens({ auth }: KvStore): Batch {
+  if (auth.tokens.size === 0) {
+    return NOOP_BATCH;
+  }
+  const change = { kind: "endTokens", digests: [...auth.tokens.keys()] } as const;
+  return ownBatch({ kind: "auth", change });
+}
+
+function ownBatch(command: Command): Batch {
+  const builder = new BatchBuilder();
+  builder.add(NO_SESSION, 0, 0, encodeSigned({ caller: SERVER, passwordStamp: 0 }, command));
+  return commandsBatch(builder.finish());
+}
