@@ -42,7 +42,7 @@ export { isNeeded, strandsObservers } from "./membership/stopping.js";
 export { peersAtLevel } from "./membership/upgrade.js";
 export { bytesFrom, configurationAt, hasSkippedSnapshot, snapshotBase } from "./safety/log.js";
 export { LONG_STALL_MS } from "./safety/patience.js";
-export { currentLevel, hasIdentity, otherVoters, votes } from "./safety/peers.js";
+export { currentLevel, hasIdentity, otherVoters, policyOf, votes } from "./safety/peers.js";
 export { canPropose } from "./safety/proposer.js";
 export { longestDelay, ownDisk, unsyncedFor } from "./safety/suspicion.js";
 export { headerOf, isNamed } from "./terms/outbox.js";

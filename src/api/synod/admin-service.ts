@@ -112,6 +112,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
     level: replica.level,
     levelMax: LEVEL_MAX,
     quorum: replica.quorum,
+    minVoters: replica.minVoters,
     divergence: replica.divergence?.text ?? "",
     ...(replica.configuration === null ? {} : { configuration: configurationFields(replica.configuration) }),
   });

@@ -3,7 +3,7 @@
  * It must never report more than the state machine holds: in doubt a call waits, and fails at its deadline.
  */
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { awaitsVote, hasSkippedSnapshot, isListedAt, type ReplicaState, unconnectedVoters } from "../../paxos/replica.js";
+import { awaitsVote, hasSkippedSnapshot, isListedAt, policyOf, type ReplicaState, unconnectedVoters } from "../../paxos/replica.js";
 import type { KvStore } from "../kv/kv-store.js";
 import type { Applier } from "./loop/applier.js";
 import type { ReadWaiter } from "./requests/reads.js";
@@ -182,7 +182,7 @@ export class Knowledge {
     }
     // As in etcd, a new member that answers is a voter: runbooks stop the next member when it does. Under `shrinking` the vote takes
     // seconds or minutes, so the member serves meanwhile, and only its probes fail.
-    if (this.round === "answered" && !(replica.options.quorum === "majority" && this.awaitsVote)) {
+    if (this.round === "answered" && !(policyOf(replica) === "majority" && this.awaitsVote)) {
       return "caught-up";
     }
     return this.stage === "data" || this.hasAllItCanGet() ? "data" : "own-log";

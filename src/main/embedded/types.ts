@@ -188,7 +188,7 @@ export type ClusterOptions = {
   readonly foundingWaitMs?: Duration;
   /** A file outside `dataDir` that a member makes. Once it exists, a server with an empty `dataDir` only joins its cluster. */
   readonly foundedFile?: string;
-  /** With `quorum: "shrinking"`: minimum number of voters that `removeAfterMs` leaves. */
+  /** With `quorum: "shrinking"`: the fewest voters, by default 3. With 1 the last server goes on alone, on one disk. */
   readonly minVoters?: number;
   /** The coordinator hands over to a voter with a higher number that keeps up. Default 0. */
   readonly coordinatorPriority?: number;

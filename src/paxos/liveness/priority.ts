@@ -8,7 +8,7 @@ import { isCaughtUp } from "../membership/fitness.js";
 import { isSettled } from "../membership/settling.js";
 import { peersAtLevel } from "../membership/upgrade.js";
 import { hasSkippedSnapshot } from "../safety/log.js";
-import { otherVoters, votes } from "../safety/peers.js";
+import { otherVoters, policyOf, votes } from "../safety/peers.js";
 import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
 import type { Address } from "../terms/ids.js";
 import type { Priority } from "../terms/message.js";
@@ -42,7 +42,7 @@ export function announceStop(state: ReplicaState, out: Outbox): void {
   state.isStopping = true;
   state.stoppingSince = state.now;
   withdraw(state, out);
-  if (votes(state) && state.options.quorum !== "majority") {
+  if (votes(state) && policyOf(state) !== "majority") {
     state.stopPingSeq = pingSome(state, out, otherVoters(state));
   }
 }

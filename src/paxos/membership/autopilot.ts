@@ -5,9 +5,10 @@
  * Each change is decided through the log, so a wrong guess costs a needless change, never agreement.
  */
 import { present } from "../../base/assert.js";
+import { canShrink } from "../../base/shrinking.js";
 import { beginHandover, hasSuccessor } from "../liveness/handover.js";
 import { currentConfiguration } from "../safety/log.js";
-import { isCounted, otherVoters, peerOf } from "../safety/peers.js";
+import { isCounted, otherVoters, peerOf, policyOf } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
 import { isHeard, isLive, supports } from "../safety/suspicion.js";
 import { configurationBatch } from "../terms/batch.js";
@@ -50,11 +51,11 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
   watchVoters(state);
   watchObservers(state);
   pumpChanges(state, out);
-  const { quorum, removeAfterMs } = state.options;
+  const { removeAfterMs } = state.options;
   if (!mayChange(state)) {
     return;
   }
-  if (quorum === "majority") {
+  if (policyOf(state) === "majority") {
     readmitOne(state, out);
   } else if (state.isStopping) {
     // It may have been elected after its stop began, or have had no successor until now.
@@ -134,7 +135,7 @@ function watchObservers(state: ReplicaState): void {
 function suspendOne(state: ReplicaState, out: Outbox): boolean {
   const configuration = currentConfiguration(state);
   const limit = state.now - micros(state.options.removeAfterMs);
-  if (configuration.voters.length <= state.options.minVoters) {
+  if (!canShrink(state.options, configuration.voters.length)) {
     return false;
   }
   let worst: RosterEntry | null = null;
@@ -169,7 +170,7 @@ function readmitOne(state: ReplicaState, out: Outbox): boolean {
 
 /** Under `majority` a member serves no client until it votes, and cannot lose its vote, so it waits for nothing but its log. */
 function isDueToVote(state: ReplicaState, entry: RosterEntry, fitSince: Micros): boolean {
-  return state.options.quorum === "majority"
+  return policyOf(state) === "majority"
     ? (peerOf(state, entry.replica)?.decided ?? 0) >= Math.max(1, newestEntrySlot(state))
     : state.now - fitSince >= stableTime(state, entry);
 }

@@ -5,6 +5,7 @@
  */
 
 import { MOVE_LEVEL } from "../../base/levels.js";
+import { canShrink } from "../../base/shrinking.js";
 import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.js";
 import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
@@ -340,14 +341,15 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
 
 /**
  * The voter that should get the tie-break before this replica stops (PROTOCOL §2.5).
- * Null if we do not hold the tie-break, or if it does not matter because the number of voters is odd or the policy is `majority`.
+ * Null if we do not hold the tie-break, or if it does not matter because the number of voters is odd or cannot shrink.
  */
 export function nextTieBreak(state: ReplicaState): ReplicaId | null {
-  if (!hasIdentity(state) || state.options.quorum === "majority") {
+  if (!hasIdentity(state)) {
     return null;
   }
   const { voters, tieBreak } = currentConfiguration(state);
-  return tieBreak === state.durable.replica && voters.length % 2 === 0 ? mostAdvancedVoter(state) : null;
+  const canTie = voters.length % 2 === 0 && canShrink(state.options, voters.length);
+  return tieBreak === state.durable.replica && canTie ? mostAdvancedVoter(state) : null;
 }
 
 /** Of the other voters that respond and are not stopping, the one that has learned the most. */

@@ -4,7 +4,7 @@
  */
 
 import { currentConfiguration } from "../safety/log.js";
-import { hasQuorum, isCounted, peerOf } from "../safety/peers.js";
+import { hasQuorum, isCounted, peerOf, policyOf } from "../safety/peers.js";
 import { canPropose } from "../safety/proposer.js";
 import { hasStoppedAccepting, isLive, ownDiskTime } from "../safety/suspicion.js";
 import type { Configuration } from "../terms/configuration.js";
@@ -38,7 +38,7 @@ export function isCaughtUp(state: ReplicaState, peer: Peer): boolean {
 
 /** Whether the live and fit voters of `next` are a quorum of it. Otherwise the change would block the cluster. */
 export function hasLiveQuorum(state: ReplicaState, next: Configuration): boolean {
-  if (state.options.quorum === "majority" && next.voters.length === currentConfiguration(state).voters.length) {
+  if (policyOf(state) === "majority" && next.voters.length === currentConfiguration(state).voters.length) {
     return true; // the same servers vote, or a new disk takes the vote of a lost one: no quorum gets harder to reach
   }
   const isFit = (replica: ReplicaId): boolean => {

@@ -2,9 +2,10 @@
  * Keeps a quorum through clean stops under `shrinking` (PROTOCOL §2.5). A stopping voter stays while the quorum needs it, and meanwhile the
  * autopilot changes the voters without its usual wait. Nothing here changes the state.
  */
+import { canShrink } from "../../base/shrinking.js";
 import { hasPriorities } from "../liveness/priority-of.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasQuorum, isCounted, otherVoters, peerOf, votes } from "../safety/peers.js";
+import { hasQuorum, isCounted, otherVoters, peerOf, policyOf, votes } from "../safety/peers.js";
 import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.js";
 import { equalBallots } from "../terms/ballot.js";
 import { isVoter, type RosterEntry } from "../terms/configuration.js";
@@ -76,7 +77,7 @@ export function changeForStop(state: ReplicaState): StopChange | null {
       return null;
     }
     // Beside a voter that is down, the new one would be needed for a quorum even before it has taken over.
-    const lost = currentConfiguration(state).voters.length > state.options.minVoters ? census.lost[0] : undefined;
+    const lost = canShrink(state.options, currentConfiguration(state).voters.length) ? census.lost[0] : undefined;
     return lost === undefined ? { kind: "promote", replica: heir.replica } : { kind: "suspend", replica: lost };
   }
   if (state.isStopping) {
@@ -105,9 +106,9 @@ function runningObservers(state: ReplicaState): readonly RosterEntry[] {
   });
 }
 
-/** With the tie-break, half of the voters are a quorum. So this many that go on can keep `minVoters`. */
+/** Whether this many that go on can be a quorum: with the tie-break they are one among twice as many voters. */
 function areEnoughVoters({ options }: ReplicaState, staying: number): boolean {
-  return 2 * staying >= options.minVoters;
+  return canShrink(options, 2 * staying);
 }
 
 /** Null if no change can help. An electable observer that still catches up may be ready in time. */
@@ -119,8 +120,7 @@ function censusOf(state: ReplicaState): Census | null {
 
 /** Null if the settings forbid a change, or no quorum is left to decide one. */
 function standingsOf(state: ReplicaState): Census | null {
-  const { quorum, removeAfterMs } = state.options;
-  if (quorum === "majority" || removeAfterMs === 0 || !votes(state) || !hasPriorities(state)) {
+  if (policyOf(state) === "majority" || state.options.removeAfterMs === 0 || !votes(state) || !hasPriorities(state)) {
     return null;
   }
   const census: Record<keyof Census, ReplicaId[]> = { staying: [], stopping: [], lost: [] };

@@ -4,8 +4,18 @@
  */
 import { assert } from "../../base/assert.js";
 import { LEVEL_MIN } from "../../base/levels.js";
+import { canShrink } from "../../base/shrinking.js";
 import { type Batch, configurationAfter } from "../terms/batch.js";
-import { type Configuration, FOUNDING_EPOCH, isMajority, isQuorum, isVoter, levelOf, rosterEntry } from "../terms/configuration.js";
+import {
+  type Configuration,
+  FOUNDING_EPOCH,
+  isMajority,
+  isQuorum,
+  isVoter,
+  levelOf,
+  type QuorumPolicy,
+  rosterEntry,
+} from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, type Origin } from "../terms/kinship.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
@@ -131,7 +141,22 @@ export function hasQuorum(
   if (state.founding.claimants.size > 0) {
     return false;
   }
-  return state.options.quorum === "majority" ? isMajority(configuration, isIn) : isQuorum(configuration, isIn);
+  return canShrink(state.options, configuration.voters.length) ? isQuorum(configuration, isIn) : isMajority(configuration, isIn);
+}
+
+/**
+ * The policy by which this server treats the members. Up to `minVoters` servers can never shrink, so they run as under `majority`, unless
+ * only operators may change the voters. Learners do not count, and a server counts once although its lost disk is still listed.
+ */
+export function policyOf(state: ReplicaState): QuorumPolicy {
+  const { options } = state;
+  if (options.removeAfterMs === 0 || !hasIdentity(state)) {
+    return options.quorum;
+  }
+  const configuration = currentConfiguration(state);
+  const eligible = configuration.roster.filter(({ replica, electable }) => electable || isVoter(configuration, replica));
+  const servers = new Set(eligible.map(({ address }) => address));
+  return canShrink(options, servers.size) ? "shrinking" : "majority";
 }
 
 /** Whether the other voters for which `isIn` holds make a quorum together with this replica. */

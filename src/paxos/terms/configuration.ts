@@ -61,7 +61,7 @@ export function atLevel(configuration: Configuration, level: number): Configurat
 /**
  * Which quorums a server uses. Every majority is a quorum under both policies, so the servers of one cluster may differ (PROTOCOL §1.2).
  * - `majority`: more than half of the voters, and a dead voter keeps its vote.
- * - `shrinking`: also exactly half with the tie-break, and a dead voter loses its vote.
+ * - `shrinking`: also exactly half with the tie-break, and a dead voter loses its vote. Both only above `min_voters`.
  */
 export type QuorumPolicy = "majority" | "shrinking";
 

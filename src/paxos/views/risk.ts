@@ -1,6 +1,7 @@
 /** How many disks hold an acknowledged write, and a sentence where that is fewer than an operator would expect. Changes nothing. */
+import { canShrink } from "../../base/shrinking.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
+import { hasIdentity, policyOf } from "../safety/peers.js";
 import { isVoter, rosterEntry } from "../terms/configuration.js";
 import type { ReplicaState } from "../terms/state.js";
 import { sentencesOf, troubleOf } from "./absence.js";
@@ -11,7 +12,7 @@ export function quorumDisks(state: ReplicaState): number {
     return 0;
   }
   const { length } = currentConfiguration(state).voters;
-  return state.options.quorum === "majority" ? Math.floor(length / 2) + 1 : Math.ceil(length / 2);
+  return canShrink(state.options, length) ? Math.ceil(length / 2) : Math.floor(length / 2) + 1;
 }
 
 /** The risk that the present voters carry, and its remedy. Null without one, and for a cluster that never had a second server. */
@@ -40,7 +41,7 @@ function wayToMoreVoters(state: ReplicaState, isAlone: boolean): string {
   if (configuration.roster.some(({ replica, electable }) => electable && !isVoter(configuration, replica))) {
     return "";
   }
-  return isAlone ? "Add servers with `synod server --join`." : "Add a third server, or set quorum to majority.";
+  return isAlone ? "Add servers with `synod server --join`." : "Add a third server, or leave min_voters at its default.";
 }
 
 /** Under `majority`, any majority of the members serves only if all of them vote. Learners do not count. */
@@ -49,7 +50,7 @@ function voteless(state: ReplicaState): string | null {
   const waiting = configuration.roster.filter(
     (entry) => entry.electable && entry.diskId !== null && !isVoter(configuration, entry.replica),
   );
-  if (state.options.quorum !== "majority" || waiting.length === 0) {
+  if (policyOf(state) !== "majority" || waiting.length === 0) {
     return null;
   }
   const addresses = waiting.map(({ address }) => address).join(", ");

@@ -12,7 +12,7 @@ import { isRemoved } from "../membership/strangers.js";
 import { buildOf, buildOfMember } from "../membership/upgrade.js";
 import { hasRoundLeft } from "../safety/candidate.js";
 import { currentConfiguration, hasSkippedSnapshot } from "../safety/log.js";
-import { allPeers, currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
+import { allPeers, currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, policyOf, votes } from "../safety/peers.js";
 import { isQuarantined, quarantineText } from "../safety/quarantine.js";
 import { answers, isLive } from "../safety/suspicion.js";
 import { type Ballot, equalBallots } from "../terms/ballot.js";
@@ -101,6 +101,7 @@ export type ReplicaStatus = {
   } | null;
   readonly level: number;
   readonly quorum: QuorumPolicy;
+  readonly minVoters: number;
   /** The fewest disks on which this server, as coordinator, would acknowledge a write; 0 without a configuration. */
   readonly quorumDisks: number;
   /** Servers that founding waits for. */
@@ -133,6 +134,7 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     configuration: configurationOf(state),
     level: currentLevel(state),
     quorum: state.options.quorum,
+    minVoters: state.options.minVoters,
     quorumDisks: quorumDisks(state),
     awaited: hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state),
     blocked: blockedSentence(state),
@@ -309,7 +311,7 @@ export function blockedSentence(state: ReplicaState): string | null {
   }
   return hasQuorum(state, (replica) => counts(state, replica))
     ? (openChangeSentence(state) ?? disksSentence(state))
-    : (leftBehindSentence(state) ?? contradictionSentence(state) ?? missingSentence(state));
+    : (leftBehindSentence(state) ?? contradictionSentence(state) ?? `${missingSentence(state)}${wayAlone(state)}`);
 }
 
 /** Why this server would have no quorum even if all its members came back; null if nothing shows that (PROTOCOL §5.6). */
@@ -387,7 +389,7 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
   const alone = stopped.filter((voter) => isEnough([voter]));
   if (stopped.length > 0) {
     // The missing voters were a quorum, and may have shrunk to any one of them.
-    const mayBeOld = state.options.quorum !== "majority" && state.options.removeAfterMs > 0;
+    const mayBeOld = policyOf(state) !== "majority" && state.options.removeAfterMs > 0;
     const start = mayBeOld ? `start ${addresses(stopped)}` : serversToStart(stopped, alone);
     return `${head}: ${remedyText(state, `${start}, or check the network.`, troubles)}${lost}`;
   }
@@ -396,6 +398,17 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
     return `${head}. ${reasons}${lost}`;
   }
   return lost === "" && hasJustStarted(state) ? CONNECTING : `${head}: waiting for ${addresses(missing)}.${lost}`;
+}
+
+/** Names `min_voters: 1` only to the one of two voters that it would let go on. An open change may have moved the tie-break away. */
+function wayAlone(state: ReplicaState): string {
+  const { voters, tieBreak } = currentConfiguration(state);
+  const { options, durable, decided } = state;
+  const isChanging = [...durable.accepted].some(([slot, { batch }]) => slot > decided && batch.kind === "configuration");
+  const breaksTie = voters.length === 2 && tieBreak === durable.replica && votes(state) && options.quorum === "shrinking";
+  return breaksTie && !isChanging && !hasJustStarted(state)
+    ? ` Or restart ${options.address} with \`min_voters: 1\`: it then goes on alone, with every write on one disk.`
+    : "";
 }
 
 function serversToStart(missing: readonly Voter[], alone: readonly Voter[]): string {

@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
+import { canShrink, type QuorumSettings } from "../../base/shrinking.js";
 import type { KvStore } from "../../core/kv/kv-store.js";
 import { differenceOf, summaryOfStore } from "../../core/offline/state-summary.js";
 import { lastStateOf, stampOf } from "../../core/offline/stopped-state.js";
@@ -48,7 +49,7 @@ export const SYNOD: Store = {
     if (peers.length === 1 && config.replicas.length + config.join.length > 1) {
       throw refusal("--initial-cluster lists other members, but the cluster has only this one", "listing only this member");
     }
-    checkMajority(config.quorum, peers.length);
+    checkMajority(config, peers.length);
     await checkNamedFiles(config);
     const sharesSecret = peers.length > 1 && config.peerCertificate === null;
     const fingerprint = checkSecret(config, sharesSecret);
@@ -115,7 +116,7 @@ export async function checkCanLeave(connection: ConnectionOptions): Promise<void
   if (!rulesOf(status.level || LEVEL_MIN).hasFence) {
     throw refusal("this cluster cannot be fenced at its level", "synod upgrade finish\nonce all servers run this release");
   }
-  checkMajority(status.quorum, status.members.filter(({ kind }) => kind !== "other").length);
+  checkMajority(status, status.members.filter(({ kind }) => kind !== "other").length);
   const waiting = status.members.find(({ kind, electable }) => kind === "observer" && electable);
   if (waiting !== undefined) {
     throw refusal(`the member at ${waiting.paxosAddress} has no vote yet`, "again once synod status shows it as a voter");
@@ -123,10 +124,10 @@ export async function checkCanLeave(connection: ConnectionOptions): Promise<void
 }
 
 /** With a shrunk quorum, a write can be on a minority alone. The other members would switch, or undo, and form an etcd without it. */
-function checkMajority(quorum: string, memberCount: number): void {
-  if (quorum !== "majority" && memberCount > 1) {
+function checkMajority(settings: QuorumSettings, memberCount: number): void {
+  if (memberCount > 1 && canShrink(settings, memberCount)) {
     throw refusal(
-      `with quorum: ${quorum} a move could lose a late write`,
+      `with quorum: ${settings.quorum} a move could lose a late write`,
       "quorum: majority on all servers until the move is over; restart running ones one at a time",
     );
   }

@@ -12,8 +12,8 @@ const ALL = [0, 1, 2, 3, 4];
 /** The pace of a person at five terminals. */
 const APART_MS = 1000;
 
-test("five servers under shrinking stop cleanly", async (t) => {
-  await withCluster({ size: 5, settings: { fail_rate: 0.3, stable_ms: 200 } }, async (cluster) => {
+test("five servers with min_voters 1 stop cleanly", async (t) => {
+  await withCluster({ size: 5, settings: { fail_rate: 0.3, stable_ms: 200, min_voters: 1 } }, async (cluster) => {
     for (const majority of sized({ short: [], full: [ALL.slice(2), ALL.slice(0, 3)] })) {
       await cluster.step(t, `after all were stopped together, servers ${majority} serve`, () => together(cluster, majority));
     }

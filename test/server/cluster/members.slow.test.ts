@@ -144,7 +144,7 @@ test("a server that joined starts again with the same command, as who it was", a
 });
 
 test("a change that would leave no quorum is refused, with the reason and the remedy", async () => {
-  await withCluster({ size: 3, settings: { remove_after_ms: 0 } }, async (cluster) => {
+  await withCluster({ size: 3, settings: { remove_after_ms: 0, min_voters: 1 } }, async (cluster) => {
     const coordinator = await cluster.awaitCoordinator();
     const [gone, other] = cluster.others(coordinator);
     assert.ok(gone !== undefined && other !== undefined);

@@ -95,11 +95,7 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
   ] as const) {
     equal(rise(name), by, name);
   }
-  deepEqual(
-    [after.get("synod_cluster_level"), after.get("synod_quorum_disks")],
-    [LEVEL_MAX, 1],
-    "of two voters, the tie-break alone is a quorum",
-  );
+  deepEqual([after.get("synod_cluster_level"), after.get("synod_quorum_disks")], [LEVEL_MAX, 2], "a write needs both of two voters");
   for (const name of [
     "synod_log_commit_duration_seconds_count",
     "etcd_network_client_grpc_sent_bytes_total",

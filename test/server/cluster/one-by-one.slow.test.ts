@@ -1,6 +1,6 @@
 // Only in a full run.
 /**
- * Five servers fail one after another by kill -9, each after the change before is settled, and writers go on meanwhile. Followers may
+ * Five servers with `min_voters` 1 fail in turn by kill -9, each after the change before is settled, and writers go on. Followers may
  * fail down to one. The coordinator may fail each time down to two: of those the one that breaks ties is needed, and everybody says so.
  * No write fails, none is lost, and all that come back vote again.
  */
@@ -22,7 +22,7 @@ const PACE_MS = 10;
 const PATIENCE_MS = 30_000;
 /** Acknowledged between two faults. */
 const WRITES_A_STEP = 40;
-const SETTINGS = { remove_after_ms: 1500, stable_ms: 500 };
+const SETTINGS = { remove_after_ms: 1500, stable_ms: 500, min_voters: 1 };
 
 test("five servers are killed one by one, and come back", async (t) => {
   await withCluster({ size: 5, settings: SETTINGS }, async (cluster) => {

@@ -78,7 +78,7 @@ test("a cluster goes on without one server, takes it back, and restarts as a who
 });
 
 test("stop() takes no vote away, so two stops of three end the quorum", async () => {
-  await using cluster = await startCluster(3, { ...MEMORY, quorum: "shrinking", removeAfterMs: 10 * PATIENCE_MS });
+  await using cluster = await startCluster(3, { ...MEMORY, minVoters: 1, removeAfterMs: 10 * PATIENCE_MS });
   const [first, second, last] = cluster.servers;
   await first?.stop();
   await put(second, "two of three");

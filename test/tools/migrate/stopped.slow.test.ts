@@ -121,7 +121,7 @@ test("one directory of three becomes an etcd of one if the loss is accepted, and
 test("after the voters have shrunk, even the directories of all members need the operator's word", { skip }, async () => {
   await using site = await Site.create({ size: 3 });
   const [one, last] = [site.at(0), site.at(2)];
-  site.set({ SYNOD_QUORUM: "shrinking" });
+  site.set({ SYNOD_MIN_VOTERS: "1" });
   await site.start("Synod");
   await last.server?.status("SIGKILL");
   await until("two voters", async () => /^synod_voters 2$/m.test(await (await fetch(`http://${one.endpoint}/metrics`)).text()) || null);

@@ -164,7 +164,7 @@ test("a Synod with its files flat in the data directory moves to etcd", { skip }
 test("a quorum that can shrink, or has shrunk, stops a move before the fence", { skip }, async () => {
   await using site = await Site.create({ size: 3 });
   const [first, last] = [site.at(0), site.at(2)];
-  site.set({ SYNOD_QUORUM: "shrinking", SYNOD_REMOVE_AFTER_MS: "1000" });
+  site.set({ SYNOD_MIN_VOTERS: "1", SYNOD_REMOVE_AFTER_MS: "1000" });
   await site.start("etcd");
   await first.refuses(commandOf("check"), /with quorum: shrinking a move could lose/);
   await site.stop();
@@ -175,7 +175,7 @@ test("a quorum that can shrink, or has shrunk, stops a move before the fence", {
   await last.server?.status("SIGKILL");
   await until("a lost vote", () => first.run("(synod status || true) | grep -i observer"));
   await first.server?.status("SIGKILL");
-  first.server = first.start("env -u SYNOD_QUORUM -u SYNOD_REMOVE_AFTER_MS synod server $FLAGS");
+  first.server = first.start("env -u SYNOD_MIN_VOTERS -u SYNOD_REMOVE_AFTER_MS synod server $FLAGS");
   await until("the restart", () => first.run("etcdctl put a 1"));
   await first.refuses(commandOf("check", "etcd"), /has no vote yet/);
 });

@@ -387,7 +387,7 @@ export const SETTING_TABLE = {
     "cluster",
     QUORUM_POLICIES,
     "shrinking",
-    "majority: any majority serves, as in etcd (default with etcd's flags); shrinking: dead servers lose their vote",
+    "majority: any majority serves, as in etcd (default with etcd's flags); shrinking: dead servers lose their vote, down to min_voters",
   ),
   removeAfterMs: number(
     "cluster",
@@ -401,7 +401,12 @@ export const SETTING_TABLE = {
     [0, 3000, HOUR],
     "time until a server that is back may vote (quorum shrinking), or take over by priority",
   ),
-  minVoters: number("cluster", "count", [1, 1, REPLICAS_MAX], "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
+  minVoters: number(
+    "cluster",
+    "count",
+    [1, 3, REPLICAS_MAX],
+    "quorum shrinking: the fewest voters; with 1 the last server goes on alone, on one disk",
+  ),
   coordinatorPriority: number(
     "own",
     "count",

@@ -122,7 +122,7 @@ test("defaults", () => {
     stableMs: 3000,
     foundingWaitMs: 1000,
     onlyJoins: false,
-    minVoters: 1,
+    minVoters: 3,
     coordinatorPriority: 0,
     quorum: "shrinking",
     join: [],

@@ -5,6 +5,7 @@
 
 import type { Member, StatusResponse, Voter } from "../../../api/gen/admin_pb.js";
 import { CONNECTING } from "../../../base/connecting.js";
+import { canShrink } from "../../../base/shrinking.js";
 import { clustersOf, dataDifferences } from "./differences.js";
 import { isStarting, runs, type ServerRow } from "./gather.js";
 import { isQuorumIn, listedElsewhere, membersOf, promotesByItself, spareOf } from "./members.js";
@@ -161,7 +162,7 @@ function shortageOf(rows: readonly ServerRow[], view: StatusResponse): Shortage 
   }
   // A voter whose server runs cannot be started: it is cut off, refused or moved, or has lost its disk.
   const stopped = view.voters.filter((voter) => !voter.live && !isRunning(rows, view, voter)).map(({ replicaId }) => replicaId);
-  if (view.quorum !== "majority" && view.removeAfterMs > 0n && isEnough(stopped)) {
+  if (canShrink(view, membersOf(view).length) && view.removeAfterMs > 0n && isEnough(stopped)) {
     // The missing servers were a quorum, and may have changed the voters since.
     const isHeard = (row: ServerRow): boolean =>
       [...view.voters, ...view.members].some((one) => one.live && one.paxosAddress === row.paxosAddress);

@@ -1,5 +1,6 @@
 /** Describes a cluster's members as one server knows them, in the same words for command line and web page. It must never ask a server. */
 import type { Member, StatusResponse, Voter } from "../../../api/gen/admin_pb.js";
+import { canShrink } from "../../../base/shrinking.js";
 
 /** The members of the cluster, without servers that are merely known, in order of their ids. */
 export function membersOf(view: StatusResponse): readonly Member[] {
@@ -32,13 +33,16 @@ export function listedElsewhere(own: StatusResponse): string | undefined {
   return listed === own.paxosAddress || members.length === 1 ? undefined : listed;
 }
 
-/** The voter that breaks ties; undefined under `quorum: majority`, where none does. */
-export function tieBreakOf({ quorum, configuration }: Pick<StatusResponse, "quorum" | "configuration">): bigint | undefined {
-  return quorum === "majority" ? undefined : configuration?.tieBreak;
+/** What a server's status says about its quorums. */
+export type QuorumView = Pick<StatusResponse, "voters" | "quorum" | "minVoters" | "configuration">;
+
+/** The voter that breaks ties; undefined where the voters cannot shrink, so that none does. */
+export function tieBreakOf(view: QuorumView): bigint | undefined {
+  return canShrink(view, view.voters.length) ? view.configuration?.tieBreak : undefined;
 }
 
 /** Whether the voters for which `isIn` holds are a quorum, under the policy of the server that gave `view`. */
-export function isQuorumIn(view: Pick<StatusResponse, "voters" | "quorum" | "configuration">, isIn: (voter: Voter) => boolean): boolean {
+export function isQuorumIn(view: QuorumView, isIn: (voter: Voter) => boolean): boolean {
   const there = view.voters.filter(isIn);
   const isHalf = there.length * 2 === view.voters.length;
   return isHalf ? there.some(({ replicaId }) => replicaId === tieBreakOf(view)) : there.length * 2 > view.voters.length;
@@ -62,7 +66,7 @@ export function configurationLine(view: StatusResponse): string {
     .filter(({ coordinatorPriority }) => coordinatorPriority > 0)
     .map(({ replicaId, coordinatorPriority }) => `${coordinatorPriority} at server ${replicaId}`);
   return [
-    `Voters: ${voters.map(({ replicaId }) => replicaId).join(", ")}${tieBreak === undefined ? " (quorum majority)" : ""}.`,
+    `Voters: ${voters.map(({ replicaId }) => replicaId).join(", ")}${view.quorum === "majority" ? " (quorum majority)" : ""}.`,
     tieBreak !== undefined && voters.length % 2 === 0 && `Server ${tieBreak} breaks ties.`,
     configuration.settled === undefined && `This is the view of one ${role}.`,
     configuration.settled === false &&

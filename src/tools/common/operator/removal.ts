@@ -1,6 +1,7 @@
 /** Describes the consequences of removing a member. The coordinator decides whether the removal is allowed. */
 import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
-import { isQuorumIn, spareOf } from "./members.js";
+import { canShrink } from "../../../base/shrinking.js";
+import { isQuorumIn, promotesByItself, spareOf } from "./members.js";
 
 /** Sentences, the most important first. `view`: what the coordinator said. */
 export function removalLines(
@@ -15,16 +16,15 @@ export function removalLines(
     return ["Too few voters answer for a quorum, and a removal needs one. Bring the missing servers back first."];
   }
   const votes = kind === "voter";
+  const losesVote = view.removeAfterMs > 0n && canShrink(view, view.voters.length);
+  const meanwhile = losesVote ? "it loses its vote by itself, and gets it back" : "it keeps its vote, and catches up";
   return [
     votes
       ? `Now ${votersText(view)}. Afterwards ${votersText({ ...view, voters: others })}.`
       : "It has no vote: afterwards as many servers may fail as now.",
     ...(view.coordinator === paxosAddress ? ["It coordinates now, and hands over first."] : []),
     "Its process ends. Its data stays on its disk, and its number is never given again.",
-    ...(votes && view.removeAfterMs > 0n
-      ? ["Is it only off for a while? Then do nothing: it loses its vote by itself, and gets it back."]
-      : []),
-    ...(votes && view.quorum === "majority" ? ["Is it only off for a while? Then do nothing: it keeps its vote, and catches up."] : []),
+    ...(votes && promotesByItself(view) ? [`Is it only off for a while? Then do nothing: ${meanwhile}.`] : []),
   ];
 }
 

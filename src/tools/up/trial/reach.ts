@@ -1,15 +1,11 @@
 /** Counts the voters that can reach each other. It works from the injected faults, so it knows before the servers do. */
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { tieBreakOf } from "../../common/operator/members.js";
+import { type QuorumView, tieBreakOf } from "../../common/operator/members.js";
 
 /** The largest group of voters that reach each other, of `voters` in all; `needed` of them are a quorum. */
 export type Reach = { readonly connected: number; readonly voters: number; readonly needed: number };
 
 /** `sideOf` gives the side of a Paxos address, or undefined if that server is down. Servers on one side reach each other. */
-export function reachOf(
-  view: Pick<StatusResponse, "voters" | "quorum" | "configuration">,
-  sideOf: (paxosAddress: string) => number | undefined,
-): Reach {
+export function reachOf(view: QuorumView, sideOf: (paxosAddress: string) => number | undefined): Reach {
   const { voters } = view;
   const majority = Math.floor(voters.length / 2) + 1;
   const groups = new Map<number, { size: number; hasTieBreak: boolean }>();
