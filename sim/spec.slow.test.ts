@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { canShrink } from "../src/base/shrinking.js";
 import { isMajority, isQuorum } from "../src/paxos/terms/configuration.js";
 import { replicaId } from "../src/paxos/terms/ids.js";
 import { REPOSITORY } from "./testing/planter.js";
@@ -25,6 +26,7 @@ const MISTAKES = {
   mixed_promise: ["agreement", "BALLOTS=2 SLOTS=1"],
   ballot_reused: ["agreement", "BALLOTS=2 SLOTS=1"],
   old_voters_decide: ["agreement", "SERVERS=2 BALLOTS=4 CRASHES=0"],
+  lone_tie_break: ["twoDisks", "SERVERS=2 BALLOTS=1 SLOTS=1 MIN_VOTERS=3"],
 };
 
 function search(settings: string, expectedStatus: number): string {
@@ -40,7 +42,8 @@ test("isQuorum and isMajority agree with the model, in every configuration of up
     idsOf(members).flatMap((tieBreak) => {
       const configuration = { epoch: 1, prevEpoch: 0, voters: idsOf(members), tieBreak, roster: [], nextReplicaId: replicaId(6) };
       return masks.map((set) => {
-        const verdicts = [isQuorum, isMajority].map((rule) => Number(rule(configuration, (id) => idsOf(set).includes(id))));
+        const byDefault = canShrink({ quorum: "shrinking", minVoters: 3 }, idsOf(members).length) ? isQuorum : isMajority;
+        const verdicts = [isQuorum, isMajority, byDefault].map((rule) => Number(rule(configuration, (id) => idsOf(set).includes(id))));
         return [members, tieBreak - 1, set, ...verdicts].join(" ");
       });
     }),
@@ -56,6 +59,12 @@ for (const policy of ["shrinking", "majority"]) {
       match(search(`QUORUM=${policy} ${bounds}`, 0), /\d{4} states, stored/);
     });
   }
+}
+
+for (const bounds of ["SERVERS=4 BALLOTS=2 CRASHES=0", "BALLOTS=2 CHANGES=2 LOSSES=1 CRASHES=0"]) {
+  test(`with the default min_voters every value reaches two disks: ${bounds}`, { skip }, () => {
+    match(search(`MIN_VOTERS=3 ${bounds}`, 0), /\d{4} states, stored/);
+  });
 }
 
 test("the voters can go from three to one and back, and decide commands at each step", { skip }, () => {

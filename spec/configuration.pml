@@ -17,3 +17,6 @@
 
 /* A voter weighs 2, and the one that breaks ties 3. */
 #define isQuorum(c, set) (2 * (2 * count((set) & voters(c)) + has(set, tieBreak(c))) > 2 * count(voters(c)) + 1)
+
+/* A server under shrinking breaks ties only among more than min_voters (src/base/shrinking.ts). */
+#define isQuorumAbove(minVoters, c, set) (count(voters(c)) > (minVoters) -> isQuorum(c, set) : isMajority(c, set))

@@ -8,7 +8,8 @@ init {
       c = configurationOf(1, 1, breaker, members);
       for (set : 0 .. 31) {
         if
-        :: has(members, breaker) -> printf("%d %d %d %d %d\n", members, breaker, set, isQuorum(c, set), isMajority(c, set))
+        :: has(members, breaker) ->
+          printf("%d %d %d %d %d %d\n", members, breaker, set, isQuorum(c, set), isMajority(c, set), isQuorumAbove(3, c, set))
         :: else
         fi
       }

@@ -3,17 +3,18 @@
  * Begin with `replica` at the end. docs/internals/model.md says why these steps cover every order of messages.
  *
  * spec/check.sh sets these:
- *   SERVERS   the members at the start
- *   OBSERVERS 1 if the last of them has no vote yet, else 0
- *   BALLOTS   how many ballots may be drawn, up to 5
- *   SLOTS     the length of the log
- *   WINDOW    how many slots a coordinator may have open
- *   CHANGES   the last slot in which a change of the configuration may be proposed
- *   CRASHES   1 if servers may crash, as often as they like, else 0
- *   LOSSES    1 if a disk may be lost, else 0
- *   QUORUM    the policy of all servers
- *   MISTAKE   a rule to break
- *   TOUR      1 to search for one run in which the voters go from three to one and back
+ *   SERVERS    the members at the start
+ *   OBSERVERS  1 if the last of them has no vote yet, else 0
+ *   BALLOTS    how many ballots may be drawn, up to 5
+ *   SLOTS      the length of the log
+ *   WINDOW     how many slots a coordinator may have open
+ *   CHANGES    the last slot in which a change of the configuration may be proposed
+ *   CRASHES    1 if servers may crash, as often as they like, else 0
+ *   LOSSES     1 if a disk may be lost, else 0
+ *   QUORUM     the policy of all servers
+ *   MIN_VOTERS their min_voters: ties are broken only among more voters than this
+ *   MISTAKE    a rule to break
+ *   TOUR       1 to search for one run in which the voters go from three to one and back
  */
 #include "configuration.pml"
 
@@ -29,6 +30,7 @@
 #define mixed_promise 6      /* parts of two Promises count as one */
 #define ballot_reused 7      /* a ballot is used before it is on disk, and drawn again after a crash */
 #define old_voters_decide 8  /* a configuration entry needs no quorum of its new voters */
+#define lone_tie_break 9     /* the tie-break counts even at min_voters */
 
 /* ---- State ------------------------------------------------------------------------------------------------------- */
 
@@ -106,13 +108,15 @@ hidden short i, j, set, entry;
 #define hasQuorum(c, set) (2 * count((set) & voters(c)) >= count(voters(c)))
 #elif QUORUM == majority
 #define hasQuorum(c, set) isMajority(c, set)
-#else
+#elif MISTAKE == lone_tie_break
 #define hasQuorum(c, set) isQuorum(c, set)
+#else
+#define hasQuorum(c, set) isQuorumAbove(MIN_VOTERS, c, set)
 #endif
 
 /* ---- Properties -------------------------------------------------------------------------------------------------- */
 
-hidden byte agreement, claim, durability, tourIsOpen;
+hidden byte agreement, claim, durability, twoDisks, tourIsOpen;
 
 /* No slot gets two values. */
 inline checkAgreement(slot, batch) {
@@ -130,15 +134,30 @@ inline checkClaim() {
   }
 }
 
+/* `set` becomes the replicas that have never had the value of decided slot i on disk. */
+inline findLacking() {
+  set = 0;
+  for (j : 0 .. REPLICAS - 1) {
+    set = set | ((replicas[j].hint < i && replicas[j].accepted at(i) != decision at(i)) << j)
+  }
+  set = set & ~lost
+}
+
 /* Whichever minority of the voters' disks is lost, each decided value is on one of the others. */
 inline checkDurability() {
   for (i : 1 .. lastDecided) {
-    set = 0;
-    for (j : 0 .. REPLICAS - 1) {
-      set = set | ((replicas[j].hint < i && replicas[j].accepted at(i) != decision at(i)) << j)
-    }
-    durability = !isMajority(newest, set & ~lost);
+    findLacking();
+    durability = !isMajority(newest, set);
     assert(durability)
+  }
+}
+
+/* A value that several voters had to decide has reached two disks. */
+inline checkTwoDisks() {
+  for (i : 1 .. lastDecided) {
+    findLacking();
+    twoDisks = count(voters(configurations[i - 1])) == 1 || REPLICAS - count(set) >= 2;
+    assert(twoDisks)
   }
 }
 
@@ -149,6 +168,7 @@ inline checkDurability() {
 inline check() {
   when(MISTAKE == none) checkClaim() done;
   when(QUORUM == majority) checkDurability() done;
+  when(MIN_VOTERS > 1) checkTwoDisks() done;
   tourIsOpen = !TOUR || lastDecided < SLOTS;
   assert(tourIsOpen)
 }
