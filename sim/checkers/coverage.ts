@@ -164,6 +164,7 @@ const MEMBERS: readonly string[] = [
 
 /** The quorum policies, and lasting slowness. */
 const BAD_DAYS: readonly string[] = [
+  "one disk lost, of 3 voters",
   ...["policy shrinking", "policy majority", "policy mixed", "policy changed"],
   ...["decided by a majority of an even number", "vote passed to a successor", "one by one down to a majority"],
   ...["served by a bare majority", "majority with a server that was dead", "minority: dead", "minority: cut off", "minority: disk lost"],

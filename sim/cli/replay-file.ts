@@ -40,6 +40,7 @@ const scenario = z.looseObject({
   users: z.object({ withPassword: z.array(server), isSigned: z.boolean(), tokenTtlMs: z.number() }).optional(),
   operator: z.object({ runbooks: z.array(z.enum(RUNBOOKS)), beginMs: number.min(0), probe: z.enum(["/readyz", "/health"]) }).optional(),
   isLeftDead: z.boolean().optional(),
+  mustBearLoss: z.boolean().optional(),
   policies: z.array(z.array(z.enum(["majority", "shrinking"])).min(1)).optional(),
   slowness: z
     .array(

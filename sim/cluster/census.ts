@@ -14,8 +14,10 @@ export class Census {
   private readonly machines: readonly Machine[];
   private readonly addresses: readonly Address[];
   private readonly protocol: ProtocolChecker;
+  readonly minVoters: number;
 
-  constructor(machines: readonly Machine[], addresses: readonly Address[], protocol: ProtocolChecker) {
+  constructor(machines: readonly Machine[], addresses: readonly Address[], protocol: ProtocolChecker, minVoters: number) {
+    this.minVoters = minVoters;
     this.machines = machines;
     this.addresses = addresses;
     this.protocol = protocol;
@@ -84,7 +86,8 @@ export class Census {
       return holder !== undefined && isIn(holder);
     };
     const { voters } = configuration;
-    return policy === "majority" ? 2 * voters.filter(holds).length > voters.length : isQuorumOf(configuration, holds);
+    const breaksTies = policy === "shrinking" && voters.length > this.minVoters;
+    return breaksTies ? isQuorumOf(configuration, holds) : 2 * voters.filter(holds).length > voters.length;
   }
 
   /**

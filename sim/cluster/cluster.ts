@@ -17,7 +17,7 @@ import { SimDisk } from "../disk/sim-disk.js";
 import type { Engine } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
 import { SimNetwork } from "../network/sim-network.js";
-import type { Observer } from "../observer.js";
+import { type Observer, Violation } from "../observer.js";
 import { serverAddresses } from "../scenario/addresses.js";
 import { policiesOf } from "../scenario/policies.js";
 import type { Scenario } from "../scenario/scenario.js";
@@ -31,7 +31,7 @@ export const SEGMENTS_KEPT = 8;
 /** The part of a scenario that describes the machines. */
 export type Layout = Pick<
   Scenario,
-  "servers" | "spares" | "settings" | "speeds" | "policies" | "users" | "priorities" | "leaseTiming" | "limits"
+  "servers" | "spares" | "settings" | "speeds" | "policies" | "users" | "priorities" | "leaseTiming" | "limits" | "mustBearLoss"
 >;
 
 /** The observers and the surroundings of a cluster. */
@@ -76,6 +76,7 @@ export class Cluster {
     this.monitor = new Monitor(this.engine, [protocol, ...observers]);
     const { engine, tally, monitor, addresses } = this;
     const { speeds } = scenario;
+    const { minVoters, removeAfterMs } = { ...scenario.settings, ...config };
     this.network = new SimNetwork({
       engine,
       prng: splitPrng(prng),
@@ -95,6 +96,7 @@ export class Cluster {
           address: own,
           config: { ...configOf(scenario, addresses, index), ...config },
           policies: config?.quorum === undefined ? policiesOf(scenario, index) : [config.quorum],
+          isTooSmallToShrink: addresses.length <= minVoters && removeAfterMs > 0,
           isRemoved: () => isRemoved?.(index) ?? this.census.isRemoved(index),
           sessions: { ...SESSION_LIMITS, sessions: scenario.settings.sessionsMax },
           leaseTiming: scenario.leaseTiming,
@@ -106,7 +108,7 @@ export class Cluster {
             prng: splitPrng(prng),
             speeds,
             tally,
-            bearsLoss: () => this.census.bearsLossOf(index),
+            bearsLoss: () => this.bearsLossOf(index, scenario),
             onWiped: () => this.onWiped(index),
           }),
           prng: splitPrng(prng),
@@ -124,7 +126,7 @@ export class Cluster {
           },
         }),
     );
-    this.census = new Census(this.machines, this.addresses, this.protocol);
+    this.census = new Census(this.machines, this.addresses, this.protocol, minVoters);
     for (const spare of this.machines.slice(scenario.servers)) {
       spare.unusable = NOT_THERE;
     }
@@ -133,6 +135,17 @@ export class Cluster {
   /** The addresses of the members, of the newest decided configuration; of the founders before there is one. */
   get members(): readonly Address[] {
     return this.census.configuration?.roster.map(({ address }) => address) ?? this.addresses.slice(0, this.founders);
+  }
+
+  private bearsLossOf(index: number, { mustBearLoss }: Layout): boolean {
+    const bears = this.census.bearsLossOf(index);
+    if (mustBearLoss === true && this.protocol.decided > 0) {
+      this.tally.add(`one disk lost, of ${this.census.configuration?.voters.length} voters`);
+      if (!bears) {
+        this.monitor.fail(new Violation("one disk", `without the disk of n${index + 1}, no quorum is left to vouch for the writes`));
+      }
+    }
+    return bears;
   }
 
   /**

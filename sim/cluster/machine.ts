@@ -54,6 +54,8 @@ export type MachineOptions = {
   readonly config: Omit<ServerConfig, "quorum">;
   /** The setting `quorum` of each life; the last one stays. */
   readonly policies: readonly Policy[];
+  /** Whether the run has at most `min_voters` machines. They must then keep every promise of `majority`, whatever their setting. */
+  readonly isTooSmallToShrink?: boolean;
   /** Whether the log has removed the id on this disk, in which case the server may end. */
   readonly isRemoved: () => boolean;
   /** Limits of the state machine. */
@@ -143,21 +145,26 @@ export class Machine {
     return this.current;
   }
 
-  /** The policy of the present or latest life. */
+  /** The policy whose promises the present or latest life must keep. */
   get policy(): Policy {
+    return this.options.isTooSmallToShrink === true ? "majority" : this.quorum;
+  }
+
+  /** The setting of that life. */
+  private get quorum(): Policy {
     return present(this.policies[0], "a machine has a policy");
   }
 
   /** Whether this life or a later one runs with `policy`. */
   mayRunWith(policy: Policy): boolean {
-    return this.policies.includes(policy);
+    return this.options.isTooSmallToShrink === true ? policy === "majority" : this.policies.includes(policy);
   }
 
   /** Gives the server its last policy for good, by a restart if it runs with another. */
   settlePolicy(): void {
-    const before = this.policy;
+    const before = this.quorum;
     this.policies = this.policies.slice(-1);
-    if (this.policy !== before && this.current !== null) {
+    if (this.quorum !== before && this.current !== null) {
       this.options.tally.add("policy changed");
       this.kill();
       this.start();
@@ -265,10 +272,10 @@ export class Machine {
 
   private async serve(host: Host, storage: Storage, replay: EarlyReplay): Promise<void> {
     const { network, monitor, address, index, engine, sessions, tally } = this.options;
-    const { join, policy } = this;
+    const { join, policy, quorum } = this;
     const told = {
       ...this.options.config,
-      quorum: policy,
+      quorum,
       levelMax: this.levelMax,
       maxMemoryBytes: this.memoryBytes,
       ...this.overrides,

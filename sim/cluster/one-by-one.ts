@@ -80,7 +80,7 @@ export class OneByOne {
       (this.isShrinking
         ? this.fault.how === "stop"
           ? this.taken.every(({ server }) => server === null)
-          : configuration.voters.every((voter) => census.holderOf(voter)?.server != null)
+          : configuration.voters.length <= census.minVoters || configuration.voters.every((voter) => census.holderOf(voter)?.server != null)
         : engine.now - this.takenAt >= APART_MS * MICROS_A_MILLI)
     );
   }

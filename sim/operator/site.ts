@@ -200,9 +200,9 @@ export class Site {
     return null;
   }
 
-  /** Waits until a directory may be lost. Under `shrinking` any fault may leave one disk as the quorum, so there must be none for a while. */
+  /** Waits until a directory may be lost. With `min_voters` 1 any fault may leave one disk as the quorum, so there must be none for a while. */
   async awaitSafety(): Promise<void> {
-    if (this.policy === "shrinking") {
+    if (this.policy === "shrinking" && this.cluster.census.minVoters === 1) {
       await this.until("all members are ready without a fault", async () => {
         const from = this.now;
         for (const index of this.isCalm(from, STOP_MS) ? this.members : []) {

@@ -17,7 +17,7 @@ const FIRST_FAULT_MS = 3000;
 /** Long enough for `shrinking` to take the vote of a dead server. */
 const LONG_MS = 12_000;
 const SECOND_FAULT_MS = FIRST_FAULT_MS + LONG_MS;
-const DEFAULTS = { pingMs: 100, grantMs: 600, suspectMs: 600, removeAfterMs: 5000, stableMs: 3000, minVoters: 1, failRate: 0 } as const;
+const DEFAULTS = { pingMs: 100, grantMs: 600, suspectMs: 600, removeAfterMs: 5000, stableMs: 3000, minVoters: 3, failRate: 0 } as const;
 const CALM_SPEEDS = { linkMin: 100, linkMax: 300, diskMin: 50, diskMax: 500 } as const;
 
 /** A cluster with default timing and a few clients, of which no server is left behind. */
@@ -53,7 +53,8 @@ function underMajority(servers: number, dayOf: (roles: Roles, prng: Prng) => Day
     const { faults, dead } = dayOf({ first, f, g, h, i }, prng);
     return {
       ...ordinary(base, servers),
-      policies: only("majority"),
+      // Three servers with the default quorum are held to the same.
+      policies: only(servers > DEFAULTS.minVoters ? "majority" : pick(prng, ["majority", "shrinking"])),
       durationMs: Math.max(...faults.map(({ at }) => at)) + 1000,
       faults: [{ kind: "handover", at: FIRST_FAULT_MS - 1000, forMs: 0, successor: first }, ...faults],
       core: range(servers).filter((server) => !dead.includes(server)),
@@ -216,7 +217,7 @@ export const BAD_DAYS: Readonly<Record<string, Schedule>> = {
       ...plan,
       policies: [["shrinking", "majority"]],
       durationMs: FIRST_FAULT_MS + servers * 3000,
-      settings: { ...plan.settings, removeAfterMs: 1500, stableMs: 600 },
+      settings: { ...plan.settings, removeAfterMs: 1500, stableMs: 600, minVoters: 1 },
       faults: range(servers - 1).map((server) => down(FIRST_FAULT_MS + server * 3000, server, "stop")),
     };
   },

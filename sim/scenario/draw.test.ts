@@ -9,7 +9,7 @@ import { SICK_NAME } from "./priorities.js";
 import { range } from "./random.js";
 import { SCHEDULE_NAMES } from "./schedules.js";
 
-const SEEDS = 1500;
+const SEEDS = 1800;
 const DAMAGE: readonly string[] = ["wipe", "misdirect", "rot", "restoreOld"];
 
 /** As PROTOCOL §1.2 weighs voters: the first has the tie-break. */
@@ -28,7 +28,7 @@ test("the same seed draws the same scenario, plain enough for JSON", () => {
 test("a batch that is judged by its coverage has every named schedule", () => {
   for (const from of [1, 9003]) {
     const names = new Set(range(COVERAGE_SEEDS_MIN).map((i) => drawScenario(from + i).name));
-    deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm", "rolling upgrade", "operator", SICK_NAME].sort());
+    deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm", "rolling upgrade", "operator", "one disk is lost", SICK_NAME].sort());
   }
 });
 

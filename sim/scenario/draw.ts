@@ -9,6 +9,7 @@ import { drawFault } from "./draw-fault.js";
 import { FAULT_KINDS, type Fault, type FaultKind } from "./faults.js";
 import type { Frame } from "./frame.js";
 import { addLongLeases } from "./long-leases.js";
+import { loseOneDisk } from "./one-disk.js";
 import { addOperator, OPERATOR_FAULTS, OPERATOR_MEMBERS } from "./operator.js";
 import { drawPolicies, modeOf, type PolicyMode } from "./policies.js";
 import { addPriorities, withSickPreferred } from "./priorities.js";
@@ -53,6 +54,8 @@ const USERS_SEEDS = [3, 4];
 const LONG_LEASES_SEEDS = 7;
 /** The last digit of the seeds in which an operator follows runbooks. */
 const OPERATOR_SEEDS = 9;
+/** One seed in this many loses one disk under the default quorum. */
+const ONE_DISK_EVERY = 20;
 /** The chance that a majority is lost for good at the end, so that nothing may be decided any more. */
 const BLOCKED_CHANCE = 0.05;
 /** The chance that exactly half of the servers remain, so that the tie-break decides. */
@@ -91,6 +94,10 @@ function drawByLastDigit(seed: number, options: DrawOptions): Scenario {
   const { servers, faults, storm, policy } = options;
   if (seed % 10 === OPERATOR_SEEDS && (servers ?? faults) === undefined && storm !== true && policy !== "mixed") {
     return addOperator(seedPrng(seed ^ 0x09e2), drawWithOneBuild(seed, { ...options, servers: OPERATOR_MEMBERS, faults: OPERATOR_FAULTS }));
+  }
+  if (seed % ONE_DISK_EVERY === 12 && (servers ?? faults) === undefined && storm !== true && (policy ?? "shrinking") === "shrinking") {
+    const prng = seedPrng(seed ^ 0xd15c);
+    return loseOneDisk(prng, drawWithOneBuild(seed, { ...options, servers: pick(prng, [3, 3, 4, 5, 5, 7]), faults: OPERATOR_FAULTS }));
   }
   const scenario = drawWithOneBuild(seed, options);
   if (seed % UPGRADE_EVERY === 6 && options.faults === undefined) {
@@ -225,7 +232,7 @@ function drawAutopilot(prng: Prng, { grantMs }: Pick<Settings, "grantMs">): Auto
     ? {
         removeAfterMs: grantMs * pick(prng, [2, 3, 3, 6]),
         stableMs: pick(prng, [0, grantMs, 2 * grantMs, 3000]),
-        minVoters: pick(prng, [1, 1, 1, 2, 3]),
+        minVoters: pick(prng, [1, 1, 3, 2, 3]),
       }
     : NO_AUTOPILOT;
 }

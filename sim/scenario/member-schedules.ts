@@ -28,12 +28,13 @@ function busy({ workload }: Scenario): Scenario["workload"] {
   return { ...workload, clients, pauseMs: 60 * clients, valueBytes, abandon: 0, loyalty: 0.5, retries: Math.max(1, workload.retries) };
 }
 
+/** Five servers that are to serve down to two do so with the default `min_voters`. */
 function oneByOne(base: Scenario, servers: number, fault: Omit<Extract<Fault, { kind: "oneByOne" }>, "kind" | "at" | "forMs">): Plan {
   return {
     ...all(servers),
     policies: only("shrinking"),
     durationMs: 46_000,
-    settings: impatient(base),
+    settings: { ...impatient(base), minVoters: servers === 5 && fault.downTo === 2 ? 3 : 1 },
     speeds: CALM_SPEEDS,
     workload: busy(base),
     faults: [{ kind: "oneByOne", at: FIRST_FAULT_MS, forMs: 42_000, ...fault }],
@@ -70,7 +71,12 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
     oneByOne(base, pick(prng, [3, 4, 5, 5]), { how: "kill", whom: "coordinator", downTo: 2, thenBlock: true }),
   /** Servers stop by SIGTERM, which hands over and gives up the tie-break, down to a single voter. */
   "stopped one by one": (base, prng) =>
-    oneByOne(base, pick(prng, [2, 3, 4, 5]), { how: "stop", whom: pick(prng, ["coordinator", "follower"]), downTo: 1, thenBlock: false }),
+    oneByOne(base, pick(prng, [2, 3, 4, 5, 5]), {
+      how: "stop",
+      whom: pick(prng, ["coordinator", "follower"]),
+      downTo: pick(prng, [1, 2]),
+      thenBlock: false,
+    }),
   /** Two voters do not reach each other, for ever: all the others hear both, so neither loses its vote. */
   "cut between two": (base, prng) => {
     const [a, b, ...others] = shuffled(prng, range(5));

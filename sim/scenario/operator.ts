@@ -39,7 +39,7 @@ export function addOperator(prng: Prng, swarm: Scenario): Scenario {
     settings: {
       ...settings,
       ...{ failRate: 0, quotaBytes: QUOTA_BYTES, sessionsMax: SESSIONS_MAX },
-      ...{ removeAfterMs: settings.removeAfterMs || 3 * settings.grantMs, minVoters: 1 },
+      ...{ removeAfterMs: settings.removeAfterMs || 3 * settings.grantMs, minVoters: settings.minVoters > 1 ? OPERATOR_MEMBERS : 1 },
     },
     workload: { ...swarm.workload, holders: 0 },
     faults: [...stalls, ...swarm.faults.map((fault) => ({ ...fault, at: beginMs + fault.at }))],

@@ -167,6 +167,8 @@ export type Scenario = {
   readonly left: readonly number[];
   /** Whether those are simply dead. Otherwise the healing draws how each is useless. */
   readonly isLeftDead?: boolean;
+  /** Whether the cluster must bear the loss of a disk whenever it comes. Otherwise a loss that would leave no quorum is left out. */
+  readonly mustBearLoss?: boolean;
   /** Default: `shrinking` everywhere. */
   readonly policies?: Policies;
   readonly slowness?: readonly Slowness[];

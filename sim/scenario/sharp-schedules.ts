@@ -61,7 +61,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
       servers: 2,
       policies: only("shrinking"),
       durationMs: 12_000,
-      settings: { ...base.settings, failRate: 0 },
+      settings: { ...base.settings, failRate: 0, minVoters: 1 },
       workload: { ...base.workload, valueBytes: 3000 },
       faults: [],
       held: [mute(0, 1), mute(1, 0)],

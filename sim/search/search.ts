@@ -68,7 +68,8 @@ function drawSetup(prng: Prng, options: SearchOptions): Setup {
   const servers = isSmallest ? 2 : pick(prng, [2, 3, 3, 3, 3, 4, 5]);
   const policy = isSmallest ? "shrinking" : pick<PolicyMode>(prng, ["shrinking", "shrinking", "majority", "mixed"]);
   const themes = THEMES.filter((theme) => nextChance(prng, isSmallest ? (theme === "changes" ? 1 : 0.15) : 0.4));
-  return { servers: options.servers ?? servers, policy: options.policy ?? policy, themes };
+  const minVoters = isSmallest ? 1 : pick(prng, [1, 3]);
+  return { servers: options.servers ?? servers, policy: options.policy ?? policy, minVoters, themes };
 }
 
 function keep(kept: Map<number, Kept>, schedule: Schedule): void {

@@ -56,7 +56,7 @@ export function demandService(cluster: TranscriptCluster, judge: Judge, run: (co
 
 /**
  * Stops these servers in turn, each as soon as it may exit. One that is named again restarts and catches up, and `pauseMs` pass.
- * The others must serve after each stop that leaves a voter, or an electable observer that has caught up.
+ * The others must serve after each stop that leaves more than half of `min_voters`: voters, or electable observers that have caught up.
  */
 export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: string) => void, { names, pauseMs }: Departures): void {
   if ([...cluster.servers.values()].some(({ options }) => options.quorum === "majority" || options.removeAfterMs === 0)) {
@@ -80,7 +80,7 @@ export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: 
       run(`start ${name}`);
       demandService(cluster, judge, run);
       run(`tick ${pauseMs}ms`);
-    } else if (state !== null && members.includes(state) && heirs.length > 0) {
+    } else if (state !== null && members.includes(state) && 2 * heirs.length > state.options.minVoters) {
       departed.add(name);
       run(`stop ${name}`);
       for (let waited = 0; waited < STOP_MS && isNeeded(state); waited += WAIT_MS) {
@@ -142,7 +142,7 @@ function membersWithQuorum(running: readonly ReplicaState[]): readonly ReplicaSt
   const hasQuorum = (configuration: Configuration): boolean => {
     const { voters, tieBreak } = configuration;
     const present = voters.filter((voter) => intact(configuration).some(({ replica }) => replica === voter));
-    return 2 * present.length + Number(breaksTies && present.includes(tieBreak)) > voters.length;
+    return 2 * present.length + Number(breaksTies && voters.length > ahead.options.minVoters && present.includes(tieBreak)) > voters.length;
   };
   const open = kin.flatMap((state) => changesAbove(state, ahead.decided));
   return [current, ...open].every(hasQuorum) && (!isFounding || isComplete) ? [...named, ...joining] : [];

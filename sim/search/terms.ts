@@ -16,7 +16,12 @@ import { isQuorumAlone } from "./situations.js";
 /** Every seed has elections, writes and restarts. It draws a few of these beside them, so that each pair gets a search of its own. */
 export const THEMES = ["changes", "reads", "founding", "joins", "snapshots", "parts", "moves", "recovery", "stops"] as const;
 export type Theme = (typeof THEMES)[number];
-export type Setup = { readonly servers: number; readonly policy: PolicyMode; readonly themes: readonly Theme[] };
+export type Setup = {
+  readonly servers: number;
+  readonly policy: PolicyMode;
+  readonly minVoters: number;
+  readonly themes: readonly Theme[];
+};
 
 /** The kinds of message that a link may hold back while it passes the others. */
 const KINDS = ["prepare", "promise", "propose", "propose", "accepted", "inform", "ping", "pong", "catchUpReply"];
@@ -43,11 +48,11 @@ export class Terms {
 
   /** Timeouts last two ticks. */
   begin(): void {
-    const { servers, policy } = this.setup;
+    const { servers, policy, minVoters } = this.setup;
     const names = NAMES.slice(0, servers);
     const all = names.join(" ");
     const removeAfterMs = this.draws("changes", 0.3) ? 500 : this.draws("stops", 1) ? 600_000 : 0;
-    const limits = `window=${this.one([2, 4])} keep=${this.one([0, 0, 2])} remove-after=${removeAfterMs} stable=250`;
+    const limits = `window=${this.one([2, 4])} keep=${this.one([0, 0, 2])} remove-after=${removeAfterMs} stable=250 min-voters=${minVoters}`;
     const settings = `quorum=${policy === "majority" ? policy : "shrinking"} ${limits} tick=250 ping=250 grant=500`;
     const founds = this.draws("founding", 1);
     this.run(founds ? `new-servers ${all} ${settings}` : `cluster ${all} ${settings} level=${LEVEL_MAX}`);

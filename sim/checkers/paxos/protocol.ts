@@ -428,7 +428,7 @@ export class ProtocolChecker implements Observer {
     }
     const before = this.configuration;
     checkApply(this.history, slot, batch);
-    if (life.policy === "majority" && before !== undefined) {
+    if (before !== undefined && (life.policy === "majority" || before.voters.length <= life.state.options.minVoters)) {
       checkCopies(this.history, before, slot, batch);
       this.tally.add(`decided by a majority of an ${before.voters.length % 2 === 0 ? "even" : "odd"} number`);
     }
