@@ -32,7 +32,8 @@ existingSecret: ""
 # Role for one ConfigMap. Set this to true if you may not create Roles.
 skipFoundedMark: false
 
-# Whether a new cluster starts with users on. In a running one, use `synod auth enable` or `disable`.
+# Whether clients must log in. false opens the store to every pod that reaches it, unless tls.clientCertificates is set.
+# In a running cluster, also run `synod auth enable` or `disable`.
 users: true
 
 # TLS for clients. Traffic between servers is always encrypted.

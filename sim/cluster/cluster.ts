@@ -267,6 +267,8 @@ function configOf(
     forceNewCluster: "false",
     keepRevisions: "false",
     adminFrom: "loopback",
+    openToAll: "auto",
+    audience: "machine",
     auditLog: users === undefined ? null : "/audit.log",
     auditWrites: "true",
     plainText: true,

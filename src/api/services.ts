@@ -194,7 +194,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   const clients = new ClientLog(server.happenings, server.clock, config.slowCallMs);
   const gate = new Gate(
-    { server, logins, audit, clients },
+    { server, logins, audit, clients, audience: config.audience },
     { ...config, openBudget: (used) => server.buffers.open("client_calls", used) },
     trafficOf(server),
   );

@@ -55,6 +55,7 @@ export const LOG_CODES = {
   "no-secret": "There is no secret. Copy a member's secret file, or set `SYNOD_SECRET`.",
   "old-disk": "A peer runs on an old copy of its directory. Reset that peer.",
   "open-to-all": "Other machines may read and write without a login. Turn on users or `client_ca`.",
+  "own-machine-only": "Other machines are refused. Turn on users or `client_ca`, or set `open_to_all`.",
   paxos: "A Ping, Prepare, Propose, Inform or other request of this server, or an answer to it (level trace).",
   peer: "A peer does not count. That is normal while it joins; otherwise see `synod status`.",
   "peer-refused": "A connection between servers was refused. Compare their secrets, certificates and ports.",
@@ -103,7 +104,7 @@ export const LOG_CODES = {
   "unexpected-error": "A bug; the server exits with 70. Restart it, and report the log.",
   "unlisted-peer": "A server calls that `replica` does not list. Give all founders the same list.",
   "unreadable-commands": "A peer sent commands that cannot be read. Compare the versions.",
-  "users-off": "A root password was given, but users are off. Run `synod auth enable`.",
+  "users-off": "A root password was given, but users are off. Run `synod auth enable` with the secret.",
   "wrong-server": "A peer's address leads to another server. If that lasts, correct DNS or the spelling of the address.",
 } as const;
 

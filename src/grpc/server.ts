@@ -13,6 +13,7 @@ import { PREFACE } from "./http2/frames.js";
 import { sniffProtocol } from "./http2/sniff.js";
 import { SocketLink } from "./http2/socket-link.js";
 import { DEFAULT_LIMITS } from "./limits.js";
+import { isFromThisMachine } from "./own-address.js";
 import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";
 import { type AddressTraits, type Caller, callerOf, originOf } from "./terms/caller.js";
@@ -79,9 +80,10 @@ export class GrpcServer {
   async listen(host: string, port: number, traits: AddressTraits = {}): Promise<{ readonly port: number }> {
     // Whoever may open the file of a Unix socket is a process of this machine.
     const local = socketPathOf(host) === undefined ? {} : { address: host, isLoopback: true };
-    const listener = createServer({ highWaterMark: SOCKET_BYTES_HIGH }, (socket) =>
-      this.onSocket(socket, { ...callerOf(socket), ...local, ...traits }),
-    );
+    const listener = createServer({ highWaterMark: SOCKET_BYTES_HIGH }, (socket) => {
+      const caller = { ...callerOf(socket), ...local, ...traits };
+      this.onSocket(socket, !caller.isLoopback && isFromThisMachine(socket) ? { ...caller, hasOwnAddress: true } : caller);
+    });
     // One more than allowed: the newcomer for which another makes room.
     listener.maxConnections = this.limits.connectionsMax + this.limits.guestsMax + 1;
     this.listeners.push(listener);

@@ -150,7 +150,7 @@ test("a server of 0.7.0 is compared only in what it tells", () => {
 
 test("a member with etcd's flags and one with the printed command cause no warning", () => {
   const urls = "--listen-client-urls http://10.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379";
-  const usual = "--quorum majority --admin-from certificate";
+  const usual = "--quorum majority --open-to-all true --admin-from certificate";
   for (const [given, printed] of [
     ["", `${usual} --history-max-age-ms 876000h`],
     ["--auto-compaction-retention 1 --election-timeout 1000", `${usual} --grant-ms 1s --suspect-ms 1s --history-max-age-ms 1h`],
@@ -171,5 +171,8 @@ test("the servers of the compose file cause no warning", () => {
   const file = parse(readFileSync(new URL("../../../deploy/compose.yaml", import.meta.url), "utf8"), { merge: true });
   const services: ReadonlyArray<{ command: string; environment: Environment }> = Object.values(file.services);
   const rows = rowsOf(services.map(({ command, environment }) => configOf(command, environment)));
-  deepEqual([rows.length, flagsFor(rows), differingSettings(rows)], [3, "--quorum majority --secret-file /etc/synod/secret", []]);
+  deepEqual(
+    [rows.length, flagsFor(rows), differingSettings(rows)],
+    [3, "--quorum majority --secret-file /etc/synod/secret --open-to-all true", []],
+  );
 });

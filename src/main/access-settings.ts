@@ -46,6 +46,8 @@ function valuesOf(config: ServerConfig): Readonly<Record<SharedKey, Value>> {
   return {
     ...config,
     plainText: String(config.plainText || config.plainListen.some((one) => one.only !== "http" && isPublicHost(one.host))),
+    // A new member gets Synod's own settings, with which it needs this one to serve the clients of a server with etcd's flags.
+    openToAll: config.audience === "everybody" && !client?.ca ? "true" : config.openToAll,
     cert: onlyIf(config.selfSigned === "false", client?.cert),
     key: onlyIf(config.selfSigned === "false", client?.key),
     clientCa: client?.ca ?? null,

@@ -4,6 +4,7 @@
  */
 
 import { randomUUID } from "node:crypto";
+import { CLOSED } from "../api/rpc/access.js";
 import { startUsers, type Users } from "../api/rpc/auth/users.js";
 import { trafficOf } from "../api/rpc/traffic/traffic.js";
 import { clientServices, paxosServices, type ServicesOptions } from "../api/services.js";
@@ -29,6 +30,7 @@ import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX } from "./ad
 import { lookUp } from "./adapters/name-lookup.js";
 import { NodeClock } from "./adapters/node-clock.js";
 import { NodeRandom } from "./adapters/node-random.js";
+import { clientCheckHeaders, refusingLaxStart } from "./client-checks.js";
 import type { Disk } from "./directory/disk.js";
 import { foundedFileWarnings, obeyFoundedFile, writeFoundedFile } from "./founded-file.js";
 import { Gateway, type GatewayOptions } from "./http/gateway.js";
@@ -91,7 +93,8 @@ export type RunningServer = {
 export async function assemble(given: Parts): Promise<RunningServer> {
   const { log, disk, credentials, supervisor } = given;
   const giveUp = (error: unknown): Promise<never> => disk.storage.close().then(() => Promise.reject(error));
-  const userParts = await openUserParts(given.config, log, disk.owner === null).catch(giveUp);
+  const directory = { isNew: disk.owner === null, hasData: disk.owner !== null || disk.storage.durable.snapshot !== null };
+  const userParts = await openUserParts(given.config, log, directory).catch(giveUp);
   let ended: (ending: Ending) => void = () => {};
   const closed = new Promise<Ending>((resolve) => {
     ended = resolve;
@@ -104,7 +107,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   const network: PeerLinks = new PeerLinks({
     memoryBytes: maxMemoryBytes,
     buffers,
-    transport: grpcPeerTransport({ connect, lookUp, build, security, clock }),
+    transport: grpcPeerTransport({ connect, lookUp, build, security, clock, headers: clientCheckHeaders(given.config) }),
     clock,
     suspectMs: given.config.suspectMs,
     self: address(given.config.paxosAddress),
@@ -162,7 +165,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   disk.onFailure((failure) => server.fatal(failure));
   await server.start();
   void writeFoundedFile(config, server, log);
-  warnIfOpen(parts, server);
+  warnWithoutUsers(parts, server);
   userParts.rootPassword.start(server);
   return {
     stop: () => void stop(parts, { server, ports, shut }),
@@ -194,12 +197,17 @@ async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Pr
   log.log("info", "listening", `Clients connect to ${clientAddress}, servers to ${paxosAddress}.`, where);
 }
 
-/** Warns of a server that anybody may use. Whether users are on is known after a read, unless that fails. */
-function warnIfOpen({ config, log }: Parts, server: Server): void {
-  const exposure = exposureOf(config);
+/** Says what other machines get at this server without users. Whether users are on is known after a read, unless that fails. */
+function warnWithoutUsers({ config, log }: Parts, server: Server): void {
+  const exposure = config.audience === "operators" ? null : exposureOf(config); // `RootPasswordCheck` speaks of that case
   const warn = (): void => {
-    if (exposure !== null && !server.store.auth.isEnabled) {
+    if (exposure === null || server.store.auth.isEnabled) {
+      return;
+    }
+    if (config.audience === "everybody") {
       log.log("warn", "open-to-all", exposure);
+    } else {
+      log.log("warn", "own-machine-only", `While authentication is off, ${CLOSED.machine}`);
     }
   };
   if (exposure !== null) {
@@ -233,7 +241,8 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf({ disk, config, credentials, supervisor }: Parts, server: Server, network: PeerLinks, users: Users & UserParts): AllPorts {
+function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users & UserParts): AllPorts {
+  const { disk, config, credentials, supervisor, log } = parts;
   const services = {
     server,
     config,
@@ -255,7 +264,8 @@ function portsOf({ disk, config, credentials, supervisor }: Parts, server: Serve
       ],
     },
   };
-  const peers = { exchange: exchangeHandler(network), messageBytesMax: PEER_MESSAGE_BYTES_MAX };
+  const exchange = refusingLaxStart(exchangeHandler(network), config, server, log);
+  const peers = { exchange, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const forClients = clientServices(services);
   const metrics = metricsPage(() => ({
     status: server.status(),

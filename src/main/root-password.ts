@@ -15,7 +15,8 @@ const READ_MS = 5000;
 const AGAIN_MS = 250;
 
 const WARNINGS = {
-  "users-off": "Users are off: a root password counts only for a new cluster. `synod auth enable` turns them on.",
+  "users-off":
+    "Users are off: a root password counts only for a new cluster. Unless open_to_all is true, this server serves only holders of the secret. Run `synod user add root` and `synod auth enable` with --secret-file, or remove the setting.",
   "root-password-unused":
     "The root password of this server's settings is not root's: the cluster was founded with another, or it was changed since. Correct or remove the setting; `synod user passwd root` sets a new one.",
   "root-password-spaces":

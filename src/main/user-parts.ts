@@ -13,6 +13,7 @@ import { NodeClock } from "./adapters/node-clock.js";
 import { NodeCrypto } from "./adapters/node-crypto.js";
 import { NodeRandom } from "./adapters/node-random.js";
 import { RootPasswordCheck } from "./root-password.js";
+import { refuseEmptyPassword } from "./settings/closing.js";
 import { SettingError } from "./settings/raw-settings.js";
 import { readSecretText } from "./settings/secret-file.js";
 
@@ -23,8 +24,14 @@ export type UserParts = Pick<UsersOptions, "passwords" | "audit" | "random" | "c
   readonly rootPassword: RootPasswordCheck;
 };
 
-/** `isNew`: the data directory belongs to no cluster yet. Rejects with a `SettingError`, which never quotes what a file holds. */
-export async function openUserParts(config: ServerConfig, log: Logger, isNew: boolean): Promise<UserParts> {
+/** `isNew`: it belongs to no cluster yet. A restored one may have data all the same. */
+type Directory = { readonly isNew: boolean; readonly hasData: boolean };
+
+/** Rejects with a `SettingError`, which never quotes what a file holds. */
+export async function openUserParts(config: ServerConfig, log: Logger, { isNew, hasData }: Directory): Promise<UserParts> {
+  if (!hasData) {
+    refuseEmptyPassword(config);
+  }
   const password = isNew ? await rootPasswordOf(config) : await leftOverPasswordOf(config).catch(() => null);
   const ports = { random: new NodeRandom(), crypto: new NodeCrypto() };
   const passwords = new Passwords({ ...ports, clock: new NodeClock(), cost: config.bcryptCost });

@@ -81,7 +81,7 @@ export class Cluster {
         replicas: index < founders ? (options.replicasOf?.(index, founding) ?? founding) : [],
         join: index < founders ? [] : founding,
         settings: options.settings ?? {},
-        env: serverTimeouts(size),
+        env: { ...serverTimeouts(size), ...(machines && { SYNOD_OPEN_TO_ALL: "true" }) }, // the test calls from another machine
         client: this.observer,
         elsewhere: (usual) => {
           const command = commandOf(usual, index);

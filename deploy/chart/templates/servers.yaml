@@ -20,6 +20,8 @@
 }}
 {{- if .Values.users }}
 {{- $_ := set $settings "root_password_file" "/etc/synod/secret/root-password" }}
+{{- else if not .Values.tls.clientCertificates }}
+{{- $_ := set $settings "open_to_all" "true" }}
 {{- end }}
 {{- if .Values.tls.secretName }}
 {{- $_ := merge $settings (dict "cert" "/etc/synod/tls/tls.crt" "key" "/etc/synod/tls/tls.key") }}

@@ -21,6 +21,8 @@ import { trailersOf } from "./terms/synod-errors.js";
  * | `owner`     | knows the secret, or has the console's token | the same                            |
  * | `server`    | knows the secret, or has a peer certificate  | the same                            |
  *
+ * While users are off, a rule that would ask for a user admits nobody outside the server's `Audience`.
+ *
  * With `admin_from: certificate`, the default with etcd's flags, `copier` admits every client: each may read all keys anyway. A copy that
  * holds more than keys is for fewer, so its handler asks `refusalOfSecrets` too.
  */
@@ -33,6 +35,7 @@ export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "a
 export type Admission = "anybody" | "encrypted" | "proved";
 
 export type AdminFrom = ServerConfig["adminFrom"];
+export type Audience = ServerConfig["audience"];
 type Barred = Required<Rejection>;
 
 /** Whether the rule asks for a user while users are on. The others stay as they are. */
@@ -111,6 +114,26 @@ export function refusalWithoutUsers(rule: Rule, caller: Caller, adminFrom: Admin
   const message = caller.isPage === true && caller.token === undefined ? PAGE_REASON : `${flaw}${reason}`;
   const lacksProof = caller.proof === null && rule !== "admin" && rule !== "copier";
   return barred(lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message, caller);
+}
+
+const TO_OPEN = "restart the server with --open-to-all true (SYNOD_OPEN_TO_ALL=true)";
+
+/** Whom a server without users serves, and how others get in. For its refusals, its log and its status. */
+export const CLOSED = {
+  machine: `this server serves only its own machine and holders of the cluster's secret (--secret-file). To let others log in, run \`synod user add root\` and \`synod auth enable\` on its machine. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
+  operators: `this server, which has a root password, serves only holders of the cluster's secret (--secret-file). That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without users, remove the password from the settings, or ${TO_OPEN}.`,
+} as const;
+
+/** Why `caller` is not served while users are off. `isKnown`: the server has the cluster's data, and so its users. */
+export function refusalOfOutsider(caller: Caller, audience: Audience, isKnown: boolean): Barred | undefined {
+  if (audience === "everybody" || isOperator(caller)) {
+    return undefined;
+  }
+  if (audience === "machine" && (caller.isLoopback || caller.hasOwnAddress === true || caller.proof !== null)) {
+    return undefined;
+  }
+  const reason = isKnown ? "Authentication is off, so" : "Until it learns that authentication is on,";
+  return barred(GRPC_STATUS.PERMISSION_DENIED, `${reason} ${CLOSED[audience]} Nothing was changed.`, caller);
 }
 
 /** A refusal whose message has the remedy. */

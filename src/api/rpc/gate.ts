@@ -185,7 +185,7 @@ export class Gate {
   private isClear(door: GatedMethod, who: Who): boolean {
     const { access } = door;
     if (!this.guard.server.store.auth.isEnabled || !needsUser(access)) {
-      return refusalWithoutUsers(access, who.caller, this.adminFrom) === undefined;
+      return refusalWithoutUsers(access, who.caller, this.adminFrom) === undefined && !this.isOutsider(who);
     }
     const lack = who.lack();
     if (lack === undefined) {
@@ -193,6 +193,11 @@ export class Gate {
     }
     // A token that could not be checked must end the stream: its client would take the refusal of a request as final.
     return door.checksEachRequest === true && lack.status !== GRPC_STATUS.UNAVAILABLE && lack.status !== GRPC_STATUS.RESOURCE_EXHAUSTED;
+  }
+
+  /** Whether users are off, and the caller is not among those whom this server then serves. */
+  private isOutsider(who: Who): boolean {
+    return !this.guard.server.store.auth.isEnabled && who.lack() !== undefined;
   }
 
   /** Whether the call only reads, and no quorum can be asked who is root: operators take snapshots to rescue such a cluster. */
@@ -246,10 +251,10 @@ export class Gate {
     const { server } = this.guard;
     if (this.isClear(door, who)) {
       then(who);
-    } else if (!server.store.auth.isEnabled) {
+    } else if (!server.store.auth.isEnabled && !this.isOutsider(who)) {
       then(this.authorize(call, who));
     } else if (who.lack() !== undefined || !needsUser(door.access)) {
-      // The right may just have been granted. Without a quorum's word the refusal stands.
+      // The right may just have been granted, or users turned on. Without a quorum's word the refusal stands.
       who.confirmRights((isConfirmed) => {
         const verdict = this.authorize(call, who);
         verdict instanceof Who && !isConfirmed ? this.confirm(call, who) : then(verdict);
@@ -273,7 +278,7 @@ export class Gate {
   private refusalOf({ door, message }: Pick<Held, "door" | "message">, who: Who): Failure | undefined {
     const { access } = door;
     const about = () => (message === undefined ? {} : aboutRequest(door, message, who));
-    if (this.guard.server.store.auth.isEnabled && needsUser(access)) {
+    if ((this.guard.server.store.auth.isEnabled && needsUser(access)) || this.isOutsider(who)) {
       const failure = who.check(undefined, about);
       return failure && { ...failure, trailers: failure.trailers.length > 0 ? failure.trailers : OUTCOME_TRAILERS["not-applied"] };
     }

@@ -19,7 +19,7 @@ import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { GrpcStatus } from "../../grpc/terms/status.js";
 import type { Micros } from "../../paxos/terms/ids.js";
-import { type Rule, rightOf } from "./access.js";
+import { type Audience, needsUser, type Rule, refusalOfOutsider, rightOf } from "./access.js";
 import type { Audit } from "./audit/audit.js";
 import { type About, audited } from "./audit/writes.js";
 import type { Logins } from "./auth/logins.js";
@@ -45,6 +45,8 @@ export type AuthContext = {
   readonly logins: Pick<Logins, "identify" | "lapseOf" | "hold">;
   readonly audit: Pick<Audit, "isOn" | "wantsWrites" | "record">;
   readonly clients?: ClientLog;
+  /** Default: everybody. */
+  readonly audience?: Audience;
 };
 
 /** What all calls of a method share. `refusalStatus` replaces the status of every refusal. */
@@ -110,7 +112,7 @@ export class Who {
   lack(right: Right = rightOf(this.context.access)): Failure | undefined {
     const { auth } = this;
     if (!auth.isEnabled) {
-      return undefined;
+      return this.lackWithoutUsers();
     }
     const verdict = this.current();
     if ("status" in verdict) {
@@ -131,7 +133,7 @@ export class Who {
   }
 
   checkRead(keys: Keys): Failure | undefined {
-    return this.auth.isEnabled ? this.check(toRead(keys), keys) : undefined;
+    return this.auth.isEnabled || this.lackWithoutUsers() !== undefined ? this.check(toRead(keys), keys) : undefined;
   }
 
   /** Calls `then` once this server knows all changes of rights that were acknowledged before, or has failed to learn them. */
@@ -188,6 +190,13 @@ export class Who {
   /** Logs that a limit has acted on the call, where its status does not show that. */
   logLimit(reason: string, code?: LogCode): void {
     this.context.guard.clients?.onLimit(this.caller.address, reason, undefined, code);
+  }
+
+  private lackWithoutUsers(): Failure | undefined {
+    const { guard, access } = this.context;
+    const { audience = "everybody", server } = guard;
+    const refusal = audience !== "everybody" && needsUser(access) && refusalOfOutsider(this.caller, audience, server.knowledge.has("data"));
+    return refusal ? { status: refusal.status, text: refusal.message, trailers: refusal.trailers } : undefined;
   }
 
   private audited(command: Command, waiter: WriteWaiter, number?: WriteNumber): WriteWaiter {

@@ -25,8 +25,10 @@ export type Proof =
 export type Caller = {
   /** `address:port`, for people. */
   readonly address: string;
-  /** Whether it is a process of this machine. */
+  /** Whether it came over loopback or a Unix socket. */
   readonly isLoopback: boolean;
+  /** Whether it came from another of this machine's addresses. */
+  readonly hasOwnAddress?: boolean;
   /** Whether the connection is protected against eavesdropping and tampering. */
   readonly isEncrypted: boolean;
   /** Whether it came to an address that the operator has exempted from TLS and certificates. */

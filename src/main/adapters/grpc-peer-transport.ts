@@ -35,6 +35,8 @@ export type GrpcPeerTransportOptions = {
   /** How this server and its peers prove who they are; read for each connection. */
   readonly security: (refusals: number) => Security | undefined;
   readonly clock: Clock;
+  /** Further headers of each stream. */
+  readonly headers?: Metadata;
 };
 
 export function grpcPeerTransport(options: GrpcPeerTransportOptions): PeerTransport {
@@ -115,7 +117,7 @@ class ExchangeCall implements OutboundStream {
       const isFirst = this.phase === "dialled";
       this.phase = phase;
       if (isFirst) {
-        this.begin([...buildHeaders(options.build()), [TO, peer], [RUN, run]]);
+        this.begin([...buildHeaders(options.build()), ...(options.headers ?? []), [TO, peer], [RUN, run]]);
       }
     };
     this.channel = options.connect(settings, {

@@ -68,7 +68,7 @@ export function configOf({ inMemory, onLog, rootPassword, ...settings }: ServerO
   if (rootPassword !== undefined && typeof rootPassword !== "string") {
     throw new SettingError(`option rootPassword has the type ${typeof rootPassword}; it must be a string`);
   }
-  const secrets = { secret: PROCESS_SECRET, rootPassword };
+  const secrets = { secret: PROCESS_SECRET, rootPassword, emptyRootPassword: rootPassword === "" ? "option rootPassword" : undefined };
   const { config } = resolveServerConfig({ layers, warnings: [], version: VERSION, ...secrets, workingDir: process.cwd() });
   if (inMemory === true && config.selfSigned === "true") {
     throw new SettingError("option selfSigned keeps its certificate in the data directory; give dataDir in place of inMemory");

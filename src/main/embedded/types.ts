@@ -122,6 +122,8 @@ export type ClusterOptions = {
   readonly bumpRevision?: number;
   /** After etcdutl's restore, without bump_revision: make no step, as a mirror needs. */
   readonly keepRevisions?: boolean;
+  /** Whether other machines are served while users are off; auto: only with `clientCa`, and without a root password. */
+  readonly openToAll?: boolean | "auto";
   /** Whether a client without a token is the user that its certificate names. */
   readonly certUsers?: boolean;
   /** Whether etcd's MemberList needs no login while users are on, for older Patroni. */

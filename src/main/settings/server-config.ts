@@ -8,11 +8,12 @@ import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../ba
 import { LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../core/server/terms/config.js";
 import { bufferBytes, connectionsWithinMemory } from "../../core/server/terms/memory.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";
+import { audienceOf } from "./closing.js";
 import { connectionsWithin } from "./open-files.js";
 import { checkAll, merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { usualSecretFile } from "./secret-file.js";
 import { serverAddresses } from "./server-addresses.js";
-import { allowedFor, SETTINGS, type Setting, settingNamed } from "./settings.js";
+import { allowedFor, flagOf, SETTINGS, type Setting, settingNamed } from "./settings.js";
 import { tlsSettings } from "./tls-settings.js";
 
 /** One line of `synod config show`. */
@@ -30,12 +31,14 @@ export type ResolveOptions = {
   readonly layers: readonly RawSettings[];
   readonly warnings: readonly string[];
   /** The values of etcd's flags, from which some layers were translated. */
-  readonly etcdFlags?: ReadonlyMap<string, { readonly text: string }>;
+  readonly etcdFlags?: ReadonlyMap<string, { readonly text: string; readonly origin: Origin }>;
   readonly version: string;
   /** The value of SYNOD_SECRET. */
   readonly secret?: string | undefined;
   /** The value of SYNOD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD. */
   readonly rootPassword?: string | undefined;
+  /** See `ServerConfig`. */
+  readonly emptyRootPassword?: string | undefined;
   /** The most files that the server may open; without it the connections are not bounded by them. */
   readonly openFiles?: number;
   /** Relative paths start here. */
@@ -77,6 +80,11 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
   if (tls.clientCertificate === null && addresses.metricsTlsListen.length > 0) {
     throw new SettingError("metrics_tls_listen is set and cert is not", "metrics_listen, or cert and key");
   }
+  const root = {
+    rootPasswordFile: path("root_password_file") ?? null,
+    rootPassword: overridesEnvironment(merged, "root_password_file") ? null : options.rootPassword || null,
+  };
+  const needsPassword = (root.rootPassword ?? root.rootPasswordFile) === null && scalars.openToAll !== "true";
   const config: ServerConfig = {
     version: options.version,
     ...scalars,
@@ -93,8 +101,9 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     secret: overridesEnvironment(merged, "secret_file") ? null : (options.secret ?? null),
     ...tls,
     foundedFile: foundedFile(path("founded_file"), dataDir),
-    rootPasswordFile: path("root_password_file") ?? null,
-    rootPassword: overridesEnvironment(merged, "root_password_file") ? null : (options.rootPassword ?? null),
+    ...root,
+    emptyRootPassword: needsPassword ? options.emptyRootPassword : undefined,
+    audience: audienceOf({ ...scalars, ...tls, ...root }, hasEtcdFlags(options)),
     ...jwtFiles(path, scalars),
     auditLog: auditFile(path, scalars),
     logFile: path("log_file") ?? null,
@@ -111,6 +120,11 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ],
   };
   return { config, shown: showSettings(options) };
+}
+
+/** Flags that both have, such as --data-dir, do not tell that the server stands in for etcd. */
+function hasEtcdFlags({ etcdFlags }: ResolveOptions): boolean {
+  return [...(etcdFlags?.values() ?? [])].some(({ origin }) => !SETTINGS.some((setting) => flagOf(setting) === origin.where));
 }
 
 /** Every setting with the value and origin that win, whether or not a server could start with them. */

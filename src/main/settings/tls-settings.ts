@@ -9,7 +9,7 @@ import { settingNamed } from "./settings.js";
 
 type TlsSettings = Pick<
   ServerConfig,
-  "clientCertificate" | "peerCertificate" | "peerNames" | "plainText" | "selfSigned" | "cipherSuites" | "warnings"
+  "clientCertificate" | "peerCertificate" | "peerNames" | "plainText" | "isPlainTextChosen" | "selfSigned" | "cipherSuites" | "warnings"
 >;
 
 /** The absolute path that a setting was given; undefined where it was not. */
@@ -61,6 +61,13 @@ export function tlsSettings(merged: RawSettings, scalars: ScalarSettings, path: 
   const { cipherSuites, warnings } = suitesOf(merged, scalars, (client ?? peer) !== null);
   const [names, gatewayCert] = [merged.has("client_ca") && listOf(merged, "client_names"), path("gateway_cert")];
   const idle = Object.entries(NEEDS).filter(([name, needed]) => merged.has(name) && !merged.has(needed));
+  const lacksCa = ([name, needed]: readonly [string, string]): string =>
+    `${described(merged, name)} has no effect without ${etcdNameOf(needed, merged, name) ?? needed}: no certificate is checked`;
+  // Beside http URLs, etcd's flags for certificates do nothing, and manifests rely on that. Peers still need the secret.
+  const dropped = idle.find(([name, needed]) => needed === "client_ca" && (client !== null || !isByEtcdName(merged, name)));
+  if (dropped !== undefined) {
+    throw new SettingError(lacksCa(dropped), "adding the CA that signs the certificates of clients, or removing this setting");
+  }
   return {
     clientCertificate: client && { ...client, ...restrictionsOf("client"), ...(names && { names }), ...(gatewayCert && { gatewayCert }) },
     peerCertificate: peer && {
@@ -70,14 +77,12 @@ export function tlsSettings(merged: RawSettings, scalars: ScalarSettings, path: 
     },
     peerNames: listOf(merged, "peer_names"),
     plainText: allowsPlainText(scalars, client),
+    isPlainTextChosen: scalars.plainText === "true",
     selfSigned: isSelfSigned ? "true" : "false",
     cipherSuites,
     warnings: [
       ...warnings,
-      ...idle.map(
-        ([name, needed]) =>
-          `${described(merged, name)} has no effect without ${etcdNameOf(needed, merged, name) ?? needed}: no certificate is checked`,
-      ),
+      ...idle.map(lacksCa),
       ...(scalars.selfSigned === "true" && !isSelfSigned ? [`${described(merged, "self_signed")} has no effect, because cert is set`] : []),
     ],
   };
@@ -94,6 +99,10 @@ function etcdNameOf(name: string, merged: RawSettings, beside: string): string |
     return flag?.replace("--", "ETCD_").replaceAll("-", "_").toUpperCase();
   }
   return /(-file|allowed-cn|allowed-hostname)$/.test(where) ? flag : undefined;
+}
+
+function isByEtcdName(merged: RawSettings, name: string): boolean {
+  return etcdNameOf("client_ca", merged, name) !== undefined || /crlfile$/i.test(merged.get(name)?.[0]?.origin.where ?? "");
 }
 
 /** The items of a setting with commas; null if it is not given. As in CSV, an item in double quotes may have commas, or be empty. */

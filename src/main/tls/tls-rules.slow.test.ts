@@ -385,7 +385,10 @@ test("a self-signed certificate is made once, and anew for another host or befor
 test("a setting that cannot be obeyed is refused or warned of", () => {
   const [good = ""] = SUITES.keys();
   const warned = (settings: Record<string, string>): string => configOf(settings).warnings.join();
-  for (const name of ["client_crl", "client_cert_hosts", "peer_crl", "peer_cert_hosts", "peer_names"]) {
+  for (const name of ["client_crl", "client_cert_hosts"]) {
+    assert.throws(() => configOf({ [name]: "x" }), /has no effect without client_ca/);
+  }
+  for (const name of ["peer_crl", "peer_cert_hosts", "peer_names"]) {
     assert.match(warned({ [name]: "x" }), new RegExp(`^${name} \\(here\\) has no effect without`));
   }
   assert.match(warned({ ...CLIENTS, self_signed: "true" }), /no effect, because cert is set/);

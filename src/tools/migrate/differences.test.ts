@@ -60,7 +60,7 @@ const ROWS: ReadonlyArray<readonly [start: string, toSynod: string, toEtcd?: str
   ["config-file=tls.yaml", ""],
   ["ETCD_CONFIG_FILE=tls.yaml ETCD_DATA_DIR=d ETCD_NAME=other", ""],
   [
-    "config-file=tls.yaml ETCD_DATA_DIR=d ETCD_LISTEN_CLIENT_URLS=http://10.0.0.1:2379 ETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.1:2379",
+    "config-file=tls.yaml plain-text=true ETCD_LISTEN_CLIENT_URLS=http://10.0.0.1:2379 ETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.1:2379",
     "plain-text tls-addresses advertised-url certificate client-ca cert-users",
   ],
   [
@@ -68,7 +68,10 @@ const ROWS: ReadonlyArray<readonly [start: string, toSynod: string, toEtcd?: str
     "plain-text tls-addresses advertised-url certificate",
   ],
   ["config-file=plain.yaml data-dir=e", "data-dir"],
-  ["config-file=tls.yaml client-cert-auth=false", "cert-users"],
+  ["config-file=tls.yaml cert-users=false", "cert-users"],
+  [`${PLAIN} ETCD_ROOT_PASSWORD=late`, "root-password", ""],
+  [`${PLAIN} ETCD_ROOT_PASSWORD=late SYNOD_OPEN_TO_ALL=true`, ""],
+  [`${TLS} SYNOD_CLIENT_CRL=`, ""],
   ["config-file=tls.yaml ETCD_TRUSTED_CA_FILE=same-ca", ""],
   ["config-file=tls.yaml ETCD_TRUSTED_CA_FILE=other-ca", "client-ca"],
   ["config-file=tls.yaml ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381", "metrics-addresses"],

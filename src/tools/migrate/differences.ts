@@ -68,6 +68,12 @@ const openPeerPort: Rule = ({ old, next, hasUsers }) => {
     : `without https and --peer-trusted-ca-file, anybody who reaches ${textOf(open)} can act as a member`;
 };
 
+/** etcd ignores a root password. */
+const lateRootPassword: Rule = ({ old, next, hasUsers }) =>
+  next.needsUsers && !old.needsUsers && !hasUsers
+    ? "authentication is off, so with a root password in its settings Synod would serve only holders of the secret"
+    : undefined;
+
 /** The differences of settings. docs/etcd/migration.md lists the same names. */
 const RULES = {
   "data-dir": rule("the data directory", (one) => one.dataDir),
@@ -89,6 +95,7 @@ const RULES = {
   "host-whitelist": rule("listed host names", (one) => one.hosts),
   "strict-hosts": rule("programs must use a listed host name", (one) => one.hasStrictHosts === true),
   passwords: rule("logins by password are refused (an empty --auth-token)", (one) => one.refusesPasswords === true),
+  "root-password": lateRootPassword,
   "peer-addresses": rule("addresses for peers", (one) => one.peerListen),
   "open-peer-port": openPeerPort,
   "peer-ca": rule("the CA of peers", (one) => one.peerCa, keepsFile),

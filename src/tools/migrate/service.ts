@@ -53,7 +53,8 @@ const TLS_KEY =
 
 /** Throws `SettingError` or `CliError`. */
 export function readAs(store: StoreName, start: Start): Reading {
-  const { flags, text, variables, workingDir } = start;
+  const { flags, text, workingDir } = start;
+  const variables = Object.fromEntries(Object.entries(start.variables).filter(([, value]) => value !== "")); // the operator removes them so
   const read = () => (store === "etcd" ? sourcesOfEtcd(start) : readSources(text, flags, variables, YAML_READERS));
   try {
     const sources = inFolder(workingDir, read);
@@ -154,6 +155,7 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
     jwtKey: config.jwtKey ?? undefined,
     jwtPublicKey: config.jwtPublicKey ?? undefined,
     tokenTtlMs: config.tokenTtlMs,
+    needsUsers: config.audience === "operators",
     hasLocalAdmin: config.adminFrom === "loopback",
     hasOpenMemberList: config.openMemberList === "true",
     hasOpenStatus: config.openStatus === "true",

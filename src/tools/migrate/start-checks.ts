@@ -26,7 +26,7 @@ function credentialsOf(config: ServerConfig, readsSecret: boolean): Credentials 
 
 /** Rejects if a certificate or a key for tokens cannot be used, and warns of one that expires. */
 export async function checkNamedFiles(config: ServerConfig): Promise<void> {
-  await openUserParts({ ...config, auditLog: null }, SILENT_LOGGER, false);
+  await openUserParts({ ...config, auditLog: null }, SILENT_LOGGER, { isNew: false, hasData: true });
   for (const warning of credentialsOf(config, false).warnings) {
     warn(warning);
   }

@@ -14,6 +14,7 @@ const PROTECTING = [
   "self_signed",
   "client_ca",
   "client_crl",
+  "client_names",
   "client_cert_hosts",
   "plain_text",
   "peer_cert",

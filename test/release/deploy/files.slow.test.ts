@@ -56,6 +56,13 @@ test("a server takes the chart's settings, and those of the values as they were 
   await settingsOf(["--replica", FOUNDERS], { ...variables, SYNOD_ROOT_PASSWORD_FILE: devNull }); // only a pod has that file
 });
 
+test("the chart opens its servers only if it has neither users nor client certificates", { skip: missing("helm") }, async () => {
+  const isOpen = async (values: string): Promise<boolean> =>
+    JSON.stringify((await render([], values)).StatefulSet).includes('{"name":"SYNOD_OPEN_TO_ALL","value":"true"}');
+  const certified = "users: false\ntls: { secretName: tls, clientCertificates: true }";
+  assert.deepEqual(await Promise.all(["users: true", "users: false", certified].map(isOpen)), [false, true, false]);
+});
+
 test("each pod gets its own coordinator_priority", { skip: missing("helm") }, async () => {
   const script: string = (await render([], "coordinatorPriorities: [2, 1]")).StatefulSet.spec.template.spec.containers[0].command[2];
   const shown = script.replaceAll("exec synod server", "exec echo $SYNOD_COORDINATOR_PRIORITY");

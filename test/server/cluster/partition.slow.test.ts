@@ -64,7 +64,12 @@ function startServers(network: CutNetwork, folder: string) {
   const replicas = hosts.map((host) => `replica:'${network.addressOf(host)}:9000'`).join(" ");
   return hosts.map((host) => {
     const at = network.addressOf(host);
-    const settings = textFormat({ my_addr: `${at}:8000`, my_paxos: `${at}:9000`, data_dir: join(folder, `server-${host}`) });
+    const settings = textFormat({
+      my_addr: `${at}:8000`,
+      my_paxos: `${at}:9000`,
+      data_dir: join(folder, `server-${host}`),
+      open_to_all: "true",
+    });
     const [command = "", ...args] = network.commandOn(host, [process.execPath, SYNOD, "server", `${settings} ${replicas}`]);
     const server = startProgram(command, args);
     let log = "";

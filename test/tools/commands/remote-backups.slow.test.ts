@@ -50,7 +50,9 @@ async function remoteServer(flags: string) {
 }
 
 await networkTest(import.meta.url, "with Synod's flags the secret suffices for snapshots and the archiver", 120_000, async () => {
-  const { succeeds, isRefused, archives, kill } = await remoteServer("--my-addr=HOST:2379 --my-paxos=HOST:2380 --replica=HOST:2380");
+  const { succeeds, isRefused, archives, kill } = await remoteServer(
+    "--my-addr=HOST:2379 --my-paxos=HOST:2380 --replica=HOST:2380 --open-to-all=true",
+  );
   await isRefused(SAVE, /--secret-file/);
   await isRefused(`archive run ${fileOf("refused")}`, /--secret-file/);
   await succeeds(`${SAVE} ${WITH_SECRET}`);

@@ -31,11 +31,12 @@ function hostOn(network: CutNetwork, index: number): Host {
   }
   const PATH = [dirname(SYNOD), dirname(process.execPath), process.env["PATH"]].join(delimiter);
   const env = { PATH, HOME: folder, TMPDIR: join(folder, "var/tmp"), NO_COLOR: "1", AWS_EC2_METADATA_DISABLED: "true" };
+  const opening = { SYNOD_OPEN_TO_ALL: "true" }; // the drills call from the operator's machine, also while users are off
   const shell = (script: string, variables: Variables): readonly string[] => {
     const pairs = Object.entries(variables).map((pair) => pair.join("="));
     return network.commandOn(index, ["env", "-i", ...pairs, "bash", "--norc", "-ec", localized(script, folder)]);
   };
-  return new Host({ address, folder, env, shell });
+  return new Host({ address, folder, env: { ...env, ...opening }, shell });
 }
 
 export class Site {

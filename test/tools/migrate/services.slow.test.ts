@@ -112,8 +112,8 @@ const LAYOUTS: Readonly<Record<string, readonly [(parts: Parts) => Layout, toSyn
   "a list of hosts": [({ plain }) => ({ flags: { ...plain, "host-whitelist": "db.test" } }), ["plain"]],
   "flags with TLS, and the CA and the CRL in variables": [({ tls }) => ({ flags: tls, variables: { ...CA, ...CRL } }), ["good"]],
   "a file with TLS, and a unit's own data directory": [({ tls }) => ({ file: tls, variables: { "data-dir": "unused" } }), [ANY_TLS]],
-  "a file with mutual TLS, and a unit's http URLs": [
-    ({ tls, http }) => ({ file: { ...tls, ...CA }, variables: { "data-dir": "data", ...http } }),
+  "a file with mutual TLS, and a unit's http URLs beside plain_text": [
+    ({ tls, http }) => ({ file: { ...tls, ...CA }, variables: { "data-dir": "data", ...http }, own: { SYNOD_PLAIN_TEXT: "true" } }),
     ["good revoked", TO_PLAIN],
     ["plain", TO_PLAIN],
   ],
@@ -176,7 +176,7 @@ test("a variable that is removed for check lets the move pass, and verify finds 
   const withUnit = install(one, {
     file: { ...tls, ...CA },
     variables: http,
-    own: { ETCD_BACKUP_KEY: "hidden", ETCD_ROOT_PASSWORD: "hidden" },
+    own: { ETCD_BACKUP_KEY: "hidden", ETCD_ROOT_PASSWORD: "hidden", SYNOD_OPEN_TO_ALL: "true" },
   });
   await serve(one, withUnit("etcd"), "good revoked");
   await one.run("etcdctl put a 1");
@@ -191,7 +191,8 @@ test("a variable that is removed for check lets the move pass, and verify finds 
   await one.run("cp etcd.yaml checked.yaml; echo 'max-txn-ops: 5' >> etcd.yaml");
   await one.refuses(untyped("switch"), /- txn-ops: .* 128 before, 5 after/, {}, 1);
   await one.run(`mv checked.yaml etcd.yaml; ${untyped("switch")}`);
-  await serve(one, withUnit("Synod"), "plain");
+  await one.refuses(withUnit("Synod"), /ETCD_LISTEN_CLIENT_URLS would override/, {}, 128);
+  await serve(one, `${withUnit("Synod")} --plain-text true`, "plain");
   await one.refuses(untyped("verify"), /- plain-text: addresses without TLS: none before/, {}, 1);
   await one.server?.status("SIGKILL");
   await serve(one, "synod server $FLAGS", "good revoked");

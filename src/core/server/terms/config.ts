@@ -284,6 +284,12 @@ export const SETTING_TABLE = {
     "/etc/synod/root-password",
     "file with the password of user root: a new cluster starts with authentication",
   ),
+  openToAll: choice(
+    "inherited",
+    ["auto", "true", "false"],
+    "auto",
+    "whether other machines are served while authentication is off; auto: with client_ca or etcd's flags, and no root password",
+  ),
   bcryptCost: number("cluster", "count", [4, 10, 31], "cost of new password hashes; each step doubles the time of a login"),
   tokenTtlMs: number(
     "cluster",
@@ -556,6 +562,15 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly logFile: string | null;
   /** The password itself, used instead of `rootPasswordFile`; null if not given. */
   readonly rootPassword: string | null;
+  /** The variable that should hold the root password and is empty, if that must stop a server without data. */
+  readonly emptyRootPassword?: string | undefined;
   /** Whether clients may connect without TLS. Default: unless there is a certificate for them. */
   readonly plainText: boolean;
+  /** Whether the operator has set plain_text to true. */
+  readonly isPlainTextChosen?: boolean;
+  /**
+   * Who is served while users are off. `operators`: holders of the secret or of a console's token; `machine`: also this machine's
+   * processes, and callers with a certificate.
+   */
+  readonly audience: "everybody" | "machine" | "operators";
 };

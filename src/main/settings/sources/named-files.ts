@@ -3,10 +3,14 @@ import { statSync } from "node:fs";
 import type { ServerConfig } from "../../../core/server/terms/config.js";
 import { badArgument, reasonOf } from "../../../terminal/errors.js";
 import { isInUse } from "../../../terminal/input/path.js";
+import { refuseEmptyPassword } from "../closing.js";
 import type { ResolvedConfig } from "../server-config.js";
 
-/** Throws `CliError`. A file that this user cannot look at passes, because the server may run as another. */
+/** Throws `CliError` or `SettingError`. A file that this user cannot look at passes, because the server may run as another. */
 export function checkFilesExist({ config, shown }: ResolvedConfig): void {
+  if (!isInUse(config.dataDir)) {
+    refuseEmptyPassword(config);
+  }
   const read: readonly unknown[] = filesRead(config);
   const missing = shown
     .filter(({ value }) => typeof value === "string" && read.includes(value) && isMissing(value))

@@ -5,6 +5,7 @@ import { type Environment, type Flags, textFlag, variable } from "../../../termi
 import { decodeText } from "../../../terminal/input/decode.js";
 import { isInUse, readPath } from "../../../terminal/input/path.js";
 import { strayAt } from "../../../terminal/output/text.js";
+import { checkLayers } from "../closing.js";
 import { openFilesMax } from "../open-files.js";
 import { merge, type RawSettings, type RawValue } from "../raw-settings.js";
 import { SECRET_VARIABLE } from "../secret-file.js";
@@ -31,6 +32,8 @@ export type Sources = {
   readonly secret: string | undefined;
   /** The value of SYNOD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD, which has no flag either. */
   readonly rootPassword: string | undefined;
+  /** See `ServerConfig`. */
+  readonly emptyRootPassword: string | undefined;
   /** See `openFilesMax`. */
   readonly openFiles: number;
 };
@@ -92,7 +95,9 @@ function gather({ text, flags, environment }: Input, reading: Reading, files: Ma
     layers.push(fromFile(textAt(path, flag === undefined ? "SYNOD_CONFIG" : "--config"), path, warn, yaml().own));
   }
   const readEtcdFile = (file: Value): Given => yaml().etcd(textAt(file.text, file.origin.where), file.text, warn);
-  const translate = etcdTranslator(merge(layers), flags, environment, readEtcdFile);
+  const own = merge(layers);
+  checkLayers(layers, own);
+  const translate = etcdTranslator(own, flags, environment, readEtcdFile);
   const { settings, notes, discovery, given } = translate(undefined);
   return {
     layers: [withPaths(settings, warn)],
@@ -103,8 +108,17 @@ function gather({ text, flags, environment }: Input, reading: Reading, files: Ma
     warnings: [...warnings],
     secret: variable(environment, SECRET_VARIABLE),
     rootPassword: variable(environment, "SYNOD_ROOT_PASSWORD") ?? variable(environment, "ETCD_ROOT_PASSWORD"),
+    emptyRootPassword: emptyRootPassword(environment),
     openFiles: openFilesMax(),
   };
+}
+
+/** A compose file passes an unset variable on as an empty one. Images of etcd take that only with ALLOW_NONE_AUTHENTICATION. */
+function emptyRootPassword(environment: Environment): string | undefined {
+  const names = ["SYNOD_ROOT_PASSWORD", "SYNOD_ROOT_PASSWORD_FILE", "ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE"];
+  return /^(yes|true|1)$/i.test(environment["ALLOW_NONE_AUTHENTICATION"] ?? "")
+    ? undefined
+    : names.find((name) => environment[name] === "");
 }
 
 /** Reads the paths among `settings`. In other settings, such as a name, bytes that are not UTF-8 do no harm. */

@@ -8,6 +8,7 @@ import { messageOf } from "../../../base/errors.js";
 import { nearest } from "../../../base/suggest.js";
 import { badArgument, CliError } from "../../../terminal/errors.js";
 import { lineFinder } from "../../../terminal/input/decode.js";
+import { CLOSING_SETTINGS, emptyError } from "../closing.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../raw-settings.js";
 import { SECRET_VARIABLE } from "../secret-file.js";
 import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../settings.js";
@@ -64,7 +65,7 @@ export function earlierValues(settings: RawSettings, setting: Setting, where: st
   return values;
 }
 
-/** Reads the SYNOD_* variables. `warnings` names the unknown ones. */
+/** Reads the SYNOD_* variables. `warnings` names the unknown ones. Throws `SettingError`. */
 export function fromEnvironment(environment: Readonly<Record<string, string | undefined>>): {
   readonly settings: RawSettings;
   readonly warnings: readonly string[];
@@ -75,6 +76,9 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
     const name = variableOf(setting);
     known.add(name);
     const text = environment[name];
+    if (text?.trim() === "" && CLOSING_SETTINGS.includes(setting.name)) {
+      throw emptyError(name);
+    }
     if (text !== undefined && text !== "") {
       settings.set(setting.name, split(setting, text, { layer: "environment", where: name }));
     }
@@ -109,6 +113,9 @@ export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings
     const texts = Array.isArray(given) ? given.map(String) : typeof given === "string" || typeof given === "boolean" ? [`${given}`] : [];
     const origin: Origin = { layer: "flag", where: flagOf(setting) };
     const values = texts.flatMap((text) => split(setting, text, origin));
+    if (texts.length > 0 && values.length === 0 && CLOSING_SETTINGS.includes(setting.name)) {
+      throw emptyError(origin.where);
+    }
     if (values.length > 0 && !(given === "" && EMPTY_IS_UNSET.test(setting.name))) {
       settings.set(setting.name, values);
     }

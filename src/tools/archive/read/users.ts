@@ -50,7 +50,7 @@ export function describeUsers({ users, match, savedMs }: ChosenUsers): string | 
     older: `${saved}, and older than the keys: they changed later, and no base has that.`,
     unknown: `${saved}. The archive does not tell whether they changed between then and this revision.`,
   };
-  const openness = users.isEnabled ? "" : " Authentication is off in this file, so anybody can read the restored keys.";
+  const openness = users.isEnabled ? "" : " Authentication is off in this file, so the restored keys need no login.";
   return doubts[match] && `${doubts[match]} Check them after the restore.${openness}`;
 }
 

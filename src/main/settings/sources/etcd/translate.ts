@@ -10,6 +10,7 @@ import { checkAll, type RawSettings, SettingError, throwAll } from "../../raw-se
 import { webOriginOf } from "../../server-addresses.js";
 import { showSettings } from "../../server-config.js";
 import { flagOf, SETTINGS } from "../../settings.js";
+import { checkContradictions } from "./contradictions.js";
 import { type Discovery, discoveryOf, refusalsOf, withDiscovered } from "./discovery.js";
 import { withFreePorts } from "./free-ports.js";
 import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, unknownVariables, type Value } from "./given.js";
@@ -41,7 +42,8 @@ export function etcdTranslator(
   environment: Environment,
   readFile: (path: Value) => Given,
 ): (owner: Owner, alias?: string, discovered?: readonly string[]) => Translated {
-  const direct: Given = new Map([...etcdVariables(environment), ...etcdFlags(flags)]);
+  const [ofVariables, ofFlags] = [etcdVariables(environment), etcdFlags(flags)];
+  const direct: Given = new Map([...ofVariables, ...ofFlags]);
   const address = OWN_ADDRESSES.find((name) => own.has(name));
   if (address !== undefined || direct.size === 0) {
     return () => untranslated(new Translation(direct, own), address);
@@ -52,6 +54,8 @@ export function etcdTranslator(
   const beaten = [...direct.values()].filter(({ name, origin }) => isFileFirst && origin.layer === "environment" && file.has(name));
   const stronger: Given = new Map([...direct].filter(([, value]) => !beaten.includes(value)));
   const overridden = [...file].flatMap(([name, value]) => ((stronger.get(name) ?? value).text === value.text ? [] : [value]));
+  checkContradictions(file, stronger, own);
+  checkContradictions(new Map([...ofVariables].filter(([, value]) => !beaten.includes(value))), ofFlags, own);
   const given = withFreePorts(mergeGiven(file, stronger));
   return (owner, alias, discovered = []) => {
     const to = new Translation(withDiscovered(given, discovered), own);

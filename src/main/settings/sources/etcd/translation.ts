@@ -1,4 +1,5 @@
 /** Settings while they are translated from etcd's flags. A translated value must never replace one from a stronger source. */
+import { checkOverride } from "../../closing.js";
 import { LAYERS, type Origin, type RawSettings, type RawValue } from "../../raw-settings.js";
 import type { Given, Value } from "./given.js";
 
@@ -24,16 +25,17 @@ export class Translation {
 
   /** Within one layer Synod's own name wins, so SYNOD_DATA_DIR beats ETCD_DATA_DIR. */
   set(setting: string, ...values: readonly Value[]): void {
-    const own = this.settings.get(setting)?.[0]?.origin;
-    const origin = values[0]?.origin;
-    if (origin === undefined) {
+    const translated = values.map(({ text, origin }) => ({ value: text, isQuoted: true, origin }));
+    const [[first], own] = [translated, this.settings.get(setting)?.[0]];
+    if (first === undefined) {
       return;
     }
-    if (own === undefined || own.where === origin.where || LAYERS.indexOf(origin.layer) < LAYERS.indexOf(own.layer)) {
-      this.settings.set(
-        setting,
-        values.map(({ text, origin }) => ({ value: text, isQuoted: true, origin })),
-      );
+    const { where, layer } = first.origin;
+    if (own === undefined || own.origin.where === where || LAYERS.indexOf(layer) < LAYERS.indexOf(own.origin.layer)) {
+      checkOverride(setting, own, first);
+      this.settings.set(setting, translated);
+    } else {
+      checkOverride(setting, first, own);
     }
   }
 

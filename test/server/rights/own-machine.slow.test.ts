@@ -1,0 +1,155 @@
+/** Whom a server without users serves. The servers run in network namespaces, so the test itself is another machine. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { Admin } from "../../../src/api/gen/admin_pb.js";
+import { Health } from "../../../src/api/gen/etcd/health_pb.js";
+import { Auth, KV } from "../../../src/api/gen/etcd/rpc_pb.js";
+import { declaredCalls } from "../../../src/api/testing/table.js";
+import { secretOf } from "../../../src/grpc/tls/secret.js";
+import { makeToken, TOKEN_MS } from "../../../src/main/http/token.js";
+import { CutNetwork } from "../../support/cut-network.js";
+import { Host } from "../../support/host.js";
+import { askHttp } from "../../support/http-ask.js";
+import { pemPath } from "../../support/measured.js";
+import { networkTest } from "../../support/own-network.js";
+import { SECRET, SYNOD } from "../../support/processes.js";
+import { until } from "../../support/wait.js";
+import { bytes, tokenOf } from "./people.js";
+import { underWay } from "./probes.js";
+import { type First, Visitor } from "./visitor.js";
+
+const CLOSED = /serves only its own machine.*auth enable.*client_ca.*--open-to-all true/;
+const secret = secretOf(Buffer.from(SECRET, "hex"));
+
+/** Two machines for servers, and the test's own. */
+function machines(): { readonly first: Host; readonly second: Host; readonly here: Host } {
+  const network = new CutNetwork(2);
+  const env = { PATH: `${dirname(SYNOD)}:${process.env["PATH"]}`, SYNOD_BCRYPT_COST: "4" };
+  const hostAt = (index: number): Host => {
+    const shell = (script: string): readonly string[] => network.commandOn(index, ["sh", "-ec", script]);
+    return new Host({ folder: join(tmpdir(), `host${index}`), address: network.addressOf(index), env, shell });
+  };
+  return { first: hostAt(0), second: hostAt(1), here: new Host({ folder: join(tmpdir(), "here"), env }) };
+}
+
+function serverOn({ address }: Host, flags = `--replica ${address}:9000`): string {
+  return `synod server --my-addr ${address}:8000 --my-paxos ${address}:9000 --data-dir data ${flags}`;
+}
+
+/** Every call that is not for everybody, by every transport, whose answer is not the refusal. */
+async function callsOpenTo(stranger: Visitor): Promise<readonly string[]> {
+  const open: string[] = [];
+  const { client } = await declaredCalls();
+  for (const { method, path, routes, kind, access } of client.filter(({ access }) => access !== "everybody")) {
+    const ways: Record<string, () => Promise<First>> = { gRPC: () => stranger.grpc(method, {}, path) };
+    for (const route of routes) {
+      ways[route] = () => stranger.json(method, {}, route);
+    }
+    // The other rules refuse a WebSocket before it opens, with their own remedy.
+    for (const route of kind === "streaming" && (access === "reader" || access === "writer") ? routes : []) {
+      ways[`WebSocket ${route}`] = () => stranger.webSocket(method, {}, route);
+    }
+    const refusal = /admin|copier|operator|owner/.test(access) ? /--secret-file/ : CLOSED;
+    for (const [way, ask] of Object.entries(ways)) {
+      const { text } = await ask();
+      open.push(...(refusal.test(text) ? [] : [`${path} by ${way}: ${text}`]));
+    }
+  }
+  return open;
+}
+
+await networkTest(import.meta.url, "a server without users serves only its own machine, probes and operators", 120_000, async () => {
+  const { first, here } = machines();
+  const endpoint = `${first.address}:8000`;
+  await first.run(
+    "ip address add 10.94.0.1/32 dev eth0; ip address add fd00::1/64 dev eth0 nodad; ip address add fd00::2/64 dev eth0 nodad",
+  );
+  const server = await first.serve(`${serverOn(first)} --client-listen [::]:8000,unix://${first.path("socket")}`);
+  await first.run(`synod put city Paris --endpoints ${endpoint}`);
+  await server.prints(/own-machine-only/);
+
+  const stranger = new Visitor(endpoint);
+  deepEqual(await callsOpenTo(stranger), []);
+  for (const path of ["/livez", "/readyz", "/health", "/metrics", "/version"]) {
+    equal((await askHttp(endpoint, path, "", { method: "GET" })).status, 200, path);
+  }
+  await stranger.call(Health.method.check, {});
+  match((await here.attempt(`synod put city Rome --endpoints ${endpoint}`)).stderr, CLOSED);
+
+  const ownWays = [
+    "http://127.0.0.1:8000",
+    "http://[::1]:8000",
+    "http://[fd00::1]:8000",
+    "--interface fd00::2 http://[fd00::1]:8000",
+    `--interface 10.94.0.1 http://${endpoint}`,
+    "--unix-socket socket http://localhost",
+  ];
+  for (const way of ownWays) {
+    match(await first.run(`curl -sSg --noproxy '*' -d '{"key":"Y2l0eQ=="}' ${way}/v3/kv/range`), /UGFyaXM=/, way);
+  }
+
+  match(await here.run(`synod status --endpoints ${endpoint}`), /healthy/);
+  const operator = new Visitor(endpoint, { security: { kind: "secret", secrets: [secret] } });
+  const token = makeToken(secret, (await operator.call(Admin.method.status, {})).clusterId, Date.now() + TOKEN_MS);
+  const page = new Visitor(endpoint, { token, origin: `http://${endpoint}` });
+  equal((await page.json(KV.method.put, { key: bytes("page") }, "/v3/kv/put")).text, "");
+  stranger.close();
+  operator.close();
+  await first.stop();
+});
+
+await networkTest(import.meta.url, "users let other machines in, and `auth disable` ends their calls", 120_000, async () => {
+  const { first, second, here } = machines();
+  const [endpoint, joined] = [`${first.address}:8000`, `${second.address}:8000`];
+  await second.serve(serverOn(second, `--join ${first.address}:9000`));
+  const early = new Visitor(joined);
+  match((await early.grpc(Admin.method.status, {})).text, /^Until it learns that authentication is on, .*own machine/);
+  match((await here.attempt(`synod status --endpoints ${joined}`)).output, /the cluster is being founded/);
+
+  await first.serve(serverOn(first));
+  await first.run(`export SYNOD_ENDPOINTS=${endpoint}; synod user add root:root; synod auth enable`);
+  equal(await here.repeat(`synod put city Rome --user root:root --endpoints ${joined}`), "OK\n");
+
+  const root = new Visitor(endpoint, { security: { kind: "secret", secrets: [secret] } });
+  const token = await tokenOf(early, "root");
+  const user = new Visitor(endpoint, { token });
+  const probes = await underWay({ connect: () => user, transports: ["gRPC", "JSON", "WebSocket"], root, prefix: "k/" });
+  await root.call(Auth.method.authDisable, {});
+  ok(probes.length > 0);
+  for (const { name, outcome } of probes) {
+    match(await outcome(), CLOSED, name);
+  }
+  await until(
+    "the other member to close",
+    async () => CLOSED.test((await early.grpc(KV.method.range, { key: bytes("city") })).text) || null,
+  );
+  for (const visitor of [early, root, user]) {
+    visitor.close();
+  }
+  await Promise.all([first.stop("SIGKILL"), second.stop("SIGKILL")]);
+});
+
+await networkTest(import.meta.url, "open_to_all, client_ca and etcd's flags let other machines in", 120_000, async () => {
+  const { first, second, here } = machines();
+  const put = (host: Host, flags = ""): string => `synod put city Rome --endpoints ${host.address}:8000 ${flags}`;
+  await first.serve(`env SYNOD_OPEN_TO_ALL=true ${serverOn(first)}`);
+  await here.run(put(first));
+  await first.stop();
+
+  // The certificate is for localhost.
+  await first.serve(`${serverOn(first)} --cert ${pemPath("server")} --key ${pemPath("server-key")} --client-ca ${pemPath("ca")}`);
+  await here.run(put(first, `--insecure-skip-tls-verify --cert ${pemPath("client")} --key ${pemPath("client-key")}`));
+  await first.stop();
+
+  const urls = `--listen-client-urls http://${first.address}:8000 --listen-peer-urls http://${first.address}:9000`;
+  await first.serve(`synod server --data-dir data ${urls}`);
+  await here.run(put(first));
+  writeFileSync(here.path("secret"), SECRET, { mode: 0o600 });
+  const adding = here.start(`synod member add ${second.address}:9000 --endpoints ${first.address}:8000 --secret-file secret`);
+  const [command = ""] = await adding.prints(/synod server --join .*\n/);
+  await second.serve(command.trim());
+  await here.repeat(put(second));
+  await Promise.all([here.stop(), first.stop("SIGKILL"), second.stop("SIGKILL")]);
+});
