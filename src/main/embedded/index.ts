@@ -4,7 +4,7 @@
  */
 import { launch, stopAll } from "./launch.js";
 import { optionsOfEach } from "./options.js";
-import { warnOfOtherStore } from "./other-store.js";
+import { refuseOtherStore } from "./other-store.js";
 import type { ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } from "./types.js";
 
 export type * from "./types.js";
@@ -17,7 +17,7 @@ export type * from "./types.js";
  * await using db = connect(server.endpoint);
  */
 export async function startServer(options: ServerOptions): Promise<EmbeddedServer> {
-  warnOfOtherStore(options?.dataDir, "startServer");
+  refuseOtherStore(options?.dataDir, "startServer");
   const [server] = await launch([{ ...options }]);
   return server as EmbeddedServer;
 }
@@ -29,7 +29,7 @@ export async function startServer(options: ServerOptions): Promise<EmbeddedServe
  * await using db = connect(cluster.endpoints);
  */
 export async function startCluster(count: number, options: ClusterOptions): Promise<EmbeddedCluster> {
-  warnOfOtherStore(options?.dataDir, "startCluster");
+  refuseOtherStore(options?.dataDir, "startCluster");
   const servers = await launch(optionsOfEach(count, { ...options }));
   const stop = (): Promise<void> => stopAll(servers);
   return { servers, endpoints: servers.map(({ endpoint }) => endpoint), stop, [Symbol.asyncDispose]: stop };

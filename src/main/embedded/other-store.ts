@@ -2,16 +2,17 @@
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { holdsStore, MEMBER } from "../directory/data-directory.js";
+import { SettingError } from "../settings/raw-settings.js";
 
-/** Warns if `called` is about to begin an empty store beside that of the other function. */
-export function warnOfOtherStore(dataDir: unknown, called: "startServer" | "startCluster"): void {
+/** Throws `SettingError` if `called` would begin an empty store beside that of the other function. */
+export function refuseOtherStore(dataDir: unknown, called: "startServer" | "startCluster"): void {
   if (typeof dataDir !== "string" || dataDir === "") {
     return;
   }
   const places = { startServer: resolve(dataDir), startCluster: resolve(dataDir, "server-1") };
   const other = called === "startServer" ? "startCluster" : "startServer";
   if (!isStore(places[called]) && isStore(places[other])) {
-    process.emitWarning(`${called} begins an empty store. The data in ${places[other]} stays as it is: ${other} opens it.`);
+    throw new SettingError(`${places[other]} holds the data of ${other}; open it with ${other}, or give ${called} another dataDir`);
   }
 }
 
