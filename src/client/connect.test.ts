@@ -1,5 +1,5 @@
 /** `connect()` without endpoints. Every dial leads to a socket file that does not exist, so a server on this machine plays no part. */
-import { rejects } from "node:assert/strict";
+import { rejects, throws } from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../base/testing/temporary-folder.js";
@@ -25,4 +25,12 @@ test("the error names SYNOD_ENDPOINTS only if nobody has chosen the address", as
     rejects(byArgument, plain),
     rejects(get(), plain),
   ]);
+});
+
+test("a domain for discovery never leads to the default address, which may be another cluster's", async () => {
+  Object.assign(process.env, { SYNOD_ENDPOINTS: "", ETCDCTL_ENDPOINTS: "", ETCDCTL_DISCOVERY_SRV: "db.test" });
+  throws(() => connect(), { code: "invalid-argument", message: /^ETCDCTL_DISCOVERY_SRV .* set SYNOD_ENDPOINTS/ });
+  await connect("localhost:2379").close();
+  process.env["SYNOD_ENDPOINTS"] = "localhost:2379";
+  await connect().close();
 });

@@ -4,7 +4,8 @@ import type { Client, ConnectOptions, TlsOptions } from "./api.js";
 import { Caller } from "./calls/caller.js";
 import { invalid } from "./checks.js";
 import { StoreClient } from "./client.js";
-import { CONNECT, CONNECT_BY_DEFAULT, checked, warnOnce } from "./fields.js";
+import { StoreError } from "./error.js";
+import { CONNECT, CONNECT_BY_DEFAULT, checked } from "./fields.js";
 
 const DEFAULT_ENDPOINT = "localhost:2379";
 const DEFAULT_ADVICE = "; for another address, set SYNOD_ENDPOINTS or pass it to connect()";
@@ -27,8 +28,10 @@ export function connect(endpoints?: string | readonly string[], options: Connect
   }
   const { timeoutMs = duration("COMMAND_TIMEOUT"), dialTimeoutMs = duration("DIAL_TIMEOUT"), tls = tlsFiles(), login = user() } = options;
   const found = process.env["SYNOD_ENDPOINTS"] || variable("ENDPOINTS");
-  if (variable("DISCOVERY_SRV") !== undefined) {
-    warnOnce("ETCDCTL_DISCOVERY_SRV is ignored, so connect() may reach another cluster than commands do; give it the endpoints");
+  if (found === undefined && variable("DISCOVERY_SRV") !== undefined) {
+    // The default address may be another cluster's.
+    const message = "ETCDCTL_DISCOVERY_SRV is set, but connect() reads no SRV records; set SYNOD_ENDPOINTS, or pass the endpoints";
+    throw new StoreError(message, { code: "invalid-argument" });
   }
   const dialAdvice = found === undefined ? DEFAULT_ADVICE : undefined;
   return new StoreClient(new Caller(found ?? DEFAULT_ENDPOINT, { ...options, timeoutMs, dialTimeoutMs, tls, login, dialAdvice }));
