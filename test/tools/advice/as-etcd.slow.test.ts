@@ -71,17 +71,14 @@ test("a store beside the volume gets onto it by the steps of its warning", { ski
   doesNotMatch(moved.output, /is unused/);
 });
 
-test("Bitnami's configuration file is read once it is named as the warning says", { skip: ONLY_IN_FULL || LACKS_ROOT }, async () => {
+test("Bitnami's configuration file stops the start until it is named as the error says", { skip: ONLY_IN_FULL || LACKS_ROOT }, async () => {
   await using desk = await Desk.create();
   const places = ["/opt/bitnami/etcd/conf"];
   await desk.run('mkdir volume; printf "listen-client-urls: http://$C2\\nlisten-peer-urls: http://$P2\\n" >volume/etcd.yaml');
-  const unread = desk.start(contained(desk, "first", places, etcd(1)));
-  await desk.shows("etcdctl put k v", /^OK/);
-  const [, file, variable] = /(\S+) is not read; name it in (\w+)/.exec(unread.output) ?? [];
-  await desk.stopAll();
-  const read = desk.start(contained(desk, "second", places, `${variable}=${file} etcd`));
+  const [, file, variable] = /(\S+) is not read.* name it in (\w+)/.exec(await desk.fails(contained(desk, "first", places, etcd(1)))) ?? [];
+  match(await desk.run(contained(desk, "asking", places, "etcd --version")), /^etcd Version/);
+  desk.start(contained(desk, "second", places, `${variable}=${file} etcd`));
   await desk.shows("etcdctl put k v --endpoints $C2", /^OK/);
-  doesNotMatch(read.output, /is not read/);
 });
 
 test("a lone member serves with a longer list, and status warns of another store in that list", { skip: ONLY_IN_FULL }, async () => {
