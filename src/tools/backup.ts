@@ -73,8 +73,9 @@ export async function runRestore(file: string, flags: Flags): Promise<number> {
   const { to, address, bump } = target(flags);
   const path = inputPath(file);
   const { restore } = await import("../main/files/last-resort.js");
+  const skipHashCheck = isSet(flags, "skipHashCheck");
   const made = await told(
-    restore(path, to, address, { ...reading(), bump, onWritten: progressLine("Writing"), catchSignals: interruption }),
+    restore(path, to, address, { ...reading(), bump, skipHashCheck, onWritten: progressLine("Writing"), catchSignals: interruption }),
   );
   const inQuotes = quoteText(to).replace(/["$`\\]/g, "\\$&");
   process.stdout.write(

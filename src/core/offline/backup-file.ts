@@ -92,6 +92,17 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
   });
 }
 
+/** As `openBackup`, but like etcdutl it takes a file of etcd's without a checksum only with `skipHashCheck`. */
+export async function openToRestore(fileSystem: FileSystem, path: string, options: OpenOptions): Promise<OpenedBackup> {
+  const backup = await openBackup(fileSystem, path, options);
+  if (backup.kind === "etcd" && !backup.isVerified && options.skipHashCheck !== true) {
+    const finding = "it has no checksum, like the member/snap/db of a stopped etcd, and may lack the last writes of etcd's log";
+    const remedy = "If etcd can still run, use `etcdctl snapshot save`. Otherwise add --skip-hash-check.";
+    throw new StorageFailure("foreign", finding, { path, remedy });
+  }
+  return backup;
+}
+
 async function* counted(chunks: AsyncIterable<Uint8Array>, onRead: (bytes: number) => void): AsyncIterable<Uint8Array> {
   let bytes = 0;
   for await (const chunk of chunks) {
@@ -160,7 +171,7 @@ export async function restoreBackup(
 ): Promise<OpenedBackup & { readonly clusterId: ClusterId; readonly skip: RevisionSkip }> {
   const { fileSystem, path, to, address, random } = options;
   await refuseOccupied(fileSystem, to);
-  const backup = await openBackup(fileSystem, path, options);
+  const backup = await openToRestore(fileSystem, path, options);
   const { store } = backup;
   const skip = revisionSkip(options.clock.wallMillis(), store.revision, options.bump);
   const id = clusterId(draw64(random) | 1n);

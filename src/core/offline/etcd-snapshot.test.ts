@@ -64,8 +64,9 @@ test("a wrong checksum is refused, or warned of if the operator skips the check"
   assert.match(await restore(SNAPSHOT.subarray(0, 10_000), { skipHashCheck: true }), /it is cut short: it has 10000 of/);
 });
 
-test("a database without a checksum is warned of, and refused if its history has a gap", async () => {
-  assert.match(await restore(DATABASE), /^taken\. .*may be behind etcd's log/);
+test("a database without a checksum is taken only if the operator skips the check, and a gap in it is named first", async () => {
+  assert.match(await restore(DATABASE), /^StorageFailure: .*may lack the last writes.*--skip-hash-check/);
+  assert.match(await restore(DATABASE, { skipHashCheck: true }), /^taken\. .*may be behind etcd's log/);
   const stamp = (position: number) => writeStamp({ revision: 3, position, isDeletion: false });
   assert.match(await restore(replaced(DATABASE, stamp(0), stamp(1))), /^StorageFailure: .*writes of revision 3 are missing/);
 });

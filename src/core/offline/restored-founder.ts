@@ -12,7 +12,7 @@ import { applyEntries } from "../server/start/replay.js";
 import { CLOCK_REVISION_MAX, repeatWarning } from "../server/start/revision-skip.js";
 import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.js";
 import { StorageFailure } from "../storage/storage-failure.js";
-import { openBackup } from "./backup-file.js";
+import { openToRestore } from "./backup-file.js";
 import type { OpenOptions } from "./etcd-snapshot.js";
 import { firstEntries } from "./first-entries.js";
 import { copySnapshot, type Tools } from "./forced-recovery.js";
@@ -50,7 +50,7 @@ const FENCED = "The snapshot was taken under a write fence, so its revisions and
 export async function restoreFounder(options: FounderOptions): Promise<RestoredFounder> {
   const { fileSystem, path, to, bump = 0 } = options;
   await refuseOccupied(fileSystem, to);
-  const { store, meta, level, isFenced, isBumped, warnings } = await openBackup(fileSystem, path, options);
+  const { store, meta, level, isFenced, isBumped, warnings } = await openToRestore(fileSystem, path, options);
   if (bump > 0 && store.revision + bump > CLOCK_REVISION_MAX) {
     const remedy = `Bump it by at most ${Math.max(0, CLOCK_REVISION_MAX - store.revision)}.`;
     throw new StorageFailure("foreign", `its revision ${store.revision} cannot move forward by ${bump}`, { path, remedy });

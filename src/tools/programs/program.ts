@@ -295,12 +295,14 @@ const NEW_SERVER_FLAGS: Terms = {
   "--bump-revision <n>": "move the revision forward by this, not by the clock; fencing tokens can then repeat",
 };
 
+const SKIP_HASH_FLAG = { "--skip-hash-check": "accept a file of etcd whose checksum is wrong or missing" };
+
 const restore: Command = {
   name: "restore",
   needsUnix: true,
   summary: "start a new cluster from a backup",
   args: { "<file>": "the backup, also in gzip or zip; - is stdin" },
-  flags: NEW_SERVER_FLAGS,
+  flags: { ...NEW_SERVER_FLAGS, ...SKIP_HASH_FLAG },
   run: async ({ args: [file = ""], flags }) => (await tools()).runRestore(file, flags),
 };
 
@@ -319,7 +321,7 @@ const snapshotRestore: Command = {
     "--initial-advertise-peer-urls <urls>": "this member's URL in that list (default http://localhost:2380)",
     "--bump-revision <n>": "move the revision forward by n, not by the clock; 0 keeps the revisions and the history",
     "--mark-compacted": "end all watches of older revisions; goes with a --bump-revision above 0",
-    "--skip-hash-check": "accept a file of etcd whose checksum is wrong",
+    ...SKIP_HASH_FLAG,
     "--initial-cluster-token <token>": "no effect: each restored cluster has an id of its own",
     "--wal-dir <dir>": "no effect: the log is in the data directory",
     "--initial-memory-map-size <bytes>": "",

@@ -105,9 +105,19 @@ async function moveThereAndBack(t: TestContext, etcd: string, origin: Servers): 
 
   await origin.stop(0);
   const saved = await verify(path("there.db"));
-  const stopped = await verify(join(origin.cluster.server(0).dataDir, "member/snap/db"));
+  const database = join(origin.cluster.server(0).dataDir, "member/snap/db");
+  const stopped = await verify(database);
   assert.equal(/state hash \w+/.exec(stopped.stdout)?.[0], /state hash \w+/.exec(saved.stdout)?.[0] ?? "a hash");
   assert.deepEqual([saved.stderr, /may be behind etcd's log/.test(stopped.stderr)], ["", true]);
+  for (const command of [
+    ["snapshot", "restore", database, "--data-dir", path("member")],
+    ["restore", database, "--to", path("alone"), "--address", "127.0.0.1:9000"],
+  ]) {
+    const refused = await synod(command);
+    assert.equal(refused.status, 1, refused.stderr);
+    assert.match(refused.stderr, /may lack the last writes.*--skip-hash-check/s);
+    assert.equal((await synod([...command, "--skip-hash-check"])).status, 0);
+  }
 
   const compacted = await fill(there.servers, there.client, "bob", 77n);
   const expected = await contentOf(there.client, compacted);
