@@ -185,6 +185,7 @@ function checkRevision({ owners, wasCutOff }: Stage, file: File): void {
       `a lease of ${where}`,
     );
   }
+  assert.equal(store.leases.size, new Set(pairs.map(({ lease }) => lease).filter((id) => id !== NO_LEASE)).size, `the leases of ${where}`);
   const then = history.usersAt(revision);
   const [atWrite] = then as [UserListing];
   assert.ok(

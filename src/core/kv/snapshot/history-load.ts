@@ -37,7 +37,7 @@ export class HistoryLoad {
   }
 
   /**
-   * Before the versions, or after `addLeasesOfKeys`. A lease that was added already stays as it is.
+   * Before the versions. A lease that was added already stays as it is.
    * A long one keeps its age, as if it had been granted that many beats before the first.
    */
   addLease(id: LeaseId, ttlSeconds: number, secondsPassed = 0): void {
@@ -51,7 +51,7 @@ export class HistoryLoad {
     }
   }
 
-  /** After the versions and before any other lease: adds those of `ttlsSeconds` that have a key. */
+  /** After the versions, in place of `addLease`: adds those of `ttlsSeconds` that have a key. */
   addLeasesOfKeys(ttlsSeconds: ReadonlyMap<LeaseId, number>): void {
     const { versions, leases } = this.mvcc;
     for (const row of this.newestRows()) {

@@ -32,7 +32,7 @@ export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
 }
 
 export type Keys = {
-  /** It has no users yet. Leases without keys are as of the base. */
+  /** It has no users yet. Each of its leases holds a key. */
   readonly store: KvStore;
   readonly base: Base;
   /** The revision and the users of the base's file. */
@@ -123,10 +123,8 @@ export async function stateFrom(archive: ArchiveReader, base: Base, { timeline, 
     onProgress(part.last - from, revision - from);
   }
   const known = new Map([...baseTtls, ...[...ttls].map(([id, ttl]) => [id, ttl ?? UNKNOWN_TTL_SECONDS] as const)]);
+  // The log does not show the end of a lease, so only a key proves that one is alive.
   load.addLeasesOfKeys(known);
-  for (const [id, ttlSeconds] of baseTtls) {
-    load.addLease(id, ttlSeconds);
-  }
   const { store } = load.finish({ revision, compactedRevision: revision === EMPTY_REVISION ? 0 : revision });
   const guessedLeases = [...ttls].filter(([id, ttl]) => ttl === undefined && store.leases.get(id) !== undefined).length;
   return { store, base, baseRevision: from, users, guessedLeases };
