@@ -15,16 +15,18 @@ type Limits = { readonly silenceMs: number; readonly signal?: AbortSignal | unde
 /** `onProgress` is told of each byte that arrives, also while the reader is busy. */
 export type StreamOptions = Limits & { readonly metadata?: Metadata | undefined; readonly onProgress?: (bytes: number) => void };
 
+/** `prelude` makes a call of its own to each server before that is asked. */
+type FromAny = CallOptions &
+  Pick<StreamOptions, "silenceMs" | "signal" | "metadata"> & {
+    readonly prelude?: (connection: Connection, bounds: Bounds, login: Metadata) => Promise<unknown>;
+  };
+
 /** The responses of the first server that sends one. A later failure ends the loop: another server's responses would not fit. */
-export async function* streamFromAny<I, O>(
-  caller: Caller,
-  method: Method<I, O>,
-  request: I,
-  options: CallOptions & Limits,
-): AsyncGenerator<O, void> {
+export async function* streamFromAny<I, O>(caller: Caller, method: Method<I, O>, request: I, options: FromAny): AsyncGenerator<O, void> {
   const given = boundsOf(options);
-  const begin = async (connection: Connection, _: Bounds, metadata: Metadata) => {
-    const rest = readStream(connection, method, request, { ...options, metadata });
+  const begin = async (connection: Connection, bounds: Bounds, login: Metadata) => {
+    await options.prelude?.(connection, bounds, login);
+    const rest = readStream(connection, method, request, { ...options, metadata: [...login, ...(options.metadata ?? [])] });
     return { first: await rest.next(), rest };
   };
   const ask = () => caller.servers.ask("read", begin, caller.withDeadline(given), { login: caller.login });

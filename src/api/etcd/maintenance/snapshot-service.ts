@@ -11,7 +11,6 @@ import type { HistoryImage } from "../../../core/kv/kv-store.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../../../core/kv/limits.js";
 import type { Revision } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
-import { lacksLeader } from "../../../core/server/terms/wait-policy.js";
 import { Maintenance, SnapshotResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.js";
 import { deadlineOf } from "../../rpc/calls.js";
@@ -32,7 +31,10 @@ const SILENT_STEPS_MAX = 64;
 
 type SnapshotBackend = Pick<Server, "identity" | "knowledge" | "replicaStatus" | "store">;
 
-/** A server without a coordinator sends its own state, as etcd's do: operators take snapshots to rescue a cluster that lost its quorum. */
+/**
+ * A server without a coordinator sends its own state, as etcd's do: operators take snapshots to rescue a cluster that lost its quorum.
+ * A call that requires a leader never gets a stale state, however short the outage.
+ */
 export function snapshotService(
   options: CallOptions & {
     readonly server: SnapshotBackend;
@@ -53,7 +55,7 @@ export function snapshotService(
       who: { check: () => refusalOf(who, server, config.adminFrom), record: who.record.bind(who), logLimit: who.logLimit.bind(who) },
       deadline: deadlineOf(server, stream.deadlineMs(), config.requestTimeoutMs),
       policy: "needs-leader", // a read that has lost its coordinator ends soon, and the copy is made without it
-      mayBeStale: () => server.replicaStatus().coordinator === null && !lacksLeader(who.policy, server.knowledge.outage),
+      mayBeStale: () => who.policy !== "needs-leader" && server.replicaStatus().coordinator === null,
       open,
       ofFailure: ofStoreError,
     });
