@@ -2,7 +2,8 @@
 
 import { counted } from "../../base/quantities.js";
 import type { Caller } from "../../client/calls/caller.js";
-import { type KeyValue, KV } from "../../client/wire/etcd.js";
+import { readPages } from "../../client/store/reads.js";
+import { KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY, prefixSpan, spanBetween } from "../../client/wire/keys.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
@@ -16,7 +17,8 @@ import { batchesOf, readEach, requestFor, type Values } from "./changes.js";
 import { documentBytes, readDocument } from "./document.js";
 
 const NOTES = `
-Keys in the file are relative to the prefix. Leases and revisions are not part of it.
+Keys in the file are relative to the prefix. Leases and revisions are not part of it. So keys with a lease, such as
+locks, are left out, unless you add --with-leased.
 
 Examples:
   synod export app/ > app.json
@@ -28,14 +30,31 @@ export const exportKeys = storeCommand({
   name: "export",
   summary: "print a consistent copy of keys and values as JSON or YAML",
   args: { "[prefix]": "the beginning of the keys (default: all keys)" },
-  flags: { "-o, --output <json|yaml>": "the format (default json)", ...REV_FLAG },
+  flags: {
+    "-o, --output <json|yaml>": "the format (default json)",
+    "--with-leased": "also keys with a lease; imported, they never expire",
+    ...REV_FLAG,
+  },
   notes: NOTES,
   async run({ args: [prefix = ""], flags, caller }) {
     const isJson = oneOf(textFlag(flags, "output") ?? "json", "--output", ["json", "yaml"]) === "json";
     const start = bytesOf(prefix);
-    const lineOf = ({ key, value }: KeyValue): Uint8Array => documentBytes(key.subarray(start.length), value);
-    const lines = readEach(caller, prefixSpan(start), lineOf, numberFlag(flags, "rev", 1));
-    await printEach(isJson ? asObject(lines) : asYaml(lines), (line) => line);
+    let leftOut = 0;
+    async function* lines(): AsyncGenerator<Uint8Array, void> {
+      for await (const { pairs } of readPages(caller, prefixSpan(start), { at: numberFlag(flags, "rev", 1) })) {
+        for (const { key, value, lease } of pairs) {
+          if (lease === 0n || isSet(flags, "withLeased")) {
+            yield documentBytes(key.subarray(start.length), value);
+          } else {
+            leftOut++;
+          }
+        }
+      }
+    }
+    await printEach(isJson ? asObject(lines()) : asYaml(lines()), (line) => line);
+    if (leftOut > 0) {
+      note(`Left out ${counted(leftOut, "key")} with a lease. --with-leased exports such keys, but their copies never expire.`);
+    }
   },
 });
 
@@ -71,7 +90,7 @@ export const importKeys = storeCommand({
     "<prefix>": "text to put before each key; '' for none",
     "[file]": "an export, or any JSON or YAML without lists (default: stdin)",
   },
-  flags: DRY_RUN_FLAG,
+  flags: { "--with-leased": "also overwrite keys that have a lease; they then never expire", ...DRY_RUN_FLAG },
   notes: `Values are stored as they are written, and nested maps become folders: db: {host: x} is db/host = x.
 Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${NOTES}`,
   async run({ args: [prefix = "", file = "-"], flags, caller }) {
@@ -82,7 +101,7 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
     if (wanted.size === 0) {
       warn("the input is empty: it has no keys");
     }
-    const changes = await changesTo(wanted, caller);
+    const { changes, leftAlone } = await changesTo(wanted, caller, isSet(flags, "withLeased"));
     if (isSet(flags, "dryRun")) {
       return await showDryRun(changes);
     }
@@ -93,30 +112,36 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
       ifStdoutFails(written === changes.length ? undefined : `the import stopped after ${written} of ${counted(changes.length, "key")}`);
       await printEach(batch, changeLine);
     }
-    note(`${counted(changes.length, "key")} written, ${wanted.size - changes.length} unchanged.`);
+    const leased = leftAlone > 0 ? ` Left out ${counted(leftAlone, "key")} with a lease; --with-leased overwrites such keys.` : "";
+    note(`${counted(changes.length, "key")} written, ${wanted.size - changes.length - leftAlone} unchanged.${leased}`);
   },
 });
 
-/** Reads from the first wanted key to the last, and keeps only the values that change. Warns of the leases that a write would drop. */
-async function changesTo(wanted: Values, caller: Caller): Promise<readonly Change[]> {
+/** `leftAlone` counts the keys that differ, but have a lease. A write would take them off it, and a lock would never be released. */
+type Plan = { readonly changes: readonly Change[]; readonly leftAlone: number };
+
+/** Reads from the first wanted key to the last, and keeps only the values that change. */
+async function changesTo(wanted: Values, caller: Caller, withLeased: boolean): Promise<Plan> {
   const changes = new Map<string, Change>([...wanted.keys()].sort().map((key) => [key, { key, after: wanted.get(key) }]));
   const keys = Array.from(changes.keys(), bytesOf).sort(Buffer.compare);
   const [first, last] = [keys[0], keys.at(-1)];
   if (first === undefined || last === undefined) {
-    return [];
+    return { changes: [], leftAlone: 0 };
   }
+  let leftAlone = 0;
   for await (const pair of readEach(caller, spanBetween(first, Buffer.concat([last, FIRST_KEY])), (one) => one)) {
     const key = textOf(pair.key);
     const after = wanted.get(key);
     const before = after === undefined ? undefined : textOf(pair.value);
     if (before === after) {
       changes.delete(key);
-      continue;
-    }
-    changes.set(key, { key, before, after });
-    if (pair.lease !== 0n) {
-      warn(`the import takes '${printable(key)}' off its lease, so the key no longer expires`);
+    } else if (pair.lease !== 0n && !withLeased) {
+      changes.delete(key);
+      leftAlone++;
+      note(`Left alone, with a lease: ${printable(key)}`);
+    } else {
+      changes.set(key, { key, before, after });
     }
   }
-  return [...changes.values()];
+  return { changes: [...changes.values()], leftAlone };
 }

@@ -2,28 +2,27 @@
 
 import type { Caller } from "../../client/calls/caller.js";
 import { hasCode, messageOf } from "../../client/checks.js";
-import { readPages } from "../../client/store/reads.js";
+import { type Page, readPages } from "../../client/store/reads.js";
 import { insist, keepAlive, NEVER } from "../../client/waiting.js";
-import { EVENT_TYPE, type Event, type KeyValue, KV } from "../../client/wire/etcd.js";
+import { type Event, type KeyValue, KV } from "../../client/wire/etcd.js";
 import { prefixSpan } from "../../client/wire/keys.js";
 import { badArgument } from "../../terminal/errors.js";
 import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
-import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
+import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { note, print } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.js";
 import { storeCommand } from "../common/job.js";
-import { batchesOf, readEach } from "../keys/changes.js";
+import { batchesOf } from "../keys/changes.js";
+import { Copier, type Write } from "./copier.js";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
 const REPORT_MS = 30_000;
 
-/** Without a value, the key is deleted. */
-type Write = { readonly key: Uint8Array; readonly value?: Uint8Array };
-
 const NOTES = `
-Without --exact, leases are not copied, and the number of written keys is printed every 30 seconds.
+Without --exact, leases are not copied, so keys that have one are left out. The number of written keys is printed
+every 30 seconds.
 
 With --exact it moves a running cluster. When the backlog is short, run synod fence, and stop the old servers when
 the mirror says so. Exit status 0 means that the destination has everything, and that the old servers have stayed
@@ -42,6 +41,7 @@ export const makeMirror = storeCommand({
     "--prefix <prefix>": "mirror only the keys that begin with this",
     "--dest-prefix <prefix>": "replace --prefix by this at the destination",
     "--no-dest-prefix": "remove --prefix at the destination",
+    "--with-leased": "copy keys with a lease too; those copies never expire once the mirror has ended",
     "--rev <revision>": "skip the first copy, and begin with the changes of this revision",
     "--max-txn-ops <n>": "write at most this many keys in one transaction (default 128)",
     ...DESTINATION_FLAGS,
@@ -63,9 +63,9 @@ export const makeMirror = storeCommand({
     const [start, newStart] = [bytesOf(prefix), bytesOf(newPrefix)];
     const span = prefixSpan(start);
     const keyOf = ({ key }: KeyValue): Uint8Array => Buffer.concat([newStart, key.subarray(start.length)]);
-    const copyOf = (pair: KeyValue): Write => ({ key: keyOf(pair), value: pair.value });
+    const copier = new Copier(keyOf, isSet(flags, "withLeased") || job.connection.isEtcdctl === true);
     if (isSet(flags, "dryRun")) {
-      return await showDryRun(readEach(caller, span, (pair) => ({ key: textOf(keyOf(pair)), after: textOf(pair.value) })));
+      return await showDryRun(asChanges(readPages(caller, span, {}), copier));
     }
     await using destination = await destinationOf(job);
     const probe: Pick<Caller, "write"> = { write: (method, request) => destination.write(method, request).catch(explain) };
@@ -90,17 +90,23 @@ export const makeMirror = storeCommand({
     let startRevision = numberFlag(flags, "rev");
     if (!startRevision) {
       for await (const { pairs, revision } of readPages(caller, span, {})) {
-        await write(pairs.map(copyOf));
+        await write(pairs.flatMap((pair) => copier.ofPair(pair)));
         startRevision = revision + 1;
       }
     }
     for await (const { events } of client.core.watches.follow({ ...span, startRevision })) {
       for (const revision of byRevision(events)) {
-        await write(revision.map(({ type, kv }) => (type === EVENT_TYPE.put ? copyOf(kv) : { key: keyOf(kv) })));
+        await write(revision.flatMap((event) => copier.ofEvent(event)));
       }
     }
   },
 });
+
+async function* asChanges(pages: AsyncIterable<Page>, copier: Copier): AsyncGenerator<Change, void> {
+  for await (const { pairs } of pages) {
+    yield* pairs.flatMap((pair) => copier.ofPair(pair)).map(({ key, value }) => ({ key: textOf(key), after: value && textOf(value) }));
+  }
+}
 
 /**
  * Repeats a write that timed out, since a proxy may have given it to a frozen server. That needs a session, which shuts the first

@@ -68,14 +68,14 @@ test("revert neither brings a released lock back, nor deletes a held one", async
   equal(await db.tryLock("locks/held"), undefined);
 });
 
-test("revert refuses one key with a lease, and import warns as it drops the lease", async () => {
+test("revert refuses one key with a lease, and import leaves it alone", async () => {
   await db.put("leased/k", "keep");
   await Promise.all(["k", "same"].map((key) => db.put(`leased/${key}`, "oops", { ttlSeconds: 600 })));
   const refused = await user.run("revert leased/k");
   equal(refused.status, 1);
   equal(await user.shell(`unset ETCDCTL_ENDPOINTS; ${/try: (.*)/.exec(refused.stderr)?.[1]}`), "leased/k\nkeep\n");
   const { stderr } = await user.run("import leased/", { input: '{"k": "new", "same": "oops"}' });
-  match(stderr, /^Warning: the import takes 'leased\/k' off its lease.*\n1 key written, 1 unchanged/);
+  match(stderr, /^Left alone, with a lease: leased\/k\n0 keys written, 1 unchanged\. Left out 1 key/);
 });
 
 test("role list and role get show an escape as text on a terminal", { skip: process.platform !== "linux" }, async () => {
