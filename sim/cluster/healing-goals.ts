@@ -127,7 +127,8 @@ export function introduce({ cluster, left }: HealingContext): void {
     .filter(({ index }) => !left.includes(index) && census.isMember(index))
     .map(({ index }) => census.addressOf(index));
   for (const machine of machines) {
-    const { index, contacts, unusable } = machine;
+    const { index, unusable } = machine;
+    const contacts = machine.contactsIn(members);
     const isLost = census.identityOf(index) === 0 && !contacts.some((contact) => reachable.some((address) => address === contact));
     if (unusable === null && isLost) {
       machine.kill();

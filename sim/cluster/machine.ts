@@ -95,6 +95,8 @@ export class Machine {
   private join: readonly Address[] = [];
   /** After the next start the acceptor refuses everything: `fail_rate` 1. */
   isFailing = false;
+  /** It has lost the cluster's secret, and turns every caller away. */
+  hasOtherSecret = false;
   /** Its memory limit, once that was changed. A running server follows it. */
   resizedBytes: number | undefined;
   /** The newest cluster level that its build knows. */
@@ -199,9 +201,10 @@ export class Machine {
     this.join = members;
   }
 
-  /** The addresses that the server uses to join or found the cluster. */
-  get contacts(): readonly string[] {
-    return this.join.length > 0 ? this.join : this.options.config.replicas;
+  /** The addresses through which the server can join a cluster of `members`. A founder's list serves only while it is among them. */
+  contactsIn(members: readonly Address[]): readonly string[] {
+    const { address, config } = this.options;
+    return this.join.length > 0 ? this.join : members.includes(address) ? config.replicas : [];
   }
 
   /** An operator sets its data aside: the server ends, and the next one begins on an empty disk. */
@@ -287,6 +290,7 @@ export class Machine {
     const memoryBytes = config.auditLog !== null ? this.options.config.maxMemoryBytes : config.maxMemoryBytes;
     const buffers = buffersWithin(memoryBytes, most === undefined ? {} : { client_writes: most, forwarded_writes: most });
     const port = network.portOf(host, address, buffers);
+    port.hasOtherSecret = () => this.hasOtherSecret;
     const { server, config: loaded } = await loadServer({
       config,
       sessions,
@@ -398,7 +402,7 @@ export class Machine {
       onConnected: (peer) => events.onConnected(peer),
       onTransfer: (peer) => events.onTransfer?.(peer),
       onGone: (peer) => events.onGone(peer),
-      onRefused: (peer, reason) => events.onRefused(peer, reason),
+      onRefused: (...refusal) => events.onRefused(...refusal),
       onMessage: (peer, header, message) => {
         const delayMs = this.isStarved && CARRIES_VALUES.has(message.kind) ? "lost" : this.delayOf(peer, message);
         if (delayMs === 0) {

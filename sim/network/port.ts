@@ -4,7 +4,7 @@
  */
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
 import type { Build } from "../../src/base/levels.js";
-import { PeerLinks, type PeerLinksOptions } from "../../src/core/links/peer-links.js";
+import { type Call, type InboundStream, PeerLinks, type PeerLinksOptions } from "../../src/core/links/peer-links.js";
 import type { Clock } from "../../src/core/ports/clock.js";
 import type { PeerEvents } from "../../src/core/ports/peer-network.js";
 import type { PeerTransport } from "../../src/core/ports/peer-transport.js";
@@ -32,6 +32,8 @@ export type SimPortOptions = {
 
 export class SimPort extends PeerLinks implements Receiver {
   readonly host: Host;
+  /** Whether its secret differs from that of its callers. Its own calls are not affected. */
+  hasOtherSecret = (): boolean => false;
   private readonly sim: SimPortOptions;
 
   constructor(options: SimPortOptions) {
@@ -53,12 +55,22 @@ export class SimPort extends PeerLinks implements Receiver {
       onConnected: (peer) => events.onConnected(peer),
       onMessage: (peer, header, message) => events.onMessage(peer, header, message),
       onTransfer: (peer) => events.onTransfer?.(peer),
-      onRefused: (peer, reason) => events.onRefused(peer, reason),
+      onRefused: (...refusal) => events.onRefused(...refusal),
       onGone: (peer) => {
         tally.add("net gone");
         events.onGone(peer);
       },
     });
+  }
+
+  override accept(call: Call): InboundStream {
+    if (!this.hasOtherSecret()) {
+      return super.accept(call);
+    }
+    const reason = "the secrets differ";
+    call.end({ kind: "turned-away", reason });
+    this.turnedAway(call.from, reason, true);
+    return { isNamed: false, receive: () => {}, onPiece: () => {}, refuse: () => {} };
   }
 
   override stop(): Promise<void> {

@@ -4,7 +4,6 @@
  */
 import { assert, present } from "../../src/base/assert.js";
 import { type Prng, splitPrng } from "../../src/base/prng.js";
-import type { PeerNetwork } from "../../src/core/ports/peer-network.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 import type { Engine } from "../engine/engine.js";
@@ -64,7 +63,7 @@ export class SimNetwork implements Fabric {
   }
 
   /** The network of one life of a server. It can be dialled once its `start` was called. */
-  portOf(host: Host, self: Address, buffers?: SimPortOptions["buffers"]): PeerNetwork {
+  portOf(host: Host, self: Address, buffers?: SimPortOptions["buffers"]): SimPort {
     assert(this.indexes.get(self) === host.index, "a server has its own address");
     return new SimPort({
       fabric: this,

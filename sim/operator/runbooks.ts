@@ -14,7 +14,7 @@ import { OPERATOR_MEMBERS } from "../scenario/operator.js";
 import { pick, range, shuffled } from "../scenario/random.js";
 import type { Runbook } from "../scenario/scenario.js";
 import { fence } from "./fence.js";
-import type { Site } from "./site.js";
+import type { Flags, Site } from "./site.js";
 import { KEYS } from "./visitors.js";
 
 /** The time between two commands that are typed by hand. */
@@ -24,6 +24,8 @@ const CORRECTION_MS = 15_000;
 /** The decided slot is on disk within a second (PROTOCOL §5.6). */
 const ON_DISK_MS = 2000;
 const UNPLUGGED_MS = 4000;
+/** How long the operator takes to notice a wrong secret or list. */
+const MISTAKE_MS = 5000;
 const SNAPSHOT_MS = 10_000;
 const BUMP = 1_000_000_000;
 
@@ -67,7 +69,14 @@ async function wipe(site: Site): Promise<void> {
     if (isFirst && nextChance(site.prng, 0.4)) {
       unplug(site, index);
     }
+    const machine = site.cluster.machine(index);
+    machine.hasOtherSecret = isFirst && nextChance(site.prng, 0.5);
     site.reset(index);
+    if (machine.hasOtherSecret) {
+      site.say(`n${index + 1} has lost its secret too, and gets it back later`, "secret lost");
+      await site.sleep(MISTAKE_MS);
+      machine.hasOtherSecret = false;
+    }
     await site.awaitReady(index);
   }
 }
@@ -81,6 +90,7 @@ async function replace(site: Site): Promise<void> {
       await site.stop(index);
       site.setDirectory(index);
     }
+    const flags = site.flags.get(index);
     site.removed.add(index);
     site.flags.delete(index);
     site.visitors.directories.delete(index);
@@ -88,8 +98,30 @@ async function replace(site: Site): Promise<void> {
       member === undefined ? null : site.call(Cluster.method.memberRemove, { ID: member.ID }),
     );
     await site.stop(index);
+    if (flags !== undefined && flags.replicas.length > 1 && nextChance(site.prng, 0.5)) {
+      await startUnlisted(site, index, flags);
+    }
     await add(site, index, "member add");
   }
+}
+
+/** A removed founder starts empty with its old list. It must stay out, unless a fault keeps a member from learning of the removal. */
+async function startUnlisted(site: Site, index: number, flags: Flags): Promise<void> {
+  const from = site.now;
+  await site.sleep(TYPING_MS);
+  if (!site.isCalm(from, MISTAKE_MS)) {
+    return;
+  }
+  site.say(`n${index + 1} is no member, and starts with a list of founders`, "unlisted server started");
+  site.cluster.machine(index).disk.wipe();
+  site.flags.set(index, flags);
+  site.start(index);
+  site.flags.delete(index);
+  await site.sleep(MISTAKE_MS);
+  if (site.cluster.census.identityOf(index) !== 0) {
+    throw new Violation("one store", `n${index + 1} has joined a cluster that does not list it, although it has no \`join\``);
+  }
+  await site.stop(index);
 }
 
 /** `member update`, and the directory and the settings go to a spare machine. All lists follow. */

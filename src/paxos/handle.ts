@@ -15,7 +15,6 @@ import { tickAutopilot } from "./membership/autopilot.js";
 import { askCaller, forgetCallers } from "./membership/callers.js";
 import { onChangeRequest, pumpChanges } from "./membership/change-requests.js";
 import { announceMemory, forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
-import { askToJoin } from "./membership/joining.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
 import { persistDecided } from "./membership/settling.js";
@@ -59,7 +58,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "peerGone":
       return onPeerGone(state, event.address);
     case "peerRefused":
-      return onPeerRefused(state, event.address, event.reason);
+      return onPeerRefused(state, event);
     case "transfer":
       return noteTransfer(state, event.address);
     case "space":
@@ -141,7 +140,6 @@ function onTick(state: ReplicaState, out: Outbox): void {
   if (state.now >= state.nextHelloAt) {
     state.nextHelloAt = state.now + micros(HELLO_MS);
     sayHello(state, out, allPeers(state));
-    askToJoin(state, out, allPeers(state));
     tellFounding(state, out);
     forgetStrangers(state, out);
     forgetCallers(state, out);
@@ -218,10 +216,13 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
   }
 }
 
-function onPeerRefused(state: ReplicaState, address: Address | null, reason: string): void {
+function onPeerRefused(state: ReplicaState, { address, reason, hasOtherSecret }: Extract<Event, { kind: "peerRefused" }>): void {
   const side = address === null ? state : state.peers.get(address);
   if (side !== undefined) {
     side.refusal = { reason, at: state.now };
+  }
+  if (hasOtherSecret) {
+    state.founding.otherSecretAt = state.now;
   }
 }
 

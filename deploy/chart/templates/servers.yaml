@@ -80,7 +80,11 @@ spec:
               export SYNOD_FOUNDED_FILE="${SYNOD_FOUNDED_FILE:-$mark}" # so that `synod status` tells of a missing mark
               {{- end }}
               case $POD in
-                *-[012]) exec synod server --replica "$FOUNDERS" ;;
+                *-0) exec synod server --replica "$FOUNDERS" ;;
+                {{- /* With join they help to found the cluster as well, and can also enter one that began with fewer pods. */}}
+                {{- range $index, $own := rest $founders }}
+                *-{{ add1 $index }}) exec synod server --join {{ without $founders $own | join "," | quote }} ;;
+                {{- end }}
                 *) exec synod server --join "$FOUNDERS" ;;
               esac
           env:

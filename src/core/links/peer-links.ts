@@ -136,9 +136,9 @@ export class PeerLinks implements PeerNetwork {
   }
 
   /** Reports that `caller` failed to authenticate as one of our servers. */
-  turnedAway(caller: string, reason: string): void {
+  turnedAway(caller: string, reason: string, hasOtherSecret = false): void {
     const host = caller.slice(0, caller.lastIndexOf(":")); // omit the port, so that repeated attempts are logged once
-    this.events?.onRefused(null, `${reason} (from ${host})`);
+    this.events?.onRefused(null, `${reason} (from ${host})`, hasOtherSecret);
   }
 
   /** Reopens all streams, so that the peers authenticate again: their old credentials may be revoked. */

@@ -16,8 +16,8 @@ export interface PeerEvents {
   onMessage(peer: Address, header: Header, message: Message): void;
   /** Data that had to wait for the link is moving to or from `peer`. */
   onTransfer?(peer: Address): void;
-  /** A peer speaks another version of the protocol, or sent what cannot be read; its stream was closed. */
-  onRefused(peer: Address | null, reason: string): void;
+  /** A peer speaks another version of the protocol, sent what cannot be read, or has another secret; its stream was closed. */
+  onRefused(peer: Address | null, reason: string, hasOtherSecret?: boolean): void;
 }
 
 /** The data on our stream to one peer. */

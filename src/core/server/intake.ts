@@ -74,10 +74,10 @@ export class Intake implements PeerEvents {
     this.options.life.guard(() => this.receive(peer, header, message));
   }
 
-  onRefused(peer: Address | null, reason: string): void {
+  onRefused(peer: Address | null, reason: string, hasOtherSecret = false): void {
     const { life, driver, clock, notices } = this.options;
     notices.peerRefused(peer, reason, clock.nowMicros());
-    life.guard(() => driver.deliver({ kind: "peerRefused", address: peer, reason }));
+    life.guard(() => driver.deliver({ kind: "peerRefused", address: peer, reason, hasOtherSecret }));
   }
 
   /** Whether all commands in `message` can be read; if not, the sender is logged. */

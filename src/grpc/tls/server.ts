@@ -33,8 +33,8 @@ export type TlsServerOptions = {
   readonly revoked?: Revoked | undefined;
   readonly policy?: TlsPolicy | undefined;
   readonly handshakeMsMax: number;
-  /** A handshake failed, or a caller without a secret showed no good certificate; `reason` is for people. */
-  readonly onRefused?: ((caller: string, reason: string) => void) | undefined;
+  /** A handshake failed, or a caller without a secret showed no good certificate; `reason` is for people. `fingerprint`: of the secret that it named, which is not ours. */
+  readonly onRefused?: ((caller: string, reason: string, fingerprint?: string) => void) | undefined;
 };
 
 /** The result of the handshake for one caller. */
@@ -91,7 +91,7 @@ export class TlsServer {
       const unknown = this.unknown.get(socket);
       const reason =
         unknown === undefined ? (handshakeProblem(error)?.text ?? error.code ?? error.message) : differentSecrets(unknown, secrets);
-      options.onRefused?.(callerOf(socket).address, reason);
+      options.onRefused?.(callerOf(socket).address, reason, unknown);
     });
   }
 

@@ -46,7 +46,7 @@ export class CutNetwork implements PeerNetwork {
       onGone: (peer) => events.onGone(peer),
       onMessage,
       onTransfer: (peer) => events.onTransfer?.(peer),
-      onRefused: (peer, reason) => events.onRefused(peer, reason),
+      onRefused: (...refusal) => events.onRefused(...refusal),
     });
   }
 

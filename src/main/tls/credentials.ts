@@ -37,6 +37,8 @@ const EXPIRY_EVERY_MS = 24 * 3_600_000;
 /** What the open calls of a connection are told when its proof no longer holds. */
 const SECRET_GONE = "the server no longer accepts the secret of this connection";
 const TRUST_GONE = "the server no longer trusts the certificate of this connection: its CA was removed, or it was revoked";
+/** The fingerprint that a server calls with while it waits for a copy of the secret. It holds up no founding, as another secret does. */
+const NO_SECRET = "none";
 const VERSIONS = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const;
 
 export type CredentialsOptions = {
@@ -61,7 +63,7 @@ export type Ports = {
 /** The connections of this server to others. */
 export type Peers = {
   /** Reports a caller that failed to authenticate as one of our servers. */
-  turnedAway(caller: string, reason: string): void;
+  turnedAway(caller: string, reason: string, hasOtherSecret: boolean): void;
   /** Reconnects after a secret or an authority was removed. An attacker who stole it could be posing as a server on an old connection. */
   renew(): void;
 };
@@ -118,7 +120,8 @@ export class Credentials {
     const { paxos } = this.certificates;
     const { policy } = this;
     if (paxos === null || (this.admitsSecret && refusals % 2 === 1)) {
-      return { kind: "secret", secrets: this.known, policy };
+      const isWaiting = this.known === this.standIn && (this.options.config.join ?? []).length > 0;
+      return { kind: "secret", secrets: isWaiting ? this.known.map(({ key }) => ({ key, fingerprint: NO_SECRET })) : this.known, policy };
     }
     const { ca, revoked, dialling = paxos } = paxos;
     return { kind: "certificate", ca, own: dialling.own, policy, revoked };
@@ -295,7 +298,7 @@ export class Credentials {
         callerNames: config.peerNames ?? undefined,
         callerHosts: config.peerCertificate?.hosts,
         revoked: paxos?.revoked,
-        onRefused: (caller, reason) => this.peers.turnedAway(caller, reason),
+        onRefused: (caller, reason, fingerprint = NO_SECRET) => this.peers.turnedAway(caller, reason, fingerprint !== NO_SECRET),
       }),
     };
   }

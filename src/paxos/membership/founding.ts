@@ -180,9 +180,19 @@ function awaitsCallers(state: ReplicaState): boolean {
     fingerprintOf(state.durable) === undefined &&
     (options.onlyJoins === true ||
       state.now - founding.startedAt < micros(options.foundingWaitMs ?? 0) ||
+      isCalledWithOtherSecret(state) ||
       [...founding.callers.values()].some(({ isCleared }) => !isCleared) ||
       [...peers.values()].some((peer) => peer.replica !== UNASSIGNED && wasCaller(peer)))
   );
+}
+
+/**
+ * Whether the members of our cluster may be calling in vain, because we lost its secret together with our data. Such a caller cannot be
+ * asked and proves nothing, so it holds up only an empty server, and none that was told to wait for nobody.
+ */
+export function isCalledWithOtherSecret(state: ReplicaState): boolean {
+  const waits = !hasIdentity(state) && fingerprintOf(state.durable) === undefined && (state.options.foundingWaitMs ?? 0) > 0;
+  return waits && state.now - state.founding.otherSecretAt <= micros(SILENT_MS);
 }
 
 /**

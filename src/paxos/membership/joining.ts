@@ -8,7 +8,7 @@ import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import type { Configuration } from "../terms/configuration.js";
-import { type Address, UNASSIGNED } from "../terms/ids.js";
+import { UNASSIGNED } from "../terms/ids.js";
 import type { Join, JoinReply } from "../terms/message.js";
 import { notice, type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
@@ -41,11 +41,13 @@ export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply:
   }
   const { founding } = state;
   founding.reserved = []; // a second reply follows while there are any
-  if (founding.joining === null) {
+  // The member whose word counts may have removed us since, and another may know more than one that does not list us.
+  const { joining } = founding;
+  if (joining === null || (!hasJoin(state) && reply.listed !== joining.listed && (reply.listed || joining.via === peer.address))) {
     founding.joining = { via: peer.address, listed: reply.listed };
     notice(state, out, "warn", "joining", joiningText(state) ?? "");
   }
-  askToJoin(state, out, [peer.address]);
+  askToJoin(state, out, peer, reply);
 }
 
 function ownEntry(state: ReplicaState, configuration: Configuration): Configuration["roster"][number] | undefined {
@@ -53,12 +55,20 @@ function ownEntry(state: ReplicaState, configuration: Configuration): Configurat
   return own?.address === state.options.address ? own : undefined;
 }
 
-/** Sends the new server's Join. It is repeated with each Hello until it is answered. A restored disk sends none: it would lose its data. */
-export function askToJoin(state: ReplicaState, out: Outbox, to: readonly Address[]): void {
-  if (!hasIdentity(state) && state.founding.joining !== null && fingerprintOf(state.durable) === undefined) {
+/**
+ * Answers a JoinReply with a Join. Members reply to each Hello, so it is repeated until it is decided.
+ * A list of founders may have a stale address, which leads to another cluster. So without `join`, only a cluster that lists us is asked.
+ * A restored disk asks nobody: it would lose its data.
+ */
+function askToJoin(state: ReplicaState, out: Outbox, peer: Peer, { listed }: JoinReply): void {
+  if ((listed || hasJoin(state)) && fingerprintOf(state.durable) === undefined) {
     const { address, electable } = state.options;
-    send(state, out, to, { kind: "join", address, diskId: state.durable.diskId, electable: electable && state.options.join.length > 0 });
+    send(state, out, [peer.address], { kind: "join", address, diskId: state.durable.diskId, electable: electable && hasJoin(state) });
   }
+}
+
+function hasJoin({ options }: ReplicaState): boolean {
+  return options.join.length > 0;
 }
 
 /** Answers a new server that is already listed. Otherwise passes its Join to the coordinator. */

@@ -65,10 +65,10 @@ export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, he
     return;
   }
   const { clusterId, lineage } = state.durable;
-  // A reserved address counts for a server that would otherwise found a cluster of one. A removed server speaks for no cluster.
+  // A reserved address counts for a server that lists us, or would otherwise found a cluster of one. A removed server speaks for no cluster.
+  const mayClaim = hello.list.length === 1 || hello.list.includes(state.options.address);
   const listed =
-    !isRemoved(state) &&
-    configuration.roster.some(({ address, diskId }) => address === hello.address && (diskId !== null || hello.list.length === 1));
+    !isRemoved(state) && configuration.roster.some(({ address, diskId }) => address === hello.address && (diskId !== null || mayClaim));
   send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration: isMember ? configuration : null });
   if (hello.list.length === 0 && reservedLike(configuration, hello.address, hello.diskId).length > 0) {
     send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration }); // for spelling.ts

@@ -33,8 +33,15 @@ export type Event =
   | { readonly kind: "connected"; readonly address: Address; readonly now: Micros }
   /** Its connection closed and a new one was refused: the process is gone. */
   | { readonly kind: "peerGone"; readonly address: Address; readonly now: Micros }
-  /** One side refused the stream with a peer; null: with a caller that is not known. It changes only what people are told. */
-  | { readonly kind: "peerRefused"; readonly address: Address | null; readonly reason: string; readonly now: Micros }
+  /** One side refused the stream with a peer; null: with a caller that is not known. `reason` is for people. */
+  | {
+      readonly kind: "peerRefused";
+      readonly address: Address | null;
+      readonly reason: string;
+      /** The caller is a server with another secret, and so holds up a founding (PROTOCOL §4.8). */
+      readonly hasOtherSecret: boolean;
+      readonly now: Micros;
+    }
   /** Data that had to wait for the link is moving to or from the peer, so what is late may merely be under way. */
   | { readonly kind: "transfer"; readonly address: Address; readonly now: Micros }
   /** Free space on disk fell below the reserve (low), or is back: while low, Proposes are refused and promises still kept. */

@@ -447,13 +447,15 @@ export type ReplicaState = {
     readonly callers: Map<Address, Caller>;
     /** Callers whose cluster has a member at our address. While there is one, this founder takes no part in its own cluster. */
     readonly claimants: Set<Address>;
+    /** When a server with another secret last called. */
+    otherSecretAt: Micros;
     /** Addresses that `member add` has reserved, and that may be spellings of ours. */
     reserved: readonly Address[];
     /** When this life began. */
     startedAt: Micros;
     /** Our own identity record; Genesis is sent once it is synced. */
     identityLsn: number | null;
-    /** Set when `via` has reported a cluster that does not list this disk. This new server then asks to join it. */
+    /** Set when `via` has reported a cluster that does not list this disk. This new server then founds none. `listed`: it lists this address. */
     joining: { readonly via: Address; readonly listed: boolean } | null;
   };
   readonly membership: Membership;
@@ -594,6 +596,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
       replaced: new Set(),
       callers: new Map(),
       claimants: new Set(),
+      otherSecretAt: NEVER,
       reserved: [],
       startedAt: 0,
       identityLsn: null,

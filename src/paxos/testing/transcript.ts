@@ -385,7 +385,13 @@ export class Runner {
       case "refused": {
         const [other = "", ...reason] = rest;
         const address = other === "?" ? null : addressOf(other);
-        cluster.step(name, { kind: "peerRefused", address, reason: reason.join(" "), now: cluster.now });
+        cluster.step(name, {
+          kind: "peerRefused",
+          address,
+          reason: reason.join(" "),
+          hasOtherSecret: reason[0] === "other-secret",
+          now: cluster.now,
+        });
         return true;
       }
       case "pause":

@@ -126,10 +126,17 @@ export function joiningText(state: ReplicaState): string | null {
       "member and restore it there too. To join that cluster instead, start this server with an empty data directory."
     );
   }
+  if (!joining.listed && state.options.join.length === 0) {
+    return (
+      `${joining.via} belongs to a cluster that has no member at ${state.options.address}, so this server does not join it. To found ` +
+      `a new cluster, take ${joining.via} out of every founder's replica (--initial-cluster). To join that one, start this server with ` +
+      `--join ${joining.via} in place of its replica (with etcd's flags: --initial-cluster-state existing).`
+    );
+  }
   const how = `It has asked ${joining.via} to let it join under a new ReplicaId, and waits until the voters have decided that.`;
   return joining.listed
     ? `This server's disk is empty, but a cluster exists that knows another disk at ${state.options.address}. It does not vote under the lost identity. ${how}`
-    : `A cluster exists that ${state.options.address} has not joined yet. ${how} If it should not, check its list of replicas and its my_paxos. If it is refused, the coordinator logs why.`;
+    : `A cluster exists that ${state.options.address} has not joined yet. ${how} If it should not, check its join and its my_paxos. If it is refused, the coordinator logs why.`;
 }
 
 /** Why this disk's promise keeps its server from voting, and what to do; null where an election may have drawn its round. */

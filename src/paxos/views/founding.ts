@@ -1,5 +1,6 @@
 /** What a founding waits for, and the way on, for operators (PROTOCOL §4.8). Changes nothing. */
 import { CONNECTING } from "../../base/connecting.js";
+import { isCalledWithOtherSecret } from "../membership/founding.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
@@ -9,6 +10,11 @@ import type { ReplicaState } from "../terms/state.js";
 import { hasJustStarted, peersNow, refusalOf, remedyText, seemsDown } from "./absence.js";
 import { differencesOf, onlyJoins } from "./explain.js";
 
+const OTHER_SECRET =
+  "This server's disk is empty, and a server with another secret calls it, so it founds no cluster. If it was a member and has lost " +
+  "its secret too, replace its secret with a member's: it then joins them. If the caller is meant to join this server, give it this " +
+  "server's secret. Otherwise stop the caller, whose address is in the log (peer-refused), or restart with founding_wait_ms 0.";
+
 /** A server waits for the Hellos of `awaited` before it has an identity, and after that until they have Genesis on disk. */
 export function foundingSentence(state: ReplicaState, awaited: readonly Address[]): string {
   const isEarly = hasJustStarted(state);
@@ -16,6 +22,9 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
     const wait = "This server's disk is empty, and its founded_file says that its cluster exists. It waits for a member that has the data.";
     const wayOn = "If none is left, restore a backup. To found a new, empty cluster, delete that file and restart, on every founder.";
     return isEarly ? wait : `${wait} ${wayOn}`;
+  }
+  if (awaited.length === 0 && isCalledWithOtherSecret(state)) {
+    return OTHER_SECRET;
   }
   if (awaited.length === 0) {
     return `The cluster is being founded.${isEarly ? "" : callersText(state)}`;

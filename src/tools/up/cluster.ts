@@ -3,6 +3,8 @@
  * that the user has not asked for.
  */
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Traced } from "../../main/supervisor.js";
@@ -133,7 +135,9 @@ export class Cluster {
   }
 
   private launch(planned: PlannedServer): ServerProcess {
-    const server = new ServerProcess(planned, this.faults.of(planned.number), {
+    // An empty server beside others with data may have been removed, and then only `join` brings it back.
+    const argument = !hasData(planned) && this.plan.servers.some(hasData) ? planned.joinArgument : planned.argument;
+    const server = new ServerProcess({ ...planned, argument }, this.faults.of(planned.number), {
       answer: (method, message) => this.answer(method, message),
       onWarning: (warning) => this.onWarning(planned.number, warning),
       onTraced: (line) => this.onTraced(planned.number, line),
@@ -205,4 +209,8 @@ export function describeReady(coordinator: string, web: string, { servers }: UpP
   const who = server === undefined ? coordinator : `server ${server.number}`;
   const commands = ["synod put city Paris", "synod status"].map((command) => `  ${asTyped(command)}${flags}\n`);
   return `Ready. The coordinator is ${who}.\nIn a browser:\n  ${web}\nIn another terminal, in this directory:\n${commands.join("")}`;
+}
+
+function hasData({ dataDir }: PlannedServer): boolean {
+  return existsSync(join(dataDir, "data"));
 }

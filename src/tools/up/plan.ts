@@ -36,6 +36,8 @@ export type PlannedServer = {
   readonly logFileShown: string;
   /** The argument of `synod server`. */
   readonly argument: string;
+  /** The same, with `join` in place of the list of founders. */
+  readonly joinArgument: string;
 };
 
 export const DEFAULT_SERVERS = 5;
@@ -70,10 +72,11 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
     const clientListen = joinAddress(host, port + index);
     const paxosAddress = replicas[index] ?? "";
     const serverDir = join(dataDir, String(index + 1));
-    const settings = [
+    const others = replicas.filter((replica) => replica !== paxosAddress);
+    const settingsWith = (name: string, list: readonly string[]): readonly string[] => [
       `my_addr: ${quoteText(clientListen)}`,
       `my_paxos: ${quoteText(paxosAddress)}`,
-      ...replicas.map((replica) => `replica: ${quoteText(replica)}`),
+      ...list.map((address) => `${name}: ${quoteText(address)}`),
       `data_dir: ${quoteText(join(serverDir, "data"))}`,
       ...(failRate === undefined ? [] : [`fail_rate: ${failRate}`]),
       ...(isTraced ? ["log_level: 'trace'"] : []),
@@ -87,7 +90,8 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
       dataDir: serverDir,
       logFile: join(serverDir, "server.log"),
       logFileShown: `${shown}/${index + 1}/server.log`,
-      argument: settings.join(" "),
+      argument: settingsWith("replica", replicas).join(" "),
+      joinArgument: settingsWith("join", others).join(" "),
     };
   });
   return { dataDir, dataDirShown: shown, host, failRate, quorum, servers };

@@ -210,9 +210,6 @@ async function growFromOne(release: string): Promise<string> {
   await set(release, ...ONE_SMALL_NODE, "replicas=1", "users=false");
   await eventually("a put", () => exec(`${release}-0`, "etcdctl put city Paris"));
   await set(release, "replicas=3");
-  for (const pod of [`${release}-1`, `${release}-2`]) {
-    await eventually(`${pod} to be promoted`, () => exec(`${release}-0`, `synod member promote ${pod}`));
-  }
   await awaitVoters(3, release);
   assert.equal(await run(`etcdctl --endpoints=${release}.default.svc.cluster.local:2379 get city`), "city\nParis");
   return "without users or TLS";

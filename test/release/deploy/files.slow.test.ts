@@ -69,7 +69,7 @@ test("each pod gets its own coordinator_priority", { skip: missing("helm") }, as
   const words = await Promise.all([0, 1, 2, 10].map((pod) => output(["sh", "-c", `POD=db-${pod}\n${shown}`])));
   assert.deepEqual(
     words.map((line) => line.trim()),
-    ["2 --replica", "1 --replica", "--replica", "--join"],
+    ["2 --replica", "1 --join", "--join", "--join"],
   );
 });
 
@@ -204,6 +204,12 @@ for (const name of ["synod.service", "synod-archive.service", "synod-archive-ver
     await output(["systemd-analyze", "security", "--offline=true", `--threshold=${EXPOSURE_MAX}`, unit]);
   });
 }
+
+test("the unit may make the secret in the home that the manual gives its user, which is not with the data", () => {
+  const [, home = ""] = /^useradd .*--home-dir (\S+)/m.exec(readFileSync(join(ROOT, "docs/operate/deploy.md"), "utf8")) ?? [];
+  assert.match(home, /^\/etc\//);
+  assert.match(readFileSync(join(DEPLOY, "synod.service"), "utf8"), new RegExp(`^ReadWritePaths=-${home}$`, "m"));
+});
 
 test("systemd finds no fault in the timer", { skip: missing("systemd-analyze") }, async () => {
   const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", join(DEPLOY, "synod-archive-verify.timer")]);

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster, withCluster } from "../../support/cluster.js";
+import { withCluster } from "../../support/cluster.js";
 import { RawChannel } from "../../support/grpc-call.js";
 import { until } from "../../support/wait.js";
 
@@ -89,22 +89,5 @@ test("a lone server founds a cluster of one and serves", async () => {
     cluster.start();
     await cluster.awaitCoordinator();
     assert.equal(await cluster.client().get("a"), "1");
-  });
-});
-
-test("a new server that lists a member of an existing cluster is told of it, and joins it", async () => {
-  await withCluster({ size: 1 }, async (cluster) => {
-    const member = cluster.server(0);
-    const outsider = await Cluster.create({ size: 1, replicasOf: (_, own) => [...own, member.paxosAddress] });
-    try {
-      outsider.start();
-      const { clusterId } = await outsider.awaitStatus(0, "in a cluster", (status) => status.clusterId !== "");
-      assert.equal(clusterId, (await cluster.statusOf(0)).clusterId);
-      const told = `A cluster exists that ${outsider.server(0).paxosAddress} has not joined yet. It has asked ${member.paxosAddress}`;
-      await until("the log to say what it was told", () => (outsider.server(0).log.includes(told) ? true : null));
-    } finally {
-      await outsider.close();
-    }
-    await cluster.client().put("a", "1");
   });
 });

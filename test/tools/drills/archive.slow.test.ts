@@ -119,8 +119,8 @@ class Drill {
 
   private async serve(): Promise<void> {
     const [host] = this.site.hosts;
-    await host.run("mkdir /var/lib/synod");
-    copy(host, SECRET_FILE, host, `var/lib/synod/${SECRET_FILE}`);
+    await host.run("mkdir /etc/synod");
+    copy(host, SECRET_FILE, host, `etc/synod/${SECRET_FILE}`);
     copy(this.site.operator, "key.txt", host);
     const prelude = 'cp "$DEPLOY"/synod-archive* .\nsystemctl() { echo "$@"; }';
     const asked = await host.run(`${prelude}\n${filled(this.manual.block("systemd"), this.keys)}`, { DEPLOY });

@@ -123,7 +123,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ],
   ["wal-dir", warned("Synod keeps its log in the data directory, so that is the one to put on a fast disk")],
   ["enable-v2? enable-v2v3", warned("Synod serves only the v3 API, and answers /v2/ with 404")],
-  ["initial-cluster-token", warned("the secret or the peer CA, and a random cluster id, keep other clusters out")],
+  ["initial-cluster-token", warned("a server with the state new stays out of other clusters unless they have a member at its address")],
   [
     "peer-skip-client-san-verification?",
     warned("Synod never compares a calling peer's address with its certificate; --peer-cert-allowed-cn limits the peers", is("true")),
