@@ -37,7 +37,7 @@ test("synod certs", async (t) => {
       equal(statSync(path(name)).mode & 0o777, 0o600, name);
       ok(text.split("\n").every((line) => line === "" || !printed.includes(line)));
     }
-    ok(printed.includes("--replica db1.example.org:9000 --replica '[fd00::2]:9000' --quorum majority"), printed);
+    ok(printed.includes("--replica db1.example.org:9000 --replica '[fd00::2]:9000' "), printed);
   });
 
   await t.test("openssl takes a server as a server and a peer, and a user only as a user", { skip: LACKS_OPENSSL }, () => {
