@@ -156,7 +156,8 @@ export function policyOf(state: ReplicaState): QuorumPolicy {
   const configuration = currentConfiguration(state);
   const eligible = configuration.roster.filter(({ replica, electable }) => electable || isVoter(configuration, replica));
   const servers = new Set(eligible.map(({ address }) => address));
-  return canShrink(options, servers.size) ? "shrinking" : "majority";
+  // A lone server has the policy that it will have with a second one.
+  return canShrink(options, Math.max(2, servers.size)) ? "shrinking" : "majority";
 }
 
 /** Whether the other voters for which `isIn` holds make a quorum together with this replica. */
