@@ -43,7 +43,7 @@ export function isNamed(clusterId: bigint, named: string | undefined): boolean {
 }
 
 export function newClusterHint(clusterId: bigint): string {
-  return `--new-cluster ${hexOf(clusterId)}\nif this cluster was restored from that one, or is meant to get its keys`;
+  return `--new-cluster ${hexOf(clusterId)}\nif this cluster is that one, was restored from it, or is meant to get its keys`;
 }
 
 function hexOf(clusterId: bigint): string {

@@ -13,7 +13,7 @@ import { newClusterHint } from "./revert-checks.js";
 /** The end of the archived history that the state belongs to. */
 type Later = { readonly revision: number; readonly read: (revision: number) => Promise<Earlier> };
 
-/** Resolves to the lines for the plan. Rejects with a `CliError` if the histories differ. */
+/** Resolves to the lines for the plan. Rejects with a `CliError` if the histories differ, or cannot be compared. */
 export async function checkHistory(caller: Caller, archived: Archived, later: Later): Promise<readonly string[]> {
   const { header } = await caller.read(KV.range, { key: archived.span.key, countOnly: true });
   const compare = async (one: Archived): Promise<string | undefined> => {
@@ -37,12 +37,12 @@ export async function checkHistory(caller: Caller, archived: Archived, later: La
     line = state && (await compare({ ...archived, revision, state }));
   }
   if (line === undefined) {
-    warn(
-      `Nothing could be compared: the cluster has compacted revision ${archived.revision}, and none of these keys is unchanged since. ` +
-        "Only its id says that this archive is its own, and two etcd clusters with the same flags have the same id.",
+    throw badArgument(
+      `only an id says that this archive is the cluster's own, and two clusters can share one: the cluster has compacted revision ${archived.revision}, and none of these keys is unchanged since`,
+      newClusterHint(header.clusterId),
     );
   }
-  return line === undefined ? [] : [line];
+  return [line];
 }
 
 /** The revert itself needs nothing of the archive after its revision. */

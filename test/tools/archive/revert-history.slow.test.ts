@@ -125,19 +125,21 @@ testOnBoth("revert tells a twin from the archive's own cluster", {}, async (serv
     await refuses("overwritten/a", last);
     deepEqual((await everything()).kvs, kvs);
   });
-  await t.test("where nothing can be compared, it warns", async () => {
-    const { stdout, stderr } = await revert(0, "deleted/", "--dry-run");
-    match(stderr, /Nothing could be compared/);
-    doesNotMatch(stdout, /agrees/);
-  });
-  await t.test("damage after the revision does not stop a revert", async () => {
+  const namesCluster = async (prefix: string): Promise<void> => {
+    const { stderr } = await revert(128, prefix, "--yes");
+    const [, id = ""] = /none of these keys is unchanged since\ntry: --new-cluster (\w{16})\n/.exec(stderr) ?? [];
+    deepEqual((await everything()).kvs, kvs);
+    doesNotMatch((await revert(0, prefix, "--dry-run", "--new-cluster", id)).stdout, /agrees/);
+  };
+  await t.test("where nothing can be compared, it needs the cluster's id", () => namesCluster("deleted/"));
+  await t.test("so it does if the archive is damaged after the revision", async () => {
     for (const name of readdirSync(url, { recursive: true, encoding: "utf8" })) {
       const extent = parseName(name);
       if (extent !== undefined && extent.first > good && extent.first <= extent.last) {
         truncateSync(join(url, name));
       }
     }
-    match((await revert(0, "overwritten/", "--dry-run")).stderr, /Nothing could be compared/);
+    await namesCluster("overwritten/");
   });
   await t.test("--new-cluster lets it write", async () => {
     match((await revert(0, "value/", "--yes", "--new-cluster", await refuses("value/a", good))).stdout, /Reverted 1 of 1 key\./);
