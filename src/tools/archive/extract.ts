@@ -37,6 +37,12 @@ export async function runExtract([url = "", file = ""]: readonly string[], flags
         },
       );
     }
+    if (chosen.match === "older" && chosen.users.isEnabled && !isSet(flags, "allowOldUsers")) {
+      throw new CliError(`users or roles changed after ${isoTime(chosen.savedMs)}, and no base has that: revoked access would return`, {
+        exitCode: EXIT.io,
+        hint: "--allow-old-users\nand repeat those changes before clients reach the restored cluster\nan archiver that still runs saves such a base when you stop it",
+      });
+    }
     const doubt = describeUsers(chosen);
     if (doubt !== undefined) {
       archive.warn(doubt);

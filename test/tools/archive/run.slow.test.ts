@@ -432,6 +432,20 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     const inFile = await synod(["archive", "run", join(keyFile, "archive"), `--endpoints=${servers.endpoint(0)}`, asRoot]);
     assert.equal(inFile.status, 6, inFile.stderr);
   },
+
+  async "a user who was deleted after the last base returns only if that is asked for"({ archiver, url }, servers) {
+    const asRoot = `--user=root:${ROOT_PASSWORD}`;
+    const extract = (...flags: string[]) => synod(["archive", "extract", url, `${url}.${files++}.db`, ...flags]);
+    await archiver.start(asRoot).caughtUp();
+    const deleted = await synod(["user", "delete", "reader", `--endpoints=${servers.endpoint(0)}`, asRoot]);
+    assert.equal(deleted.status, 0, deleted.stderr);
+    await archiver.caughtUp();
+    const refused = await extract();
+    assert.match(refused.stderr, /revoked access would return\ntry: --allow-old-users/);
+    assert.deepEqual([refused.status, (await extract("--allow-old-users")).status], [6, 0]);
+    assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+    assert.match((await extract()).stdout, /, 1 user\./);
+  },
 };
 
 for (const kind of KINDS) {
