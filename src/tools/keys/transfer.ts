@@ -5,6 +5,7 @@ import type { Caller } from "../../client/calls/caller.js";
 import { readPages } from "../../client/store/reads.js";
 import { KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY, prefixSpan, spanBetween } from "../../client/wire/keys.js";
+import { badInput } from "../../terminal/errors.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { type Line, note, print, printEach, warn } from "../../terminal/output/print.js";
@@ -70,6 +71,9 @@ async function* asYaml(lines: AsyncIterable<Uint8Array>): AsyncGenerator<Line, v
     await print(hasBegun ? ['"the export has failed here'] : []);
     throw error;
   }
+  if (!hasBegun) {
+    yield "{}"; // import refuses an empty file
+  }
 }
 
 async function* asObject(lines: AsyncIterable<Uint8Array>): AsyncGenerator<Line, void> {
@@ -97,9 +101,9 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
     const what = "the JSON or YAML";
     const { createReadStream } = process.getBuiltinModule("node:fs");
     const bytes = await (file === "-" ? readStdin(what) : readAll(createReadStream(file), what, `'${file}'`));
-    const wanted = (await readDocument(bytes, prefix, warn)) ?? new Map<string, string>();
-    if (wanted.size === 0) {
-      warn("the input is empty: it has no keys");
+    const wanted = await readDocument(bytes, prefix, warn);
+    if (wanted === undefined) {
+      throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
     }
     const { changes, leftAlone } = await changesTo(wanted, caller, isSet(flags, "withLeased"));
     if (isSet(flags, "dryRun")) {

@@ -64,10 +64,12 @@ test("a script may be UTF-16 or hold raw bytes; a value from stdin or an editor 
   equal(await user.shell(`echo GET raw/b | ${SYNOD} client | base64`), `${base64(Buffer.from("caf\xe9\n", "latin1"))}\n`);
 });
 
-test("import reads a named file, and warns if its input is empty", async () => {
+test("import reads a named file, and fails after an export that has failed", async () => {
   equal(await user.output(["import", "i/", file("db: {host: x}\n")]), "+ i/db/host = x\n");
-  const { status, stderr } = await user.run("import i/", { input: "" });
-  deepEqual([status, stderr], [0, "Warning: the input is empty: it has no keys\n0 keys written, 0 unchanged.\n"]);
+  for (const format of ["json", "yaml"]) {
+    const copy = (flags: string) => user.shell(`synodctl export -o ${format} ${flags} | synodctl import copy/; echo $?`);
+    deepEqual([await copy("i/ --rev 999999999"), await copy("nothing/")], ["3\n", "0\n"]);
+  }
   match((await user.run("import i/ /no/file")).stderr, /could not be read from '\/no\/file': ENOENT/);
 });
 
