@@ -52,6 +52,9 @@ async function discover(host: Host): Promise<void> {
     notEqual(status, 0, flags);
     match(stderr, reason);
   }
+  // Nothing listens at these endpoints, and the domain's server must not get the write in their place.
+  const elsewhere = await host.attempt("ETCDCTL_DISCOVERY_SRV=x.test synodctl --endpoints 127.0.0.1:$C2 --command-timeout 1s del city");
+  equal(elsewhere.status, 2, elsewhere.stdout + elsewhere.stderr);
   match((await host.attempt(`synodctl -d other.test ${STRICT} get city`)).stderr, /its certificate is for /);
 }
 

@@ -76,7 +76,7 @@ export function flagLookup(flags: Flags, prefix = ""): Lookup {
   return (name) => givenAt(`--${prefix}${name}`, flags[camelCase(prefix + name)]);
 }
 
-/** The servers come from the first of: flags, --context, variables, `nearby`, the current context. A domain wins over endpoints. */
+/** The servers come from the first of: flags, --context, variables, `nearby`, the current context. Within one, a domain wins. */
 export function settingLookup(flags: Flags, environment: Environment, nearby?: Given): Lookup {
   const fromFlag = flagLookup(flags);
   const fromVariable: Lookup = (name) =>
@@ -84,8 +84,10 @@ export function settingLookup(flags: Flags, environment: Environment, nearby?: G
       .map((prefix) => `${prefix}_${name.toUpperCase().replaceAll("-", "_")}`)
       .map((where) => givenAt(where, variable(environment, where)))
       .find(Boolean);
-  const hasDomain = Boolean((fromFlag("discovery-srv") ?? fromVariable("discovery-srv"))?.text);
-  const direct: Lookup = (name) => fromFlag(name) ?? fromVariable(name) ?? (name === "endpoints" && !hasDomain ? nearby : undefined);
+  const domain = fromFlag("discovery-srv") ?? (fromFlag("endpoints") === undefined ? fromVariable("discovery-srv") : undefined);
+  const hasDomain = Boolean(domain?.text);
+  const direct: Lookup = (name) =>
+    name === "discovery-srv" ? domain : (fromFlag(name) ?? fromVariable(name) ?? (name === "endpoints" && !hasDomain ? nearby : undefined));
   const chosen =
     textFlag(flags, "context") ?? (direct("endpoints") === undefined && !hasDomain ? readContexts(environment).current : undefined);
   if (chosen === undefined) {
