@@ -58,6 +58,13 @@ const ARGUMENTS: ReadonlyArray<readonly [() => unknown, RegExp]> = [
   [() => db.get("a", wrong({ revision: 7 })), /did you mean at\?$/],
   [() => db.watch("a", wrong({ startRevision: 7 })), /did you mean after\?$/],
   [() => db.watch(wrong({ prefix: "a", after: 7 })), /belongs in the options/],
+  [() => db.getAll(wrong({ prefix: "a", limit: 1 })), /belongs in the options/],
+  [() => db.watch(wrong({ prefix: "a", previous: true })), /belongs in the options/],
+  [() => db.watch("a", wrong({ prevKv: true })), /did you mean previous\?$/],
+  [() => db.watch("a", { previous: wrong(1) }), /^previous is 1; expected true or false$/],
+  [() => db.lease(wrong({ ttl: 3600 })), /did you mean ttlSeconds\?$/],
+  [() => db.deleteRange({ prefix: "a" }, wrong({ dryRun: true })), /read the keys$/],
+  [() => db.deleteRange(wrong({ prefix: "a", dryRun: true })), /read the keys$/],
   [() => db.getAll(undefined, { reverse: wrong(1) }), /^reverse is 1; expected true or false$/],
   [() => connect("a:1", wrong({ credentials: {} })), /did you mean tls\?$/],
   [() => connect("a:1", wrong({ auth: {} })), /did you mean login\?$/],
@@ -96,7 +103,7 @@ test("a client that is logged shows none of its settings", () => {
 test("a field that changes no result gets one warning, and the call goes on", async (t) => {
   const { mock } = t.mock.method(process, "emitWarning", () => {});
   const calls = [
-    () => db.getAll(wrong({ prefix: "", limit: 1 })),
+    () => db.getAll(wrong({ prefix: "", stale: true })),
     () => db.get("a", wrong({ timeout: 100, prefix: false, unset: undefined })),
     () => db.put("a", "1", wrong({ ttl: 1, ttlSeconds: 1 })),
     () => db.get("a", { stale: wrong("yes") }),
@@ -108,7 +115,7 @@ test("a field that changes no result gets one warning, and the call goes on", as
   assert.deepEqual(
     mock.calls.map(({ arguments: [message] }) => String(message).split(";")[0]),
     [
-      "unknown field limit in the range is ignored",
+      "unknown field stale in the range is ignored",
       "unknown field timeout in the options is ignored",
       "unknown field prefix in the options is ignored",
       "unknown field ttl in the options is ignored",

@@ -28,6 +28,7 @@ const AS_CONDITION = [
   "for a write with a condition use create, replace or txn",
   ...["if", "ifAbsent", "ifNotExists", "nx", "xx", "prevExist", "prevValue", "revision", "modRevision", "version"],
 ] as const;
+const NO_DRY_RUN = ["to see what it would delete, read the keys", "dryRun"] as const;
 const NO_LIMIT = ["a deletion has no limit; read the keys, and delete those", "limit"] as const;
 
 export const REQUEST: Shape = { name: "the options", known: BOUNDS };
@@ -49,22 +50,22 @@ export const PUT_STEP: Shape = {
   vital: { lease: LEASE },
   misplaced: [["inside a transaction a key expires only by a lease", "ttlSeconds", ...TTL], AS_CONDITION],
 };
-export const DELETE: Shape = { ...REQUEST, misplaced: [AS_RANGE, AS_CONDITION, NO_LIMIT] };
+export const DELETE: Shape = { ...REQUEST, misplaced: [AS_RANGE, AS_CONDITION, NO_LIMIT, NO_DRY_RUN] };
 export const LIVE: Shape = { ...REQUEST, misplaced: [AS_RANGE] };
-export const HOLD: Shape = { ...REQUEST, known: [...BOUNDS, "ttlSeconds"] };
+export const HOLD: Shape = { ...REQUEST, known: [...BOUNDS, "ttlSeconds"], vital: { ttlSeconds: TTL } };
 export const WATCH: Shape = {
   ...READ,
   known: ["after", "previous", "signal"],
-  vital: { after: ["at", ...AT, "startRevision", "fromRevision", "since"] },
+  vital: { after: ["at", ...AT, "startRevision", "fromRevision", "since"], previous: ["prevKv", "withPreviousKV"] },
 };
 export const PLAN: Shape = { name: "the plan", known: ["if", "do", "else"], vital: { else: ["otherwise", "failure"] } };
 export const RANGE: Shape = {
   name: "the range",
   known: ["prefix", "from", "to"],
   vital: { to: ["end", "rangeEnd", "until", "stop", "before", "lt", "lte"], from: ["start", "gt", "gte"] },
-  misplaced: [["it belongs in the options, after the range", "at", "after", "reverse"]],
+  misplaced: [["it belongs in the options, after the range", "at", "after", "limit", "reverse", "previous"]],
 };
-export const DELETED_RANGE: Shape = { ...RANGE, misplaced: [NO_LIMIT] };
+export const DELETED_RANGE: Shape = { ...RANGE, misplaced: [NO_LIMIT, NO_DRY_RUN] };
 export const CONNECT: Shape = {
   name: "the options of connect",
   known: ["timeoutMs", "dialTimeoutMs", "waitForStartMs", "silenceMs", "tls", "login", "discover", "observe", "secret", "failsFast"],
@@ -129,7 +130,7 @@ export function checkFields(shape: Shape, given: unknown): void {
 }
 
 function onWrongSwitch(field: string, value: unknown): void {
-  if (field === "reverse") {
+  if (field === "reverse" || field === "previous") {
     throw invalid(field, value, "true or false");
   }
   warnOnce(`${field} is ignored: expected true or false`);
