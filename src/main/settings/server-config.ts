@@ -104,6 +104,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ...root,
     emptyRootPassword: needsPassword ? options.emptyRootPassword : undefined,
     audience: audienceOf({ ...scalars, ...tls, ...root }, hasEtcdFlags(options)),
+    mayShareCa: hasEtcdFlags(options),
     ...jwtFiles(path, scalars),
     auditLog: auditFile(path, scalars),
     logFile: path("log_file") ?? null,

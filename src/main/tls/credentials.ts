@@ -39,6 +39,8 @@ const SECRET_GONE = "the server no longer accepts the secret of this connection"
 const TRUST_GONE = "the server no longer trusts the certificate of this connection: its CA was removed, or it was revoked";
 /** The fingerprint that a server calls with while it waits for a copy of the secret. It holds up no founding, as another secret does. */
 const NO_SECRET = "none";
+const SHARED_CA = "client_ca and peer_ca share a CA, so every client with a certificate can act as a server, whatever its rights";
+const SHARED_CA_REMEDY = "Set peer_names (--peer-cert-allowed-cn), or use two CAs.";
 const VERSIONS = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const;
 
 export type CredentialsOptions = {
@@ -46,7 +48,7 @@ export type CredentialsOptions = {
     ServerConfig,
     "secretFile" | "secret" | "clientCertificate" | "peerCertificate" | "peerNames" | "tlsMinVersion" | "tlsMaxVersion" | "cipherSuites"
   > &
-    Partial<Pick<ServerConfig, "peerAllowSecret" | "join" | "replicas">>;
+    Partial<Pick<ServerConfig, "peerAllowSecret" | "mayShareCa" | "join" | "replicas">>;
   readonly random: Random;
   readonly log: Logger;
 };
@@ -68,14 +70,16 @@ export type Peers = {
   renew(): void;
 };
 
+/** Null: without certificates, clients speak plain text and servers prove that they know the secret. */
+type PortCertificates = { client: Certificates | null; paxos: Certificates | null };
+
 export class Credentials {
   private readonly options: CredentialsOptions;
   private readonly clients: ClientLog;
   private known: readonly Secret[];
   /** Stands in while there is no secret file, and this server makes none. Nobody else knows it. */
   private readonly standIn: readonly Secret[];
-  /** Null: without certificates, clients speak plain text and servers prove that they know the secret. */
-  private readonly certificates: { client: Certificates | null; paxos: Certificates | null };
+  private readonly certificates: PortCertificates;
   private made: { readonly client: TlsServer; readonly paxos: TlsServer };
   private peers: Peers = { turnedAway: () => {}, renew: () => {} };
   private following: readonly Following[] = [];
@@ -90,6 +94,7 @@ export class Credentials {
       client: clientCertificate && readCertificates(clientCertificate, CLIENT_SETTINGS),
       paxos: peerCertificate && readCertificates(peerCertificate, PEER_SETTINGS),
     };
+    refuseSharedCa(this.certificates, options.config);
     this.standIn = [secretOf(options.random.bytes(SECRET_BYTES))];
     this.known = firstSecrets(options) ?? this.standIn;
     this.made = this.make();
@@ -171,7 +176,9 @@ export class Credentials {
       const text = "This server also admits servers by the cluster's secret. Turn peer_allow_secret off when all have peer certificates.";
       this.options.log.log("warn", "secret", text);
     }
-    this.warnOfSharedCa();
+    if (sharesCa(this.certificates, this.options.config)) {
+      this.options.log.log("warn", "shared-ca", `${SHARED_CA}. ${SHARED_CA_REMEDY}`);
+    }
     this.warnOfExpiry();
     this.expiry = setInterval(() => {
       this.reload(); // a new certificate may have become valid
@@ -190,20 +197,6 @@ export class Credentials {
     clearInterval(this.expiry);
     for (const { stop } of this.following) {
       stop();
-    }
-  }
-
-  private warnOfSharedCa(): void {
-    const { client, paxos } = this.certificates;
-    const { peerNames, peerCertificate } = this.options.config;
-    if (
-      peerNames === null &&
-      peerCertificate?.hosts === undefined &&
-      paxos?.authorities.some((one) => client?.authorities.includes(one)) === true
-    ) {
-      const text =
-        "client_ca and peer_ca share a CA, so every client with a certificate can act as a server, whatever its rights. Set peer_names (--peer-cert-allowed-cn), or use two CAs.";
-      this.options.log.log("warn", "shared-ca", text);
     }
   }
 
@@ -265,7 +258,11 @@ export class Credentials {
       }
     };
     const paths = [files.cert, files.key, files.ca, files.crl, files.dialling?.cert, files.dialling?.key].flatMap((path) => path ?? []);
-    const read = (): Certificates => readCertificates(files, names, this.certificates[port] ?? first);
+    const read = (): Certificates => {
+      const certificates = readCertificates(files, names, this.certificates[port] ?? first);
+      refuseSharedCa({ ...this.certificates, [port]: certificates }, this.options.config);
+      return certificates;
+    };
     return [this.follow("certificate", { paths, read, first, onChange })];
   }
 
@@ -301,6 +298,18 @@ export class Credentials {
         onRefused: (caller, reason, fingerprint = NO_SECRET) => this.peers.turnedAway(caller, reason, fingerprint !== NO_SECRET),
       }),
     };
+  }
+}
+
+/** Whether a client's certificate passes as that of a server. */
+function sharesCa({ client, paxos }: PortCertificates, { peerNames, peerCertificate }: CredentialsOptions["config"]): boolean {
+  const isLimited = peerNames !== null || peerCertificate?.hosts !== undefined;
+  return !isLimited && paxos?.authorities.some((one) => client?.authorities.includes(one)) === true;
+}
+
+function refuseSharedCa(certificates: PortCertificates, config: CredentialsOptions["config"]): void {
+  if (config.mayShareCa !== true && sharesCa(certificates, config)) {
+    throw new StorageFailure("foreign", SHARED_CA, { path: config.peerCertificate?.ca ?? "", remedy: SHARED_CA_REMEDY });
   }
 }
 

@@ -24,7 +24,7 @@ import { revokedInDer } from "../../grpc/tls/revocation.js";
 import { parseSecrets, type Secret } from "../../grpc/tls/secret.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import type { RawValue } from "../settings/raw-settings.js";
-import { resolveServerConfig } from "../settings/server-config.js";
+import { type ResolveOptions, resolveServerConfig } from "../settings/server-config.js";
 import { Credentials } from "./credentials.js";
 import { provideSelfSigned } from "./self-signed.js";
 
@@ -92,23 +92,27 @@ function saved(content: string | Buffer): string {
 const CLIENTS = { cert: saved(node.cert), key: saved(node.key), client_ca: saved(issuing.cert) };
 const DIALLING = { peer_client_cert: saved(alice.cert), peer_client_key: saved(alice.key) };
 const PEERS = { peer_cert: CLIENTS.cert, peer_key: CLIENTS.key, peer_ca: CLIENTS.client_ca, ...DIALLING };
+const BOTH = { ...CLIENTS, ...PEERS, peer_names: node.name };
 
-function configOf(settings: Record<string, string>): ServerConfig {
+type EtcdFlags = NonNullable<ResolveOptions["etcdFlags"]>;
+const ETCD_FLAG: EtcdFlags = new Map([["client-cert-auth", { text: "true", origin: { layer: "flag", where: "--client-cert-auth" } }]]);
+
+function configOf(settings: Record<string, string>, etcdFlags: EtcdFlags = new Map()): ServerConfig {
   const all = Object.entries({ my_addr: "127.0.0.1:1", my_paxos: "127.0.0.1:2", replica: "127.0.0.1:2", ...settings });
   const layer = new Map<string, RawValue[]>(
     all.map(([name, value]) => [name, [{ value, isQuoted: true, origin: { layer: "flag", where: "here" } }]]),
   );
-  return resolveServerConfig({ layers: [layer], warnings: [], version: "", secret: SECRET, workingDir: folder }).config;
+  return resolveServerConfig({ layers: [layer], etcdFlags, warnings: [], version: "", secret: SECRET, workingDir: folder }).config;
 }
 
 const verdictOn = ({ proof, flaw }: Caller): string =>
   proof?.kind === "certificate" ? proof.commonName : (proof?.kind ?? flaw ?? "nobody");
 
 /** Both ports of a server. They answer each call with what the caller has proved. */
-async function serve(t: TestContext, settings: Record<string, string>) {
+async function serve(t: TestContext, settings: Record<string, string>, etcdFlags?: EtcdFlags) {
   const log: string[] = [];
   const credentials = new Credentials({
-    config: configOf(settings),
+    config: configOf(settings, etcdFlags),
     random: new NodeRandom(),
     log: { log: (_, code) => void log.push(code) },
   });
@@ -305,21 +309,30 @@ test("servers call with a certificate of their own for that, and neither admit n
   assert.match(await ask(paxos, credentials.security), /^EPROOF: .*its certificate has been revoked/);
 });
 
-test("a CA for both clients and servers gets a warning, unless the servers are named", async (t) => {
-  const warns = async (more: Record<string, string>) => (await serve(t, { ...CLIENTS, ...PEERS, ...more })).log.includes("shared-ca");
-  const cases = [
-    {},
-    { client_ca: saved(sibling.cert + issuing.cert) },
-    { client_ca: saved(sibling.cert) },
-    { peer_names: "a" },
-    { peer_cert_hosts: "a" },
-  ];
-  assert.deepEqual(await Promise.all(cases.map(warns)), [true, true, false, false, false]);
+test("a CA for both clients and servers is refused, unless the servers are named; with etcd's flags it gets a warning", async (t) => {
+  const start = (more: Record<string, string>, etcdFlags?: EtcdFlags) => serve(t, { ...CLIENTS, ...PEERS, ...more }, etcdFlags);
+  for (const shared of [{}, { client_ca: saved(sibling.cert + issuing.cert) }]) {
+    await assert.rejects(start(shared), /client_ca and peer_ca share a CA.* Set peer_names/);
+    assert.ok((await start(shared, ETCD_FLAG)).log.includes("shared-ca"));
+  }
+  for (const apart of [{ client_ca: saved(sibling.cert) }, { peer_names: "a" }, { peer_cert_hosts: "a" }]) {
+    assert.ok(!(await start(apart)).log.includes("shared-ca"));
+  }
+});
+
+test("a running server does not take the clients' CA into that of servers", async (t) => {
+  const peer_ca = saved(sibling.cert);
+  const { credentials, paxos, log } = await serve(t, { ...CLIENTS, ...PEERS, peer_ca });
+  const before = log.length;
+  writeFileSync(peer_ca, sibling.cert + issuing.cert);
+  credentials.reload();
+  assert.notEqual(await ask(paxos, as(alice)), alice.name);
+  assert.deepEqual(log.slice(before, before + 1), ["certificate"]);
 });
 
 test("only the listed suites are offered with TLS 1.2, on both ports; TLS 1.3 and the secret keep theirs", async (t) => {
   const listed = ["TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA"];
-  const { client, paxos } = await serve(t, { ...CLIENTS, ...PEERS, cipher_suites: `${listed[1]},TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305` });
+  const { client, paxos } = await serve(t, { ...BOTH, cipher_suites: `${listed[1]},TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305` });
   for (const port of [client, paxos]) {
     const offered = await Promise.all([...SUITES.values()].map((ciphers) => agreed(port, { ciphers, maxVersion: "TLSv1.2" })));
     assert.deepEqual(
@@ -332,8 +345,8 @@ test("only the listed suites are offered with TLS 1.2, on both ports; TLS 1.3 an
 });
 
 test("the bounds of the version hold on both ports, and for calls to other servers", async (t) => {
-  const newer = await serve(t, { ...CLIENTS, ...PEERS, tls_min_version: "TLS1.3" });
-  const older = await serve(t, { ...CLIENTS, ...PEERS, tls_max_version: "TLS1.2" });
+  const newer = await serve(t, { ...BOTH, tls_min_version: "TLS1.3" });
+  const older = await serve(t, { ...BOTH, tls_max_version: "TLS1.2" });
   for (const port of ["client", "paxos"] as const) {
     assert.equal(await agreed(newer[port], { maxVersion: "TLSv1.2" }), "none");
     assert.match(await agreed(newer[port], {}), /^TLSv1.3/);

@@ -85,6 +85,7 @@ test("defaults", () => {
     adminFrom: "loopback",
     openToAll: "auto",
     audience: "machine",
+    mayShareCa: false,
     emptyRootPassword: undefined,
     isPlainTextChosen: false,
     auditLog: null,
