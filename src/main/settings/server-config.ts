@@ -409,7 +409,11 @@ function defaultPath({ name }: Setting, merged: RawSettings, workingDir: string)
 
 /** `./synod-data/127.0.0.1_9000` for that Paxos address: one per server, so that several run from one folder. */
 function defaultDataDir(paxosAddress: string, workingDir: string): string {
-  return resolve(workingDir, DATA_DIR_PARENT, paxosAddress.replace(/[^A-Za-z0-9.-]/g, "_"));
+  return resolve(workingDir, DATA_DIR_PARENT, directoryNameOf(paxosAddress));
+}
+
+export function directoryNameOf(paxosAddress: string): string {
+  return paxosAddress.replace(/[^A-Za-z0-9.-]/g, "_");
 }
 
 function foundedFile(path: string | undefined, dataDir: string): string | null {
