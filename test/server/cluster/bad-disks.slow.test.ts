@@ -98,7 +98,7 @@ function mountImage(folder: string): string {
 await networkTest(import.meta.url, "a disk that hangs", 300_000, async () => {
   execFileSync("ip", ["link", "set", "lo", "up"]);
   const at = mountImage(mkdtempSync(join(tmpdir(), "synod-disks-")));
-  const options = { size: 3, dataDirOf: (host: number) => (host === 2 ? join(at, "data") : undefined) };
+  const options = { size: 3, settings: { min_voters: 1 }, dataDirOf: (host: number) => (host === 2 ? join(at, "data") : undefined) };
   await withCluster(options, async (cluster) => {
     execFileSync("fsfreeze", ["--freeze", at]);
     try {

@@ -14,7 +14,7 @@ import { until } from "../../support/wait.js";
 
 useDefaultTimeouts();
 
-const SETTINGS = { remove_after_ms: 1500, stable_ms: 500 };
+const SETTINGS = { min_voters: 1, remove_after_ms: 1500, stable_ms: 500 };
 const WRITERS = 4;
 const PACE_MS = 10;
 /** Acknowledged, or failed, before the next thing happens. */

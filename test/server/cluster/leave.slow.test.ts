@@ -19,8 +19,8 @@ const SETTINGS = { remove_after_ms: 1500, stable_ms: 500 };
 /** A server that was removed for good ends with it. */
 const REMOVED_STATUS = 78;
 
-test("five servers stop by SIGTERM, one after another, down to one", async () => {
-  await withCluster({ size: 5, settings: SETTINGS }, async (cluster) => {
+test("with min_voters 1, five servers stop by SIGTERM, one after another, down to one", async () => {
+  await withCluster({ size: 5, settings: { ...SETTINGS, min_voters: 1 } }, async (cluster) => {
     const last = await downToOne(cluster, async (leaver) => {
       assert.deepEqual(await leaver.stop(), { status: 0, signal: null });
     });

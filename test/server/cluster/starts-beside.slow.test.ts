@@ -52,7 +52,7 @@ const STARTS: Readonly<Record<string, Start>> = {
   "a member of three": { before: 3, flags: THREE },
   "a member of three with --force-new-cluster": { before: 3, flags: `${THREE} --force-new-cluster` },
   "an empty server that lists itself": { before: 0, flags: alone(1) },
-  "an empty server with the state new": { before: 0, flags: TWO, refusal: /is being founded|only joins/ },
+  "an empty server with the state new": { before: 0, flags: TWO, refusal: /is being founded|only joins|has no member at/ },
   "an empty server with the state existing": { before: 0, flags: `${TWO} ${EXISTING}`, refusal: /joins a cluster/ },
 };
 
@@ -83,8 +83,8 @@ async function prepare(desk: Desk, program: string, { before, flags }: Start): P
 for (const { name, program, skip } of STORES) {
   for (const [title, start] of Object.entries(STARTS)) {
     for (const [kind, peer] of Object.entries(PEERS)) {
-      // Synod needs no `member add`, so an empty server joins the stray's cluster.
-      const joins = name === "Synod" && start.before === 0 && kind === "stray";
+      // Synod needs no `member add`, so an empty server with the state existing joins the stray's cluster.
+      const joins = name === "Synod" && start.before === 0 && start.flags.endsWith(EXISTING) && kind === "stray";
       const serves = start.refusal === undefined || joins || (name === "etcd" && start.danger !== undefined);
       test(`${name}: ${title} ${serves ? "serves" : "does not serve"} beside a peer that is ${kind}`, { skip }, async () => {
         await using desk = await Desk.create();
