@@ -149,7 +149,7 @@ async function rosterOf({ configuration, possible, knowledge, survivor, canStart
   const absent = everyone.filter((peer) => !present.includes(peer)).map(({ name }) => name);
   const doubt = isShrunk
     ? "not all members had a vote, so if a voter's copy is not its last state"
-    : "with a member in quarantine or in removal, or without its first snapshot";
+    : "with a member in quarantine or in removal, or without its first snapshot or the end of its log";
   const lack = absent.length > 0 ? `without --from DIR for ${absent.join(", ")}` : doubt;
   const text = `${lack}, acknowledged writes may be lost, and etcd gets only ${present.map(({ name }) => name).join(", ")}`;
   const peers = (isEnough ? everyone : present).toSorted((a, b) => (a.address < b.address ? -1 : 1));

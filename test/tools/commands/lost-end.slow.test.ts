@@ -75,7 +75,9 @@ test("the end of a killed server's log is missed too, but a copy whose log is ol
 
   zeroFrom(desk, "data", 10);
   match(await desk.refused(server("data")), LOST);
-  match(await desk.run(recover("copy")), /copied from a server that had not stopped, and lacks its last writes/);
+  const report = await desk.run(recover("copy"));
+  match(report, /copied from a server that had not stopped, and lacks its last writes.*MAY BE LOST.*has 5 keys/s);
+  doesNotMatch(report, /nothing that was acknowledged is lost/);
   equal(await countAfterStart(desk, server("copy")), 5);
   match(desk.logs, /lacks its last writes/);
 });

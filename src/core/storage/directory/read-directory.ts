@@ -20,7 +20,10 @@ export type ReadDirectory = {
   readonly directory: string;
   /** The state on the disk. Its `snapshot` is one whose file exists. */
   readonly durable: Durable;
-  /** Only for a directory that was salvaged: the highest slot that it knows to be decided. Its log may lack values below that. */
+  /**
+   * Only for a directory that was salvaged, or a copy that lacks the end of its log: the highest slot that it knows to be decided. Its log
+   * may lack values below that.
+   */
   readonly decidedLast?: Slot;
   /** Warnings for the operator. */
   readonly warnings: readonly string[];
@@ -144,8 +147,10 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Sta
   const ofEnd = await checkEnd(fileSystem, directory, log);
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
   // If an older snapshot replaces a damaged one, the slots that the damaged one covered are still known to be decided.
+  const hint = durableDecided(log.durable);
   return {
-    durable: { ...log.durable, snapshot: chosen?.meta ?? null, hint: durableDecided(log.durable) },
+    durable: { ...log.durable, snapshot: chosen?.meta ?? null, hint },
+    ...(ofEnd.length > 0 && { decidedLast: hint }),
     warnings: [...ofEnd, ...warnings],
   };
 }
