@@ -118,9 +118,9 @@ export type ClusterOptions = {
   readonly jwtPublicKey?: string;
   /** After the quorum is lost for good: make this server the only member; acts once. */
   readonly forceNewCluster?: boolean;
-  /** Step of the revision after force_new_cluster or etcdutl's restore; 0: by the clock. */
+  /** Step of the revision after force_new_cluster or etcd's own etcdutl; 0: by the clock. */
   readonly bumpRevision?: number;
-  /** After etcdutl's restore, without bump_revision: make no step, as a mirror needs. */
+  /** After etcd's own etcdutl, without bump_revision: make no step, as a mirror needs. */
   readonly keepRevisions?: boolean;
   /** Whether other machines are served while users are off; auto: only with `clientCa`, and without a root password. */
   readonly openToAll?: boolean | "auto";

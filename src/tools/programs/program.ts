@@ -292,7 +292,7 @@ const backup: Command = {
 const NEW_SERVER_FLAGS: Terms = {
   "--to <dir>": "new data directory for the first server",
   "--address <host:port>": "address of that server for other servers (my_paxos)",
-  "--bump-revision <n>": "move the revision forward by this, not by the clock; fencing tokens can then repeat",
+  "--bump-revision <n>": "move the revision forward by n, even 0, not by the clock; fencing tokens can then repeat",
 };
 
 const SKIP_HASH_FLAG = { "--skip-hash-check": "accept a file of etcd whose checksum is wrong or missing" };

@@ -132,13 +132,13 @@ export const SETTING_TABLE = {
     "own",
     "count",
     [0, 0, 10 ** 12],
-    "step of the revision after force_new_cluster or etcdutl's restore; 0: by the clock",
+    "step of the revision after force_new_cluster or etcd's own etcdutl; 0: by the clock",
   ),
   keepRevisions: choice(
     "own",
     ["true", "false"],
     "false",
-    "after etcdutl's restore, without bump_revision: make no step, as a mirror needs",
+    "after etcd's own etcdutl, without bump_revision: make no step, as a mirror needs",
   ),
   name: text("own", "name", "node1", "name of this server in lists of members; default: my_paxos"),
   clientListen: text(
