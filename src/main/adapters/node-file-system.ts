@@ -15,7 +15,7 @@ import type { Sha256Job } from "./sha256-worker.js";
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Only the server's user may read the files, which hold clients' data and the secrets of their sessions. */
 const FILE_MODE = 0o600;
-const DIRECTORY_MODE = 0o700;
+export const DIRECTORY_MODE = 0o700;
 
 /**
  * On Linux O_DSYNC makes write and sync one system call and one hop through the pool. Elsewhere it does not reach

@@ -7,9 +7,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { DIRECTORY_MODE } from "../../main/adapters/node-file-system.js";
 import type { Traced } from "../../main/supervisor.js";
 import { asTyped } from "../../terminal/as-typed.js";
-import { badInput } from "../../terminal/errors.js";
+import { badInput, fileFailure } from "../../terminal/errors.js";
+import { makeDirectories } from "./directories.js";
 import { FaultPlan } from "./faults.js";
 import type { PlannedServer, UpPlan } from "./plan.js";
 import { type AnswerTrial, describeEnding, type Ending, ServerProcess } from "./server-process.js";
@@ -135,8 +137,11 @@ export class Cluster {
   }
 
   private launch(planned: PlannedServer): ServerProcess {
-    // An empty server beside others with data may have been removed, and then only `join` brings it back.
-    const argument = !hasData(planned) && this.plan.servers.some(hasData) ? planned.joinArgument : planned.argument;
+    // Founders get their directories together. So a server without one has lost it, may have been removed too, and needs `join`.
+    if (!this.plan.servers.some(hasDirectory)) {
+      this.plan.servers.forEach(makeDirectory);
+    }
+    const argument = hasDirectory(planned) ? planned.argument : planned.joinArgument;
     const server = new ServerProcess({ ...planned, argument }, this.faults.of(planned.number), {
       answer: (method, message) => this.answer(method, message),
       onWarning: (warning) => this.onWarning(planned.number, warning),
@@ -211,6 +216,14 @@ export function describeReady(coordinator: string, web: string, { servers }: UpP
   return `Ready. The coordinator is ${who}.\nIn a browser:\n  ${web}\nIn another terminal, in this directory:\n${commands.join("")}`;
 }
 
-function hasData({ dataDir }: PlannedServer): boolean {
+function hasDirectory({ dataDir }: PlannedServer): boolean {
   return existsSync(join(dataDir, "data"));
+}
+
+function makeDirectory({ dataDir }: PlannedServer): void {
+  try {
+    makeDirectories(join(dataDir, "data"), DIRECTORY_MODE);
+  } catch (error) {
+    throw fileFailure(`${dataDir} cannot be written`, error, "another --data-dir");
+  }
 }

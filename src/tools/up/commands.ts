@@ -69,7 +69,7 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
 
 /** The prompt has its own words for what a shell's user does with `synod status`. */
 export function adviceAtPrompt({ plan, running }: Cluster, error: CliError): CliError {
-  const stopped = plan.servers.filter((server) => !running.some(({ planned }) => planned === server));
+  const stopped = plan.servers.filter((server) => !running.some(({ planned }) => planned.number === server.number));
   const starts = stopped.map(({ number }) => `START ${number}`).join(", ");
   const hint = stopped.length === 0 ? "STATUS" : `${starts}\neach on a line of its own; STATUS shows every server`;
   const { cause } = error;

@@ -5,16 +5,16 @@ import { codeOf } from "../../base/errors.js";
 
 /**
  * Creates the directory and its parents, or throws the system's error. It works one level at a time, because Node's recursive mkdir loops
- * for ever on a file system that answers ENOENT, such as /proc.
+ * for ever on a file system that answers ENOENT, such as /proc. `mode` is that of the last level.
  */
-export function makeDirectories(directory: string): void {
+export function makeDirectories(directory: string, mode?: number): void {
   const levels = [directory];
   for (let above = dirname(directory); isMissing(above); above = dirname(above)) {
     levels.unshift(above);
   }
   for (const level of levels) {
     try {
-      mkdirSync(level);
+      mkdirSync(level, level === directory ? mode : undefined);
     } catch (error) {
       if (!isDirectory(level)) {
         throw error;

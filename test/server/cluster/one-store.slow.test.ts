@@ -1,17 +1,20 @@
 /** An empty server neither serves a second store beside its cluster, nor enters a cluster that is not its own. */
 import assert from "node:assert/strict";
-import { copyFileSync, renameSync, rmSync } from "node:fs";
+import { copyFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { Cluster, withCluster } from "../../support/cluster.js";
 import { askHttp } from "../../support/http-ask.js";
-import { ending, freePorts, spawnSynod, synod } from "../../support/processes.js";
+import { freePorts, type RunResult, spawnSynod, synod } from "../../support/processes.js";
 import { Running } from "../../support/running.js";
+import type { ServerProcess } from "../../support/server-process.js";
 import { until } from "../../support/wait.js";
 
 /** Twice the default, for a loaded machine. */
 const WAIT_MS = 2000;
+
+type AtServer = (index: number, ...args: readonly string[]) => Promise<RunResult>;
 
 function secretOf(cluster: Cluster, index: number): string {
   return join(cluster.folder, `secret-${index}`);
@@ -129,23 +132,74 @@ test("new servers whose list has an address of another cluster stay out of it, u
   });
 });
 
-test("`synod up` brings a removed server back on an empty directory", { skip: ONLY_IN_FULL }, async () => {
+test("with etcd's flags a cluster of another token stays apart, until `member add` reserves its address", async () => {
+  await withCluster({ size: 2, starts: false }, async (cluster) => {
+    const [prod, staging] = [cluster.server(0), cluster.server(1)];
+    const start = ({ index, clientAddress, paxosAddress, dataDir }: ServerProcess, token: string): Running => {
+      const list = cluster.servers.slice(0, index + 1).map((one) => `n${one.index}=http://${one.paxosAddress}`);
+      const peer = [`--listen-peer-urls=http://${paxosAddress}`, `--initial-advertise-peer-urls=http://${paxosAddress}`];
+      const initial = [`--initial-cluster=${list.join()}`, "--initial-cluster-state=new", `--initial-cluster-token=${token}`];
+      const own = [`--name=n${index}`, `--data-dir=${dataDir}`, `--listen-client-urls=http://${clientAddress}`];
+      return new Running(spawnSynod(["server", ...own, ...peer, ...initial]));
+    };
+    using first = start(prod, "prod");
+    await first.prints(/Clients connect to/);
+    await cluster.clientOf(0).put("k", "prod");
+    using second = start(staging, "staging");
+    const [outcome] = await second.prints(/so this server does not join it|Joined the cluster/);
+    assert.match(outcome, /does not join/);
+    await assert.rejects(cluster.clientOf(1, { timeoutMs: 1000 }).get("k"));
+
+    const reservation = JSON.stringify({ peerURLs: [`http://${staging.paxosAddress}`] });
+    assert.equal((await askHttp(prod.clientAddress, "/v3/cluster/member/add", reservation)).status, 200);
+    assert.equal(await cluster.clientOf(1).get("k"), "prod");
+  });
+});
+
+/** Runs `synod up 3` in `folder/up`. `at` runs a command at the server of that index. */
+async function withUp(body: (run: { up: Running; folder: string; port: number; at: AtServer }) => Promise<void>): Promise<void> {
   await withCluster({ size: 1, starts: false }, async ({ folder }) => {
     const [port = 0] = await freePorts(6);
     const child = spawnSynod(["up", "3", "--data-dir", "up", "--port", `${port}`, "--paxos-port", `${port + 3}`], { cwd: folder });
     const up = new Running(child);
-    const at = (index: number, ...args: readonly string[]) => synod([...args, "--endpoints", `127.0.0.1:${port + index}`]);
+    const at: AtServer = (index, ...args) => synod([...args, "--endpoints", `127.0.0.1:${port + index}`]);
     try {
       await up.prints(/Ready\./);
-      await at(1, "put", "k", "kept");
-      await at(1, "member", "remove", `127.0.0.1:${port + 3}`);
-      await up.prints(/server 1 \(.*\) .*78/);
-      renameSync(join(folder, "up", "1"), join(folder, "aside"));
-      child.stdin.write("START 1\n");
-      await until("server 1 to serve", async () => (await at(0, "get", "k")).stdout.includes("kept") || null);
+      await body({ up, folder, port, at });
     } finally {
-      child.kill("SIGTERM");
-      await ending(child);
+      await up.status("SIGTERM");
     }
+  });
+}
+
+test("`synod up` brings a removed server back on an empty directory", { skip: ONLY_IN_FULL }, async () => {
+  await withUp(async ({ up, folder, port, at }) => {
+    await at(1, "put", "k", "kept");
+    await at(1, "member", "remove", `127.0.0.1:${port + 3}`);
+    await up.prints(/server 1 \(.*\) .*78/);
+    renameSync(join(folder, "up", "1"), join(folder, "aside"));
+    up.child.stdin.write("START 1\n");
+    await until("server 1 to serve", async () => (await at(0, "get", "k")).stdout.includes("kept") || null);
+  });
+});
+
+test("`synod up` advises to start only the servers that are down", { skip: ONLY_IN_FULL }, async () => {
+  await withUp(async ({ up }) => {
+    up.child.stdin.write("KILL 2\nKILL 3\nGET k\n");
+    const [, advice] = await up.prints(/try: (START.*)\n/);
+    assert.equal(advice, "START 2, START 3");
+  });
+});
+
+test("`synod up` founds anew after all directories were wiped, also if the first server starts last", { skip: ONLY_IN_FULL }, async () => {
+  await withUp(async ({ up, folder, at }) => {
+    up.child.stdin.write("KILL 1\nKILL 2\nKILL 3\nSERVERS\n");
+    await up.prints(/(not running.*){3}/s);
+    for (const number of ["1", "2", "3"]) {
+      rmSync(join(folder, "up", number), { recursive: true });
+    }
+    up.child.stdin.write("START 3\nSTART 2\nSTART 1\n");
+    await until("a write", async () => (await at(0, "put", "k", "anew")).status === 0 || null);
+    assert.equal(statSync(join(folder, "up", "1", "data")).mode & 0o777, 0o700);
   });
 });
