@@ -54,5 +54,5 @@ function voteless(state: ReplicaState): string | null {
     return null;
   }
   const addresses = waiting.map(({ address }) => address).join(", ");
-  return `The guarantees of quorum majority do not hold yet: ${addresses} must run and catch up to get a vote.`;
+  return `Not all members vote yet: ${addresses} must run and catch up to get a vote.`;
 }

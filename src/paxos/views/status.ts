@@ -402,11 +402,13 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
 
 /** Names `min_voters: 1` only to the one of two voters that it would let go on. An open change may have moved the tie-break away. */
 function wayAlone(state: ReplicaState): string {
-  const { voters, tieBreak } = currentConfiguration(state);
   const { options, durable, decided } = state;
-  const isChanging = [...durable.accepted].some(([slot, { batch }]) => slot > decided && batch.kind === "configuration");
-  const breaksTie = voters.length === 2 && tieBreak === durable.replica && votes(state) && options.quorum === "shrinking";
-  return breaksTie && !isChanging && !hasJustStarted(state)
+  const open = [...durable.accepted].flatMap(([slot, { batch }]) =>
+    slot > decided && batch.kind === "configuration" ? [batch.configuration] : [],
+  );
+  const breaksTie = ({ voters, tieBreak }: Configuration): boolean => voters.length === 2 && tieBreak === durable.replica;
+  const isEnoughAlone = [currentConfiguration(state), ...open].every(breaksTie) && votes(state);
+  return isEnoughAlone && options.quorum === "shrinking" && !hasJustStarted(state)
     ? ` Or restart ${options.address} with \`min_voters: 1\`: it then goes on alone, with every write on one disk.`
     : "";
 }
