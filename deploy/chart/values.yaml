@@ -2,7 +2,7 @@
 image: ""
 imagePullSecrets: []
 
-# Three or five. Before you lower it, or raise it from fewer than three, read docs/operate/containers.md.
+# Three or five. Before you lower it, read docs/operate/containers.md.
 replicas: 3
 # Each server needs a node of its own, and stays Pending without one. On one node, as with kind or minikube, set this
 # to true. The loss of one node can then end the quorum.

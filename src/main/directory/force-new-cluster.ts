@@ -42,7 +42,7 @@ export async function forceNewCluster(fileSystem: FileSystem, directory: string,
     `Revisions have moved forward by ${skip.by}.`,
     skip.warning ?? [],
     warnings,
-    `The old files are in ${directory}/${OLD}-*. Stop the other servers, and add them again with empty data directories.`,
+    `The old files are in ${directory}/${OLD}-*. Stop the other servers, and start them with empty data directories and --join ${owner} in place of their replica (with etcd's flags: --initial-cluster-state existing).`,
   ]
     .flat()
     .join(" ");
