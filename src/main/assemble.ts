@@ -201,7 +201,7 @@ async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Pr
 function warnWithoutUsers({ config, log }: Parts, server: Server): void {
   const exposure = config.audience === "operators" ? null : exposureOf(config); // `RootPasswordCheck` speaks of that case
   const warn = (): void => {
-    if (exposure === null || server.store.auth.isEnabled) {
+    if (exposure === null || server.store.auth.isEnabled || server.life.phase === "ended") {
       return;
     }
     if (config.audience === "everybody") {

@@ -17,7 +17,7 @@ const CLOSING_VALUES: Readonly<Record<string, string>> = {
 export const CLOSING_SETTINGS: readonly string[] = [
   ...Object.keys(CLOSING_VALUES),
   ...["client_listen", "paxos_listen", "open_to_all", "plain_text", "admin_from", "cert_users", "cipher_suites"],
-  ...["cert", "key", "client_ca", "client_crl", "client_names", "client_cert_hosts"],
+  ...["cert", "key", "client_ca", "client_crl", "client_names", "client_cert_hosts", "gateway_cert"],
   ...["peer_cert", "peer_key", "peer_ca", "peer_crl", "peer_names", "peer_cert_hosts"],
 ];
 
@@ -29,7 +29,7 @@ export function emptyError(where: string): SettingError {
 /** Refuses a server without data whose root password is empty: it would found a store without users. */
 export function refuseEmptyPassword({ emptyRootPassword: where }: ServerConfig): void {
   if (where !== undefined) {
-    const remedy = "giving it a value\nfor a cluster without authentication, remove it, or set open_to_all to true";
+    const remedy = "giving it a value\nfor a cluster without authentication, remove it";
     throw new SettingError(`${where} is empty, so a new cluster would have no authentication`, remedy);
   }
 }

@@ -84,7 +84,6 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     rootPasswordFile: path("root_password_file") ?? null,
     rootPassword: overridesEnvironment(merged, "root_password_file") ? null : options.rootPassword || null,
   };
-  const needsPassword = (root.rootPassword ?? root.rootPasswordFile) === null && scalars.openToAll !== "true";
   const config: ServerConfig = {
     version: options.version,
     ...scalars,
@@ -102,7 +101,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ...tls,
     foundedFile: foundedFile(path("founded_file"), dataDir),
     ...root,
-    emptyRootPassword: needsPassword ? options.emptyRootPassword : undefined,
+    emptyRootPassword: (root.rootPassword ?? root.rootPasswordFile) === null ? options.emptyRootPassword : undefined,
     audience: audienceOf({ ...scalars, ...tls, ...root }, hasEtcdFlags(options)),
     mayShareCa: hasEtcdFlags(options),
     ...jwtFiles(path, scalars),

@@ -60,6 +60,7 @@ const TABLE: Readonly<Record<string, Row>> = {
   client_crl: { value: CRL, beside: MUTUAL, etcd: ["client-crl-file", "crl", ""] },
   client_names: { value: "api", beside: MUTUAL, etcd: ["client-cert-allowed-cn", "api", ""] },
   client_cert_hosts: { value: "api", beside: MUTUAL, etcd: ["client-cert-allowed-hostname", "api", ""] },
+  gateway_cert: { value: pemPath("client"), beside: MUTUAL },
   tls_min_version: { value: "TLS1.3", opposite: "TLS1.2", etcd: ["tls-min-version", "TLS1.3", "TLS1.2"] },
   cipher_suites: { value: SUITE, beside: TLS, etcd: ["cipher-suites", SUITE, ""] },
   peer_cert: { value: PEERS.peer_cert, beside: PEERS, etcd: ["peer-cert-file", "cert", ""] },
@@ -144,6 +145,34 @@ test("empty, each is refused in every source, while etcd's own empty values are 
   }
 });
 
+test("an empty name for the file of settings is refused, because that file may close the store", () => {
+  match(refusal(together(OF_ETCD, { env: { SYNOD_CONFIG: "" } })), /SYNOD_CONFIG is empty/);
+  match(refusal(together(OF_ETCD, { flags: { config: "" } })), /--config is empty/);
+});
+
+test("etcd's file with only local URLs is not opened to other machines by a flag or variable", () => {
+  const fileWith = (urls: string, more = ""): Input => ({
+    env: { ETCD_CONFIG_FILE: temporaryFile("etcd.yaml", `listen-client-urls: '${urls}'\n${more}`) },
+  });
+  const local = fileWith("http://localhost:2379,unix://socket");
+  const variable = (urls: string): Input => ({ env: { ETCD_LISTEN_CLIENT_URLS: urls } });
+  const wide = variable("http://0.0.0.0:2379");
+  for (const wider of [wide, { flags: { listenClientUrls: "http://db1:2379" } }, { flags: { listenClientHttpUrls: "http://[::]:2381" } }]) {
+    match(refusal(together(local, wider)), /would override .*etcd.yaml 1: listen-client-urls/);
+  }
+  const mutual = `client-transport-security: { cert-file: c, key-file: k, trusted-ca-file: ca }`;
+  for (const innocent of [
+    together(local, variable("http://127.0.0.1:22379")),
+    together(local, wide, { env: { SYNOD_OPEN_TO_ALL: "true" } }),
+    together(fileWith("http://10.0.0.1:2379"), wide),
+    together(fileWith(""), wide),
+    together(fileWith("https://localhost:2379", mutual), variable("https://0.0.0.0:2379")),
+    together(variable("http://localhost:2379"), { flags: { listenClientUrls: "http://0.0.0.0:2379" } }),
+  ]) {
+    resolve(innocent);
+  }
+});
+
 test("contradicted by a stronger source, each is obeyed or refused", () => {
   for (const [name, row] of Object.entries(TABLE)) {
     const { value, opposite = "", etcd } = row;
@@ -188,7 +217,8 @@ test("late, each is obeyed by a server that has data", async (t) => {
   await host.run("synod put city Paris");
   await host.stop();
   const sources = Object.values(SOURCES);
-  const cases = Object.entries(TABLE).flatMap((entry, at) =>
+  const { gateway_cert: _, ...told } = TABLE; // the status does not name it, and it acts only at a plain http_listen
+  const cases = Object.entries(told).flatMap((entry, at) =>
     sized({ short: sources.slice(at % sources.length).slice(0, 1), full: sources }).map((source) => [...entry, source] as const),
   );
   for (const [name, row, source] of cases) {
@@ -211,19 +241,20 @@ test("late, each is obeyed by a server that has data", async (t) => {
   }
 });
 
-test("an empty root password stops only a server without data that nothing has opened", async (t) => {
+test("an empty root password stops only a server without data, unless ALLOW_NONE_AUTHENTICATION is yes", async (t) => {
   const { host, own, asEtcd, refused } = await machine(t);
   for (const [name, line] of [
     ["ETCD_ROOT_PASSWORD", asEtcd],
     ["ETCD_ROOT_PASSWORD_FILE", asEtcd],
     ["SYNOD_ROOT_PASSWORD", own],
+    ["SYNOD_ROOT_PASSWORD", `SYNOD_OPEN_TO_ALL=true ${own}`], // as in the compose file
   ]) {
     match(await refused(`env ALLOW_NONE_AUTHENTICATION=no ${name}= ${line}`), new RegExp(`${name} is empty.*remove it`, "s"));
   }
   rmSync(host.path("data"), { recursive: true });
   match(await refused(`env SYNOD_ROOT_PASSWORD= ${own.replace("server", "config show")}`), /SYNOD_ROOT_PASSWORD is empty/);
   // The second start has the data of the first.
-  for (const beside of ["ALLOW_NONE_AUTHENTICATION=yes", "", "SYNOD_OPEN_TO_ALL=true SYNOD_DATA_DIR=other"]) {
+  for (const beside of ["ALLOW_NONE_AUTHENTICATION=yes", ""]) {
     await host.serve(`env ETCD_ROOT_PASSWORD= ETCD_DATA_DIR=data ${beside} ${asEtcd.replace("--data-dir data", "")}`);
     await host.run("synod put city Paris");
     await host.stop();

@@ -141,6 +141,7 @@ await networkTest(import.meta.url, "open_to_all, client_ca and etcd's flags let 
   // The certificate is for localhost.
   await first.serve(`${serverOn(first)} --cert ${pemPath("server")} --key ${pemPath("server-key")} --client-ca ${pemPath("ca")}`);
   await here.run(put(first, `--insecure-skip-tls-verify --cert ${pemPath("client")} --key ${pemPath("client-key")}`));
+  match(await second.refused(serverOn(second, `--join ${first.address}:9000`)), /does not join.*\n$/, "the last line says why");
   await first.stop();
 
   const urls = `--listen-client-urls http://${first.address}:8000 --listen-peer-urls http://${first.address}:9000`;

@@ -5,7 +5,7 @@ import { type Environment, type Flags, textFlag, variable } from "../../../termi
 import { decodeText } from "../../../terminal/input/decode.js";
 import { isInUse, readPath } from "../../../terminal/input/path.js";
 import { strayAt } from "../../../terminal/output/text.js";
-import { checkLayers } from "../closing.js";
+import { checkLayers, emptyError } from "../closing.js";
 import { openFilesMax } from "../open-files.js";
 import { merge, type RawSettings, type RawValue } from "../raw-settings.js";
 import { SECRET_VARIABLE } from "../secret-file.js";
@@ -90,9 +90,13 @@ function gather({ text, flags, environment }: Input, reading: Reading, files: Ma
   const yaml = (): YamlReaders => present(reading.yaml, "a file of settings needs the YAML readers");
   const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromVariables.settings];
   const flag = textFlag(flags, "config");
-  const path = flag ?? variable(environment, "SYNOD_CONFIG");
+  const path = flag ?? environment["SYNOD_CONFIG"];
+  const where = flag === undefined ? "SYNOD_CONFIG" : "--config";
+  if (path === "") {
+    throw emptyError(where);
+  }
   if (path !== undefined) {
-    layers.push(fromFile(textAt(path, flag === undefined ? "SYNOD_CONFIG" : "--config"), path, warn, yaml().own));
+    layers.push(fromFile(textAt(path, where), path, warn, yaml().own));
   }
   const readEtcdFile = (file: Value): Given => yaml().etcd(textAt(file.text, file.origin.where), file.text, warn);
   const own = merge(layers);

@@ -2,6 +2,7 @@
  * Refuses a flag or variable that would open what a weaker source of etcd's closes. etcd obeys its file alone, and refuses a flag
  * beside its variable, so it never serves with the wider value.
  */
+import { isPublicHost, parseAddress } from "../../../../base/address.js";
 import { contradiction } from "../../closing.js";
 import type { RawSettings } from "../../raw-settings.js";
 import { type Given, itemsOf, mergeGiven, type Value } from "./given.js";
@@ -35,6 +36,12 @@ export function checkContradictions(weaker: Given, stronger: Given, own: RawSett
     const toOpen = urlsIn(merged).some(isTls) ? "to serve both, list all URLs in one place" : "to serve plain text: --plain-text true";
     throw contradiction(demand.origin, plain.origin, `removing ${plain.origin.where}, or https in its URLs\n${toOpen}`);
   }
+  const [local] = urlsIn(weaker);
+  const wide = urlsIn(merged).find((url) => isPublic(url) && !(isTls(url) && merged.has("trusted-ca-file")));
+  const isOpened = own.get("open_to_all")?.[0]?.value === "true";
+  if (local?.origin.layer === "file" && !urlsIn(weaker).some(isPublic) && wide !== undefined && !isOpened) {
+    throw contradiction(local.origin, wide.origin, "removing the one that is wrong\nthe file lists no address that other machines reach");
+  }
 }
 
 function closes(name: string, given: Given): boolean {
@@ -50,6 +57,12 @@ function demandOfTls(source: Given): Value | undefined {
 
 function urlsIn(given: Given): readonly Value[] {
   return CLIENT_URLS.flatMap((flag) => itemsOf(given.get(flag)));
+}
+
+/** A URL that cannot be read is refused later, in better words. */
+function isPublic({ text }: Value): boolean {
+  const address = parseAddress(text, { allowScheme: true, allowSocket: true });
+  return "host" in address && isPublicHost(address.host);
 }
 
 function isTls({ text }: Value): boolean {
