@@ -162,6 +162,15 @@ test("a member with etcd's flags and one with the printed command cause no warni
   }
 });
 
+test("a member that is open beside a closed one causes a warning; one with a root password or of 0.8.0 does not", () => {
+  const urls = "--listen-client-urls http://10.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379";
+  const closed = member("--quorum majority --admin-from certificate --history-max-age-ms 876000h");
+  match(differingSettings(rowsOf([configOf(urls), closed])).join(), /open_to_all is true at 10.0.0.1:8000; not set at 10.0.0.2:8000/);
+  deepEqual(differingSettings(rowsOf([configOf(urls), configOf(urls, { ETCD_ROOT_PASSWORD: "sesame" })])), []);
+  const upgrading = [...rowsOf([member("--open-to-all true")]), row(2, { quorum: "shrinking", access: { plain_text: "true" } })];
+  deepEqual([flagsFor(upgrading), differingSettings(upgrading)], ["--open-to-all true", []]);
+});
+
 test("the servers of synod up cause no warning, and need no flag", () => {
   const rows = rowsOf(planUp("3", { trace: true }, undefined).servers.map(({ argument }) => resolve({ text: argument }).config));
   deepEqual([rows.length, flagsFor(rows), differingSettings(rows)], [3, "", []]);

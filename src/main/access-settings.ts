@@ -46,8 +46,7 @@ function valuesOf(config: ServerConfig): Readonly<Record<SharedKey, Value>> {
   return {
     ...config,
     plainText: String(config.plainText || config.plainListen.some((one) => one.only !== "http" && isPublicHost(one.host))),
-    // A new member gets Synod's own settings, with which it needs this one to serve the clients of a server with etcd's flags.
-    openToAll: config.audience === "everybody" && !client?.ca ? "true" : config.openToAll,
+    openToAll: config.openToAll === "auto" ? impliedOpening(config) : config.openToAll,
     cert: onlyIf(config.selfSigned === "false", client?.cert),
     key: onlyIf(config.selfSigned === "false", client?.key),
     clientCa: client?.ca ?? null,
@@ -71,6 +70,17 @@ function valuesOf(config: ServerConfig): Readonly<Record<SharedKey, Value>> {
     removeAfterMs: onlyIf(config.quorum === "shrinking", config.removeAfterMs),
     minVoters: onlyIf(config.quorum === "shrinking", config.minVoters),
   };
+}
+
+/**
+ * What `open_to_all: auto` amounts to. A new member gets Synod's own settings, so it needs `true` where etcd's flags have opened this
+ * server. Undefined if a CA or a root password decides instead.
+ */
+function impliedOpening({ audience, clientCertificate }: ServerConfig): Value {
+  if (audience === "operators" || clientCertificate?.ca) {
+    return undefined;
+  }
+  return audience === "everybody" ? "true" : null;
 }
 
 /** The value as its flag takes it. Only root learns lists, the method of JWTs and the place of the secret, and nobody another path. */

@@ -285,7 +285,7 @@ export const SETTING_TABLE = {
     "file with the password of user root: a new cluster starts with authentication",
   ),
   openToAll: choice(
-    "inherited",
+    "cluster",
     ["auto", "true", "false"],
     "auto",
     "whether other machines are served while authentication is off; auto: with client_ca or etcd's flags, and no root password",

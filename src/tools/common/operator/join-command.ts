@@ -48,10 +48,7 @@ export function joinNeeds({ access, clusterSettings }: StatusResponse): string {
 /** `view` with the settings of all servers, since its own may lack or not tell one. Where they differ, the operator has to choose. */
 export function withAllRestrictions(view: StatusResponse, answers: readonly StatusResponse[]): StatusResponse {
   const all = [...answers.filter(({ clusterId }) => clusterId === view.clusterId), view];
-  const isOpen = all.every(({ access }) => access["open_to_all"] === "true");
-  const told = all
-    .flatMap(({ access }) => Object.entries(access))
-    .filter(([name, value]) => name !== "open_to_all" || value !== "true" || isOpen);
+  const told = all.flatMap(({ access }) => Object.entries(access));
   const access = Object.fromEntries(told.map(([name, value]) => [name, differIn(name, all) ? "" : value]));
   const forTls = all.some((one) => one.access["plain_text"] === "false") && { plain_text: "false" };
   const quorum = all.some((one) => one.quorum === "majority") ? "majority" : view.quorum;
