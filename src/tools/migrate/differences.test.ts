@@ -69,7 +69,10 @@ const ROWS: ReadonlyArray<readonly [start: string, toSynod: string, toEtcd?: str
   ],
   ["config-file=plain.yaml data-dir=e", "data-dir"],
   ["config-file=tls.yaml cert-users=false", "cert-users"],
-  [`${PLAIN} ETCD_ROOT_PASSWORD=late`, "root-password", ""],
+  [`${PLAIN} ETCD_ROOT_PASSWORD=late`, "open-to-all"],
+  [`${PLAIN} SYNOD_OPEN_TO_ALL=false`, "open-to-all"],
+  [`${TLS} SYNOD_OPEN_TO_ALL=false`, ""],
+  ["data-dir=d", ""],
   [`${PLAIN} ETCD_ROOT_PASSWORD=late SYNOD_OPEN_TO_ALL=true`, ""],
   [`${TLS} SYNOD_CLIENT_CRL=`, ""],
   ["config-file=tls.yaml ETCD_TRUSTED_CA_FILE=same-ca", ""],
@@ -124,6 +127,10 @@ for (const [start, toSynod, toEtcd = toSynod] of ROWS) {
 
 test("an open port for peers matters beside open client addresses once the store has users", () => {
   assert.equal(differences("etcd", `${PLAIN} ${OPEN_PEERS}`, undefined, true)[0]?.name, "open-peer-port");
+});
+
+test("a root password is no difference once the store has users", () => {
+  assert.deepEqual(differences("etcd", `${PLAIN} ETCD_ROOT_PASSWORD=late`, undefined, true), []);
 });
 
 test("a wider address of the new service is a difference, with both values", () => {

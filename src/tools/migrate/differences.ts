@@ -68,11 +68,18 @@ const openPeerPort: Rule = ({ old, next, hasUsers }) => {
     : `without https and --peer-trusted-ca-file, anybody who reaches ${textOf(open)} can act as a member`;
 };
 
-/** etcd ignores a root password. */
-const lateRootPassword: Rule = ({ old, next, hasUsers }) =>
-  next.needsUsers && !old.needsUsers && !hasUsers
-    ? "authentication is off, so with a root password in its settings Synod would serve only holders of the secret"
-    : undefined;
+function audienceOf({ audience, clientListen }: Service): string {
+  if (audience === "operators") {
+    return "only holders of the secret (a root password is set)";
+  }
+  const isClosed =
+    audience === "machine" && clientListen.some(({ address, demand }) => isPublic(address) && demand !== "a client certificate");
+  return isClosed ? "only its own machine (open_to_all is not true)" : "every client";
+}
+
+/** etcd ignores a root password, and has no `open_to_all`. */
+const withoutUsers: Rule = (comparison) =>
+  comparison.hasUsers ? undefined : rule("who is served while authentication is off", audienceOf)(comparison);
 
 /** The differences of settings. docs/etcd/migration.md lists the same names. */
 const RULES = {
@@ -95,7 +102,7 @@ const RULES = {
   "host-whitelist": rule("listed host names", (one) => one.hosts),
   "strict-hosts": rule("programs must use a listed host name", (one) => one.hasStrictHosts === true),
   passwords: rule("logins by password are refused (an empty --auth-token)", (one) => one.refusesPasswords === true),
-  "root-password": lateRootPassword,
+  "open-to-all": withoutUsers,
   "peer-addresses": rule("addresses for peers", (one) => one.peerListen),
   "open-peer-port": openPeerPort,
   "peer-ca": rule("the CA of peers", (one) => one.peerCa, keepsFile),

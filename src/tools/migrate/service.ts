@@ -155,7 +155,8 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
     jwtKey: config.jwtKey ?? undefined,
     jwtPublicKey: config.jwtPublicKey ?? undefined,
     tokenTtlMs: config.tokenTtlMs,
-    needsUsers: config.audience === "operators",
+    // A record of version 0.8.0 lacks this one.
+    ...({ audience: config.audience } as Partial<Pick<ServerConfig, "audience">>),
     hasLocalAdmin: config.adminFrom === "loopback",
     hasOpenMemberList: config.openMemberList === "true",
     hasOpenStatus: config.openStatus === "true",
