@@ -33,7 +33,8 @@ existingSecret: ""
 skipFoundedMark: false
 
 # Whether clients must log in. false opens the store to every pod that reaches it, unless tls.clientCertificates is set.
-# In a running cluster, also run `synod auth enable` or `disable`.
+# In a running cluster, run `synod auth enable` before you set it to true, and `synod auth disable` after you set it to
+# false. With true and authentication off, the pods serve only holders of the secret.
 users: true
 
 # TLS for clients. Traffic between servers is always encrypted.

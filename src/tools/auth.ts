@@ -40,7 +40,7 @@ export const auth: Group = {
     }),
     storeCommand({
       name: "disable",
-      summary: "allow everything without a login",
+      summary: "require no login; the servers' settings then say who is served",
       async run({ caller }) {
         await caller.writeOnce(Authentication.disable, {});
         await print(["Authentication Disabled"]);

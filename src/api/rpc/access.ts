@@ -118,7 +118,7 @@ export function refusalWithoutUsers(rule: Rule, caller: Caller, adminFrom: Admin
 
 const TO_OPEN = "restart the server with --open-to-all true (SYNOD_OPEN_TO_ALL=true)";
 
-/** Whom a server without users serves, and how others get in. For its refusals, its log and its status. */
+/** Whom a server without users serves, and how others get in. For its refusals and its log. */
 export const CLOSED = {
   machine: `this server serves only its own machine and holders of the cluster's secret (--secret-file). To let others log in, run \`synod user add root\` and \`synod auth enable\` on its machine. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
   operators: `this server, which has a root password, serves only holders of the cluster's secret (--secret-file). That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without users, remove the password from the settings, or ${TO_OPEN}.`,

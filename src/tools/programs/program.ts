@@ -121,7 +121,7 @@ const up: Command = {
     "--fail-rate <p>": "for tests: share of messages that servers refuse, such as 0.3",
     "--trace": "show each Prepare, Propose and Inform, their answers, and the Pings that bring news",
     "--data-dir <dir>": `directory for data and logs (default ${DEFAULT_DATA_DIR})`,
-    "--host <host>": "address to listen on (default 127.0.0.1)",
+    "--host <host>": "address to listen on (default 127.0.0.1); other machines need a login, or SYNOD_OPEN_TO_ALL=true",
     "--port <port>": "first port for clients; the next servers use the ports after it (default 8000)",
     "--etcd": "default to --port 2379, where clients of etcd connect, and to --quorum majority",
     "--quorum <policy>": "shrinking: dead servers lose their vote (default); majority: any majority serves",

@@ -39,7 +39,8 @@ const REFUSALS: Readonly<Record<Refusal, { readonly one: string; readonly many: 
   "refuses us": {
     one: "runs, but refuses us",
     many: "run, but refuse us",
-    remedy: "Use a login or a certificate that every server accepts, or give all servers the same secret file and jwt_key.",
+    remedy:
+      "Use --secret-file, or a login or a certificate that every server accepts, or give all servers the same secret file and jwt_key.",
   },
   "not ready": {
     one: "runs, but cannot let us in now",
