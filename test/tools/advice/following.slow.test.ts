@@ -94,7 +94,7 @@ test("the command of member add keeps a cluster closed, and status warns of a me
   await site.isWell(2);
   doesNotMatch(await desk.run("synod status"), /asks less|without TLS/);
   const open = "synod server --join $P1 --my-addr $C3 --my-paxos $P3 --secret-file secret";
-  const lax = site.start(3, open);
+  const lax = site.start(3, `${open} --plain-text true`); // without that flag it would not join
   const warning = new RegExp(`at ${desk.at("C3")}, without TLS, client_ca, client_names`);
   await desk.shows("synod status", warning);
   await desk.shows("unset ETCDCTL_{CACERT,CERT,KEY}; synod status --secret-file secret", warning);
