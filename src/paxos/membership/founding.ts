@@ -19,17 +19,12 @@ import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
 import { isNamed, notice, type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { listDifference, peerWarnings, sorted } from "../views/explain.js";
+import { HELLO_MS, isCalledWithOtherSecret, SILENT_MS } from "./hello-timing.js";
 import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
 import { AFTER_SNAPSHOT, announcedFingerprint, fingerprintOf, genesisRecords } from "./restored.js";
 import { buildOf, isTooOld, tooOldText } from "./upgrade.js";
 import { answerNewServer } from "./welcome.js";
-
-/** Interval at which Hello is repeated, so that a late or lost one does not mislead a peer for long, ms. */
-export const HELLO_MS = 1000;
-
-/** A server whose Hellos have stopped for this long is taken for dead, ms. */
-export const SILENT_MS = 3 * HELLO_MS;
 
 function ownHello(state: ReplicaState): Hello {
   return { ...plainHello(state), ...originPart(state) };
@@ -184,15 +179,6 @@ function awaitsCallers(state: ReplicaState): boolean {
       [...founding.callers.values()].some(({ isCleared }) => !isCleared) ||
       [...peers.values()].some((peer) => peer.replica !== UNASSIGNED && wasCaller(peer)))
   );
-}
-
-/**
- * Whether the members of our cluster may be calling in vain, because we lost its secret together with our data. Such a caller cannot be
- * asked and proves nothing, so it holds up only an empty server, and none that was told to wait for nobody.
- */
-export function isCalledWithOtherSecret(state: ReplicaState): boolean {
-  const waits = !hasIdentity(state) && fingerprintOf(state.durable) === undefined && (state.options.foundingWaitMs ?? 0) > 0;
-  return waits && state.now - state.founding.otherSecretAt <= micros(SILENT_MS);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** What a founding waits for, and the way on, for operators (PROTOCOL §4.8). Changes nothing. */
 import { CONNECTING } from "../../base/connecting.js";
-import { isCalledWithOtherSecret } from "../membership/founding.js";
+import { isCalledWithOtherSecret } from "../membership/hello-timing.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
