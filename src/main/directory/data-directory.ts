@@ -6,7 +6,7 @@
 import { codeOf } from "../../base/errors.js";
 import type { FileSystem } from "../../core/ports/file.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
-import { END_NOTE_FILE, writeAt } from "../../core/storage/directory/layout.js";
+import { writeAt } from "../../core/storage/directory/layout.js";
 import { failureOfPlace, StorageFailure } from "../../core/storage/storage-failure.js";
 
 export const MEMBER = "member";
@@ -17,7 +17,7 @@ export const GUARDS_EXPECTED = "snap.expected";
 /** Present while `synod migrate` exchanges the files of the two stores. */
 export const SWITCHING = "member.switching";
 /** Names that appear only beside a store, and after it. */
-const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|ballast|force-new-cluster\.used|before-force-\d+)$/;
+const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|ballast|log-end|force-new-cluster\.used|before-force-\d+)$/;
 const SIGN_OF_STORE = /^(synod-(format|unfinished)|wal-\d{8,}\.log|snapshot-\d{16}\.snap|forced\.(built|cleared))$/;
 const GUARD_TEXT =
   "This is a data directory of Synod. This file keeps etcd from starting on it with an empty store.\n" +
@@ -43,7 +43,7 @@ export function holdsStore(names: readonly string[] | null | undefined): boolean
 
 /** Whether a name in a flat directory belongs to its store, beside `member`. */
 export function isOfFlatStore(name: string): boolean {
-  return SIGN_OF_STORE.test(name) || SIGN_OF_FORMER_STORE.test(name) || name === END_NOTE_FILE;
+  return SIGN_OF_STORE.test(name) || SIGN_OF_FORMER_STORE.test(name);
 }
 
 /** The folder of the store's files. `layout` counts only for a new directory. */
