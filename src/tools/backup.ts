@@ -83,8 +83,9 @@ export async function runRestore(file: string, flags: Flags): Promise<number> {
 ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
   1. Start it, with a my_addr of your choice, and itself alone as replica:
      synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:${inQuotes} replica:'${address}'"
-  2. Start other servers with empty data directories and --join ${address}: they join by themselves.
-     Do not restore the file on them. With etcd's flags, use --initial-cluster-state existing instead of --join.
+  2. Start other servers with empty data directories and --join ${address}
+     They join by themselves: do not restore the file on them.
+     With etcd's flags, use --initial-cluster-state existing instead of --join.
   A backup has no settings. Add the old cluster's settings for TLS to each command, or strangers get in.
   If it had a quorum setting, give each server that one too.
 `),

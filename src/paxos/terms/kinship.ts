@@ -23,6 +23,7 @@ export function kinshipOf(own: Origin, other: Origin): Kinship {
 
 const WIPE =
   "Stop it, set its data directory aside, and start it again with an empty one: it joins by itself. " +
+  "After --force-new-cluster it needs join for that, or --initial-cluster-state existing. " +
   "If the cluster was recovered more than once independently, first decide which branch to keep.";
 
 /** Explains why the server at `address` is turned away, and the remedy; null if it is not. `self` is our own address. */
