@@ -134,7 +134,7 @@ test("synod get loads neither the commands for servers nor their settings", asyn
     return names.map((name) => readFileSync(join(ROOT, "dist/synod", name), "utf8")).join();
   };
   const [get, server] = [await loadedBy("get"), await loadedBy("server")];
-  for (const text of ["run one server", "minimum number of voters"]) {
+  for (const text of ["run one server", "the fewest voters"]) {
     assert.deepEqual([get.includes(text), server.includes(text)], [false, true], text);
   }
 });

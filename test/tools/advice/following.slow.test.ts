@@ -154,6 +154,7 @@ test("status lists a stopped server once after member update, at its new address
 for (const [kind, tls] of Object.entries(SETTINGS)) {
   test(`with ${kind}: the advice on members and on the quorum`, { skip: ONLY_IN_FULL }, async () => {
     await using desk = await Desk.create();
+    desk.env.SYNOD_MIN_VOTERS = "1";
     const site = await new Site(desk, tls).found();
     await site.add(2);
     await site.add(3);
@@ -189,7 +190,7 @@ for (const [kind, tls] of Object.entries(SETTINGS)) {
     match(told, /Add the old cluster's settings for TLS.*fencing tokens repeat/s);
     site.start(1, `${/synod server .*/.exec(told)} --my-addr $C1 ${site.tls}`);
     await site.isWell(1);
-    site.start(2, `synod server --my-addr $C2 --my-paxos $P2 --data-dir two ${/--join \S+ --quorum \w+/.exec(told)} ${site.tls}`);
+    site.start(2, `synod server --my-addr $C2 --my-paxos $P2 --data-dir two ${/--join \S+/.exec(told)} ${site.tls}`);
     await desk.shows("synod status", /^ +Voters: 1, 2/m);
     await site.isWell(2);
     equal(await revision(), 1002);

@@ -1,6 +1,6 @@
 /**
  * The archiver records an import and one delete of very many keys, and is restarted after each. Its extracts are then restored, and must
- * equal the store in all that the manual says they hold: keys, revisions, leases, users, roles and authentication.
+ * equal the store in all that the manual says they hold: keys, revisions, leases with keys, users, roles and authentication.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -130,7 +130,8 @@ for (const kind of KINDS) {
 
       assert.ok(full.keys.count > KEYS);
       for (const state of [full, await stateOf(servers)]) {
-        assert.deepEqual(await restoredStateOf(servers, url, state.keys.revision), state);
+        const leases = state.leases.filter(({ keys }) => keys.length > 0);
+        assert.deepEqual(await restoredStateOf(servers, url, state.keys.revision), { ...state, leases });
       }
       assert.match(await runTool([SYNOD, "archive", "verify", url]), /: whole\./);
     }),

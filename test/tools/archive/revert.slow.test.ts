@@ -87,6 +87,11 @@ class Site extends Caller {
     return (await this.read(KV.range, { key: bytesOf("none") })).header.revision;
   }
 
+  /** The flag that a revert needs once the archive's newest revision is compacted, if no key of its prefix is left to compare. */
+  async named(): Promise<string> {
+    return `--new-cluster=${(await this.read(KV.range, { key: bytesOf("none") })).header.clusterId}`;
+  }
+
   async compact(): Promise<void> {
     await this.put({ tick: "" });
     await this.writeOnce(KV.compact, { revision: await this.revision(), physical: true });
@@ -230,7 +235,8 @@ async function undoesManyBesideAWriter(site: Site, count: number, { manyRevision
   const wanted = { ...numbered("many/", count) };
   await site.delete("many/");
   await site.compact();
-  using revert = new Running(spawnSynod(site.words("many/", "--yes", "--rev", String(manyRevision)), { env: ENV }));
+  const words = site.words("many/", "--yes", "--rev", String(manyRevision), await site.named());
+  using revert = new Running(spawnSynod(words, { env: ENV }));
   await until("the plan", () => /to restore/.exec(revert.output), 5 * PATIENCE_MS);
   // From the last key down, towards the revert. A write that finds its key absent came first, and is a conflict.
   const conflicts: string[] = [];
@@ -324,16 +330,17 @@ for (const kind of KINDS) {
       );
       await t.test("large values fit their batches, and a second run finds nothing to do", async () => {
         await site.delete("large/");
-        await site.revert(0, "large/", "--yes");
-        match((await site.revert(0, "large/")).stdout, /\nNothing to change\.\n$/);
+        await site.revert(0, "large/", "--yes", await site.named());
+        match((await site.revert(0, "large/", await site.named())).stdout, /\nNothing to change\.\n$/);
       });
       await t.test("another cluster must be named, and its lower limits are kept", () => fillsAnotherCluster(site, kind));
       await t.test("a user needs the rights to the prefix, and no others", async () => {
+        const named = await site.named();
         await site.delete("users/");
         await servers.addUser("ann", "secret", "users/");
         await servers.enableUsers();
         match((await site.revert(4, "mix/", "--yes", "--user", "ann:secret")).stderr, /grant-permission/);
-        match((await site.revert(0, "users/", "--yes", "--user", "ann:secret")).stdout, /Reverted 1 of 1 key\./);
+        match((await site.revert(0, "users/", "--yes", "--user", "ann:secret", named)).stdout, /Reverted 1 of 1 key\./);
       });
     }),
   );

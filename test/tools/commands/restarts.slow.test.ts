@@ -12,12 +12,12 @@ const APART_MS = 1000;
 const RANDOM_ORDERS = 20;
 const STEPS = 10;
 
-/** Numbers of servers: each is stopped if it runs, and started if not. Most steps leave few servers, but none leaves none. */
-function drawOrder(seed: number): number[] {
+/** Numbers of servers: each is stopped if it runs, and started if not. Most steps leave few servers, but none leaves fewer than `fewest`. */
+function drawOrder(seed: number, fewest: number): number[] {
   const prng = seedPrng(seed);
   const running = new Set(SERVERS);
   return Array.from({ length: STEPS }, () => {
-    const stops = running.size > 1 && (running.size === SERVERS.length || nextInt(prng, 0, 4) > 0);
+    const stops = running.size > fewest && (running.size === SERVERS.length || nextInt(prng, 0, 4) > 0);
     const choices = SERVERS.filter((server) => running.has(server) === stops);
     const server = choices[nextInt(prng, 0, choices.length)] ?? 0;
     running[stops ? "delete" : "add"](server);
@@ -25,11 +25,20 @@ function drawOrder(seed: number): number[] {
   });
 }
 
-const ORDERS = [[1, 2, 3, 4, 1, 5], ...Array.from({ length: RANDOM_ORDERS }, (_, at) => drawOrder(SEED * RANDOM_ORDERS + at))];
+const DEFAULT = { env: {}, fewest: 2 };
+const TO_THE_LAST = { env: { SYNOD_MIN_VOTERS: "1" }, fewest: 1 };
+const RUNS = [
+  { ...DEFAULT, order: [1, 2, 3, 1, 4] },
+  { ...TO_THE_LAST, order: [1, 2, 3, 4, 1, 5] },
+  ...Array.from({ length: RANDOM_ORDERS }, (_, at) => {
+    const { env, fewest } = at % 2 === 0 ? DEFAULT : TO_THE_LAST;
+    return { env, fewest, order: drawOrder(SEED * RANDOM_ORDERS + at, fewest) };
+  }),
+];
 
-for (const order of ORDERS) {
-  test(`a PUT succeeds after each STOP, in the order ${order.join(" ")}`, async (t) => {
-    const prompt = await (await shell(t, {})).up("npm start");
+for (const { env, fewest, order } of RUNS) {
+  test(`a PUT succeeds after each STOP down to ${fewest}, in the order ${order.join(" ")}`, async (t) => {
+    const prompt = await (await shell(t, env)).up("npm start");
     const answerTo = async (line: string): Promise<string> => {
       const from = prompt.output.length;
       type(prompt, [line]);

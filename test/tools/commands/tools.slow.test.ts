@@ -58,9 +58,9 @@ test("--dry-run shows the changes and writes nothing", async () => {
     "del dry/ --prefix": "- dry/a = 1\n",
     "revert dry-plain": "- dry-plain = 1\n",
     "edit dry/a": "~ dry/a = 1 → 3\n",
-    "import dry/": "~ dry/a = 1 → 2\n",
+    "import dry/ --with-leased": "~ dry/a = 1 → 2\n",
     [`lease revoke ${lease.lease}`]: "- dry/a\n",
-    [`make-mirror ${user.cluster.endpoints} --prefix dry/ --no-dest-prefix`]: "+ a = 1\n",
+    [`make-mirror ${user.cluster.endpoints} --prefix dry/ --no-dest-prefix --with-leased`]: "+ a = 1\n",
   })) {
     equal(await user.output(`${words} --dry-run`, { input: '{"a": "2"}', env: { VISUAL: "echo 3 >" } }), expected);
   }

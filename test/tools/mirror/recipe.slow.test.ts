@@ -141,7 +141,7 @@ test("the commands that the fence and the mirror print lift a fence, with the pa
   }),
 );
 
-test("the plain mirror copies keys without their leases, and large revisions", { skip }, () =>
+test("with --with-leased the plain mirror copies keys without their leases, and large revisions", { skip }, () =>
   withStores(DIRECTIONS[0], {}, async (source, target) => {
     const [OLD, NEW] = [source.servers.endpoint(0), target.servers.endpoint(0)];
     const { run, start } = shellWith({ OLD, NEW });
@@ -150,7 +150,7 @@ test("the plain mirror copies keys without their leases, and large revisions", {
     const arrival = (key: string) => until(`the copy of ${key}`, async () => (await to.entry(key)) ?? null);
     await source.ask("lease/grant", { ID: 7, TTL: 600 });
     await source.put("lock", "held", 7);
-    using mirror = start(COPY);
+    using mirror = start(`${COPY.trim()} --with-leased`);
     await arrival("lock");
     deepEqual(await target.leases(), {});
     await Promise.all(Array.from({ length: MANY_KEYS }, (_, at) => from.put(`many/${at}`, "1")));

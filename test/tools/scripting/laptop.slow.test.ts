@@ -1,5 +1,5 @@
 /** `up`, `down` and embedded servers among the other things on a developer's machine. */
-import { equal, match } from "node:assert/strict";
+import { equal, match, rejects } from "node:assert/strict";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -34,18 +34,16 @@ test("on macOS, processToken is the same in every time zone", (t) => {
   equal(tokenIn("UTC0") ?? "ps gives none", tokenIn("CET-1"));
 });
 
-test("a .DS_Store stops neither up nor a server; startCluster and startServer name each other's data", async (t) => {
-  const warnings = t.mock.method(process, "emitWarning", () => {});
+test("a .DS_Store stops neither up nor a server; startCluster and startServer refuse each other's data", async () => {
   const dataDir = temporaryFolder();
   writeFileSync(join(dataDir, ".DS_Store"), "");
   refuseForeign(dataDir, "data");
   await (await startServer({ dataDir })).stop();
-  await (await startCluster(1, { dataDir })).stop();
+  await rejects(startCluster(1, { dataDir }), /holds the data of startServer/);
   await (await startServer({ dataDir })).stop();
   const other = { dataDir: temporaryFolder() };
   await (await startCluster(1, other)).stop();
-  await (await startServer(other)).stop();
-  match(warnings.mock.calls.map((call) => call.arguments[0]).join("\n"), /^startCluster begins.*\nstartServer begins.*server-1 .*$/);
+  await rejects(startServer(other), /holds the data of startCluster/);
 });
 
 test("without /proc, a deep directory is locked also with a long TMPDIR", async () => {

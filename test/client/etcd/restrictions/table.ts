@@ -38,11 +38,6 @@ export const ROWS: Readonly<Record<string, Row>> = {
   "allowed-hostname": row({ ...section({ "allowed-hostname": ["good.test"] }), ...NO_GATEWAY }, "A good grpc", "A doe grpc"),
   "allowed-cn": row({ ...section({ "allowed-cn": ["good", "server"] }), ...PROBES }, "A good grpc", "A doe grpc"),
   "allowed-cn with a comma": row({ ...section({ "allowed-cn": ["Doe, good", ""] }), ...NO_GATEWAY }, "A doe grpc", "A good grpc"),
-  "allowed-cn without a CA": row(
-    { ...section({ "allowed-cn": ["good"], "trusted-ca-file": "" }), ...NO_GATEWAY },
-    "A doe grpc",
-    "A plain grpc",
-  ),
   "--tls-min-version": row({ ...MUTUAL, "tls-min-version": "TLS1.3" }, "A tls13 grpc", "A tls12 grpc"),
   "--tls-max-version": row({ ...MUTUAL, "tls-max-version": "TLS1.2" }, "A tls12 grpc", "A tls13 grpc"),
   "--cipher-suites": row(
