@@ -71,7 +71,7 @@ async function restoredStateOf({ kind, cluster }: Servers, url: string, revision
   await runTool([SYNOD, "archive", "extract", url, file, `--rev=${revision}`]);
   const { servers, command } = await restoring(kind, file, etcd ?? "");
   try {
-    await runTool(command);
+    await runTool(kind === "Synod" ? [...command, "--bump-revision=0"] : command);
     servers.restart(0);
     await until("a login", () => servers.logIn("root", ROOT_PASSWORD), WAIT_MS);
     return await stateOf(servers);
