@@ -76,3 +76,11 @@ test("a core is a quorum of undamaged disks, or there is none and the rest is no
   }
   ok(halves > 30 && blockedHalves > 0 && crowds > 30, `${halves} halves, ${blockedHalves} blocked ones, ${crowds} crowds`);
 });
+
+test("every fault of a disk names a machine of its scenario", () => {
+  for (const seed of range(SEEDS)) {
+    const { servers, spares, faults } = drawScenario(seed);
+    const strays = faults.filter((fault) => isDiskFault(fault) && fault.server >= servers + spares);
+    deepEqual(strays, [], `seed ${seed}`);
+  }
+});

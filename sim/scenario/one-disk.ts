@@ -26,7 +26,6 @@ export function loseOneDisk(prng: Prng, swarm: Scenario): Scenario {
   return {
     ...swarm,
     name: "one disk is lost",
-    spares: 0,
     durationMs,
     settings: { ...settings, removeAfterMs, minVoters: LIMITS.minVoters.default },
     faults: [...swarm.faults, ...deaths, ...loss].sort((a, b) => a.at - b.at),
