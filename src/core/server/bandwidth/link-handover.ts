@@ -38,8 +38,8 @@ export class LinkHandover {
   private pause = PROBE_INTERVAL;
   private nextHandover: Micros = 0;
   private paddings = 0;
-  /** The speed that the last probe has shown; 0 if it failed. */
-  private provenSpeed = 0;
+  /** The speed that the last probe has shown on each link that reached it. Empty if the probe failed. */
+  private readonly provenSpeeds = new Map<Address, number>();
   /** The speed at which this server handed over, while that is too slow. */
   private slow: { readonly speed: number; until: Micros } | null = null;
   private checked = { at: 0, decidedBytes: 0 };
@@ -68,7 +68,7 @@ export class LinkHandover {
       this.pause = Math.min(2 * this.pause, PAUSE_MAX);
       this.nextHandover = now + this.pause;
       this.nextProbe = this.nextHandover;
-      this.provenSpeed = 0;
+      this.provenSpeeds.clear();
       driver.deliver({ kind: "withdraw", forMs: WITHDRAWN_MS });
       driver.deliver({ kind: "handover", successor: from });
     }
@@ -90,13 +90,17 @@ export class LinkHandover {
       driver.deliver({ kind: "withdraw", forMs: WITHDRAWN_MS });
     }
     if (now >= this.nextProbe) {
-      this.provenSpeed = 0;
+      this.provenSpeeds.clear();
       const speed = slow?.speed ?? (backlog.isReported ? backlog.speed : Number.POSITIVE_INFINITY);
       if (FASTER_BY * speed <= PROBE_BYTES_MAX && !proposals.coordinates && votes(driver.replica)) {
         this.beginProbe(now, Math.max(PROBE_BYTES_MIN, FASTER_BY * speed));
       }
-    } else if (this.provenSpeed > 0 && backlog.isReported && announced.coordinator !== null) {
-      driver.send(announced.coordinator, { kind: "linkReport", bytesASecond: this.provenSpeed, waitingBytes: 0 });
+    } else if (backlog.isReported && announced.coordinator !== null) {
+      // A voter of the probe's quorum may have failed since. That can be the very reason why the coordinator is slow.
+      const bytesASecond = ofBestQuorum(driver.replica, (peer) => this.provenSpeeds.get(peer) ?? 0) ?? 0;
+      if (bytesASecond > 0) {
+        driver.send(announced.coordinator, { kind: "linkReport", bytesASecond, waitingBytes: 0 });
+      }
     }
   }
 
@@ -112,8 +116,10 @@ export class LinkHandover {
     if (clock.nowMicros() > probe.end || proposals.coordinates) {
       this.probe = null;
     } else if ((ofBestQuorum(driver.replica, carried) ?? 0) >= probe.bytes) {
+      for (const peer of [...probe.links.keys()].filter((one) => carried(one) >= probe.bytes)) {
+        this.provenSpeeds.set(peer, probe.bytes);
+      }
       this.probe = null;
-      this.provenSpeed = probe.bytes;
       this.slow = null;
     } else {
       for (const [peer, link] of probe.links) {
