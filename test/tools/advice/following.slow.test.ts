@@ -154,7 +154,7 @@ test("status lists a stopped server once after member update, at its new address
 for (const [kind, tls] of Object.entries(SETTINGS)) {
   test(`with ${kind}: the advice on members and on the quorum`, { skip: ONLY_IN_FULL }, async () => {
     await using desk = await Desk.create();
-    desk.env.SYNOD_MIN_VOTERS = "1";
+    desk.env["SYNOD_MIN_VOTERS"] = "1";
     const site = await new Site(desk, tls).found();
     await site.add(2);
     await site.add(3);
