@@ -338,7 +338,7 @@ function openChangeSentence(state: ReplicaState): string | null {
 
 /** Servers that still found their cluster ignore a new one, so silence alone does not show that they are down. */
 function unansweredJoinSentence(state: ReplicaState): string {
-  const { join } = state.options;
+  const { join, onlyJoins } = state.options;
   const check = join.every((address) => state.peers.get(address)?.gone)
     ? "Check that they run, and that these are their addresses for servers (my_paxos)."
     : "They answer only at their addresses for servers (my_paxos), and only once their cluster is founded.";
@@ -347,9 +347,11 @@ function unansweredJoinSentence(state: ReplicaState): string {
     join.every((address) => seemsDown(state, address)) ? check : null,
     join.map((address) => refusalOf(state, address)),
   );
-  return remedy === "" && hasJustStarted(state)
-    ? CONNECTING
-    : `This server joins a cluster, and no member of it has answered yet: ${join.join(", ")}. ${remedy}`.trim();
+  if (remedy === "" && hasJustStarted(state)) {
+    return CONNECTING;
+  }
+  const waiting = `This server joins a cluster, and no member of it has answered yet: ${join.join(", ")}. ${remedy}`.trim();
+  return onlyJoins === true ? `${waiting} It waits for a member that has the data. If none is left, restore a backup.` : waiting;
 }
 
 /** A voter that answers holds another log, and too few others are there to tell which is right (PROTOCOL §6). */

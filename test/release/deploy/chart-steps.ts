@@ -139,7 +139,7 @@ async function loseAllVolumes(): Promise<void> {
   await kubectl("delete pvc --wait=false", ...FOUNDERS.map((pod) => `data-${pod}`));
   await kubectl(`delete pod -l ${SERVERS}`);
   for (const pod of FOUNDERS) {
-    await eventually(`${pod} to wait`, async () => assert.match(await kubectl(`logs ${pod}`), /its cluster exists\. It waits/));
+    await eventually(`${pod} to wait`, async () => assert.match(await kubectl(`logs ${pod}`), /If none is left, restore a backup/));
   }
   await pause(DNS_AND_FOUNDING_MS);
   assert.equal(await field("statefulset/synod", "status.readyReplicas"), "");
