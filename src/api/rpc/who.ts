@@ -7,8 +7,8 @@ import type { LogCode } from "../../base/log-codes.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Auth } from "../../core/kv/auth/auth-table.js";
 import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../core/kv/auth/model.js";
-import { ALL_KEYS, type Ranges } from "../../core/kv/auth/ranges.js";
-import { checkRange, checkUser } from "../../core/kv/auth/rights.js";
+import type { Ranges } from "../../core/kv/auth/ranges.js";
+import { checkRange, checkUser, readableBy } from "../../core/kv/auth/rights.js";
 import { type KvError, kvError } from "../../core/kv/error.js";
 import type { RangeEnd } from "../../core/kv/model.js";
 import type { Command } from "../../core/kv/operations/command.js";
@@ -105,7 +105,7 @@ export class Who {
 
   /** The keys that the caller may read now. */
   get readable(): Ranges {
-    return this.auth.isEnabled ? (this.auth.rightsOf(this.id)?.read ?? []) : ALL_KEYS;
+    return readableBy(this.auth, this.id);
   }
 
   /** Why the caller lacks `right`, or its proof holds no more. Unlike `check`, it records nothing. */

@@ -1,4 +1,4 @@
-/** Holds users, roles and tokens, their share of the state hash, and each user's merged ranges. The rules are in `apply-auth.ts`. */
+/** Holds users, roles and tokens, their share of the state hash, and each role's merged ranges. The rules are in `apply-auth.ts`. */
 import { ByteWriter, MalformedBytes } from "../../../base/bytes.js";
 import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.js";
 import { type AuthItem, writeItem } from "./codec.js";
@@ -18,17 +18,15 @@ import {
   type Token,
   type User,
 } from "./model.js";
-import { ALL_KEYS, mergeRanges, type Ranges } from "./ranges.js";
+import { ALL_KEYS, type RoleRanges, rangesOfRole } from "./ranges.js";
 
-/** What a caller may do while users are on. */
-export type Rights = { readonly isRoot: boolean; readonly read: Ranges; readonly write: Ranges };
-
-const ALL_RIGHTS: Rights = { isRoot: true, read: ALL_KEYS, write: ALL_KEYS };
-const NO_RIGHTS: Rights = { isRoot: false, read: [], write: [] };
+const ROOT_RANGES: RoleRanges = { read: ALL_KEYS, write: ALL_KEYS };
+const NO_RANGES: RoleRanges = { read: [], write: [] };
+const ONLY_ROOT: readonly string[] = [ROOT];
 
 /** The users as all but the state machine see them. */
-export type Auth = Readonly<Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "users" | "roles" | "tokens" | "userOf" | "rightsOf">> &
-  Pick<AuthTable, "listener">;
+export type Auth = Readonly<Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "users" | "roles" | "tokens">> &
+  Pick<AuthTable, "listener" | "userOf" | "rolesOf" | "rangesOf">;
 
 export class AuthTable {
   isEnabled = false;
@@ -48,9 +46,8 @@ export class AuthTable {
   private readonly tokensByDigest = new Map<string, Token>();
   /** Oldest first. */
   private readonly tokensByUser = new Map<Caller, Set<Token>>();
-  /** Merged when they are first needed, and shared by users with the same roles. Not replicated. */
-  private readonly rightsByUser = new Map<Caller, Rights>();
-  private readonly rightsByRoles = new Map<string, Rights>();
+  /** Merged when they are first needed. They are kept for each role, because a copy for each user would grow with users times rights. */
+  private readonly rangesByRole = new WeakMap<Role, RoleRanges>();
   private readonly hasher = new ItemHasher();
   private readonly tokenWriter = new ByteWriter();
 
@@ -79,14 +76,31 @@ export class AuthTable {
   }
 
   /** Undefined for nobody, and for a user that was deleted. */
-  rightsOf(caller: Caller): Rights | undefined {
+  rolesOf(caller: Caller): readonly string[] | undefined {
     if (caller >= FIRST_USER) {
-      return this.rightsByUser.get(caller) ?? this.mergeRights(caller);
+      return this.usersById.get(caller)?.roles;
     }
     if (caller === SERVER || caller === OPERATOR) {
-      return ALL_RIGHTS;
+      return ONLY_ROOT;
     }
-    return caller === STRANGER ? NO_RIGHTS : undefined;
+    return caller === STRANGER ? [] : undefined;
+  }
+
+  /** The keys that the role with this name opens. */
+  rangesOf(name: string): RoleRanges {
+    if (name === ROOT) {
+      return ROOT_RANGES;
+    }
+    const role = this.rolesByName.get(name);
+    if (role === undefined) {
+      return NO_RANGES;
+    }
+    let ranges = this.rangesByRole.get(role);
+    if (ranges === undefined) {
+      ranges = rangesOfRole(role);
+      this.rangesByRole.set(role, ranges);
+    }
+    return ranges;
   }
 
   /** Adds a user, or replaces the one with this id. */
@@ -193,8 +207,6 @@ export class AuthTable {
     if (after !== undefined) {
       this.hash(after, "add");
     }
-    this.rightsByUser.clear();
-    this.rightsByRoles.clear();
   }
 
   private hash(item: AuthItem, how: "add" | "subtract"): void {
@@ -205,22 +217,6 @@ export class AuthTable {
     if (item.kind === "token") {
       this.tokenSum[how](high, low, 0);
     }
-  }
-
-  private mergeRights(caller: Caller): Rights | undefined {
-    const roles = this.usersById.get(caller)?.roles;
-    if (roles === undefined) {
-      return undefined;
-    }
-    const names = JSON.stringify(roles);
-    let rights = roles.includes(ROOT) ? ALL_RIGHTS : this.rightsByRoles.get(names);
-    if (rights === undefined) {
-      const permissions = roles.flatMap((role) => this.rolesByName.get(role)?.permissions ?? []);
-      rights = { isRoot: false, read: mergeRanges(permissions, "read"), write: mergeRanges(permissions, "write") };
-      this.rightsByRoles.set(names, rights);
-    }
-    this.rightsByUser.set(caller, rights);
-    return rights;
   }
 }
 

@@ -1,6 +1,6 @@
 /** The bytes of changes, as commands have them, and of users, roles and tokens, as snapshots and the state hash have them. */
 import { unreachable } from "../../../base/assert.js";
-import type { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { type ByteReader, type ByteWriter, EMPTY_BYTES } from "../../../base/bytes.js";
 import { pick } from "../operations/operation-codec.js";
 import type { AuthChange, Caller, Permission, Role, Token, User } from "./model.js";
 
@@ -39,7 +39,10 @@ function readList<T>(reader: ByteReader, read: () => T): T[] {
 }
 
 /** The state keeps these bytes, so they must not be a view into a batch or a chunk. */
-const readCopy = (reader: ByteReader): Uint8Array => new Uint8Array(reader.bytes());
+function readCopy(reader: ByteReader): Uint8Array {
+  const bytes = reader.bytes();
+  return bytes.length === 0 ? EMPTY_BYTES : new Uint8Array(bytes); // even an empty array takes 200 bytes
+}
 
 function writePermission(writer: ByteWriter, { type, key, rangeEnd }: Permission): void {
   writer.u8(PERMISSION_TYPES.indexOf(type)).bytes(key).bytes(rangeEnd);

@@ -2,7 +2,7 @@
 import { partitionPoint } from "../../../base/arrays.js";
 import { compareBytes, concatBytes } from "../../../base/bytes.js";
 import { FIRST_KEY, isOpenEnd, OPEN_END, type RangeEnd } from "../model.js";
-import type { Access, Permission } from "./model.js";
+import type { Access, Permission, Role } from "./model.js";
 
 /** The keys in [key, rangeEnd); OPEN_END for no end. */
 export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
@@ -25,15 +25,28 @@ function reaches(end: Uint8Array, other: Uint8Array): boolean {
   return isOpenEnd(end) || (!isOpenEnd(other) && compareBytes(end, other) >= 0);
 }
 
-export function mergeRanges(permissions: readonly Permission[], access: Access): Ranges {
+/** The keys that one role opens. */
+export type RoleRanges = Readonly<Record<Access, Ranges>>;
+
+/** To save memory, a permission stands for its own range where it can, and both kinds of access share their ranges. */
+export function rangesOfRole({ permissions }: Role): RoleRanges {
   const ranges = permissions
     // Old versions of etcd stored the empty key for "from the first key on".
     .map((permission) => (permission.key.length === 0 && permission.rangeEnd.length > 0 ? { ...permission, key: FIRST_KEY } : permission))
-    .filter((permission) => isValidRange(permission) && (permission.type === access || permission.type === "readwrite"))
-    .map(({ key, rangeEnd }) => ({ key, rangeEnd: rangeEnd.length === 0 ? concatBytes([key, ZERO]) : rangeEnd }))
-    .sort((a, b) => compareBytes(a.key, b.key));
+    .filter(isValidRange)
+    .map((permission) =>
+      permission.rangeEnd.length === 0 ? { ...permission, rangeEnd: concatBytes([permission.key, ZERO]) } : permission,
+    );
+  return {
+    read: mergeRanges(ranges.filter(({ type }) => type !== "write")),
+    write: mergeRanges(ranges.filter(({ type }) => type !== "read")),
+  };
+}
+
+/** Joins the ranges that overlap or touch. */
+export function mergeRanges(ranges: readonly KeyRange[]): Ranges {
   const merged: KeyRange[] = [];
-  for (const range of ranges) {
+  for (const range of ranges.toSorted((a, b) => compareBytes(a.key, b.key))) {
     const last = merged.at(-1);
     if (last === undefined || !(isOpenEnd(last.rangeEnd) || compareBytes(range.key, last.rangeEnd) <= 0)) {
       merged.push(range);
@@ -41,7 +54,7 @@ export function mergeRanges(permissions: readonly Permission[], access: Access):
       merged[merged.length - 1] = { key: last.key, rangeEnd: range.rangeEnd };
     }
   }
-  return merged;
+  return merged.slice(); // without the spare room of an array that has grown
 }
 
 /** Whether `ranges` hold every key that a request names. One that names none needs `key`, as in etcd. */
@@ -53,4 +66,19 @@ export function covers(ranges: Ranges, key: Uint8Array, rangeEnd?: RangeEnd): bo
     return false;
   }
   return rangeEnd === undefined || reaches(limit, rangeEnd);
+}
+
+/** Whether several sets of ranges hold a range between them. Only the ranges that meet it are merged. */
+export function coverTogether(sets: readonly Ranges[], wanted: KeyRange): boolean {
+  const { key, rangeEnd } = wanted;
+  return (
+    sets.some((ranges) => covers(ranges, key)) && covers(mergeRanges(sets.flatMap((ranges) => meeting(ranges, wanted))), key, rangeEnd)
+  );
+}
+
+/** The ranges that may hold a key of `wanted`. */
+function meeting(ranges: Ranges, { key, rangeEnd }: KeyRange): Ranges {
+  const from = partitionPoint(ranges, (range) => !isOpenEnd(range.rangeEnd) && compareBytes(range.rangeEnd, key) <= 0);
+  const end = partitionPoint(ranges, (range) => isOpenEnd(rangeEnd) || compareBytes(range.key, rangeEnd) < 0);
+  return ranges.slice(from, end);
 }

@@ -12,38 +12,41 @@ import type { Command } from "../operations/command.js";
 import type { ApplyContext } from "../operations/context.js";
 import type { Reply } from "../operations/reply.js";
 import { eachPair } from "../operations/reply-pairs.js";
-import type { Auth, Rights } from "./auth-table.js";
-import { type Access, type Caller, FIRST_USER, NOBODY, SERVER, STRANGER } from "./model.js";
-import { covers } from "./ranges.js";
+import type { Auth } from "./auth-table.js";
+import { type Access, type Caller, FIRST_USER, NOBODY, ROOT, SERVER, STRANGER } from "./model.js";
+import { ALL_KEYS, covers, coverTogether, mergeRanges, type Ranges } from "./ranges.js";
+
+type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
 
 const DENIED = kvError("permission-denied");
 const NO_NAME = kvError("user-empty");
 
 /** Any user may go on, whatever its roles. */
 export function checkUser(auth: Auth, caller: Caller): KvError | undefined {
-  return !auth.isEnabled || auth.rightsOf(caller) !== undefined ? undefined : denial(caller);
+  return !auth.isEnabled || auth.rolesOf(caller) !== undefined ? undefined : denial(caller);
 }
 
 /** Only the role root may go on. */
 export function checkRoot(auth: Auth, caller: Caller): KvError | undefined {
-  if (!auth.isEnabled || auth.rightsOf(caller)?.isRoot === true) {
+  if (!auth.isEnabled || auth.rolesOf(caller)?.includes(ROOT) === true) {
     return undefined;
   }
   return caller === STRANGER ? kvError("user-not-found") : denial(caller);
 }
 
 /** The caller needs `access` to every key of the range. */
-export function checkRange(
-  auth: Auth,
-  caller: Caller,
-  access: Access,
-  range: { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd },
-): KvError | undefined {
+export function checkRange(auth: Auth, caller: Caller, access: Access, range: Keys): KvError | undefined {
   if (!auth.isEnabled) {
     return undefined;
   }
-  const rights = auth.rightsOf(caller);
-  return rights !== undefined && (rights.isRoot || covers(rights[access], range.key, range.rangeEnd)) ? undefined : denial(caller);
+  const roles = auth.rolesOf(caller);
+  return roles !== undefined && opens(auth, roles, access, range) ? undefined : denial(caller);
+}
+
+/** All keys that the caller may read, for a listing. They are merged anew for each. */
+export function readableBy(auth: Auth, caller: Caller): Ranges {
+  const roles = auth.rolesOf(caller) ?? [];
+  return !auth.isEnabled || roles.includes(ROOT) ? ALL_KEYS : mergeRanges(roles.flatMap((role) => auth.rangesOf(role).read));
 }
 
 /** Whether the caller has `access` to all keys, so that those of a lease need no walk. */
@@ -66,8 +69,8 @@ export function checkCommand(auth: Auth, caller: Caller, command: Command | Oper
     case "put":
     case "deleteRange":
     case "txn": {
-      const rights = auth.rightsOf(caller);
-      return rights !== undefined && (rights.isRoot || allows(rights, command)) ? undefined : denial(caller);
+      const roles = auth.rolesOf(caller);
+      return roles !== undefined && allows(auth, roles, command) ? undefined : denial(caller);
     }
     case "grantLease":
     case "revokeLease":
@@ -169,22 +172,33 @@ function denial(caller: Caller): KvError {
   return caller === NOBODY ? NO_NAME : DENIED;
 }
 
+/** Whether `roles` open every key of a range. One role nearly always does it alone. */
+function opens(auth: Auth, roles: readonly string[], access: Access, { key, rangeEnd }: Keys): boolean {
+  for (const role of roles) {
+    if (role === ROOT || covers(auth.rangesOf(role)[access], key, rangeEnd)) {
+      return true;
+    }
+  }
+  if (rangeEnd === undefined || roles.length < 2) {
+    return false;
+  }
+  const sets = roles.map((role) => auth.rangesOf(role)[access]);
+  return coverTogether(sets, { key, rangeEnd });
+}
+
 /** Both branches of a transaction count, whichever would run. The decoders bound its depth. */
-function allows(rights: Rights, operation: Operation): boolean {
+function allows(auth: Auth, roles: readonly string[], operation: Operation): boolean {
   switch (operation.kind) {
     case "range":
-      return covers(rights.read, operation.key, operation.rangeEnd);
+      return opens(auth, roles, "read", operation);
     case "put":
-      return covers(rights.write, operation.key) && (operation.prevKv !== true || covers(rights.read, operation.key));
-    case "deleteRange": {
-      const { key, rangeEnd, prevKv } = operation;
-      return covers(rights.write, key, rangeEnd) && (prevKv !== true || covers(rights.read, key, rangeEnd));
-    }
+    case "deleteRange":
+      return opens(auth, roles, "write", operation) && (operation.prevKv !== true || opens(auth, roles, "read", operation));
     case "txn":
       return (
-        operation.compares.every(({ key, rangeEnd }) => covers(rights.read, key, rangeEnd)) &&
-        operation.success.every((inner) => allows(rights, inner)) &&
-        operation.failure.every((inner) => allows(rights, inner))
+        operation.compares.every((compare) => opens(auth, roles, "read", compare)) &&
+        operation.success.every((inner) => allows(auth, roles, inner)) &&
+        operation.failure.every((inner) => allows(auth, roles, inner))
       );
   }
 }
