@@ -5,6 +5,7 @@
  */
 
 import { equalInConstantTime } from "../../base/bytes.js";
+import { FIRST_USER } from "../../core/kv/auth/model.js";
 import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.js";
 import { type SessionId, sessionId } from "../../core/kv/model.js";
 import type { WriteNumber } from "../../core/server/requests/write.js";
@@ -18,9 +19,10 @@ export const SESSION_TOKEN_BYTES = SECRET_FROM + SESSION_SECRET_BYTES;
 
 /**
  * `foreign`: of another store, of this one before it was recovered, or without its secret. `homeless`: this server does not belong to a
- * store yet. `unseen`: this server has not applied its registration yet.
+ * store yet. `unseen`: this server has not applied its registration yet. `orphaned`: its user was deleted. That is final, because a
+ * new user of the same name has another id.
  */
-export type TokenProblem = "malformed" | "foreign" | "homeless" | "unseen";
+export type TokenProblem = "malformed" | "foreign" | "orphaned" | "homeless" | "unseen";
 
 /** Makes and reads the tokens of the store that a server belongs to. */
 export class SessionTokens {
@@ -61,12 +63,20 @@ export class SessionTokens {
   }
 
   private prove(session: SessionId, token: Uint8Array): SessionId | TokenProblem {
-    const secret = this.server.store.sessionSecret(session);
+    const { store } = this.server;
+    const secret = store.sessionSecret(session);
     if (secret === "unseen") {
       return secret;
     }
     // A session that is gone has no secret any more. The state machine refuses its writes, and says whether an earlier call may have been applied.
-    return secret === "gone" || (secret.length > 0 && equalInConstantTime(secret, token.subarray(SECRET_FROM))) ? session : "foreign";
+    if (secret === "gone") {
+      return session;
+    }
+    if (secret.length === 0 || !equalInConstantTime(secret, token.subarray(SECRET_FROM))) {
+      return "foreign";
+    }
+    const owner = store.sessionOwner(session);
+    return store.auth.isEnabled && owner >= FIRST_USER && store.auth.userOf(owner) === undefined ? "orphaned" : session;
   }
 
   /** Brings the mark up to date; false where the server belongs to no store. */
@@ -93,11 +103,9 @@ export function problemOf(problem: TokenProblem): ApiError {
     case "malformed":
       return invalid(`session is not one of ${SESSION_TOKEN_BYTES} bytes that RegisterSession returned: pass it unchanged.`);
     case "foreign":
-      return {
-        status: GRPC_STATUS.FAILED_PRECONDITION,
-        code: "session-expired",
-        text: `${SESSION_EXPIRED}: The session does not belong to this store. ${REGISTER_ANEW}`,
-      };
+      return expired("The session does not belong to this store.");
+    case "orphaned":
+      return expired("The user who registered the session was deleted.");
     case "unseen":
       return { status: GRPC_STATUS.UNAVAILABLE, text: "This server has not heard of the session yet: ask again. Nothing was written." };
     case "homeless":
@@ -105,7 +113,10 @@ export function problemOf(problem: TokenProblem): ApiError {
   }
 }
 
-const REGISTER_ANEW = "Register a new one; read first if an earlier call with this seq had no answer. Nothing was written.";
+function expired(why: string): ApiError {
+  const remedy = "Register a new one; read first if an earlier call with this seq had no answer. Nothing was written.";
+  return { status: GRPC_STATUS.FAILED_PRECONDITION, code: "session-expired", text: `${SESSION_EXPIRED}: ${why} ${remedy}` };
+}
 
 /** The number of a write that names a session, or what is wrong with it. */
 export function readWriteNumber({ session, seq, firstUnacked }: NumberFields, tokens: SessionTokens): WriteNumber | ApiError {

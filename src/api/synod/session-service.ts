@@ -30,7 +30,7 @@ export function sessionService(server: SessionBackend, random: Random): readonly
   };
   const close: RawHandler = (message, call) => {
     const session = tokens.decode(decodeOr(CloseSessionRequestSchema, message, null)?.session ?? EMPTY_BYTES);
-    if (session === "foreign") {
+    if (session === "foreign" || session === "orphaned") {
       call.responder.reply(call.stream, EMPTY_BYTES); // the session is already gone
     } else if (typeof session === "string") {
       refuseWrite(problemOf(session), call);
