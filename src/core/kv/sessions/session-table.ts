@@ -103,7 +103,7 @@ export class SessionTable {
     if (seq - session.prunedTo >= SESSION_OUTSTANDING_MAX) {
       return "too-many";
     }
-    return session.stateOf(seq) === REPLY_STATE.none ? "execute" : "repeat";
+    return session.hasReply(seq) ? "repeat" : "execute";
   }
 
   /** Keeps the reply of a request that `admit` let execute. Other sessions are evicted when there are too many replies in all. */
@@ -112,7 +112,7 @@ export class SessionTable {
     const kept =
       reply.bytes !== undefined && reply.bytes.length > room ? { ...reply, state: REPLY_STATE.dropped, bytes: undefined } : reply;
     session.keep(seq, kept);
-    this.addReply(session, seq, 1);
+    this.addReply(session, seq, kept, 1);
     while (this.replies > this.limits.replies) {
       const evicted = this.nextToGo("replies", level);
       if (evicted === session) {
@@ -128,7 +128,7 @@ export class SessionTable {
     if (oldest === undefined || oldest.lastSlot >= slot) {
       return 0;
     }
-    const work = 1 + (oldest.executedEnd - oldest.prunedTo) / 5;
+    const work = 1 + oldest.kept / 5;
     this.expire(oldest);
     return work;
   }
@@ -169,10 +169,8 @@ export class SessionTable {
   restore(session: Session): void {
     assert(!this.sessions.has(session.id), "a session id is given once");
     this.insert(session);
-    for (let seq = session.prunedTo; seq < session.executedEnd; seq++) {
-      if (session.stateOf(seq) !== REPLY_STATE.none) {
-        this.addReply(session, seq, 1);
-      }
+    for (const seq of session.keptRequests()) {
+      this.addReply(session, seq, session.replyOf(seq), 1);
     }
   }
 
@@ -191,10 +189,8 @@ export class SessionTable {
   private expire(session: Session): void {
     this.save(session);
     this.addHead(session, -1);
-    for (let seq = session.prunedTo; seq < session.executedEnd; seq++) {
-      if (session.stateOf(seq) !== REPLY_STATE.none) {
-        this.addReply(session, seq, -1);
-      }
+    for (const seq of session.keptRequests()) {
+      this.addReply(session, seq, session.replyOf(seq), -1);
     }
     this.order.remove(session);
     this.shares.remove(session);
@@ -203,15 +199,12 @@ export class SessionTable {
   }
 
   private prune(session: Session, firstUnacked: number): void {
-    while (session.prunedTo < firstUnacked && session.kept > 0) {
-      if (session.stateOf(session.prunedTo) !== REPLY_STATE.none) {
-        this.addReply(session, session.prunedTo, -1);
+    for (let seq = session.prunedTo; seq < firstUnacked && session.kept > 0; seq++) {
+      if (session.hasReply(seq)) {
+        this.addReply(session, seq, session.take(seq), -1);
       }
-      session.pruneFirst();
     }
-    if (session.kept === 0) {
-      session.jumpTo(firstUnacked);
-    }
+    session.jumpTo(firstUnacked);
   }
 
   /** Copies a session into the images that do not have it yet; before each change. */
@@ -228,9 +221,9 @@ export class SessionTable {
     this.addItem(sign, 0);
   }
 
-  private addReply(session: Session, seq: number, sign: 1 | -1): void {
-    session.hashReply(this.hasher, seq);
-    this.addItem(sign, session.bytesKeptFor(seq));
+  private addReply(session: Session, seq: number, reply: Readonly<KeptReply>, sign: 1 | -1): void {
+    session.hashReply(this.hasher, seq, reply);
+    this.addItem(sign, reply.bytes?.length ?? 0);
     this.replies += sign;
     this.shares.countReply(session, sign);
   }

@@ -1,9 +1,9 @@
 /**
  * A client session makes a retried write execute only once.
- * A session keeps the replies of its requests from `prunedTo` on (what the client has not acknowledged), most of them as a row of numbers.
+ * A session keeps the replies of its requests from `prunedTo` on (what the client has not acknowledged).
  * All of it is replicated state: which session expires and which reply is kept depends on the log alone.
  */
-import { assert } from "../../../base/assert.js";
+import { assert, present } from "../../../base/assert.js";
 import type { Chain } from "../../../base/chain.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import type { SessionId } from "../model.js";
@@ -32,9 +32,10 @@ export type KeptReply = { state: number; revision: number; detail: number; bytes
 export type Share = { sessions: number; replies: number; readonly order: Chain<Place> };
 export type Place = { readonly session: Session; readonly share: Share; before: Place | undefined; after: Place | undefined };
 
-const RING_MIN = 8;
-/** A ring above this is given up once it is empty. */
-const RING_KEPT_MAX = 64;
+/** The memory of a session with its place in the table, of a kept reply, and of the array of one that has bytes. */
+const SESSION_BYTES = 800;
+const REPLY_BYTES = 128;
+const ARRAY_BYTES = 256;
 
 export class Session {
   readonly id: SessionId;
@@ -48,8 +49,9 @@ export class Session {
   prunedTo = 0;
   /** One above the highest request executed, at least `prunedTo`; follows from what is kept. */
   executedEnd = 0;
-  /** Kept replies. */
-  kept = 0;
+  /** The bytes of the replies that are kept as bytes, and the memory that the session takes besides them. */
+  replyBytes = 0;
+  overheadBytes = SESSION_BYTES;
   /** It was taken out of the table; a group of requests that is under way must not run on. */
   isExpired = false;
   /** Neighbours in the order of last use. */
@@ -57,11 +59,8 @@ export class Session {
   after: Session | undefined;
   /** Its place among the sessions of its owner, while it is in a table. */
   place: Place | undefined;
-  /** Request `seq` is at `seq % states.length`, a power of two. */
-  private states = new Uint8Array(RING_MIN);
-  private revisions = new Float64Array(RING_MIN);
-  private details = new Float64Array(RING_MIN);
-  private bytes: (Uint8Array | undefined)[] | undefined;
+  /** By request. The reply to a plain put, the usual case, is only its revision. */
+  private replies = new Map<number, Readonly<KeptReply> | number>();
 
   constructor(id: SessionId, secret: Uint8Array, owner: Caller = NOBODY) {
     this.id = id;
@@ -69,83 +68,54 @@ export class Session {
     this.owner = owner;
   }
 
-  /** REPLY_STATE of a request at or above `prunedTo`. */
-  stateOf(seq: number): number {
-    return seq >= this.executedEnd ? REPLY_STATE.none : (this.states[this.at(seq)] as number);
+  /** The number of kept replies. */
+  get kept(): number {
+    return this.replies.size;
   }
 
-  /** Bytes of the reply to `seq` where it is kept as bytes, else 0. */
-  bytesKeptFor(seq: number): number {
-    return this.bytes?.[this.at(seq)]?.length ?? 0;
+  /** The requests whose replies are kept, ascending. */
+  keptRequests(): number[] {
+    return [...this.replies.keys()].sort((a, b) => a - b);
   }
 
-  replyOf(seq: number): KeptReply {
-    const at = this.at(seq);
-    const state = this.states[at] as number;
-    return {
-      state,
-      revision: this.revisions[at] as number,
-      detail: this.details[at] as number,
-      bytes: state === REPLY_STATE.bytes ? this.bytes?.[at] : undefined,
-    };
+  hasReply(seq: number): boolean {
+    return seq < this.executedEnd && this.replies.has(seq);
   }
 
-  keep(seq: number, reply: KeptReply): void {
-    assert(seq >= this.prunedTo && this.stateOf(seq) === REPLY_STATE.none, "a request executes at most once");
-    while (seq - this.prunedTo >= this.states.length) {
-      this.grow();
-    }
-    const at = this.at(seq);
-    this.states[at] = reply.state;
-    this.revisions[at] = reply.revision;
-    this.details[at] = reply.detail;
-    if (reply.bytes !== undefined) {
-      this.bytes ??= [];
-      this.bytes[at] = reply.bytes;
-    }
+  replyOf(seq: number): Readonly<KeptReply> {
+    const reply = present(this.replies.get(seq), "the reply is kept");
+    return typeof reply === "number" ? { state: REPLY_STATE.put, revision: reply, detail: 0, bytes: undefined } : reply;
+  }
+
+  keep(seq: number, { state, revision, detail, bytes }: KeptReply): void {
+    assert(seq >= this.prunedTo && !this.hasReply(seq), "a request executes at most once");
+    // A short reply shares its array with others. A client may leave it here for an hour, and a server prunes its own at once.
+    const own = bytes !== undefined && this.secret.length > 0 && bytes.length < bytes.buffer.byteLength / 2 ? bytes.slice() : bytes;
+    this.replies.set(seq, state === REPLY_STATE.put && detail === 0 ? revision : { state, revision, detail, bytes: own });
     this.executedEnd = Math.max(this.executedEnd, seq + 1);
-    this.kept++;
+    this.count(bytes, 1);
   }
 
-  /** Forgets the reply of the request at `prunedTo` and moves past it. */
-  pruneFirst(): void {
-    const at = this.at(this.prunedTo);
-    if (this.prunedTo < this.executedEnd && this.states[at] !== REPLY_STATE.none) {
-      this.states[at] = REPLY_STATE.none;
-      if (this.bytes !== undefined) {
-        this.bytes[at] = undefined;
-      }
-      this.kept--;
-    }
-    this.prunedTo++;
-    this.executedEnd = Math.max(this.executedEnd, this.prunedTo);
+  /** Forgets a kept reply, and returns it. */
+  take(seq: number): Readonly<KeptReply> {
+    const reply = this.replyOf(seq);
+    this.replies.delete(seq);
+    this.count(reply.bytes, -1);
+    return reply;
   }
 
-  /** Advances `prunedTo` to at least `seq` while no reply is kept, and frees a large ring. Servers are few and busy, and keep theirs. */
+  /** Advances `prunedTo` to at least `seq`. The replies below it must have been taken. */
   jumpTo(seq: number): void {
-    assert(this.kept === 0, "no reply is forgotten unseen");
     this.prunedTo = Math.max(this.prunedTo, seq);
     this.executedEnd = Math.max(this.executedEnd, this.prunedTo);
-    if (this.states.length > RING_KEPT_MAX && this.secret.length > 0) {
-      this.states = new Uint8Array(RING_MIN);
-      this.revisions = new Float64Array(RING_MIN);
-      this.details = new Float64Array(RING_MIN);
-      this.bytes = undefined;
-    }
   }
 
   /** A copy that further requests do not change. */
   clone(): Session {
+    const { lastSlot, prunedTo, executedEnd, replyBytes, overheadBytes } = this;
     const copy = new Session(this.id, this.secret, this.owner);
-    copy.lastSlot = this.lastSlot;
-    copy.prunedTo = this.prunedTo;
-    copy.executedEnd = this.executedEnd;
-    copy.kept = this.kept;
-    copy.states = this.states.slice();
-    copy.revisions = this.revisions.slice();
-    copy.details = this.details.slice();
-    copy.bytes = this.bytes?.slice();
-    return copy;
+    copy.replies = new Map(this.replies);
+    return Object.assign(copy, { lastSlot, prunedTo, executedEnd, replyBytes, overheadBytes });
   }
 
   /** Leaves the hash of everything but the kept replies in `hasher`. */
@@ -161,40 +131,16 @@ export class Session {
   }
 
   /** Leaves the hash of one kept reply in `hasher`. */
-  hashReply(hasher: ItemHasher, seq: number): void {
-    const at = this.at(seq);
-    const state = this.states[at] as number;
-    hasher.begin(HASH_SEED.reply).number(this.id).number(seq).word(state);
-    hasher.number(this.revisions[at] as number).number(this.details[at] as number);
-    if (state === REPLY_STATE.bytes) {
-      hasher.bytes(this.bytes?.[at] as Uint8Array);
+  hashReply(hasher: ItemHasher, seq: number, { state, revision, detail, bytes }: Readonly<KeptReply>): void {
+    hasher.begin(HASH_SEED.reply).number(this.id).number(seq).word(state).number(revision).number(detail);
+    if (bytes !== undefined) {
+      hasher.bytes(bytes);
     }
     hasher.end();
   }
 
-  private at(seq: number): number {
-    return seq & (this.states.length - 1);
-  }
-
-  private grow(): void {
-    const length = this.states.length * 2;
-    const states = new Uint8Array(length);
-    const revisions = new Float64Array(length);
-    const details = new Float64Array(length);
-    const bytes: (Uint8Array | undefined)[] = [];
-    for (let seq = this.prunedTo; seq < this.executedEnd; seq++) {
-      const from = this.at(seq);
-      const to = seq & (length - 1);
-      states[to] = this.states[from] as number;
-      revisions[to] = this.revisions[from] as number;
-      details[to] = this.details[from] as number;
-      if (this.bytes?.[from] !== undefined) {
-        bytes[to] = this.bytes[from];
-      }
-    }
-    this.states = states;
-    this.revisions = revisions;
-    this.details = details;
-    this.bytes = this.bytes === undefined ? undefined : bytes;
+  private count(bytes: Uint8Array | undefined, sign: 1 | -1): void {
+    this.replyBytes += sign * (bytes?.length ?? 0);
+    this.overheadBytes += sign * (bytes === undefined ? REPLY_BYTES : REPLY_BYTES + ARRAY_BYTES);
   }
 }

@@ -301,7 +301,7 @@ export class SnapshotRestore implements Restore {
     for (let i = 0; i < kept; i++) {
       const seq = session.prunedTo + reader.varint();
       const state = reader.u8();
-      if (state === REPLY_STATE.none || state > REPLY_STATE.dropped || session.stateOf(seq) !== REPLY_STATE.none) {
+      if (state === REPLY_STATE.none || state > REPLY_STATE.dropped || session.hasReply(seq)) {
         throw new MalformedBytes(`reply ${seq} of session ${session.id} kept as ${state}`);
       }
       const replyRevision = reader.varint();

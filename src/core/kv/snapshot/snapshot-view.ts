@@ -16,7 +16,6 @@ import { SNAPSHOT_CHUNK_BYTES } from "../limits.js";
 import { FIRST_KEY, OPEN_END, type Pin, type Revision, revision, type SessionId } from "../model.js";
 import type { Budget } from "../operations/budget.js";
 import type { Quota } from "../operations/quota.js";
-import { REPLY_STATE } from "../sessions/session.js";
 import type { SessionImage, SessionTable } from "../sessions/session-table.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { NumberTable } from "../versions/number-table.js";
@@ -340,11 +339,8 @@ export class SnapshotView implements ReadView {
 
   private *writeSession(id: SessionId): Chunks {
     const session = this.source.sessions.imageOf(this.image, id);
-    let size = VERSION_FIELDS_BYTES + session.kept * 32;
-    for (let seq = session.prunedTo; seq < session.executedEnd; seq++) {
-      size += session.bytesKeptFor(seq);
-    }
-    this.budget.left -= 1 + (session.executedEnd - session.prunedTo) / 10;
+    const size = VERSION_FIELDS_BYTES + session.kept * 32 + session.replyBytes;
+    this.budget.left -= 1 + session.kept / 5;
     if (size >= SNAPSHOT_CHUNK_BYTES) {
       yield* this.writeLarge(size, () => this.writeSessionRecord(id));
     } else {
@@ -365,11 +361,8 @@ export class SnapshotView implements ReadView {
       writer.u32(session.owner);
     }
     writer.varint(session.lastSlot).varint(session.prunedTo).varint(session.kept);
-    for (let seq = session.prunedTo; seq < session.executedEnd; seq++) {
+    for (const seq of session.keptRequests()) {
       const reply = session.replyOf(seq);
-      if (reply.state === REPLY_STATE.none) {
-        continue;
-      }
       writer
         .varint(seq - session.prunedTo)
         .u8(reply.state)

@@ -55,7 +55,7 @@ export class TornSessions implements ReplySink {
   /** A write that is replayed twice, or not at all, shifts the revisions of those after it. */
   readonly onReply: ReplySink["onReply"] = (id, seq, { revision }, execution) => {
     const torn = this.torn.get(id);
-    const isRecorded = torn !== undefined && seq >= torn.prunedTo && torn.stateOf(seq) !== REPLY_STATE.none;
+    const isRecorded = torn?.hasReply(seq) === true;
     if (isRecorded && typeof execution === "object" && torn.replyOf(seq).revision !== revision) {
       throw new SnapshotFailure(`a write of the log had revision ${torn.replyOf(seq).revision}, but would now get ${revision}`);
     }
