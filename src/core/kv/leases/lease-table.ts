@@ -121,7 +121,9 @@ export class LeaseTable {
   private moment = 0;
   private readonly images = new Set<LeaseImage>();
   /** Ended leases that stay linked in `order`, because an open image may still need them. */
-  private readonly buried: Lease[] = [];
+  private buried: Lease[] = [];
+  /** Those that were buried when an image closed, and that have not been looked at since. */
+  private readonly doubted: Lease[][] = [];
 
   constructor(versions: Versions) {
     this.versions = versions;
@@ -161,11 +163,7 @@ export class LeaseTable {
     this.hash(lease);
     this.sum.subtract(this.hasher.high, this.hasher.low, LEASE_OVERHEAD_BYTES);
     this.setStamp(lease, 0);
-    if (this.images.size > 0 && [...this.images].some((image) => image.includes(lease))) {
-      this.buried.push(lease);
-    } else {
-      this.order.remove(lease);
-    }
+    this.unlinkOrBury(lease);
     this.listener?.onEnded(lease);
   }
 
@@ -224,18 +222,32 @@ export class LeaseTable {
 
   /** A view of all leases as of now, to be read in slices. */
   openImage(): LeaseImage {
-    const image: LeaseImage = new LeaseImage(this.order.first, this, this.moment, () => this.images.delete(image));
+    const image: LeaseImage = new LeaseImage(this.order.first, this, this.moment, () => {
+      this.images.delete(image);
+      this.doubted.push(this.buried);
+      this.buried = [];
+    });
     this.images.add(image);
     return image;
   }
 
-  /** Unlinks one ended lease that no image needs any more. Returns false if there is none. */
+  /** Unlinks one ended lease, unless an image still needs it. Returns false if there is none to look at. */
   unlinkEnded(): boolean {
-    const lease = this.images.size === 0 ? this.buried.pop() : undefined;
-    if (lease !== undefined) {
+    const leases = this.doubted.at(-1);
+    const lease = leases?.pop();
+    if (lease === undefined) {
+      return this.doubted.pop() !== undefined;
+    }
+    this.unlinkOrBury(lease);
+    return true;
+  }
+
+  private unlinkOrBury(lease: Lease): void {
+    if (this.images.size > 0 && [...this.images].some((image) => image.includes(lease))) {
+      this.buried.push(lease);
+    } else {
       this.order.remove(lease);
     }
-    return lease !== undefined;
   }
 
   private setStamp(lease: Lease, stamp: number): void {

@@ -218,3 +218,17 @@ test("a store that never had a lease hashes as before there were any, and its ol
   const restored = restoreFrom(chunksOf(store.openReadView()));
   assert.deepEqual([restored.stateHash(), keysOf(restored, ONE), restored.leases.takeOvers], [store.stateHash(), ["c"], 1]);
 });
+
+test("an image that stays open keeps only the ended leases that it may still show", () => {
+  const store = Store.empty();
+  const stalled = store.leases.openImage();
+  for (let id = 1n; id <= 100n; id++) {
+    grant(store, leaseId(id));
+    const passing = store.leases.openImage();
+    run(store, { kind: "revokeLease", lease: leaseId(id) });
+    passing.close();
+  }
+  store.maintain(Number.POSITIVE_INFINITY);
+  assert.equal(store.leases.openImage().done, true);
+  stalled.close();
+});
