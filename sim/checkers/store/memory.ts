@@ -43,7 +43,7 @@ export class MemoryChecker implements Observer {
       this.batchBytes = Math.max(this.batchBytes, effect.kind === "apply" ? effect.batch.payload.length : 0);
     }
     const { store } = server;
-    this.dataBytes = Math.max(this.dataBytes, store.stats().dataBytes);
+    this.dataBytes = Math.max(this.dataBytes, store.stats().historyBytes + store.footprintBytes);
     const life = this.lifeOf(index, store);
     life.memoryBytes = Math.max(life.memoryBytes, server.memoryBytes);
     const held = life.stores.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0) - store.idleBytes;

@@ -2,7 +2,6 @@
  * Nothing of a server grows for ever: neither its disk, nor any map, set or array that can be reached from it or its services. A new
  * collection needs no registration unless it is large. What only a closure or a WeakMap holds is not found.
  */
-import { REMEMBERED_MAX } from "../../../src/api/rpc/auth/remember.js";
 import { present } from "../../../src/base/assert.js";
 import { formatBytes } from "../../../src/base/quantities.js";
 import { TOKENS_A_USER_MAX, TOKENS_MAX } from "../../../src/core/kv/auth/model.js";
@@ -33,11 +32,12 @@ const BOUNDS: Readonly<Record<string, number>> = {
   "AuthTable.tokensByUser[]": TOKENS_A_USER_MAX,
   "Happenings.kept": HAPPENINGS_MAX,
   "LeaseClock.buckets": 256,
-  "Logins.known": REMEMBERED_MAX,
   "OwnSession.window": SESSION_OUTSTANDING_MAX,
+  "Remembered.entries": 20_000,
   "Samples.kept": 1600,
   "Server.parts.replica.pingsSent": 610,
   "Server.parts.replica.prefix": SLOTS_MAX,
+  "Session.replies": SESSION_OUTSTANDING_MAX,
   // One for each hour of a token's time, which is a third of the longest run at most.
   "TokenClock.marks": 3000,
 };

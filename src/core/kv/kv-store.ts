@@ -2,6 +2,7 @@
  * The interface that `server/` uses for the state machine; `store.ts` is the in-memory implementation.
  * Everything is synchronous and determined by the log. Only the memory layout depends on when `maintain` is called.
  */
+
 import type { Hash64 } from "../../base/hash64.js";
 import type { Auth } from "./auth/auth-table.js";
 import type { Caller, UserListing } from "./auth/model.js";
@@ -21,6 +22,7 @@ import type {
   TxnRequest,
 } from "./model.js";
 import type { ReplySink } from "./operations/reply.js";
+import type { ClientSessions } from "./sessions/session-table.js";
 import type { Positions } from "./versions/positions.js";
 
 /** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
@@ -233,6 +235,8 @@ export interface KvStore {
   readonly compactedRevision: Revision;
   /** As in `stats`, without the cost of the rest. */
   readonly liveBytes: number;
+  /** What no compaction frees: `liveBytes`, and the memory of users and roles. The plan of memory counts this as the data. */
+  readonly footprintBytes: number;
   readonly memoryBytes: number;
   readonly idleBytes: number;
   readonly isFenced: boolean;
@@ -307,6 +311,7 @@ export interface KvStore {
   sessionSecret(session: SessionId): Uint8Array | "gone" | "unseen";
   /** Who registered the session; nobody if users were off then, or if it is unknown. */
   sessionOwner(session: SessionId): Caller;
+  readonly clientSessions: ClientSessions;
 
   /** Users, roles and tokens; `auth/rights.ts` decides by them. */
   readonly auth: Auth;

@@ -74,7 +74,7 @@ import type { Execution, Reply, ReplySink } from "./operations/reply.js";
 import { mayWrite, readShortTxn } from "./operations/txn.js";
 import { keptForm, replyFromKept } from "./sessions/kept-reply.js";
 import { type KeptReply, REPLY_STATE, type Session } from "./sessions/session.js";
-import { SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.js";
+import { type ClientSessions, SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.js";
 import { openHistoryImage } from "./snapshot/history-image.js";
 import { HistoryLoad } from "./snapshot/history-load.js";
 import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.js";
@@ -177,8 +177,16 @@ export class Store implements KvStore {
     return this.mvcc.liveBytes;
   }
 
+  get footprintBytes(): number {
+    return this.mvcc.liveBytes + this.context.auth.memoryBytes;
+  }
+
+  get clientSessions(): ClientSessions {
+    return this.sessions;
+  }
+
   get memoryBytes(): number {
-    return this.mvcc.memoryBytes;
+    return this.mvcc.memoryBytes + this.context.auth.memoryBytes;
   }
 
   get idleBytes(): number {

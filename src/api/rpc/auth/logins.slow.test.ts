@@ -34,7 +34,7 @@ async function started(jwt: LoginsOptions["jwt"] = null, certUsers: "true" | "fa
   const leader = present(cluster.coordinator(), "there is a coordinator");
   const [one, other] = [(leader + 1) % 3, (leader + 2) % 3];
   const all = cluster.addresses.map((paxosAddress, i) => {
-    const config = { certUsers, tokenTtlMs: TTL_MS, paxosAddress, requestTimeoutMs: 5000 };
+    const config = { certUsers, tokenTtlMs: TTL_MS, paxosAddress, requestTimeoutMs: 5000, maxMemoryBytes: 2 ** 30 };
     return new Logins({ ...nodePorts(), server: cluster.server(i), jwt, secrets, config });
   });
   const at = (i: number): Logins => present(all[i], "the server is there");
@@ -268,7 +268,7 @@ test("a JWT from before a forced recovery is refused", async () => {
   const before = cluster.server(leader);
   const token = await jwt.sign({ name: "ada", revision: before.store.auth.revision, endsAtMs: 4e12, issuer: at(leader).issuer });
   const server = Object.create(before, { identity: { value: { ...before.identity, lineage: { number: 2, random: 7n } } } });
-  const config = { certUsers: "true", tokenTtlMs: TTL_MS, requestTimeoutMs: 5000 } as const;
+  const config = { certUsers: "true", tokenTtlMs: TTL_MS, requestTimeoutMs: 5000, maxMemoryBytes: 2 ** 30 } as const;
   const recovered = new Logins({ ...nodePorts(), server, jwt, secrets: () => [], config });
   equal(shown(await at(leader).identify([["token", token]], PLAIN)), "ada by jwt");
   equal(shown(await recovered.identify([["token", token]], PLAIN)), INVALID);

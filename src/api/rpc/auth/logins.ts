@@ -11,13 +11,14 @@ import type { Crypto, TokenSigner } from "../../../core/ports/crypto.js";
 import type { Random } from "../../../core/ports/random.js";
 import type { Server } from "../../../core/server/server.js";
 import type { ServerConfig } from "../../../core/server/terms/config.js";
+import { tableBytesWithin } from "../../../core/server/terms/memory.js";
 import { StoreError } from "../../../core/server/terms/store-error.js";
 import type { Caller, Secret } from "../../../grpc/terms/caller.js";
 import { type Metadata, metadataGet } from "../../../grpc/terms/metadata.js";
 import { ofStoreError, refusal } from "../terms/etcd-errors.js";
 import type { Failure } from "../terms/failure.js";
 import { ANONYMOUS, hasExpired, type Identity, SECRET_HOLDER } from "../terms/identity.js";
-import { remember } from "./remember.js";
+import { Remembered } from "./remember.js";
 import { TokenClock } from "./token-clock.js";
 
 const INVALID = refusal("invalid-auth-token").failure;
@@ -26,6 +27,8 @@ const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too m
 
 /** New tokens that may wait for their check. Anybody can send them. */
 export const PENDING_MAX = 4096;
+/** The share of the room of tokens that their cache takes on top. That is a JWT for each connection of a small server. */
+const KNOWN_SHARE = 1 / 4;
 const RANDOM_BYTES = 24;
 /** The random part, and the slot of the login. */
 const SIMPLE_TOKEN = /^([\w-]{32})\.s?([1-9]\d{0,14})$/;
@@ -38,7 +41,7 @@ export type LoginsOptions = {
     Server,
     "store" | "submit" | "read" | "nowMicros" | "address" | "coordinator" | "identity" | "clock" | "replicaStatus"
   >;
-  readonly config: Pick<ServerConfig, "certUsers" | "tokenTtlMs" | "requestTimeoutMs">;
+  readonly config: Pick<ServerConfig, "certUsers" | "tokenTtlMs" | "requestTimeoutMs" | "maxMemoryBytes">;
   readonly jwt: Pick<TokenSigner, "verify"> | null;
   readonly random: Random;
   readonly crypto: Crypto;
@@ -53,13 +56,14 @@ export class Logins {
   readonly clock: TokenClock;
   private readonly options: LoginsOptions;
   /** By the value of the header. */
-  private readonly known = new Map<string, Identity>();
+  private readonly known: Remembered<Identity>;
   /** The tokens that are being verified, so that the calls of one client share the work and keep their order. */
   private readonly pending = new Map<string, Promise<Identity | Failure>>();
 
   constructor(options: LoginsOptions) {
     const { server, config } = options;
     this.options = options;
+    this.known = new Remembered(tableBytesWithin(config.maxMemoryBytes) * KNOWN_SHARE);
     this.clock = new TokenClock({ server, ttlMs: config.tokenTtlMs });
   }
 
@@ -181,7 +185,7 @@ export class Logins {
   }
 
   private keep(header: string, known: Identity): Identity {
-    remember(this.known, header, known);
+    this.known.set(header, known);
     return known;
   }
 

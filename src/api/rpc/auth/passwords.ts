@@ -13,7 +13,7 @@ import { StoreError } from "../../../core/server/terms/store-error.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { ofStoreError, Refusal } from "../terms/etcd-errors.js";
 import { Lanes, type Party, RoundRobin } from "./fair-queue.js";
-import { remember } from "./remember.js";
+import { Remembered } from "./remember.js";
 
 /** bcrypt ignores the bytes after these. */
 export const PASSWORD_BYTES_MAX = 72;
@@ -37,6 +37,9 @@ const PAUSE_MS_MAX = 1000;
 const FORGET_MICROS = 60_000_000;
 
 /** The sender of a password. `origin`: its address, or IPv6 network. `connection`: its address and port. */
+/** Each cache holds some 10,000 passwords or addresses. */
+const CACHE_BYTES = 2 * 1024 * 1024;
+
 export type Sender = { readonly origin: string; readonly connection?: string; readonly isGone: () => boolean };
 
 /** `hash`: undefined if there is no such user. */
@@ -57,12 +60,12 @@ export class Passwords {
   private readonly hashing: RoundRobin;
   private readonly key: Uint8Array;
   /** Keyed hashes of the attempts that bcrypt has judged. They are kept apart, so that a guesser cannot push out the right ones. */
-  private readonly right = new Map<string, true>();
-  private readonly wrong = new Map<string, true>();
+  private readonly right = new Remembered<true>(CACHE_BYTES);
+  private readonly wrong = new Remembered<true>(CACHE_BYTES);
   /** One for each address and name. */
   private readonly lanes: Lanes;
   /** By address, and by connection. */
-  private readonly failures = new Map<string, { readonly count: number; readonly at: number }>();
+  private readonly failures = new Remembered<{ readonly count: number; readonly at: number }>(CACHE_BYTES);
   /** Places, by address and by connection. */
   private readonly waiting = new Map<string, number>();
   private waitingTotal = 0;
@@ -114,7 +117,7 @@ export class Passwords {
     }
     const verify = async (): Promise<boolean> => {
       const isRight = this.right.has(mac) || isSameDigest(await this.options.crypto.bcrypt(password, wanted), wanted);
-      remember(isRight ? this.right : this.wrong, mac, true);
+      (isRight ? this.right : this.wrong).set(mac, true);
       return isRight;
     };
     let isRight = this.right.has(mac);
@@ -142,7 +145,7 @@ export class Passwords {
   /** Returns the failures before this one. */
   private countFailure(key = ""): number {
     const before = this.failuresOf(key);
-    remember(this.failures, key, { count: before + 1, at: this.options.clock.nowMicros() });
+    this.failures.set(key, { count: before + 1, at: this.options.clock.nowMicros() });
     return before;
   }
 

@@ -1,14 +1,39 @@
-/** Room for a token or an address on each of the 10,000 connections that a server takes by default. */
-export const REMEMBERED_MAX = 20_000;
+/** What an entry takes besides its key. */
+const ENTRY_BYTES = 160;
 
-/** Sets `key` in a map that serves as a cache. A full one forgets the entry that was set longest ago. */
-export function remember<Value>(cache: Map<string, Value>, key: string, value: Value): void {
-  cache.delete(key);
-  cache.set(key, value);
-  for (const oldest of cache.keys()) {
-    if (cache.size <= REMEMBERED_MAX) {
-      return;
+/** A cache of small values by text. A full one forgets the entries that were set longest ago. */
+export class Remembered<Value> {
+  private readonly entries = new Map<string, Value>();
+  private readonly bytesMax: number;
+  private bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+
+  get(key: string): Value | undefined {
+    return this.entries.get(key);
+  }
+
+  has(key: string): boolean {
+    return this.entries.has(key);
+  }
+
+  set(key: string, value: Value): void {
+    this.delete(key);
+    this.entries.set(key, value);
+    this.bytes += ENTRY_BYTES + key.length;
+    for (const oldest of this.entries.keys()) {
+      if (this.bytes <= this.bytesMax) {
+        return;
+      }
+      this.delete(oldest);
     }
-    cache.delete(oldest);
+  }
+
+  delete(key: string): void {
+    if (this.entries.delete(key)) {
+      this.bytes -= ENTRY_BYTES + key.length;
+    }
   }
 }

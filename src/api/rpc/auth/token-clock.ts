@@ -5,7 +5,7 @@
  */
 
 import { MICROS_A_MILLI } from "../../../base/time.js";
-import { SERVER } from "../../../core/kv/auth/model.js";
+import { DIGESTS_A_COMMAND, SERVER } from "../../../core/kv/auth/model.js";
 import type { Server } from "../../../core/server/server.js";
 import { LIMITS } from "../../../core/server/terms/config.js";
 
@@ -14,8 +14,6 @@ const TICK_MS_MIN = 250;
 const TICK_MS_MAX = 3_600_000;
 /** A use is reported at the next tick, and the report gets another tick to be decided. */
 const TICKS_TO_REPORT = 2;
-/** Keeps a command at 44 KB, and its work at a few milliseconds. */
-const DIGESTS_A_COMMAND = 1000;
 
 export type TokenClockOptions = {
   readonly server: Pick<Server, "store" | "submit" | "nowMicros" | "coordinator" | "address">;

@@ -6,7 +6,7 @@ import { type KvErrorKind, kvError } from "../error.js";
 import { revision } from "../model.js";
 import { type ApplyContext, refusal } from "../operations/context.js";
 import type { Reply } from "../operations/reply.js";
-import type { AuthTable } from "./auth-table.js";
+import type { Auth, AuthTable } from "./auth-table.js";
 import { compareNames } from "./listing.js";
 import { AUTH_BYTES_MAX, type AuthChange, type Caller, type Permission, ROOT, type Role, type User } from "./model.js";
 import { isValidRange } from "./ranges.js";
@@ -65,6 +65,22 @@ function applyChange(auth: AuthTable, change: AuthChange, { slot, level }: Pick<
 
 /** The last change may overshoot the limit, by no more than one command. What takes a right away is never refused. */
 const isFull = (auth: AuthTable): boolean => auth.sum.bytes >= AUTH_BYTES_MAX;
+
+/** Whether a change would add a user, a role, a granted role or a permission. */
+export function addsItem({ users, roles }: Auth, change: AuthChange): boolean {
+  switch (change.kind) {
+    case "addUser":
+      return !users.has(change.name);
+    case "addRole":
+      return !roles.has(change.role);
+    case "grantRole":
+      return users.get(change.name)?.roles.includes(change.role) === false;
+    case "grantPermission":
+      return roles.get(change.role)?.permissions.some((other) => isSameRange(other, change.permission)) === false;
+    default:
+      return false;
+  }
+}
 
 function setUser(auth: AuthTable, user: User): undefined {
   auth.setUser(user);

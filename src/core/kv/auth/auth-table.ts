@@ -1,5 +1,6 @@
 /** Holds users, roles and tokens, their share of the state hash, and each role's merged ranges. The rules are in `apply-auth.ts`. */
 import { ByteWriter, MalformedBytes } from "../../../base/bytes.js";
+import { surplusOf } from "../surplus.js";
 import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.js";
 import { type AuthItem, writeItem } from "./codec.js";
 import {
@@ -20,13 +21,18 @@ import {
 } from "./model.js";
 import { ALL_KEYS, type RoleRanges, rangesOfRole } from "./ranges.js";
 
+/** The memory that a user, a role, a granted role or a permission may take beyond what it counts in `sum`, merged ranges included. */
+const ITEM_HEAP_BYTES = 448;
+/** The memory of a token, and as much for the set of a user who has any. */
+const TOKEN_BYTES = 192;
+
 const ROOT_RANGES: RoleRanges = { read: ALL_KEYS, write: ALL_KEYS };
 const NO_RANGES: RoleRanges = { read: [], write: [] };
 const ONLY_ROOT: readonly string[] = [ROOT];
 
 /** The users as all but the state machine see them. */
 export type Auth = Readonly<Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "users" | "roles" | "tokens">> &
-  Pick<AuthTable, "listener" | "userOf" | "rolesOf" | "rangesOf">;
+  Pick<AuthTable, "listener" | "userOf" | "rolesOf" | "rangesOf" | "tokenBytes" | "surplusTokens">;
 
 export class AuthTable {
   isEnabled = false;
@@ -38,7 +44,9 @@ export class AuthTable {
   listener: ((applied: AppliedChange) => void) | undefined;
   /** Sum over all items; its `bytes` are those of users and roles. */
   readonly sum = new HashSum();
-  /** The tokens' share of it, so that all can end in one step. */
+  /** The memory of users and roles. */
+  memoryBytes = 0;
+  /** The tokens' share of `sum`, so that all can end in one step. */
   private tokenSum = new HashSum();
   private readonly usersByName = new Map<string, User>();
   private readonly usersById = new Map<Caller, User>();
@@ -69,6 +77,18 @@ export class AuthTable {
   /** By digest, oldest first. */
   get tokens(): ReadonlyMap<string, Token> {
     return this.tokensByDigest;
+  }
+
+  /** The memory of tokens. */
+  get tokenBytes(): number {
+    return TOKEN_BYTES * (this.tokensByDigest.size + this.tokensByUser.size);
+  }
+
+  /** The digests of the tokens to end so that the rest take at most `bytesMax`. */
+  surplusTokens(bytesMax: number): string[] {
+    const holdings = [...this.tokensByUser.values()].map((items) => ({ items, bytes: TOKEN_BYTES * (items.size + 1) }));
+    const bytesOf = ({ user }: Token): number => (this.tokensByUser.get(user)?.size === 1 ? 2 : 1) * TOKEN_BYTES;
+    return Array.from(surplusOf(holdings, bytesMax, bytesOf), ({ digest }) => digest);
   }
 
   userOf(caller: Caller): User | undefined {
@@ -213,10 +233,16 @@ export class AuthTable {
     const writer = item.kind === "token" ? this.tokenWriter.rewind() : new ByteWriter();
     writeItem(writer, item);
     const { high, low } = this.hasher.begin(HASH_SEED.auth).bytes(writer.finish()).end();
-    this.sum[how](high, low, item.kind === "token" ? 0 : writer.length + AUTH_ITEM_BYTES * (1 + partsOf(item)));
     if (item.kind === "token") {
+      this.sum[how](high, low, 0);
       this.tokenSum[how](high, low, 0);
+      return;
     }
+    const items = 1 + partsOf(item);
+    const bytes = writer.length + AUTH_ITEM_BYTES * items;
+    this.sum[how](high, low, bytes);
+    // The range of a single key holds that key once more.
+    this.memoryBytes += (how === "add" ? 1 : -1) * (bytes + writer.length + ITEM_HEAP_BYTES * items);
   }
 }
 

@@ -78,3 +78,5 @@ export const TOKENS_A_USER_MAX = 65_536;
 export const TOKENS_MAX = 262_144;
 /** A user keeps this many whatever the others have, so that its clients do not end each other's tokens for ever. */
 export const TOKENS_A_USER_MIN = 16;
+/** The tokens that one command ends or renews. That keeps it at 44 KB, and its work at a few milliseconds. */
+export const DIGESTS_A_COMMAND = 1000;

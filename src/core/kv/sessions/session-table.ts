@@ -9,8 +9,9 @@ import { LEVEL_MIN, rulesOf } from "../../../base/levels.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import { CACHED_REPLIES_MAX, CACHED_REPLY_BYTES_MAX, SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
 import { type SessionId, sessionId } from "../model.js";
+import { surplusOf } from "../surplus.js";
 import { HashSum, ItemHasher } from "../versions/state-hash.js";
-import { type KeptReply, REPLY_STATE, Session } from "./session.js";
+import { type KeptReply, overheadOf, REPLY_STATE, SESSION_BYTES, Session } from "./session.js";
 import { type Resource, Shares } from "./shares.js";
 
 /** How a session treats a request. */
@@ -23,11 +24,17 @@ export type SessionImage = { readonly ids: readonly SessionId[]; readonly saved:
 export type SessionLimits = { readonly sessions: number; readonly replies: number; readonly replyBytes: number };
 export const SESSION_LIMITS: SessionLimits = { sessions: SESSIONS_MAX, replies: CACHED_REPLIES_MAX, replyBytes: CACHED_REPLY_BYTES_MAX };
 
+/** The memory of clients' sessions, for a coordinator that keeps it small. */
+export type ClientSessions = Readonly<Pick<SessionTable, "replyBytes" | "overheadBytes" | "surplus">>;
+
 export class SessionTable {
   /** The id that the next registration gets. */
   nextId = 1;
   /** Sum over all sessions and kept replies; its `bytes` are those of replies kept as bytes. */
   readonly sum = new HashSum();
+  /** The sums of these figures over the sessions of clients. */
+  replyBytes = 0;
+  overheadBytes = 0;
   private readonly limits: SessionLimits;
   private readonly sessions = new Map<SessionId, Session>();
   private readonly images = new Set<SessionImage>();
@@ -142,6 +149,16 @@ export class SessionTable {
     return session !== undefined;
   }
 
+  /** The sessions to close so that those of clients take at most `bytesMax`. Those used after the slot `idleLast` stay, and do not count. */
+  surplus(bytesMax: number, idleLast: number): Session[] {
+    const bytesOf = (session: Session): number => session.overheadBytes + session.replyBytes;
+    const holdings = this.shares.sessionsByOwner().map((all) => {
+      const items = all.filter(({ isClients, lastSlot }) => isClients && lastSlot <= idleLast);
+      return { items, bytes: items.reduce((sum, session) => sum + bytesOf(session), 0) };
+    });
+    return [...surplusOf(holdings, bytesMax, bytesOf)];
+  }
+
   /** The table as it is now; close it. */
   openImage(): SessionImage {
     const ids: SessionId[] = [];
@@ -184,6 +201,7 @@ export class SessionTable {
     this.sessions.set(session.id, session);
     this.order.append(session);
     this.addHead(session, 1);
+    this.overheadBytes += session.isClients ? SESSION_BYTES : 0;
   }
 
   private expire(session: Session): void {
@@ -195,6 +213,7 @@ export class SessionTable {
     this.order.remove(session);
     this.shares.remove(session);
     this.sessions.delete(session.id);
+    this.overheadBytes -= session.isClients ? SESSION_BYTES : 0;
     session.isExpired = true;
   }
 
@@ -223,7 +242,14 @@ export class SessionTable {
 
   private addReply(session: Session, seq: number, reply: Readonly<KeptReply>, sign: 1 | -1): void {
     session.hashReply(this.hasher, seq, reply);
-    this.addItem(sign, reply.bytes?.length ?? 0);
+    const bytes = reply.bytes?.length ?? 0;
+    this.addItem(sign, bytes);
+    session.replyBytes += sign * bytes;
+    session.overheadBytes += sign * overheadOf(reply);
+    if (session.isClients) {
+      this.replyBytes += sign * bytes;
+      this.overheadBytes += sign * overheadOf(reply);
+    }
     this.replies += sign;
     this.shares.countReply(session, sign);
   }

@@ -33,9 +33,14 @@ export type Share = { sessions: number; replies: number; readonly order: Chain<P
 export type Place = { readonly session: Session; readonly share: Share; before: Place | undefined; after: Place | undefined };
 
 /** The memory of a session with its place in the table, of a kept reply, and of the array of one that has bytes. */
-const SESSION_BYTES = 800;
-const REPLY_BYTES = 128;
+export const SESSION_BYTES = 800;
+const REPLY_BYTES = 96;
 const ARRAY_BYTES = 256;
+
+/** The memory that a kept reply takes besides its bytes. */
+export function overheadOf({ bytes }: Readonly<KeptReply>): number {
+  return bytes === undefined ? REPLY_BYTES : REPLY_BYTES + ARRAY_BYTES;
+}
 
 export class Session {
   readonly id: SessionId;
@@ -49,7 +54,7 @@ export class Session {
   prunedTo = 0;
   /** One above the highest request executed, at least `prunedTo`; follows from what is kept. */
   executedEnd = 0;
-  /** The bytes of the replies that are kept as bytes, and the memory that the session takes besides them. */
+  /** The bytes of its replies, and the memory that it takes besides them. Its table counts both. */
   replyBytes = 0;
   overheadBytes = SESSION_BYTES;
   /** It was taken out of the table; a group of requests that is under way must not run on. */
@@ -90,17 +95,15 @@ export class Session {
   keep(seq: number, { state, revision, detail, bytes }: KeptReply): void {
     assert(seq >= this.prunedTo && !this.hasReply(seq), "a request executes at most once");
     // A short reply shares its array with others. A client may leave it here for an hour, and a server prunes its own at once.
-    const own = bytes !== undefined && this.secret.length > 0 && bytes.length < bytes.buffer.byteLength / 2 ? bytes.slice() : bytes;
+    const own = bytes !== undefined && this.isClients && bytes.length < bytes.buffer.byteLength / 2 ? bytes.slice() : bytes;
     this.replies.set(seq, state === REPLY_STATE.put && detail === 0 ? revision : { state, revision, detail, bytes: own });
     this.executedEnd = Math.max(this.executedEnd, seq + 1);
-    this.count(bytes, 1);
   }
 
   /** Forgets a kept reply, and returns it. */
   take(seq: number): Readonly<KeptReply> {
     const reply = this.replyOf(seq);
     this.replies.delete(seq);
-    this.count(reply.bytes, -1);
     return reply;
   }
 
@@ -116,6 +119,11 @@ export class Session {
     const copy = new Session(this.id, this.secret, this.owner);
     copy.replies = new Map(this.replies);
     return Object.assign(copy, { lastSlot, prunedTo, executedEnd, replyBytes, overheadBytes });
+  }
+
+  /** Whether a client has registered it, and not a server. */
+  get isClients(): boolean {
+    return this.secret.length > 0;
   }
 
   /** Leaves the hash of everything but the kept replies in `hasher`. */
@@ -137,10 +145,5 @@ export class Session {
       hasher.bytes(bytes);
     }
     hasher.end();
-  }
-
-  private count(bytes: Uint8Array | undefined, sign: 1 | -1): void {
-    this.replyBytes += sign * (bytes?.length ?? 0);
-    this.overheadBytes += sign * (bytes === undefined ? REPLY_BYTES : REPLY_BYTES + ARRAY_BYTES);
   }
 }

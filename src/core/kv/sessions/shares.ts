@@ -39,6 +39,17 @@ export class Shares {
     }
   }
 
+  /** Each owner's sessions, the least recently used first. */
+  sessionsByOwner(): Session[][] {
+    return [...this.byOwner.values()].map(({ order }) => {
+      const sessions: Session[] = [];
+      for (let place = order.first; place !== undefined; place = place.after) {
+        sessions.push(place.session);
+      }
+      return sessions;
+    });
+  }
+
   /** The least recently used session of the owner with the most of `resource`. Between equal owners its last slot decides, then its id. */
   oldestOfLargest(resource: Resource): Session {
     let chosen: Place | undefined;

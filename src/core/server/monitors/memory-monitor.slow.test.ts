@@ -321,7 +321,7 @@ test("the plan adds up whatever is idle: idle memory, data, history and gaps alw
   for (const limit of [512 * MIB, GIB, 2 * GIB, 4 * GIB]) {
     const room = ((limit - 168 * MIB - limit / 8) * 15) / 16;
     for (const share of [0, 0.1, 0.3, 0.6]) {
-      const { plannedBytes } = marksWithin(limit, { liveBytes: 0, idleBytes: share * room });
+      const { plannedBytes } = marksWithin(limit, { footprintBytes: 0, idleBytes: share * room });
       ok(Math.abs(plannedBytes - room) < 100, `${plannedBytes} of ${room} bytes`);
     }
   }

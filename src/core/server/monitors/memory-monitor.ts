@@ -7,6 +7,7 @@ import { formatBytes } from "../../../base/quantities.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { isMemoryKnown, smallestMemory } from "../../../paxos/replica.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
+import { addsItem } from "../../kv/auth/apply-auth.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.js";
 import type { Operation } from "../../kv/model.js";
@@ -26,6 +27,7 @@ const CHECK_INTERVAL_MS = 1000;
 const FILLING_BYTES = 256 * 1024;
 /** Less idle memory is not worth advice to restart, nor an announcement, which reopens the streams to the peers. */
 const IDLE_SHARE_TOLD = 1 / 32;
+const USERS_SHARE_TOLD = 1 / 100;
 const REMEDY = "give it more memory (max_memory_bytes)";
 const IDLE_REMEDY = "Restart the servers, one at a time.";
 
@@ -80,8 +82,8 @@ export class MemoryMonitor {
 
   /** Whether the last refused write would be refused again. As for the quota, one huge write does not make a store full. */
   get isFull(): boolean {
-    const { liveBytes } = this.options.applier.store;
-    return this.options.memoryGuard.refusesPuts || isFullFor(this.wantedBytes, { usedBytes: liveBytes, bytes: this.dataBytesMax });
+    const { footprintBytes } = this.options.applier.store;
+    return this.options.memoryGuard.refusesPuts || isFullFor(this.wantedBytes, { usedBytes: footprintBytes, bytes: this.dataBytesMax });
   }
 
   /** Why there is no memory for `command`; null if there is. This is the hot path. */
@@ -111,14 +113,24 @@ export class MemoryMonitor {
         ? `This server holds at most ${leases}, by the memory that it started with. Revoke leases, or restart it.`
         : `${this.holds(leases)} Revoke leases, or ${REMEDY}.`;
     }
-    const room = Math.max(0, this.dataBytesMax - store.liveBytes);
+    const room = Math.max(0, this.dataBytesMax - store.footprintBytes);
+    if (command.kind === "auth" && room === 0 && addsItem(store.auth, command.change)) {
+      return `${this.holds(`${formatBytes(this.dataBytesMax)} of data, users and roles`)} Delete some of them, or ${REMEDY}.`;
+    }
     const isPut = command.kind === "put" || command.kind === "txn";
     const fits = isPut ? growth <= room || growthOf(command, store) <= room : !isLease || LEASE_OVERHEAD_BYTES <= room;
     if (fits) {
       return null;
     }
     const idle = this.notices.find(({ code }) => code === "memory-idle");
-    return idle?.text ?? `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)} Delete keys, or ${REMEDY}.`;
+    return idle?.text ?? `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)}${this.ofUsers} Delete keys, or ${REMEDY}.`;
+  }
+
+  /** A sentence for those who wonder where the room went; empty while users and roles take little of it. */
+  private get ofUsers(): string {
+    const { footprintBytes, liveBytes } = this.options.applier.store;
+    const bytes = footprintBytes - liveBytes;
+    return bytes < this.dataBytesMax * USERS_SHARE_TOLD ? "" : ` Users and roles take ${formatBytes(bytes)} of it.`;
   }
 
   /** Whether so much was written since the last tick that the next one should come soon. */
@@ -184,12 +196,13 @@ export class MemoryMonitor {
     const { historyMaxBytes, isSet } = config;
     const maxMemoryBytes = this.ownBytes;
     const { liveBytes, idleBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
+    const usersBytes = applier.store.footprintBytes - liveBytes;
     const dataBytesMax = dataBytesWithin(maxMemoryBytes);
     const holds = this.holds(`${formatBytes(dataBytesMax)} of data`, "this server", maxMemoryBytes);
     const quota = isSet.quotaBytes ? config.quotaBytes : quotaCountsHistory ? 0 : quotaBytes;
     const notices: Notice[] = [];
-    if (quota > dataBytesMax && liveBytes >= dataBytesMax * QUOTA_SHARE_HIGH) {
-      const text = `${holds} The data takes ${formatBytes(liveBytes)}, and may not grow beyond that. Delete keys, or ${REMEDY}.`;
+    if (quota + usersBytes > dataBytesMax && liveBytes + usersBytes >= dataBytesMax * QUOTA_SHARE_HIGH) {
+      const text = `${holds} The data takes ${formatBytes(liveBytes + usersBytes)}, and may not grow beyond that.${this.ofUsers} Delete keys, or ${REMEDY}.`;
       notices.push({ code: "memory-high", text });
     }
     if (quota > dataBytesMax) {

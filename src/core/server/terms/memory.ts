@@ -10,7 +10,7 @@ import { LIMITS } from "./config.js";
 
 const MIB = 1024 * 1024;
 
-/** Node, the program, and arrays that wait for the garbage collector. */
+/** Node, the program, arrays that wait for the garbage collector, and the usual room of tokens and of sessions. */
 const PROCESS_BYTES = 168 * MIB;
 /** The share of the store's memory that data and history get. The rest is for gaps between values, and for what the allocator keeps. */
 const PAGE_SHARE_USED = 3 / 4;
@@ -103,16 +103,16 @@ export type Marks = {
 };
 
 /** A store that has more data than the memory allows is measured by that data. */
-export function marksWithin(memoryBytes: number, store: { readonly liveBytes: number; readonly idleBytes: number }): Marks {
-  const { liveBytes, idleBytes } = store;
-  const counted = Math.max(storeBytesWithin(usableBytesOf(memoryBytes, idleBytes)), liveBytes / (1 - HISTORY_SHARE_MIN));
+export function marksWithin(memoryBytes: number, store: { readonly footprintBytes: number; readonly idleBytes: number }): Marks {
+  const { footprintBytes, idleBytes } = store;
+  const counted = Math.max(storeBytesWithin(usableBytesOf(memoryBytes, idleBytes)), footprintBytes / (1 - HISTORY_SHARE_MIN));
   const gaps = counted * GAP_SHARE;
   const plannedBytes = idleBytes + counted + gaps;
   const fullBytes = plannedBytes + SLACK_PAGES * smallPageBytesWithin(memoryBytes) + FIRST_TABLE_BYTES;
   return { plannedBytes, highBytes: fullBytes - gaps / 2, fullBytes };
 }
 
-/** The most bytes of current keys, values and leases. */
+/** The most bytes of current keys, values and leases, and of the memory of users and roles. */
 export function dataBytesWithin(memoryBytes: number): number {
   return Math.floor(storeBytesWithin(memoryBytes) * (1 - HISTORY_SHARE_MIN));
 }
@@ -120,6 +120,14 @@ export function dataBytesWithin(memoryBytes: number): number {
 /** The most bytes of history beside `liveBytes` of data. */
 export function historyBytesWithin(memoryBytes: number, liveBytes: number): number {
   return storeBytesWithin(memoryBytes) - Math.min(liveBytes, dataBytesWithin(memoryBytes));
+}
+
+/**
+ * The room of tokens, and as much for the sessions of clients. From 1 GiB on it grows with the memory, out of the share that the store's
+ * pages and their gaps leave.
+ */
+export function tableBytesWithin(memoryBytes: number): number {
+  return Math.max(bufferBytes(memoryBytes, 1 / 32, 8 * MIB), Math.floor(memoryBytes / 128));
 }
 
 export function connectionsWithinMemory(memoryBytes: number): number {

@@ -10,15 +10,18 @@ import { Samples } from "../../../base/samples.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { currentLevel } from "../../../paxos/replica.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
-import { SERVER } from "../../kv/auth/model.js";
+import { type Caller, SERVER } from "../../kv/auth/model.js";
+import { stampOf } from "../../kv/auth/rights.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type Command, encodeCommand, encodeSigned } from "../../kv/operations/command.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
+import type { Write } from "../requests/write.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import type { ServerConfig } from "../terms/config.js";
 import { quotaWithin } from "../terms/memory.js";
 import type { Retention } from "./retention.js";
+import { TableLimits } from "./table-limits.js";
 
 /** How often the coordinator checks. */
 export const CHECK_INTERVAL_MS = 1000;
@@ -48,6 +51,7 @@ type Sample = { readonly at: Micros; readonly revision: number; readonly slot: n
 export class Housekeeping {
   private readonly options: HousekeepingOptions;
   private readonly samples = new Samples<Sample>(LATE_SHARE);
+  private readonly tableLimits: TableLimits;
   private active = false;
   /** The last slot that earlier coordinators may have decided. */
   private inherited = 0;
@@ -60,6 +64,11 @@ export class Housekeeping {
 
   constructor(options: HousekeepingOptions) {
     this.options = options;
+    this.tableLimits = new TableLimits({
+      memory: options.memory,
+      propose: (command, caller) => this.propose(command, caller),
+      slotAt: (time) => this.samples.at(time)?.slot ?? 0,
+    });
   }
 
   onCoordination(active: boolean): void {
@@ -78,6 +87,7 @@ export class Housekeeping {
     if (!this.active || store.appliedSlot < this.inherited) {
       return;
     }
+    this.tableLimits.tick(now, store);
     if (now < this.nextCheck) {
       if (this.options.retention.isUrgent(store)) {
         this.compact(now, store);
@@ -148,9 +158,11 @@ export class Housekeeping {
   }
 
   /** Clients compact too, so that needs a signature. One that was proposed just before users were enabled is refused, and repeated. */
-  private propose(command: Command): void {
+  private propose(command: Command, caller: Caller = SERVER): Write {
     const { applier, writes } = this.options;
-    const isSigned = applier.store.auth.isEnabled;
-    writes.submitOwn(isSigned ? encodeSigned({ caller: SERVER, passwordStamp: 0 }, command) : encodeCommand(command));
+    const { auth } = applier.store;
+    return writes.submitOwn(
+      auth.isEnabled ? encodeSigned({ caller, passwordStamp: stampOf(auth, caller) }, command) : encodeCommand(command),
+    );
   }
 }

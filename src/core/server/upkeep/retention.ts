@@ -60,19 +60,18 @@ export class Retention {
 
   /** Whether history has outgrown the memory. A second of writes may be too much then. */
   isUrgent(store: KvStore): boolean {
-    const { historyBytes, liveBytes } = store.stats();
-    return historyBytes > historyBytesWithin(this.options.memory.bytes, liveBytes);
+    return store.stats().historyBytes > historyBytesWithin(this.options.memory.bytes, store.footprintBytes);
   }
 
   /** The revision to compact to for the size of the history; 0 if it fits. Up to `expired`, history is past its retention. */
   targetByBytes(now: Micros, store: KvStore, expired: number): number {
     const { config, memory } = this.options;
-    const { historyBytes, liveBytes, quotaBytes } = store.stats();
+    const { historyBytes, quotaBytes } = store.stats();
     const isAsked = config.isSet.historyMaxAgeMs || config.historyMaxRevisions > 0 || store.peek(KUBERNETES_KEY) !== undefined;
     const limits = [
       { bytes: isAsked && !config.isSet.historyMaxBytes ? Number.POSITIVE_INFINITY : config.historyMaxBytes, name: "history_max_bytes" },
       { bytes: quotaBytes, name: "quota_bytes" },
-      { bytes: historyBytesWithin(memory.bytes, liveBytes), name: "the memory of the smallest server (max_memory_bytes)" },
+      { bytes: historyBytesWithin(memory.bytes, store.footprintBytes), name: "the memory of the smallest server (max_memory_bytes)" },
     ];
     const limit = limits.reduce((least, one) => (one.bytes < least.bytes ? one : least));
     if (historyBytes <= limit.bytes) {
