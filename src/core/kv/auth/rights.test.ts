@@ -203,3 +203,19 @@ test("a repeated write gets its first outcome whatever the rights are now, but n
   manage(store, { kind: "grantRole", name: "ann", role: "root" });
   deepEqual(runAll(), first);
 });
+
+test("a put on a large lease checks only the keys that are new to its caller, and all again after a change of rights", () => {
+  const { store, ann } = prepared();
+  const attach = (caller: Caller, key: string): string => outcomeOf(runAs(store, caller, put(key, { lease: OWN })));
+  for (let i = 0; i < 2000; i++) {
+    equal(attach(ann, `a${i}`), OK);
+  }
+  ok(store.spentUnits < 100, `${store.spentUnits} units for the last put`);
+  manage(store, { kind: "grantPermission", role: "bob", permission: permit("write", "x") });
+  deepEqual([attach(ann, "b"), attach(idOf(store, "bob"), "x")], [OK, DENIED]);
+  deepEqual([attach(OPERATOR, "x"), attach(OPERATOR, "b1"), attach(OPERATOR, "b1"), attach(ann, "b2")], [OK, OK, OK, DENIED]);
+  runAs(store, OPERATOR, del("x"));
+  equal(attach(ann, "b2"), OK);
+  manage(store, { kind: "revokePermission", role: "ann", key: bytes("w"), rangeEnd: bytes("") });
+  equal(attach(ann, "b3"), DENIED);
+});

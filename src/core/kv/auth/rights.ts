@@ -5,6 +5,7 @@
 
 import { unreachable } from "../../../base/assert.js";
 import { type KvError, kvError } from "../error.js";
+import type { Lease } from "../leases/lease-table.js";
 import type { Listed } from "../model.js";
 import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Operation, type OperationResult, type Pair, type RangeEnd } from "../model.js";
 import type { Sliced } from "../operations/budget.js";
@@ -20,6 +21,11 @@ type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
 
 const DENIED = kvError("permission-denied");
 const NO_NAME = kvError("user-empty");
+
+/** The last check that the keys of a lease have passed. Without it, putting many keys on one lease would cost their square. */
+const lastChecks = new WeakMap<Lease, { readonly caller: Caller; readonly authRevision: number; readonly addedCount: number }>();
+/** Fewer keys are checked quickly, and most leases have few. */
+const REMEMBERED_KEYS_MIN = 16;
 
 /** Any user may go on, whatever its roles. */
 export function checkUser(auth: Auth, caller: Caller): KvError | undefined {
@@ -129,9 +135,11 @@ export function* checkApplied(context: ApplyContext, command: Command, owner: Ca
 }
 
 /** Whoever can end a lease, or keep it alive, decides the fate of all its keys. */
-function* checkLeaseKeys({ auth, caller, mvcc, budget }: ApplyContext, leases: ReadonlySet<LeaseId>): Sliced<KvError | undefined> {
-  for (const lease of leases) {
-    for (const row of mvcc.leases.rowsOf(mvcc.leases.get(lease))) {
+function* checkLeaseKeys({ auth, caller, mvcc, budget }: ApplyContext, ids: ReadonlySet<LeaseId>): Sliced<KvError | undefined> {
+  for (const lease of [...ids].flatMap((id) => mvcc.leases.get(id) ?? [])) {
+    const last = lastChecks.get(lease);
+    const checkedCount = last?.caller === caller && last.authRevision === auth.revision ? last.addedCount : 0;
+    for (const row of mvcc.leases.rowsSince(lease, checkedCount)) {
       if (checkRange(auth, caller, "write", { key: mvcc.versions.keyOf(row) }) !== undefined) {
         return DENIED;
       }
@@ -139,6 +147,9 @@ function* checkLeaseKeys({ auth, caller, mvcc, budget }: ApplyContext, leases: R
       if (budget.left <= 0) {
         yield;
       }
+    }
+    if (lease.keyCount >= REMEMBERED_KEYS_MIN) {
+      lastChecks.set(lease, { caller, authRevision: auth.revision, addedCount: lease.addedCount });
     }
   }
   return undefined;

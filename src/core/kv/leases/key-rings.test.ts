@@ -5,7 +5,7 @@ import { KeyRings } from "./key-rings.js";
 
 test("rings keep their rows in order, as sets do, and ignore the removal of a row that they lack", () => {
   const [prng, rings] = [seedPrng(1), new KeyRings()];
-  const leases = [0, 1, 2].map(() => ({ firstRow: 0, keyCount: 0, rows: new Set<number>() }));
+  const leases = [0, 1, 2].map(() => ({ firstRow: 0, keyCount: 0, addedCount: 0, rows: new Set<number>() }));
   for (let step = 0; step < 5000; step++) {
     const row = 1 + 1001 * nextInt(prng, 0, 12);
     const lease = leases[row % 3] as (typeof leases)[number];

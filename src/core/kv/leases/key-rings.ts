@@ -5,8 +5,8 @@
 import { NumberTable } from "../versions/number-table.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 
-/** What a lease keeps of its ring. */
-export type Ring = { firstRow: Row; keyCount: number };
+/** What a lease keeps of its ring. `addedCount` never falls. */
+export type Ring = { firstRow: Row; keyCount: number; addedCount: number };
 
 export class KeyRings {
   /** For each row the next and the one before. The next is NO_ROW for a row that is in no ring. */
@@ -21,6 +21,7 @@ export class KeyRings {
     this.join(ring.keyCount === 0 ? row : this.before(ring.firstRow), row);
     this.join(row, ring.firstRow);
     ring.keyCount++;
+    ring.addedCount++;
   }
 
   /** Ignores a row that was never added, such as one that is older than the lease whose id it names. */
@@ -37,9 +38,13 @@ export class KeyRings {
     }
   }
 
-  /** Do not add or remove a row meanwhile. */
-  *rowsOf({ firstRow, keyCount }: Readonly<Ring>): Generator<Row, void, undefined> {
-    for (let row = firstRow, left = keyCount; left > 0; row = this.after(row), left--) {
+  /** Its rows, or only the last `most`. Do not add or remove a row meanwhile. */
+  *rowsOf({ firstRow, keyCount }: Readonly<Ring>, most = keyCount): Generator<Row, void, undefined> {
+    let row = firstRow;
+    for (let back = most < keyCount ? most : 0; back > 0; back--) {
+      row = this.before(row);
+    }
+    for (let left = Math.min(most, keyCount); left > 0; row = this.after(row), left--) {
       yield row;
     }
   }

@@ -28,6 +28,7 @@ export class Lease {
   /** The ring of the attached keys' newest versions, also those of a command under way. */
   firstRow: Row = NO_ROW;
   keyCount = 0;
+  addedCount = 0;
 
   constructor(id: LeaseId, ttlSeconds: number, grantSlot: number, born: number) {
     this.id = id;
@@ -210,6 +211,11 @@ export class LeaseTable {
   /** The newest versions of a lease's keys. Do not attach or detach any meanwhile. */
   rowsOf(lease: Lease | undefined): Iterable<Row> {
     return lease === undefined ? [] : this.rings.rowsOf(lease);
+  }
+
+  /** As `rowsOf`, but it may leave out the rows that were attached when the lease had this `addedCount`. */
+  rowsSince(lease: Lease, addedCount: number): Iterable<Row> {
+    return this.rings.rowsOf(lease, lease.addedCount - addedCount);
   }
 
   /** The lease that a version names, while it lives. */
