@@ -30,12 +30,12 @@ test("a crowd in which each has one piece under way is neither slowed nor ended"
   deepEqual(checked(Array(5000).fill({ stalledChecks: 100 })), { ended: [], share: Number.POSITIVE_INFINITY, hasSpare: true });
 });
 
-test("stalled connections are ended early only while answers have no room, the heaviest first and no more than needed", () => {
-  const { full, tight } = STALLED_CHECKS_MAX;
+test("stalled connections are ended only while answers have no room, the heaviest first and no more than needed", () => {
+  const [full, hour] = [STALLED_CHECKS_MAX, 3600];
   const endedOf = (...connections: readonly (readonly [answers: number, stalledChecks: number])[]) =>
     checked(connections.map(([answers, stalledChecks]) => ({ answers, stalledChecks }))).ended;
-  deepEqual(endedOf([4, tight]), []);
-  deepEqual(endedOf([3, tight - 1], [2, tight], [0.1, tight]), [1]);
+  deepEqual(endedOf([4, hour]), []);
+  deepEqual(endedOf([3, hour], [2, hour], [0.1, hour]), []);
   deepEqual(endedOf([4, full - 1], [2, full], [3, full]), [2]);
 });
 

@@ -1,14 +1,17 @@
 /**
  * Bounds the memory of all connections of a server. Answers may take half of what requests leave. From half of that on, memory is tight:
  * answers are made only as fast as clients take them, and a connection above its share begins no further call.
- * It ends a connection that holds more than its share and takes nothing, and the heaviest ones if a flood fills all memory nevertheless.
+ * Only when answers have no room left does it end connections: those that take nothing, and the heaviest if a flood fills all memory.
  */
 import type { GrpcLimits } from "./terms/limits.js";
 
 /** A connection is not charged for so many bytes of answers, so that each client of a crowd can have a piece under way. */
 export const FREE_BYTES = 32 * 1024;
-/** A connection above its share ends after so many checks in which its client took nothing: if answers have no room left, or else. */
-export const STALLED_CHECKS_MAX = { full: 10, tight: 60 } as const;
+/**
+ * While answers have no room left, a connection above its share ends after so many checks in which its client took nothing.
+ * That proves no fault of the client: Linux reports a slow reader's progress only in steps of up to 1.3 MB.
+ */
+export const STALLED_CHECKS_MAX = 10;
 /** The minimum growth between two counts, as a share of the limit. The limit can be exceeded by that much. */
 const GROWTH_SHARE = 1 / 16;
 
@@ -69,10 +72,10 @@ export class ConnectionMemory {
   /** Once a second. */
   check(): void {
     this.free();
-    const stalled = [...this.holders()].filter(({ stalledChecks }) => stalledChecks >= STALLED_CHECKS_MAX.full);
+    const stalled = [...this.holders()].filter(({ stalledChecks }) => stalledChecks >= STALLED_CHECKS_MAX);
     for (const holder of stalled.sort((one, other) => other.unsent - one.unsent)) {
       const { unsent, stalledChecks } = holder;
-      if (unsent > this.shareBytes && (this.spareBytes <= 0 || stalledChecks >= STALLED_CHECKS_MAX.tight)) {
+      if (unsent > this.shareBytes && this.spareBytes <= 0) {
         holder.end(`it took no bytes for ${stalledChecks} s, while ${unsent} bytes waited for it and the server needed the memory`);
         this.count();
       }

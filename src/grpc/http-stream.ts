@@ -101,11 +101,6 @@ export class HttpStream {
     return this.host.session.sender.isTight;
   }
 
-  /** See `OutflowSink.progress`. */
-  progress(): number {
-    return this.host.session.sender.progressOf(this.queue);
-  }
-
   /** A long answer begins. */
   pour(heldBytes: () => number): void {
     if (this.state === "answering") {

@@ -167,7 +167,6 @@ export class ServerCall implements ServerStream {
         sender.supply(queue, piece, isLast);
       },
       fail: (status, message, trailers) => this.abort({ status, message, trailers }, "cancelled"),
-      progress: () => sender.progressOf(queue),
     });
     sender.pour(queue, outflow);
     return true;

@@ -69,7 +69,6 @@ export class UnaryReplies {
           this.forget(stream);
         }
       },
-      progress: () => sender.progressOf(queue),
     });
     sender.pour(queue, outflow);
   }

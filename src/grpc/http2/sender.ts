@@ -169,8 +169,6 @@ export class Sender {
   /** The stream whose source makes a piece, or whose piece waits for the connection. With one at a time, many cost no more than one. */
   private fed: SendQueue | undefined;
   private suppliedBytes = 0;
-  /** All that has left the queues. */
-  private sentBytes = 0;
   private isPulling = false;
   private isFeeding = false;
   private isStopped = false;
@@ -199,11 +197,6 @@ export class Sender {
   /** Whether streams have something to send, and wait for nobody but the peer. */
   get awaitsPeer(): boolean {
     return !this.isPulling && (this.queued > 0 || this.sources.size > 0);
-  }
-
-  /** See `OutflowSink.progress`. A stream whose own window is open waits only for the connection. */
-  progressOf(queue: SendQueue): number {
-    return queue.window > 0 ? this.sentBytes : -queue.bytes;
   }
 
   /** Whether `bytes` can leave now, in one frame, on a stream with `window`. */
@@ -442,7 +435,6 @@ export class Sender {
   }
 
   private countFrame(queue: SendQueue, count: number): void {
-    this.sentBytes += count;
     queue.window -= count;
     this.window -= count;
     this.onFrame();

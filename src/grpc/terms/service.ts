@@ -32,8 +32,6 @@ export interface OutflowSink {
   take(piece: Uint8Array, isLast: boolean): void;
   /** The outflow has given up, perhaps in the middle of a message: the call must end. */
   fail(status: GrpcStatus, message: string, trailers: Metadata): void;
-  /** A number that keeps changing while the outflow waits only for its turn, or its client takes a piece slowly. */
-  readonly progress?: (() => number) | undefined;
 }
 
 /** Where the answer of a call is counted. The service chooses the tally, because only it knows who calls. */

@@ -18,7 +18,6 @@ export function tallied(outflow: Outflow, tally: Tally | undefined): Outflow {
           sink.take(piece, isLast);
         },
         fail: (status, message, trailers) => sink.fail(status, message, trailers),
-        progress: sink.progress,
       }),
   };
 }

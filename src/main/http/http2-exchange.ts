@@ -19,7 +19,6 @@ export function exchangeOf(stream: HttpStream, body: Buffer | null): Exchange {
   const connection: Carrier = {
     caller: stream.caller,
     isTight: () => stream.isTight(),
-    progress: () => stream.progress(),
     answered: (bytes) => stream.flows.grew(bytes),
     pours: (heldBytes) => stream.pour(heldBytes),
     poured: () => stream.flows.end(stream.stream),

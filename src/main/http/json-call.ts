@@ -105,7 +105,6 @@ function sendLong(server: Clocked, output: DescMessage, outflow: Outflow, { conn
       return !response.writableNeedDrain;
     },
     isTight: connection.isTight,
-    progress: connection.progress,
     write: (text) => {
       connection.answered(text.length);
       if (!hasBegun) {

@@ -21,8 +21,6 @@ export interface TextSink {
   readonly hasRoom: boolean;
   /** Whether memory is tight, so that little text should wait. */
   readonly isTight?: () => boolean;
-  /** See `OutflowSink.progress`. */
-  readonly progress?: (() => number) | undefined;
   /** `endsMessage`: the next text belongs to another message. */
   write(text: Buffer, endsMessage: boolean): void;
   /** Nothing is written after this. A failure may come in the middle of a message. */
@@ -51,7 +49,6 @@ export class JsonFlow {
         turnsOf(this.server).start(this.slice);
       },
       fail: (status, text, trailers) => this.end({ status, text, trailers }),
-      progress: sink.progress,
     });
   }
 

@@ -10,7 +10,7 @@ import { type Gatherer, wholeLinesOf } from "./whole-lines.js";
 const WHOLE_BYTES_MAX = 4 * 1024 * 1024;
 
 type Out = { readonly hasRoom: boolean; write(text: Buffer, endsMessage: boolean): void };
-type Memory = Pick<Carrier, "isTight" | "hasSpare" | "answered" | "progress">;
+type Memory = Pick<Carrier, "isTight" | "hasSpare" | "answered">;
 
 export class LongLines {
   heldBytes = 0;
@@ -22,7 +22,6 @@ export class LongLines {
   private readonly gatherer: Gatherer | undefined;
   /** The text of the current message that is not written yet. */
   private gathered = [RESULT_START];
-  private awaitsTurn = false;
 
   /** `goOn` is called when there may be room. */
   constructor(server: Clocked, out: Out, memory: Memory, goOn: () => void) {
@@ -38,17 +37,11 @@ export class LongLines {
       return this.out.hasRoom;
     }
     const turn = this.memory.isTight() ? this.turn() : undefined;
-    this.awaitsTurn = turn === "wait";
     if (turn === "split" || (turn === "gather" && this.heldBytes > WHOLE_BYTES_MAX)) {
       this.flush(false);
       return this.out.hasRoom;
     }
-    return !this.awaitsTurn;
-  }
-
-  /** See `OutflowSink.progress`. */
-  progress(): number {
-    return this.awaitsTurn ? this.server.clock.nowMicros() : (this.memory.progress?.() ?? 0);
+    return turn !== "wait";
   }
 
   write(text: Buffer, endsMessage: boolean): void {

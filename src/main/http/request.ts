@@ -32,8 +32,6 @@ export interface HttpResponse extends EventEmitter {
 export type Carrier = Pick<HttpConnection, "caller" | "isTight" | "answered" | "pours" | "poured" | "shutDown"> & {
   /** Only in HTTP/1, where a client can see whether a message was split. */
   readonly hasSpare?: () => boolean;
-  /** See `OutflowSink.progress`. */
-  readonly progress?: () => number;
 };
 
 /** A request that has not been checked yet. */

@@ -203,7 +203,6 @@ export class StreamCall implements ServerStream {
         return lines.hasRoom();
       },
       isTight: connection.isTight,
-      progress: () => lines.progress(),
       write: (text, endsMessage) => lines.write(text, endsMessage),
       end: (failure) => {
         lines.close();

@@ -9,7 +9,6 @@ import { once } from "node:events";
 import { connect as connectHttp2, constants } from "node:http2";
 import { type TestContext, test } from "node:test";
 import { type DescMessage, type DescMethod, fromBinary, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
 import { messagePrefix } from "../../../base/message-prefix.js";
 import { FIRST_KEY, leaseId, NO_LEASE, OPEN_END, type Pair } from "../../../core/kv/model.js";
 import { connect } from "../../../grpc/client.js";
@@ -22,7 +21,6 @@ import { StoreBackend } from "../../etcd/testing/store-backend.js";
 import { KV } from "../../gen/etcd/rpc_pb.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { encode } from "../messages.js";
-import { STALL_SECONDS_MAX } from "./long-answer.js";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 const LEASES = [NO_LEASE, leaseId(5n), leaseId(-5n), leaseId(2n ** 56n - 1n), leaseId(2n ** 56n)];
@@ -157,11 +155,8 @@ test("a transaction's long ranges see its writes so far, at every depth", async 
   samePairs([previous.value.prevKv, ...after.value.kvs.slice(1)], pairs);
 });
 
-/** A client that deletes all and does not read the pairs. `seconds` then pass at a time, until its pin is released. */
-async function cutOff(t: TestContext, seconds: number, meanwhile: (backend: StoreBackend) => void): Promise<string> {
+test("a reader whose pin the server takes back is cut off with the reason, and history is freed", async (t) => {
   const { backend, port } = await start(t, many(10, MIB));
-  const timers = new TestClock();
-  t.mock.method(backend.clock, "after", timers.after.bind(timers));
   const session = connectHttp2(`http://127.0.0.1:${port}`);
   t.after(() => session.destroy());
   const call = session.request({ ":method": "POST", ":path": pathOf(KV.method.deleteRange), "content-type": "application/grpc" });
@@ -170,25 +165,13 @@ async function cutOff(t: TestContext, seconds: number, meanwhile: (backend: Stor
   const goodbye = once(session, "goaway");
   call.on("error", () => {});
   await once(call, "readable");
-  meanwhile(backend);
   backend.apply({ kind: "compact", revision: backend.store.revision });
   backend.store.maintain(1e9);
   equal(backend.store.isReclaiming, false);
-  while (!backend.store.isReclaiming) {
-    timers.advance(seconds * 1000);
-    await new Promise(setImmediate);
-  }
+  backend.store.oldestPins[0]?.reader?.end("Short of memory.");
+  equal(backend.store.isReclaiming, true);
   call.resume();
   const [code, , text] = await goodbye;
   equal(code, constants.NGHTTP2_NO_ERROR);
-  return String(text);
-}
-
-test("a reader that stops is cut off with the reason, and history is freed", async (t) => {
-  match(await cutOff(t, STALL_SECONDS_MAX, () => {}), /stopped reading/);
-});
-
-test("so is one whose pin the server takes back", async (t) => {
-  const takeBack = ({ store }: StoreBackend) => setImmediate(() => store.oldestPins[0]?.reader?.end("Short of memory."));
-  match(await cutOff(t, 0, takeBack), /Short of memory/);
+  match(String(text), /Short of memory/);
 });

@@ -1,7 +1,7 @@
 /**
  * An answer that is encoded from pinned versions as its client reads: the one way in which many or large pairs leave, by gRPC and by JSON.
  * It is refused only if no message can hold it. A connection asks for one piece at a time, so connections take turns, as do their answers.
- * Only a client that has stopped reading, or that keeps history for which the server has no memory, is cut off.
+ * A client may take as long as it likes. It is cut off only if it keeps history for which the server has no memory.
  */
 
 import { assert, present } from "../../../base/assert.js";
@@ -13,7 +13,6 @@ import type { Asked } from "../client-log.js";
 import { type Clocked, perServer } from "../per-server.js";
 import type { Failure } from "../terms/failure.js";
 import { OUTCOME_TRAILERS } from "../terms/synod-errors.js";
-import { Poller } from "../terms/timers.js";
 import { turnsOf } from "../turns.js";
 import type { Who } from "../who.js";
 import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
@@ -32,12 +31,6 @@ const PIECE_BYTES_MIN = 16 * 1024;
 const ANSWER_BYTES = 2048;
 const SLICE_MICROS = 500;
 
-/** An answer ends once its client has taken nothing for this long, or it has waited that long behind others of its stream. */
-export const STALL_SECONDS_MAX = 60;
-const BEHIND_SECONDS_MAX = 600;
-const CHECK_MS = 1000;
-const STALLED = "The client has stopped reading this answer.";
-
 /** The largest message that is copied for a client. A larger one is a long answer. */
 export function copyBytesMax({ isBehind }: Pick<Responder, "isBehind">): number {
   return isBehind === true ? TINY_BYTES_MAX : SHORT_BYTES_MAX;
@@ -52,8 +45,8 @@ type Answering = Writing | Writing<Failure | undefined>;
 /** What an answer is made from. */
 export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
 
-/** The open answers of a server. */
-const answersOf = perServer((clock) => ({ open: new Poller(clock, CHECK_MS), piecesBytesMax: (): number => PIECES_BYTES_MAX }));
+/** How many answers of a server are open, and what their pieces may take. */
+const answersOf = perServer(() => ({ open: 0, piecesBytesMax: (): number => PIECES_BYTES_MAX }));
 
 /** Fits the answers of `server` to the memory that it may use. */
 export function fitLongAnswers(server: Clocked, memoryBytes: () => number): void {
@@ -68,9 +61,6 @@ export class LongAnswer implements Outflow {
   private sink: OutflowSink | undefined;
   /** What was written before the first pull. */
   private first: Uint8Array | undefined;
-  /** Since the client took a piece; undefined while it waits for us. */
-  private idleSeconds: number | undefined = 0;
-  private progress: number | undefined;
   private pulledBytesMax = PIECE_BYTES_MAX;
   /** Why it was cut off before it had a sink. */
   private lateFailure: string | undefined;
@@ -84,7 +74,7 @@ export class LongAnswer implements Outflow {
     this.server = server;
     this.answers = answersOf(server);
     this.source = { pinned, writing };
-    this.answers.open.add(this.check);
+    this.answers.open++;
     pinned.pin.reader = { kind: "answer", end: (why) => this.cutOff(why) };
   }
 
@@ -124,34 +114,19 @@ export class LongAnswer implements Outflow {
 
   begin(sink: OutflowSink): void {
     this.sink = sink;
-    this.idleSeconds = 0;
   }
 
   pull(bytesMax = PIECE_BYTES_MAX): void {
     this.pulledBytesMax = bytesMax;
-    this.idleSeconds = undefined;
     turnsOf(this.server).start(this.slice);
   }
 
   close(): void {
     this.lateFailure = undefined;
-    this.answers.open.checks.delete(this.check);
+    this.answers.open -= this.source === undefined ? 0 : 1;
     this.source?.pinned.pin.release();
     this.source = undefined;
   }
-
-  /** Once a second. */
-  private readonly check = (): boolean => {
-    const progress = this.sink?.progress?.();
-    if (this.idleSeconds !== undefined) {
-      this.idleSeconds = progress === this.progress ? this.idleSeconds + 1 : 1;
-    }
-    this.progress = progress;
-    if ((this.idleSeconds ?? 0) > (this.sink === undefined ? BEHIND_SECONDS_MAX : STALL_SECONDS_MAX)) {
-      this.cutOff(STALLED);
-    }
-    return this.source === undefined;
-  };
 
   /** It may be the answer of a write, so the status is not one that stands for a refusal. */
   private cutOff(why: string): void {
@@ -168,7 +143,7 @@ export class LongAnswer implements Outflow {
       assert(this.sink !== undefined, "an outflow begins before it is pulled");
       const { writer } = piece;
       const { open, piecesBytesMax } = this.answers;
-      const share = Math.floor(piecesBytesMax() / open.checks.size);
+      const share = Math.floor(piecesBytesMax() / open);
       piece.begin(Math.min(this.pulledBytesMax, PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, share)));
       if (this.first !== undefined) {
         writer.copy(this.first);
@@ -180,7 +155,6 @@ export class LongAnswer implements Outflow {
         return true;
       }
       const bytes = writer.written();
-      this.idleSeconds = 0;
       this.sentBytes += bytes.length;
       this.sink.take(bytes, end);
       if (end) {

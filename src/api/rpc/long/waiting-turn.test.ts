@@ -6,7 +6,7 @@ import { FREE_BYTES } from "../../../grpc/connection-memory.js";
 import { encodeFrame, FRAME, SETTING } from "../../../grpc/http2/frames.js";
 import type { UnaryHandler } from "../../../grpc/terms/service.js";
 import { requestFields, u32, WireClient } from "../../../grpc/testing/wire.js";
-import { LongAnswer, STALL_SECONDS_MAX } from "./long-answer.js";
+import { LongAnswer } from "./long-answer.js";
 import { fixed, message } from "./parts.js";
 
 const CALLS = 100;
@@ -35,19 +35,20 @@ function asking(window: number, isTight = false) {
       client.frames();
     }
   };
-  return { client, pinned, second };
+  return { client, clock: server.clock, pinned, second };
 }
 
-test("an answer that waits behind others is not cut off while its connection takes bytes, and is once that stops", () => {
-  const { pinned, second } = asking(2 ** 20);
-  for (let left = 2 * STALL_SECONDS_MAX; left > 0; left--) {
-    second(10_000);
+test("answers outlast an hour in which their client is seen to take nothing, and then come whole", () => {
+  const { client, clock, pinned, second } = asking(2 ** 20);
+  second(0);
+  const open = pinned.size;
+  ok(open > CALLS * 0.8, `${open} answers are open`);
+  for (let left = 3600; left > 0; left--) {
+    clock.advance(1000);
   }
-  ok(pinned.size > CALLS * 0.8, `${pinned.size} answers are left`);
-  for (let left = STALL_SECONDS_MAX + 2; left > 0; left--) {
-    second(0);
-  }
-  equal(pinned.size, 0);
+  equal(pinned.size, open);
+  second(2 ** 30);
+  deepEqual([pinned.size, client.connection.session.sender.queued], [0, 0]);
 });
 
 test("while memory is tight, streams that are not read keep next to no bytes", () => {
