@@ -15,7 +15,7 @@ import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
 import { TOO_LATE, watchDeadline } from "./call-deadline.js";
 import { bytesOfEachJson, bytesOfJson } from "./json.js";
 import { jsonOfBytes } from "./json-printer.js";
-import { JsonFlow } from "./long-answer.js";
+import { pourLines, UNARY_FRAMING } from "./long-lines.js";
 import type { HttpRequest, HttpResponse } from "./request.js";
 import { StreamCall } from "./stream-call.js";
 import { type Outcome, UnaryCall } from "./unary-call.js";
@@ -100,30 +100,29 @@ function unaryCall(method: DescMethod, request: HttpRequest, { server, services 
 /** Answers with the one message of `outflow`. The status waits for the first text, because the outflow may fail while it is measured. */
 function sendLong(server: Clocked, output: DescMessage, outflow: Outflow, { connection, response }: HttpRequest): void {
   let hasBegun = false;
-  const flow = new JsonFlow(server, output, outflow, {
+  const out = {
     get hasRoom(): boolean {
       return !response.writableNeedDrain;
     },
-    isTight: connection.isTight,
-    write: (text) => {
-      connection.answered(text.length);
+    write: (text: Buffer): void => {
       if (!hasBegun) {
         hasBegun = true;
         response.writeHead(OK, { "content-type": JSON_TYPE });
       }
       response.write(text);
     },
-    end: (failure) => {
-      if (failure === undefined) {
-        response.end();
-      } else if (hasBegun) {
-        response.destroy();
-      } else {
-        sendFailure(response, failure);
-      }
-    },
+  };
+  const hasChunks = response.socket !== undefined;
+  const framing = hasChunks ? UNARY_FRAMING : { ...UNARY_FRAMING, wholeBytesMax: 0 };
+  const flow = pourLines(output, outflow, { server, out, connection, framing }, (failure) => {
+    if (failure === undefined) {
+      response.end();
+    } else if (hasBegun) {
+      response.destroy();
+    } else {
+      sendFailure(response, failure);
+    }
   });
-  connection.pours(() => flow.heldBytes);
   response.on("drain", () => flow.resume());
   response.once("close", () => flow.close());
   flow.resume();

@@ -46,6 +46,8 @@ export type Stop = "full" | "starved" | "ended";
 const halves = new DataView(new ArrayBuffer(8));
 
 export class JsonPrinter {
+  /** The length in protobuf of the message that began last. */
+  messageBytes = 0;
   private readonly fields: Fields;
   private input: Buffer = Buffer.alloc(0);
   private at = 0;
@@ -79,6 +81,7 @@ export class JsonPrinter {
 
   /** Begins a message of the next `bytes`. Otherwise each message is expected behind its gRPC prefix. */
   begin(bytes: number): void {
+    this.messageBytes = bytes;
     this.enter(this.fields, bytes);
   }
 

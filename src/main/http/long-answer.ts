@@ -21,8 +21,8 @@ export interface TextSink {
   readonly hasRoom: boolean;
   /** Whether memory is tight, so that little text should wait. */
   readonly isTight?: () => boolean;
-  /** `endsMessage`: the next text belongs to another message. */
-  write(text: Buffer, endsMessage: boolean): void;
+  /** `endsMessage`: the next text belongs to another message. `messageBytes`: the length of the whole message in protobuf. */
+  write(text: Buffer, endsMessage: boolean, messageBytes: number): void;
   /** Nothing is written after this. A failure may come in the middle of a message. */
   end(failure?: Failure): void;
 }
@@ -83,7 +83,7 @@ export class JsonFlow {
     const bytesMax = this.sink.isTight?.() === true ? TIGHT_PIECE_BYTES : undefined;
     const stop = this.printer.print(bytesMax ?? SLICE_BYTES);
     if (jsonText.length > 0) {
-      this.sink.write(jsonText.take(), stop === "ended");
+      this.sink.write(jsonText.take(), stop === "ended", this.printer.messageBytes);
     }
     if (stop !== "starved") {
       return false;

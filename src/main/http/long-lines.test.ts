@@ -2,7 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
-import { LongLines } from "./long-lines.js";
+import { LongLines, STREAM_FRAMING } from "./long-lines.js";
 
 /** Streams that have each printed the first slice of a message, while memory is tight. */
 function begun(count: number, hasSpare: boolean, bytes = 20_000) {
@@ -11,7 +11,10 @@ function begun(count: number, hasSpare: boolean, bytes = 20_000) {
   const state = { hasSpare, woken: new Set<number>(), written: [] as string[] };
   const memory = { isTight: () => true, hasSpare: () => state.hasSpare, answered: () => {} };
   const out = { hasRoom: true, write: (text: Buffer) => void state.written.push(String(text).trim().replaceAll(" ", "")) };
-  const streams = Array.from({ length: count }, (_, i) => new LongLines(server, out, memory, () => state.woken.add(i)));
+  const streams = Array.from(
+    { length: count },
+    (_, i) => new LongLines({ server, out, connection: memory, framing: STREAM_FRAMING }, () => state.woken.add(i)),
+  );
   for (const [i, lines] of streams.entries()) {
     lines.write(Buffer.from(`[${i}`.padEnd(bytes)), false);
   }

@@ -1,7 +1,15 @@
-/** Joins the slices of a stream's long answer into one text for each message, and splits a message only if memory leaves no choice. */
+/**
+ * Joins the slices of a long answer into one text for each message, because some clients decode each chunk of HTTP/1 by itself.
+ * It splits a message only where that would take too much memory.
+ */
+import type { DescMessage } from "@bufbuild/protobuf";
 import type { Clocked } from "../../api/rpc/per-server.js";
+import type { Failure } from "../../api/rpc/terms/failure.js";
+import { EMPTY_BYTES } from "../../base/bytes.js";
 import { FREE_BYTES } from "../../grpc/connection-memory.js";
 import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.js";
+import type { Outflow } from "../../grpc/terms/service.js";
+import { JsonFlow } from "./long-answer.js";
 import type { Carrier } from "./request.js";
 import { RESULT_END, RESULT_START } from "./result-lines.js";
 import { type Gatherer, wholeLinesOf } from "./whole-lines.js";
@@ -9,8 +17,53 @@ import { type Gatherer, wholeLinesOf } from "./whole-lines.js";
 /** While memory is tight, a longer message is split. */
 const WHOLE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The text around each message, and the length from which a message is split however much memory there is. */
+export type Framing = { readonly start: Uint8Array; readonly end: Uint8Array; readonly wholeBytesMax: number };
+
+export const STREAM_FRAMING: Framing = { start: RESULT_START, end: RESULT_END, wholeBytesMax: Number.POSITIVE_INFINITY };
+/** Large lists are common, and one of them must not make memory tight for everybody. */
+export const UNARY_FRAMING: Framing = { start: EMPTY_BYTES, end: EMPTY_BYTES, wholeBytesMax: WHOLE_BYTES_MAX };
+
 type Out = { readonly hasRoom: boolean; write(text: Buffer, endsMessage: boolean): void };
 type Memory = Pick<Carrier, "isTight" | "hasSpare" | "answered">;
+type Way = { readonly server: Clocked; readonly out: Out; readonly connection: Memory; readonly framing: Framing };
+
+/** A long answer under way. */
+export type Pouring = Pick<JsonFlow, "resume" | "close">;
+
+/**
+ * Writes the messages of `outflow`, which are of type `schema`, from the first `resume` on.
+ * `onEnd` is told of a failure, and whether the client has a part of the message that failed.
+ */
+export function pourLines(
+  schema: DescMessage,
+  outflow: Outflow,
+  way: Way & { readonly connection: Pick<Carrier, "pours" | "poured"> },
+  onEnd: (failure: Failure | undefined, isSplit: boolean) => void,
+): Pouring {
+  const { server, connection } = way;
+  const lines = new LongLines(way, () => flow.resume());
+  const flow = new JsonFlow(server, schema, outflow, {
+    get hasRoom(): boolean {
+      return lines.hasRoom();
+    },
+    isTight: connection.isTight,
+    write: (text, endsMessage, messageBytes) => lines.write(text, endsMessage, messageBytes),
+    end: (failure) => {
+      lines.close();
+      connection.poured();
+      onEnd(failure, lines.isSplit);
+    },
+  });
+  connection.pours(() => flow.heldBytes + lines.heldBytes);
+  return {
+    resume: () => flow.resume(),
+    close: () => {
+      lines.close();
+      flow.close();
+    },
+  };
+}
 
 export class LongLines {
   heldBytes = 0;
@@ -19,15 +72,18 @@ export class LongLines {
   private readonly server: Clocked;
   private readonly out: Out;
   private readonly memory: Memory;
+  private readonly framing: Framing;
   private readonly gatherer: Gatherer | undefined;
   /** The text of the current message that is not written yet. */
-  private gathered = [RESULT_START];
+  private gathered: Uint8Array[];
 
   /** `goOn` is called when there may be room. */
-  constructor(server: Clocked, out: Out, memory: Memory, goOn: () => void) {
+  constructor({ server, out, connection: memory, framing }: Way, goOn: () => void) {
     this.server = server;
     this.out = out;
     this.memory = memory;
+    this.framing = framing;
+    this.gathered = [framing.start];
     this.gatherer = memory.hasSpare && { hasSpare: memory.hasSpare, goOn };
   }
 
@@ -44,11 +100,12 @@ export class LongLines {
     return turn !== "wait";
   }
 
-  write(text: Buffer, endsMessage: boolean): void {
+  write(text: Buffer, endsMessage: boolean, messageBytes = 0): void {
     this.gathered.push(text);
     this.heldBytes += text.length;
     this.memory.answered(text.length);
-    if (endsMessage || this.isSplit) {
+    const isTooLong = Math.max(this.heldBytes, messageBytes) > this.framing.wholeBytesMax;
+    if (endsMessage || this.isSplit || isTooLong) {
       this.flush(endsMessage);
     }
   }
@@ -69,8 +126,9 @@ export class LongLines {
   }
 
   private flush(endsMessage: boolean): void {
-    this.out.write(Buffer.concat(endsMessage ? [...this.gathered, RESULT_END] : this.gathered), endsMessage);
-    this.gathered = endsMessage ? [RESULT_START] : [];
+    const { start, end } = this.framing;
+    this.out.write(Buffer.concat(endsMessage ? [...this.gathered, end] : this.gathered), endsMessage);
+    this.gathered = endsMessage ? [start] : [];
     this.isSplit = !endsMessage;
     this.close();
   }

@@ -16,8 +16,7 @@ import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import { tallied } from "../../grpc/terms/tallied.js";
 import { httpStatusOf, OK } from "./answers.js";
 import { NO_DEADLINE } from "./call-deadline.js";
-import { JsonFlow } from "./long-answer.js";
-import { LongLines } from "./long-lines.js";
+import { type Pouring, pourLines, STREAM_FRAMING } from "./long-lines.js";
 import type { Carrier } from "./request.js";
 import { resultLine } from "./result-lines.js";
 
@@ -68,7 +67,7 @@ export class StreamCall implements ServerStream {
   private isOpen = false;
   private isPaused = false;
   /** The long answer under way, and the end of the call if that waits for it. */
-  private flow: Pick<JsonFlow, "resume" | "close"> | undefined;
+  private flow: Pouring | undefined;
   private afterFlow: (() => void) | undefined;
   /** The events that arrived while the call was paused, in order. */
   private readonly held: (() => void)[] = [];
@@ -197,31 +196,16 @@ export class StreamCall implements ServerStream {
 
   private writeInSlices(outflow: Outflow): void {
     const { server, output, connection } = this.options;
-    const lines = new LongLines(server, this.line, connection, () => flow.resume());
-    const flow = new JsonFlow(server, output, tallied(outflow, this.tally), {
-      get hasRoom(): boolean {
-        return lines.hasRoom();
-      },
-      isTight: connection.isTight,
-      write: (text, endsMessage) => lines.write(text, endsMessage),
-      end: (failure) => {
-        lines.close();
-        connection.poured();
-        if (failure === undefined) {
-          return this.endFlow();
-        }
-        this.flow = undefined;
-        // If no part of the message has left, the client can read why it ends.
-        lines.isSplit || this.closed ? this.line.destroy() : this.abort(failure);
-      },
+    const way = { server, out: this.line, connection, framing: STREAM_FRAMING };
+    this.flow = pourLines(output, tallied(outflow, this.tally), way, (failure, isSplit) => {
+      if (failure === undefined) {
+        return this.endFlow();
+      }
+      this.flow = undefined;
+      // If no part of the message has left, the client can read why it ends.
+      isSplit || this.closed ? this.line.destroy() : this.abort(failure);
     });
-    const close = (): void => {
-      lines.close();
-      flow.close();
-    };
-    this.flow = { resume: () => flow.resume(), close };
-    connection.pours(() => flow.heldBytes + lines.heldBytes);
-    flow.resume();
+    this.flow.resume();
   }
 
   private endFlow(): void {

@@ -1,5 +1,5 @@
 /**
- * Long messages of JSON streams, which are gathered in memory because clients decode each chunk by itself. While memory is tight they are
+ * Long messages in JSON, which are gathered in memory because clients decode each chunk by itself. While memory is tight they are
  * gathered one at a time, whenever readers have made room. So a crowd waits for its turn, and is not cut off.
  */
 import { perServer } from "../../api/rpc/per-server.js";
