@@ -5,11 +5,11 @@ import { MISDIRECTED, NOT_FOUND } from "../main/http/answers.js";
 import { browserNeeds, webAddress } from "../main/web-address.js";
 import { badInput, CliError, EXIT, refusal } from "../terminal/errors.js";
 import type { Flags } from "../terminal/flags.js";
-import { operatorOptions } from "./common/connect/client-options.js";
+import { clientOptions } from "./common/connect/client-options.js";
 
 /** The address alone goes to stdout, so that other commands can take it. */
 export async function runConsole(flags: Flags): Promise<number> {
-  const options = await operatorOptions(flags);
+  const options = await clientOptions(flags, undefined, () => true);
   const { secret } = options;
   if (secret === undefined) {
     throw badInput(

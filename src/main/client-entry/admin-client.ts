@@ -12,15 +12,22 @@ import {
 import { Admin, type BackupPart, type StatusResponse, type TargetSchema } from "../../api/gen/admin_pb.js";
 import { LEVEL_MAX } from "../../base/levels.js";
 import type { RequestOptions } from "../../client/api.js";
+import { hasServerCode, isHandshakeRefused } from "../../client/calls/call-error.js";
 import { Caller } from "../../client/calls/caller.js";
 import { streamFromAny } from "../../client/calls/read-stream.js";
 import type { CallerOptions } from "../../client/calls/settings.js";
 import { checkWhole } from "../../client/checks.js";
+import { StoreError } from "../../client/error.js";
 import type { Method } from "../../client/wire/protobuf.js";
 import { pathOf } from "../../grpc/terms/path.js";
+import type { OperatorSecret } from "../settings/operator-secret.js";
 
 /** The servers of one cluster, and how to reach them. */
-export type AdminOptions = CallerOptions & { readonly endpoints: readonly string[] };
+export type AdminOptions = CallerOptions & {
+  readonly endpoints: readonly string[];
+  /** Opens a secret that is tried once a server has refused the other options. It may be another cluster's. */
+  readonly spareSecret?: (() => OperatorSecret) | undefined;
+};
 
 /** The bounds of a request that operates a cluster. */
 export type OperatorRequestOptions = RequestOptions & {
@@ -33,6 +40,8 @@ export type MemberChange =
   | { readonly kind: "promote" | "remove" | "moveTieBreak"; readonly replica: number }
   | { readonly kind: "move"; readonly replica: number; readonly address: string }
   | { readonly kind: "raiseLevel"; readonly level: number };
+
+type Target = MessageInitShape<typeof TargetSchema>;
 
 /** The client waits this much longer than the server, so that it hears why the server gave up. Milliseconds. */
 const ANSWER_MS = 500;
@@ -48,11 +57,27 @@ export function methodOf<I extends DescMessage, O extends DescMessage>(
   };
 }
 
-/** Connects when first used. Calls reject with a `StoreError`. */
+/** Whether a server has refused the caller's login, certificate or secret, or the lack of one. The call had no effect then. */
+export function isCallerRefused(error: unknown): boolean {
+  return (
+    error instanceof StoreError && (error.code === "unauthenticated" || error.code === "permission-denied" || isHandshakeRefused(error))
+  );
+}
+
+/** `options` with the spare secret as their only proof; undefined if there is none. */
+export function bySpareSecret({ spareSecret, ...options }: AdminOptions): AdminOptions | undefined {
+  const { secret, readSecret } = spareSecret?.() ?? {};
+  return secret === undefined ? undefined : { ...options, login: undefined, secret, files: { ...options.files, readSecret } };
+}
+
+/** Connects when first used. Calls reject with a `StoreError`. All but `status` fall back on the spare secret. */
 export class AdminClient {
   protected readonly caller: Caller;
+  private readonly options: AdminOptions;
+  private spare: AdminClient | undefined;
 
   constructor(options: AdminOptions) {
+    this.options = options;
     // A status must show a server of another cluster too, and a change names the cluster that it is for.
     this.caller = new Caller(options.endpoints, { ...options, failsFast: true, follows: undefined });
   }
@@ -74,34 +99,67 @@ export class AdminClient {
   async changeMembers(wanted: MemberChange, options: OperatorRequestOptions = {}): Promise<number> {
     const value = wanted.kind === "raiseLevel" ? wanted.level : checkWhole("the id of the member", wanted.replica, 1);
     const change = { case: wanted.kind, value: BigInt(value) };
-    const request = { change, address: wanted.kind === "move" ? wanted.address : "", target: await this.target(options) };
-    return Number((await this.caller.writeOnce(methodOf(Admin.method.changeMembers), request, options)).slot);
+    const request = { change, address: wanted.kind === "move" ? wanted.address : "" };
+    const { slot } = await this.operate(options, (caller, target) =>
+      caller.writeOnce(methodOf(Admin.method.changeMembers), { ...request, target }, options),
+    );
+    return Number(slot);
   }
 
   /** Makes the voter at the Paxos address `successor` the coordinator, or else the most up-to-date one. Resolves with its address. */
   async handover(successor: string | undefined, options: OperatorRequestOptions = {}): Promise<string> {
-    const request = { successor: successor ?? "", target: await this.target(options) };
-    return (await this.caller.writeOnce(methodOf(Admin.method.handover), request, options)).coordinator;
+    const { coordinator } = await this.operate(options, (caller, target) =>
+      caller.writeOnce(methodOf(Admin.method.handover), { successor: successor ?? "", target }, options),
+    );
+    return coordinator;
   }
 
   /** The whole store as of one slot, after every acknowledged write: a head, chunks, an end. `timeoutMs` is for each part. */
   async *backup(options: OperatorRequestOptions = {}, levelMax = LEVEL_MAX): AsyncGenerator<BackupPart, void> {
-    const { caller } = this;
-    const waitMs = options.timeoutMs ?? caller.settings.timeoutMs;
-    const request = { waitMs: BigInt(Math.ceil(waitMs)), target: await this.target(options), levelMax };
-    yield* streamFromAny(caller, methodOf(Admin.method.backup), request, { ...options, silenceMs: waitMs + ANSWER_MS });
+    const waitMs = options.timeoutMs ?? this.caller.settings.timeoutMs;
+    const { first, rest } = await this.operate(options, async (caller, target) => {
+      const request = { waitMs: BigInt(Math.ceil(waitMs)), target, levelMax };
+      const parts = streamFromAny(caller, methodOf(Admin.method.backup), request, { ...options, silenceMs: waitMs + ANSWER_MS });
+      return { first: await parts.next(), rest: parts };
+    });
+    try {
+      if (first.done !== true) {
+        yield first.value;
+        yield* rest;
+      }
+    } finally {
+      await rest.return();
+    }
   }
 
   /** Drops all connections and fails their calls. The next call dials again. */
   close(): void {
     this.caller.servers.disconnect();
+    this.spare?.close();
   }
 
   [Symbol.dispose](): void {
     this.close();
   }
 
-  private async target({ seen, ...options }: OperatorRequestOptions): Promise<MessageInitShape<typeof TargetSchema>> {
+  /** Makes an operator's call, and again with the spare secret if the caller is refused. That must not cover up a wrong password. */
+  private async operate<T>(options: OperatorRequestOptions, call: (caller: Caller, target: Target) => Promise<T>): Promise<T> {
+    try {
+      return await call(this.caller, await this.target(options));
+    } catch (error) {
+      const isWrongPassword = error instanceof StoreError && hasServerCode(error, "auth-failed");
+      const other = isCallerRefused(error) && !isWrongPassword ? bySpareSecret(this.options) : undefined;
+      if (other === undefined) {
+        throw error;
+      }
+      this.spare ??= new AdminClient(other);
+      return await this.spare.operate(options, call).catch((second: unknown) => {
+        throw isHandshakeRefused(second) ? error : second; // that another cluster's secret fails says nothing
+      });
+    }
+  }
+
+  private async target({ seen, ...options }: OperatorRequestOptions): Promise<Target> {
     const { clusterId, configuration } = seen ?? (await this.status(options));
     return { clusterId, epoch: configuration?.epoch ?? 0n };
   }

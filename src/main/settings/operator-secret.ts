@@ -1,7 +1,7 @@
 /** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never silently use a file that others can read. */
 
 import { parseSecrets } from "../../grpc/tls/secret.js";
-import { badArgument, badInput, type CliError, reasonOf } from "../../terminal/errors.js";
+import { badArgument, badInput, CliError, reasonOf } from "../../terminal/errors.js";
 import { type Environment, type Flags, textFlag, variable } from "../../terminal/flags.js";
 import { readPath } from "../../terminal/input/path.js";
 import { isRereadable } from "../../terminal/input/rereadable.js";
@@ -52,6 +52,26 @@ export function openOperatorSecret(flags: Flags, environment: Environment): Oper
   }
   const secret = admit(first);
   return isRereadable(path) ? { secret, readSecret: () => admit(rereadSecret(path, shown)) } : { secret };
+}
+
+/**
+ * As `openOperatorSecret`, for a command that tries the secret only after a refusal. The function opens it once, at its first call. A
+ * secret that cannot be used gets only a warning, so that it does not hide what the servers said.
+ */
+export function spareSecret(flags: Flags, environment: Environment): () => OperatorSecret {
+  let opened: OperatorSecret | undefined;
+  return () => {
+    try {
+      opened ??= openOperatorSecret(flags, environment);
+    } catch (error) {
+      if (!(error instanceof CliError)) {
+        throw error;
+      }
+      warn(`the secret is not tried: ${error.message}; try ${error.hint}`);
+      opened = {};
+    }
+    return opened;
+  };
 }
 
 /** The text of a secret file that has worked before. `shown` names it in the `CliError`. */

@@ -10,7 +10,7 @@ import { asTyped } from "../../terminal/as-typed.js";
 import { badInput, CliError, EXIT } from "../../terminal/errors.js";
 import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { painter } from "../../terminal/output/table.js";
-import { operatorOptions } from "../common/connect/client-options.js";
+import { operatorOptions, statusOptions } from "../common/connect/client-options.js";
 import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../common/operator/members.js";
 import { arrive, newAddress } from "./arrive.js";
@@ -24,7 +24,7 @@ const ARRIVE_MS = 600_000;
 
 /** Prints the members as the coordinator knows them. The status is 5 if the cluster is blocked. */
 export async function runMemberList(flags: Flags): Promise<number> {
-  using operator = await operatorOf(flags);
+  using operator = new Operator(await statusOptions(flags));
   const view = await operator.view();
   process.stdout.write(asTyped(renderMembers(view, formatOf(flags), painter(process.stdout, process.env))));
   return view.blocked === "" ? EXIT.ok : EXIT.unhealthy;

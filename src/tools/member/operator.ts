@@ -7,14 +7,14 @@ import type { StatusResponse } from "../../api/gen/admin_pb.js";
 import { StartWait } from "../../client/calls/start-wait.js";
 import { StoreError } from "../../client/error.js";
 import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../../main/client-entry/admin-client.js";
-import type { ConnectionOptions } from "../common/connect/options.js";
+import type { OperatorOptions } from "../common/connect/client-options.js";
 import { StatusClient } from "../common/connect/status-client.js";
 
 /** The interval between status calls during a wait. Milliseconds. */
 const POLL_MS = 200;
 
 export class Operator {
-  private readonly options: ConnectionOptions;
+  private readonly options: OperatorOptions;
   private readonly client: StatusClient;
   private readonly startWait: StartWait;
   /** The given endpoints, then those of discovered members. */
@@ -22,10 +22,10 @@ export class Operator {
   /** The view on which the requested changes are based. */
   private seen: StatusResponse | undefined;
 
-  constructor(options: ConnectionOptions) {
+  constructor(options: OperatorOptions) {
     this.options = { ...options, waitForStartMs: 0 };
     this.startWait = new StartWait({ ...options, failsFast: true });
-    this.client = new StatusClient(options, () => options.secret);
+    this.client = new StatusClient(options);
     this.endpoints = options.endpoints;
   }
 

@@ -15,7 +15,7 @@ export const STORE_PROGRAM: Program = {
   sections: { "Use a store": COMMANDS.use },
   connectionFlags: {
     ...CONNECTION_FLAGS,
-    "--secret-file <file>": "authenticate with the cluster's secret (admin commands default to ~/.synod_secret)",
+    "--secret-file <file>": "authenticate with the cluster's secret (admin commands fall back on ~/.synod_secret)",
   },
   version: readVersion,
   connection: clientOptions,

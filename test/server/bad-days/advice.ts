@@ -36,7 +36,7 @@ export class AdviceWatch {
     const answered = new Set<number | undefined>();
     const isUp = (server: ServerProcess): boolean => server.isMeantToRun && answered.has(server.pid);
     while (!this.isOver) {
-      using client = new StatusClient({ endpoints, waitForStartMs: 0 }, () => undefined);
+      using client = new StatusClient({ endpoints, waitForStartMs: 0 });
       const lengths = logs.map(({ length }) => length);
       logs = servers.map(({ log }) => log);
       const pids = servers.map(({ pid }) => pid);

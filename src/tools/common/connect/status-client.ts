@@ -4,15 +4,14 @@
  */
 
 import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { failedBy, hasServerCode, isHandshakeRefused } from "../../../client/calls/call-error.js";
+import { failedBy, hasServerCode } from "../../../client/calls/call-error.js";
 import { StoreError } from "../../../client/error.js";
 import { REFUSED } from "../../../grpc/tls/reasons.js";
-import { AdminClient, type AdminOptions } from "../../../main/client-entry/admin-client.js";
+import { AdminClient, type AdminOptions, bySpareSecret, isCallerRefused } from "../../../main/client-entry/admin-client.js";
 import type { Refusal } from "../operator/gather.js";
 
 export class StatusClient {
   private readonly options: AdminOptions;
-  private readonly secretOf: () => string | undefined;
   private readonly clients: AdminClient[] = [];
   private first: Promise<AdminClient> | undefined;
   /** Null if there is no secret, or the first client shows nothing else. */
@@ -21,10 +20,8 @@ export class StatusClient {
   /** Why the login could not be checked. The first client then goes without it. */
   private loginFailure: StoreError | undefined;
 
-  /** `secretOf` is called once, when a server has refused the caller. */
-  constructor(options: AdminOptions, secretOf: () => string | undefined) {
+  constructor(options: AdminOptions) {
     this.options = options;
-    this.secretOf = secretOf;
   }
 
   /** As `AdminClient.status`. */
@@ -53,7 +50,7 @@ export class StatusClient {
       return undefined;
     }
     const cause: { readonly ending?: unknown } = error.cause ?? {};
-    if (error.code === "unauthenticated" || error.code === "permission-denied" || isHandshakeRefused(error)) {
+    if (isCallerRefused(error)) {
       return "refuses us";
     }
     return error.code === "unavailable" && cause.ending === "answered" ? "not ready" : undefined;
@@ -97,9 +94,9 @@ export class StatusClient {
 
   private secretClient(): AdminClient | null {
     if (this.bySecret === undefined) {
-      const isShown = this.options.secret !== undefined && this.options.login === undefined;
-      const secret = isShown ? undefined : this.secretOf();
-      this.bySecret = secret === undefined ? null : this.open({ ...this.options, login: undefined, secret });
+      const { secret, login } = this.options;
+      const options = secret === undefined ? bySpareSecret(this.options) : login && { ...this.options, login: undefined };
+      this.bySecret = options === undefined ? null : this.open(options);
     }
     return this.bySecret;
   }
