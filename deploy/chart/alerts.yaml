@@ -10,12 +10,12 @@ groups:
           summary: "{{ $labels.instance }} does not answer."
           description: Start or replace it.
       - alert: SynodNoQuorum
-        # The second half holds when too few servers answer to report the first.
-        expr: synod_blocked == 1 or avg without (instance, pod) (up{job=~".*synod.*",job!~".*archiver"}) <= 0.5
+        # Servers that do not answer give no verdict.
+        expr: avg without (instance, pod) (up{job=~".*synod.*",job!~".*archiver"}) <= 0.5
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Nothing can be written at {{ or $labels.instance $labels.job }}."
+          summary: "Nothing can be written at {{ $labels.job }}."
           description: "`synod status` says what is missing."
       - alert: SynodAllServersGone
         # A pod that is Pending or deleted is no target, so the other rules have no series.
@@ -25,20 +25,36 @@ groups:
         annotations:
           summary: 'Prometheus finds no server of {{ or $labels.job "Synod" }}.'
           description: See whether the pods exist, and why they are not scheduled.
-      - alert: SynodWritesStuck
-        expr: synod_write_gap_seconds > 1
+      - alert: SynodBlocked
+        expr: synod_blocked == 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Writes wait at {{ $labels.instance }}, and none is answered."
-          description: "`synod status` says what is missing."
-      - alert: SynodVoterMissing
-        expr: synod_voters_live < synod_voters
-        for: 5m
+          summary: "Nothing can be written at {{ $labels.instance }}."
+          description: "`synod status` says why, and what to do."
+      - alert: SynodUrgent
+        # Any server may be the one that sees it. The wait outlasts three restarts in a row.
+        expr: max without (instance, pod) (synod_urgency unless synod_blocked == 1) == 2
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has an urgent problem."
+          description: "`synod status` says which, and what to do."
+      - alert: SynodDegraded
+        expr: max without (instance, pod) (synod_urgency) == 1
+        for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not hear every voter."
-          description: Start or replace the one that `synod status` names, or check the network.
+          summary: "{{ $labels.job }} is not healthy, but a further server may fail."
+          description: "`synod status` says why, and what to do."
+      - alert: SynodMembersDiffer
+        # No server can see this by itself. The wait outlasts a rolling restart that changes the settings for TLS.
+        expr: count without (cluster_id, client_checks) (count without (instance, pod) (synod_member_info)) > 1
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "The servers of {{ $labels.job }} belong to different clusters, or one asks less of its clients."
+          description: "`synod status` says which, and what to do."
       - alert: SynodOneDiskIsQuorum
         expr: synod_quorum_disks == 1
         for: 5m

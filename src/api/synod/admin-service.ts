@@ -38,14 +38,27 @@ export function statusService(server: Pick<Server, "status" | "probe">, facts: P
   return [
     cold(Admin.method.status, { access: "reader", needs: "own-log" }, ({ probe }, { responder, stream, who }) => {
       const isRoot = countsAsRoot(who);
-      const status = server.status();
-      if (!probe || status.blocked !== null || status.replica.role === "observer") {
-        return responseOf(status, facts, isRoot);
+      if (!probe) {
+        return responseOf(server.status(), facts, isRoot);
       }
       const withinMs = Math.min(PROBE_MS, PROBE_SHARE * (responder.deadlineMs(stream) ?? Number.POSITIVE_INFINITY));
-      return server.probe(withinMs).then((stuck) => ({ ...responseOf(server.status(), facts, isRoot), stuck: stuck ?? "" }));
+      return probedStatus(server, facts, { withinMs, isRoot });
     }),
   ];
+}
+
+/** The status after a voter has tried whether it takes writes. */
+export async function probedStatus(
+  server: Pick<Server, "status" | "probe">,
+  facts: ProcessFacts,
+  { withinMs, isRoot }: { readonly withinMs: number; readonly isRoot: boolean },
+): Promise<StatusResponse> {
+  const status = server.status();
+  if (status.blocked !== null || status.replica.role === "observer") {
+    return responseOf(status, facts, isRoot);
+  }
+  const stuck = await server.probe(withinMs);
+  return { ...responseOf(server.status(), facts, isRoot), stuck: stuck ?? "" };
 }
 
 /** While users are off, only the secret counts. */

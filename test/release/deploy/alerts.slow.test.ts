@@ -39,7 +39,7 @@ test("a rolling restart raises no alert", { skip }, async () => {
     'up{job="other"}': "0x24",
     'up{job="synod-archiver"}': "0x24",
     synod_voters: "3x24",
-    synod_voters_live: "3 3 2 2 3 2 2 3x20",
+    synod_urgency: "0 0 2 2 0 2 2 0x20",
     synod_coordinator_changes_total: "1 1 2 2 2 3 3 3 4x20",
     synod_quorum_disks: "2x24",
     synod_blocked: "0 0 1 0x20",
@@ -160,9 +160,12 @@ test("in Kubernetes, a verify that fails or no longer runs is reported, and one 
 test("every condition holds for a server that has every trouble", { skip }, async () => {
   const series = {
     'up{job="synod"}': "0x20",
-    synod_write_gap_seconds: "2x20",
+    synod_blocked: "1x20",
+    'synod_urgency{job="urgent"}': "2x20",
+    'synod_urgency{job="degraded"}': "1x20",
+    'synod_member_info{cluster_id="a"}': "1x20",
+    'synod_member_info{cluster_id="b"}': "1x20",
     synod_voters: "3x20",
-    synod_voters_live: "2x20",
     'synod_quorum_disks{policy="shrinking"}': "1x20",
     synod_data_bytes: "90x20",
     synod_quota_bytes: "100x20",

@@ -1,5 +1,6 @@
 /** The inputs of the metrics: the server's status and counts, and those of its two ports. Types only. */
 
+import type { StatusResponse } from "../../../api/gen/admin_pb.js";
 import type { ServerCounts, ServerStatus } from "../../../core/server/status.js";
 import type { CallCounts } from "../../../grpc/terms/call-counts.js";
 
@@ -14,6 +15,8 @@ export type PeerTraffic = {
 
 export type Facts = {
   readonly status: ServerStatus;
+  /** What `synod status` would get from this server. */
+  readonly probed: StatusResponse;
   readonly counts: ServerCounts;
   readonly calls: CallCounts;
   /** Lines that the audit log could not write. */

@@ -3,9 +3,10 @@
 import { MILLIS_A_SECOND } from "../../../base/time.js";
 import type { Facts } from "./facts.js";
 import { counter, type Family, gauge, histogram } from "./family.js";
+import { verdictMetrics } from "./verdict-metrics.js";
 
 export function ownMetrics(facts: Facts): readonly Family[] {
-  return [...requests(facts), ...agreement(facts), ...store(facts), ...peers(facts)];
+  return [...verdictMetrics(facts.probed), ...requests(facts), ...agreement(facts), ...store(facts), ...peers(facts)];
 }
 
 function requests({ counts, auditLost, certificates }: Facts): readonly Family[] {
@@ -34,12 +35,11 @@ function requests({ counts, auditLost, certificates }: Facts): readonly Family[]
 }
 
 function agreement({ status, counts: { work, failures } }: Facts): readonly Family[] {
-  const { replica, applied, blocked, warnings, version, failRate } = status;
+  const { replica, applied, warnings, version, failRate } = status;
   const { role, coordinator, voters, decided, highestKnownDecided, promised } = replica;
   return [
     gauge("synod_build_info", "Always 1; the version is in the label.", [{ labels: { version }, value: 1 }]),
     gauge("synod_cluster_level", "The cluster's level. `synod upgrade finish` raises it.", replica.level),
-    gauge("synod_blocked", "1 while nothing can be written; `synod status` says why.", blocked !== null),
     gauge("synod_warnings", "Warnings that `synod status` shows.", warnings.length),
     gauge("synod_fail_rate", "The setting `fail_rate`. Above 0, this server fails on purpose.", failRate),
     counter("synod_fail_rate_failures_total", "Prepares and Proposes that `fail_rate` refused or ignored.", failures),

@@ -55,7 +55,7 @@ export function laxAccess(rows: readonly ServerRow[]): readonly string[] {
 }
 
 /** What a server asks of its clients; undefined if that is not known. */
-function demandsOf({ status, lacksTls }: ServerRow): readonly string[] | undefined {
+export function demandsOf({ status, lacksTls }: ServerRow): readonly string[] | undefined {
   const { plain_text: isPlain, ...others } = status?.access ?? {};
   if (isPlain === undefined) {
     return lacksTls ? [] : undefined;

@@ -3,7 +3,7 @@
  * It must never take silence for an answer: a server that does not answer is a row too.
  */
 
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
+import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
 import { parseAddress } from "../../../base/address.js";
 import { CONNECTING, CONNECTING_MS } from "../../../base/connecting.js";
 import { messageOf } from "../../../base/errors.js";
@@ -133,7 +133,7 @@ function newMembers(rows: readonly ServerRow[], asked: ReadonlyMap<string, Known
 }
 
 /** The servers that this one knows, except those that are not expected to run: a removed or unstarted one is not missing. */
-function membersKnown(status: StatusResponse | undefined) {
+export function membersKnown(status: StatusResponse | undefined): readonly Member[] {
   return (status?.members ?? []).filter(({ kind, live }) => (kind !== "other" && kind !== "unstarted") || live);
 }
 

@@ -51,6 +51,9 @@ const REFUSALS: Readonly<Record<Refusal, { readonly one: string; readonly many: 
 
 type Part = Pick<Verdict, "headline" | "remedy"> & Partial<Verdict>;
 
+/** Everything that can be urgent. The test of the alerts needs a case for each. */
+export type Problem = Exclude<Diagnosis["kind"], "working"> | Trouble["kind"] | "lax access";
+
 export function explain(rows: readonly ServerRow[]): Verdict {
   return { clients: WORKS, data: SAFE, urgency: "now", otherwise: "", ...partOf(diagnose(rows), rows) };
 }
@@ -212,9 +215,17 @@ function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: 
 /** `calm` is the headline if there is nothing to warn of. */
 function explainWarnings(rows: readonly ServerRow[], view: StatusResponse, calm: string): Part {
   const [lax] = laxAccess(rows);
-  if (lax !== undefined) {
-    return { headline: "A member asks less of clients than the others.", remedy: lax, urgency: "now" };
-  }
+  return lax === undefined
+    ? explainMildWarnings(rows, view, calm)
+    : { headline: "A member asks less of clients than the others.", remedy: lax, urgency: "now" };
+}
+
+/** None of these is urgent. One that is must be a `Problem`. */
+function explainMildWarnings(
+  rows: readonly ServerRow[],
+  view: StatusResponse,
+  calm: string,
+): Part & { readonly urgency: "none" | "later" } {
   if (rows.some(({ refusal }) => refusal !== undefined)) {
     return { ...explainRefusal(rows), urgency: "later" };
   }
