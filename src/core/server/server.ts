@@ -71,6 +71,8 @@ export class Server {
   private unreadable: string | null = null;
   /** Why this server waits for no quorum, and refuses its clients; null while it has one or waits for one. */
   private stranded: string | null = null;
+  /** An observer promises nothing, so this is its term in etcd's API. It outlasts the grant, because a term never falls. */
+  private followedRound = 0;
   /** When this server lost its coordinator, in microseconds; null while it has one. */
   private coordinatorLostAt: number | null = Number.NEGATIVE_INFINITY;
 
@@ -259,12 +261,14 @@ export class Server {
   // --- the cluster --------------------------------------------------------------------------------------------------
 
   /**
-   * The cluster and lineage that sessions are good for, this server's number in it, and the round of its promise; null while it
-   * belongs to none.
+   * The cluster and lineage that sessions are good for, this server's number in it, and the highest round that it has promised or
+   * followed; null while it belongs to none.
    */
   get identity(): Identity | null {
-    const { clusterId, lineage, replica, promised } = this.parts.replica.durable;
-    return clusterId === NO_CLUSTER ? null : { clusterId, lineage, replica, round: promised.round };
+    const { durable, grant } = this.parts.replica;
+    const { clusterId, lineage, replica, promised } = durable;
+    this.followedRound = Math.max(this.followedRound, grant?.ballot.round ?? 0);
+    return clusterId === NO_CLUSTER ? null : { clusterId, lineage, replica, round: Math.max(promised.round, this.followedRound) };
   }
 
   /** Whether this server is a member, and knows of a ballot. None is drawn before every founder holds Genesis. */

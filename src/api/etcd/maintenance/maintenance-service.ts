@@ -28,7 +28,8 @@ export function maintenanceService(options: MaintenanceOptions): readonly Rpc[] 
   const access = options.config.openStatus === "true" ? "everybody" : "reader";
   const status = cold(method.status, { access, needs: "data", http: "/v3/maintenance/status", admitsStrangers: true }, () => {
     const now = server.status();
-    return { header: headerOf(server, now.store.revision), ...statusFields(now) };
+    const header = headerOf(server, now.store.revision);
+    return { header, raftTerm: header.raftTerm, ...statusFields(now) };
   });
   const alarm = inSteps(options)(
     method.alarm,
@@ -109,7 +110,6 @@ function statusFields(status: ServerStatus) {
     leader: leader === undefined ? 0n : memberIdOf(replica.clusterId, leader.replica),
     raftIndex: BigInt(replica.decided),
     raftAppliedIndex: BigInt(applied),
-    raftTerm: BigInt(replica.promised.round),
     isLearner: replica.role === "observer",
     errors: [
       ...(leader === undefined ? ["etcdserver: no leader"] : []),
