@@ -1,6 +1,6 @@
 import { hasServerCode, type ServerCode } from "../client/calls/call-error.js";
 import type { ResponseHeader } from "../client/wire/etcd.js";
-import { prefixSpan, type Span } from "../client/wire/keys.js";
+import { FIRST_KEY, prefixSpan, type Span } from "../client/wire/keys.js";
 import { shellWord } from "../terminal/as-typed.js";
 import { badArgument } from "../terminal/errors.js";
 import { type Flags, isSet, oneOf, textFlag } from "../terminal/flags.js";
@@ -165,7 +165,7 @@ async function getUser({ args: [name], flags, caller }: Job): Promise<Result> {
 }
 
 async function grantPermission({ args: [name, type = "", ...args], flags, caller }: Job): Promise<Result> {
-  const perm = { permType: PERMISSION_TYPES.indexOf(oneOf(type, "the type", PERMISSION_TYPES)), ...spanOf({ args, flags }) };
+  const perm = { permType: PERMISSION_TYPES.indexOf(oneOf(type, "the type", PERMISSION_TYPES)), ...permissionSpan({ args, flags }) };
   const response = await caller.writeOnce(Roles.grantPermission, { name, perm });
   const [key = ""] = args;
   const meant = `${shellWord(key.replace(/\*+$/, ""))} --prefix`;
@@ -178,9 +178,15 @@ async function grantPermission({ args: [name, type = "", ...args], flags, caller
 }
 
 async function revokePermission({ args: [name, ...args], flags, caller }: Job): Promise<Result> {
-  const span = spanOf({ args, flags });
+  const span = permissionSpan({ args, flags });
   const line = `Permission of ${span.rangeEnd.length === 0 ? "key" : "range"} ${spanText(span, args[0])} is revoked from role ${name}`;
   return resultOf(await caller.writeOnce(Roles.revokePermission, { name, ...span }), [line]);
+}
+
+/** No key is empty, so etcdctl takes that for the first key. */
+function permissionSpan(words: Pick<Job, "args" | "flags">): Required<Span> {
+  const span = spanOf(words);
+  return span.key.length === 0 ? { ...span, key: FIRST_KEY } : span;
 }
 
 function roleLines(name: string, permissions: readonly Permission[]): string[] {
