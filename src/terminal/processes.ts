@@ -1,4 +1,5 @@
 /** Runs programs for the user, and passes signals on to them. It must never return while a process that it has signalled still runs. */
+import { formatBytes } from "../base/quantities.js";
 import { CliError, reasonOf, refusal } from "./errors.js";
 import { Family, signal } from "./family.js";
 import type { Environment } from "./flags.js";
@@ -13,6 +14,8 @@ const NOHUP = "/usr/bin/nohup";
 /** The time between SIGTERM and SIGKILL. */
 const GRACE_MS = 1000;
 const POLL_MS = 100;
+/** Linux takes 128 KiB for a variable with its name. One of half that size is not what a system refuses. */
+const LONG_VARIABLE_BYTES = 64 * 1024;
 
 /** A program and its arguments, or on Windows a line for cmd. */
 type Command = readonly string[] | string;
@@ -104,7 +107,23 @@ function start(command: Command, variables: Environment, detached: boolean, onPi
     child.on("exit", (status, name) => resolve(name === null ? Number(status) : statusOf(name))).on("error", reject);
     onPid(child.pid);
   }).catch((error: unknown) => {
+    if (reasonOf(error) === "E2BIG") {
+      throw tooLong(given[0] ?? "", variables);
+    }
     const ofWindows = process.platform === "win32" ? ", or cmd /c before a script such as npm" : "";
     throw refusal(`'${given[0]}' cannot be run: ${reasonOf(error)}`, `the full path of the program${ofWindows}`);
   });
+}
+
+/** The system limits each variable, and all of them together with the arguments. */
+function tooLong(program: string, variables: Environment): CliError {
+  const sizes = Object.entries(variables).map(([name, value = ""]) => ({ name, bytes: Buffer.byteLength(value) }));
+  const [longest] = sizes.sort((a, b) => b.bytes - a.bytes);
+  if (longest === undefined || longest.bytes < LONG_VARIABLE_BYTES) {
+    return refusal(`'${program}' cannot be run: its arguments and variables are too long (E2BIG)`, "fewer or shorter ones");
+  }
+  return refusal(
+    `'${program}' cannot be run: a value of ${formatBytes(longest.bytes)} is too long for the variable ${longest.name} (E2BIG)`,
+    "the command without a program, and a pipe from its output",
+  );
 }

@@ -107,3 +107,10 @@ test("the gateway takes several requests of a stream in one body, but only one o
   equal((await post("kv/deleterange", '{"key":"YQ=="}{"key":"Yg=="}')).status, 400);
   equal((await post("kv/range", '\ufeff{"key":"YQ=="}')).status, 200);
 });
+
+test("a watch says that a value is too long for the variable of its program", { skip: process.platform !== "linux" }, async () => {
+  const revision = await user.fill({ "watched/long": "x".repeat(200_000) });
+  const { status, stderr } = await user.run(`watch watched/long --rev ${revision} -- echo ran`);
+  equal(status, 1);
+  match(stderr, /a value of 195 KiB is too long for the variable ETCD_WATCH_VALUE \(E2BIG\)\ntry: the command without a program/);
+});
