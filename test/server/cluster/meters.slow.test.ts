@@ -155,6 +155,7 @@ const ETCD_MISNOMERS = [
     (name) => `etcd_debugging_mvcc_${name}_total non-counter metrics should not have "_total" suffix`,
   ),
   ...["failures", "success"].map((name) => `etcd_server_health_${name} counter metrics should have "_total" suffix`),
+  ...["applied", "committed"].map((name) => `etcd_server_proposals_${name}_total non-counter metrics should not have "_total" suffix`),
 ];
 
 function judge(text: string): void {
@@ -211,3 +212,26 @@ async function observes(cluster: Cluster): Promise<void> {
   deepEqual((await channel.call("/synod.Recording/Observe", Uint8Array.of(8))).code, "INVALID_ARGUMENT");
   channel.close();
 }
+
+test("an observer tells the coordinator's term, also after a handover, and is no cause for an alert", async () => {
+  await withCluster({ size: 3, founders: 2 }, async (cluster) => {
+    cluster.server(2).start({ electable: "false" });
+    const termsAt = async ({ clientAddress }: { readonly clientAddress: string }): Promise<readonly number[]> => {
+      const status = JSON.parse((await askHttp(clientAddress, "/v3/maintenance/status", "{}")).text);
+      const range = JSON.parse((await askHttp(clientAddress, "/v3/kv/range", '{"key":"YQ=="}')).text);
+      return [status.raftTerm, status.header.raft_term, range.header.raft_term].map(Number);
+    };
+    const commonTerm = (above: number): Promise<number> =>
+      until("one term", async () => {
+        const [term = 0, ...others] = new Set((await Promise.all(cluster.servers.map(termsAt))).flat());
+        return others.length === 0 && term > above ? term : null;
+      });
+    const first = await commonTerm(0);
+    equal((await cluster.statusOf(2)).role, "observer");
+    await cluster.admin().handover(undefined);
+    await commonTerm(first);
+    for (const { clientAddress } of cluster.servers) {
+      await until("no urgency", async () => equal(valuesOf(await scrape(clientAddress)).get("synod_urgency"), 0));
+    }
+  });
+});
