@@ -2,7 +2,9 @@
  * Reads YAML, and so JSON, as a flat list of values with their lines. Every scalar stays the text that was written.
  * Import this file dynamically: the library takes a while to load.
  */
+
 import { Composer, type Document, isAlias, isMap, isNode, isScalar, isSeq, Lexer, LineCounter, type Pair, Parser, visit } from "yaml";
+import { formatBytes } from "../../base/quantities.js";
 import { printable } from "../output/text.js";
 
 /** `isPlain`: written without quotes or a tag, so that YAML would give it a type. */
@@ -21,9 +23,16 @@ export class YamlError extends Error {
   }
 }
 
+/** What the documents of a text may still stand for. */
+type Budget = { aliasedValues: number; length: number };
+
 const DEPTH_MAX = 64;
 /** Aliases of aliases let a few lines stand for billions of values. */
 const ALIASED_VALUES_MAX = 100_000;
+/** An alias repeats a long value, and a map repeats its keys in each entry. Characters. */
+const FLAT_LENGTH_MAX = 64 * 1024 * 1024;
+/** The library keeps up to 350 bytes for each word, sign, run of spaces and line end. A line `key: value` has seven. */
+const TOKENS_MAX = 1_400_000;
 /** The tags that leave the text of a value as it is. */
 const TEXT_TAG = /^(!|tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq|merge))$/;
 
@@ -38,10 +47,12 @@ export function readYaml(text: string): ReadonlyArray<readonly YamlEntry[]> {
 }
 
 function documentsOf(text: string): ReadonlyArray<readonly YamlEntry[]> {
+  checkTokens(text);
   const lines = new LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, merge: false, uniqueKeys: false });
-  const budget = { values: text.length + ALIASED_VALUES_MAX };
+  keepFirstError(composer);
+  const budget: Budget = { aliasedValues: ALIASED_VALUES_MAX, length: FLAT_LENGTH_MAX };
   const documents = Array.from(composer.compose(tokensOf(text, lines), true, text.length), (document) => {
     const [error] = document.errors;
     if (error !== undefined) {
@@ -53,12 +64,42 @@ function documentsOf(text: string): ReadonlyArray<readonly YamlEntry[]> {
   return documents.filter((entries) => entries.length > 0);
 }
 
-/** Stops at the first level too many, before the library's recursion meets it. */
+/** Counts without keeping anything, so that a text which would fill the memory is refused before it is parsed. */
+function checkTokens(text: string): void {
+  let [count, line] = [0, 1];
+  for (const lexeme of new Lexer().lex(text)) {
+    if (++count > TOKENS_MAX) {
+      throw new YamlError(`the text is too long for YAML: it has more than ${TOKENS_MAX} tokens, or about ${TOKENS_MAX / 7} keys`, line);
+    }
+    for (let end = lexeme.indexOf("\n"); end >= 0; end = lexeme.indexOf("\n", end + 1)) {
+      line++;
+    }
+  }
+}
+
+/** The library keeps each error and warning with its stack, and a file of another kind has millions. It has no option against that. */
+function keepFirstError(composer: Composer): void {
+  const report: (...facts: readonly unknown[]) => void = Reflect.get(composer, "onError");
+  let hasError = false;
+  Reflect.set(composer, "onError", (source: unknown, code: string, message: string, isWarning = false) => {
+    if (!isWarning && !hasError) {
+      hasError = true;
+      report(source, code, message);
+    }
+  });
+}
+
+/** Stops at the first error, and at the first level too many, before the library's recursion meets it. */
 function* tokensOf(text: string, lines: LineCounter): ReturnType<Parser["parse"]> {
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
   for (const lexeme of new Lexer().lex(text)) {
-    yield* parser.next(lexeme);
+    for (const token of parser.next(lexeme)) {
+      yield token;
+      if (token.type === "error") {
+        return;
+      }
+    }
     if (parser.stack.length > DEPTH_MAX + 2) {
       throw tooDeep(lines.linePos(parser.offset).line); // the stack also holds the document and a scalar
     }
@@ -74,11 +115,13 @@ function tooDeep(line: number): YamlError {
 class Flattener {
   readonly entries: YamlEntry[] = [];
   private readonly lineAt: (offset: number) => number;
-  private readonly budget: { values: number };
+  private readonly budget: Budget;
+  /** The maps and lists that were walked. Only an alias leads to one again. */
+  private readonly walked = new Set<unknown>();
   /** The node that each alias stands for. The library would search the whole document for each. */
   private readonly targets = new Map<unknown, unknown>();
 
-  constructor(document: Document, lineAt: (offset: number) => number, budget: { values: number }) {
+  constructor(document: Document, lineAt: (offset: number) => number, budget: Budget) {
     this.lineAt = lineAt;
     this.budget = budget;
     const anchors = new Map<string | undefined, unknown>();
@@ -99,10 +142,30 @@ class Flattener {
         this.addMap(node, keys, depth + 1);
       } else {
         const what = `an item of '${printable(keys.at(-1) ?? "")}'`;
-        const value = isSeq(node) ? node.items.map((item) => this.scalar(item, what)) : this.scalar(node, "a value");
-        this.entries.push({ keys, line: this.lineOf(pair.key), value });
+        const value = isSeq(node) ? this.itemsOf(node).map((item) => this.scalar(item, what)) : this.scalar(node, "a value");
+        this.add({ keys, line: this.lineOf(pair.key), value });
       }
     }
+  }
+
+  private add(entry: YamlEntry): void {
+    for (const text of [...entry.keys, ...[entry.value].flat().map((scalar) => scalar.text)]) {
+      this.budget.length -= text.length;
+    }
+    if (this.budget.length < 0) {
+      throw new YamlError(`the keys and values stand for more than ${formatBytes(FLAT_LENGTH_MAX)}`, entry.line);
+    }
+    this.entries.push(entry);
+  }
+
+  /** Counts the items of a map or list, unless it is walked for the first time. */
+  private itemsOf<T>(collection: { readonly items: readonly T[] }): readonly T[] {
+    this.budget.aliasedValues -= this.walked.has(collection) ? Math.max(1, collection.items.length) : 0;
+    this.walked.add(collection);
+    if (this.budget.aliasedValues < 0) {
+      throw new YamlError(`the aliases stand for more than ${ALIASED_VALUES_MAX} values`, this.lineOf(collection));
+    }
+    return collection.items;
   }
 
   /** A map's own pairs beat those that `<<` brings in, and earlier merged ones beat later ones. */
@@ -118,10 +181,10 @@ class Flattener {
     }
     const isMerge = ({ key }: Pair): boolean => isScalar(key) && key.type === "PLAIN" && key.source === "<<";
     const nameOf = ({ key }: Pair): string => this.scalar(key, "a key").text;
-    const pairs = map.items.filter((pair) => !isMerge(pair));
+    const pairs = this.itemsOf(map).filter((pair) => !isMerge(pair));
     const names = new Set(pairs.map(nameOf));
     const sources = map.items.filter(isMerge).map(({ value }) => this.resolved(value));
-    for (const source of sources.flatMap((node) => (isSeq(node) ? node.items : [node]))) {
+    for (const source of sources.flatMap((node) => (isSeq(node) ? this.itemsOf(node) : [node]))) {
       for (const pair of this.pairsOf(this.resolved(source), depth + 1).filter((merged) => !names.has(nameOf(merged)))) {
         pairs.push(pair);
         names.add(nameOf(pair));
@@ -156,10 +219,6 @@ class Flattener {
 
   private resolved(written: unknown): unknown {
     const node = isAlias(written) ? this.targets.get(written) : written;
-    this.budget.values -= isAlias(written) && (isMap(node) || isSeq(node)) ? node.items.length : 0;
-    if (--this.budget.values < 0) {
-      throw new YamlError(`the aliases stand for more than ${ALIASED_VALUES_MAX} values`, this.lineOf(written));
-    }
     if (isAlias(written) && node === undefined) {
       throw new YamlError(`*${written.source} names no anchor; text that begins with * needs quotes`, this.lineOf(written));
     }

@@ -62,6 +62,15 @@ const REFUSED: Readonly<Record<string, readonly [file: string, message: RegExp]>
   "deep brackets": [`a: ${"[".repeat(100_000)}`, /^line 1: nested deeper than 64 levels$/],
   "a map within itself": ["a: &a {b: *a}", /nested deeper than 64 levels$/],
   "aliases of aliases": [["l0: &l0 x", ...[1, 2, 3, 4, 5, 6, 7, 8, 9].map(tenfold)].join("\n"), /more than 100000 values$/],
+  "a long value that aliases repeat": [
+    `a: &a ${"x".repeat(1_000_000)}\n${Array.from({ length: 100 }, (_, key) => `k${key}: *a\n`).join("")}`,
+    /^line 68: the keys and values stand for more than 64 MiB$/,
+  ],
+  "aliases before a long comment": [
+    ["l0: &l0 x", ...[1, 2, 3, 4, 5].map(tenfold), `# ${"x".repeat(2_000_000)}`].join("\n"),
+    /more than 100000 values$/,
+  ],
+  "a long list": [`a:\n${"- x\n".repeat(2_000_000)}`, /^line \d+: the text is too long for YAML: .* about 200000 keys$/],
   "much YAML": [`"a": "1"\n${"b: 2\n".repeat(2_000_000)}`, /^line 2: input of more than 8 MiB must have the form that export writes/],
 };
 for (const [what, [file, message]] of Object.entries(REFUSED)) {

@@ -12,6 +12,8 @@ type Entry = { readonly key: string; readonly value: string; readonly line: () =
 const HINT = 'KEY: VALUE\non each line, or a JSON object; put quotes around a value that is itself a list or YAML: "[1, 2]"';
 /** The library reads about 1 MB in a second. Files in the form of `export` do not need it. Characters. */
 const YAML_LENGTH_MAX = 8 * 1024 * 1024;
+/** The heap that an import needs for a key, beside its text. */
+const KEY_BYTES = 350;
 
 /** What may stand before, between and after the pairs of strings in the two forms of `export`. */
 const GAP = String.raw`\s*(?:(?:#[^\n]*|---(?=[ \t]*$))\s*)*`;
@@ -76,11 +78,18 @@ function exportedEntries(text: string): readonly Entry[] | number {
     }
   };
   const entries: Entry[] = [];
+  const heapBytes = process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
+  let neededBytes = text.length;
   for (let hasMore = skip(opening) && text[at] === '"'; hasMore; hasMore = skip(separator) && text[at] === '"') {
     const from = at;
     const [key, value] = [string(), skip(COLON) ? string() : undefined];
     if (key === undefined || value === undefined) {
       return lineAt(from);
+    }
+    neededBytes += key.length + value.length + KEY_BYTES;
+    if (neededBytes > heapBytes) {
+      const problem = `the keys up to here fill the ${formatBytes(heapBytes)} of memory that Node gives this command`;
+      throw wrongLine(lineAt(from), problem, "several smaller files, or more memory with NODE_OPTIONS=--max-old-space-size=MEGABYTES");
     }
     entries.push({ key, value, line: () => lineAt(from) });
   }
