@@ -1,4 +1,5 @@
 /** The way into the library. The environment counts only if no endpoints are given: its password must never go to another cluster. */
+import { INPUT_BYTES_MAX, readWithin } from "../base/limited-input.js";
 import { parseDuration } from "../base/quantities.js";
 import type { Client, ConnectOptions, TlsOptions } from "./api.js";
 import { Caller } from "./calls/caller.js";
@@ -58,7 +59,9 @@ function tlsFiles(): (() => TlsOptions) | undefined {
     return undefined;
   }
   return () => {
-    const [ca, cert, key] = paths.map((path) => path && process.getBuiltinModule("node:fs").readFileSync(path));
+    const [ca, cert, key] = paths.map(
+      (path) => path && readWithin(process.getBuiltinModule("node:fs"), path, INPUT_BYTES_MAX.certificates),
+    );
     return { ca, cert, key, insecureSkipVerify };
   };
 }

@@ -1,6 +1,6 @@
 /** Opens the files that users need, so that a mistake stops the start: the root password, the keys for JWTs, the audit log. */
 
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { appendFile } from "node:fs/promises";
 import { Audit } from "../api/rpc/audit/audit.js";
 import { PASSWORD_BYTES_MAX, Passwords } from "../api/rpc/auth/passwords.js";
@@ -8,6 +8,7 @@ import type { UsersOptions } from "../api/rpc/auth/users.js";
 import { messageOf } from "../base/errors.js";
 import type { ServerConfig } from "../core/server/terms/config.js";
 import type { Logger } from "../core/server/terms/logger.js";
+import { readInput } from "../terminal/input/file.js";
 import type { Jwt } from "./adapters/jwt.js";
 import { NodeClock } from "./adapters/node-clock.js";
 import { NodeCrypto } from "./adapters/node-crypto.js";
@@ -48,7 +49,7 @@ async function leftOverPasswordOf(config: ServerConfig): Promise<string | null> 
 }
 
 async function rootPasswordOf({ rootPassword, rootPasswordFile: path }: ServerConfig): Promise<string | null> {
-  const password = rootPassword ?? (path && (await attempt("root_password_file", () => readSecretText(path).replace(/\n+$/, ""))));
+  const password = rootPassword ?? (path && (await attempt("root_password_file", () => readSecretText(path).replace(/(?<!\n)\n+$/, ""))));
   const where = rootPassword === null ? ` in ${path}` : "";
   if (password === "" || Buffer.byteLength(password ?? "") > PASSWORD_BYTES_MAX || (where !== "" && /[\n\ufffd]/.test(password ?? ""))) {
     throw new SettingError(`the root password${where} must be one line of UTF-8, of 1 to ${PASSWORD_BYTES_MAX} bytes`, "another password");
@@ -61,7 +62,7 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
     return null;
   }
   const read = (setting: string, path: string) =>
-    attempt(setting, () => (method.startsWith("HS") ? readFileSync(path) : Buffer.from(readSecretText(path))));
+    attempt(setting, () => (method.startsWith("HS") ? readInput(path, "settings") : Buffer.from(readSecretText(path))));
   const privateKey = jwtKey === null ? null : await read("jwt_key", jwtKey);
   const publicKey = jwtPublicKey === null ? null : await read("jwt_public_key", jwtPublicKey);
   const { Jwt } = await import("./adapters/jwt.js");

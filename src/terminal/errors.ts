@@ -1,5 +1,7 @@
 /** A failure as the user sees it: one sentence, one thing to try, one exit status. It must never show a stack for a user's mistake. */
+
 import { isError } from "../base/errors.js";
+import { InputTooLarge } from "../base/limited-input.js";
 import { hidePasswords } from "../base/passwords.js";
 import { asTyped } from "./as-typed.js";
 import { harmless } from "./output/text.js";
@@ -71,8 +73,11 @@ export function fileFailure(what: string, cause: unknown, hint?: string): CliErr
   return new CliError(`${what}: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint, cause });
 }
 
-/** The code of a system error, such as ENOENT. */
+/** The code of a system error, such as ENOENT, or that the input is too large. */
 export function reasonOf(error: unknown): string {
+  if (error instanceof InputTooLarge) {
+    return error.message;
+  }
   return String(isError(error) && "code" in error ? error.code : error);
 }
 

@@ -1,12 +1,10 @@
 /** Reads stdin: all of it, line by line, or a password. It must never show a password. */
-import { formatBytes } from "../base/quantities.js";
-import { badArgument, badInput, fileFailure } from "./errors.js";
+import { gatherWithin, INPUT_BYTES_MAX } from "../base/limited-input.js";
+import { badArgument } from "./errors.js";
 import { decodeLines, keptBytesWarning } from "./input/decode.js";
+import { type InputKind, inputFailure } from "./input/file.js";
 import { warn } from "./output/print.js";
 import { strayAt } from "./output/text.js";
-
-/** A string of Node holds a little less than 512 MiB. */
-const INPUT_BYTES_MAX = 500 * 1024 * 1024;
 
 let lines: AsyncIterator<string, undefined> | undefined;
 
@@ -17,34 +15,17 @@ export function claimStdin(what: string): void {
   }
 }
 
-/** Every byte of stdin. `what` names it for the user, such as "the value". */
-export async function readStdin(what: string): Promise<Uint8Array> {
+/** Every byte of stdin, within the limit of its kind. `what` names it for the user, such as "the value". */
+export async function readStdin(what: string, kind: InputKind): Promise<Uint8Array> {
   claimStdin(what);
   if (process.stdin.isTTY) {
     process.stderr.write(`Type ${what}, then press Ctrl-D.\n`);
   }
-  return await readAll(process.stdin, what, "stdin");
-}
-
-/** Every byte of `stream`, which is called `source`. */
-export async function readAll(stream: AsyncIterable<Uint8Array>, what: string, source: string): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
-  let bytes = 0;
   try {
-    for await (const piece of stream) {
-      bytes += piece.length;
-      if (bytes > INPUT_BYTES_MAX) {
-        break;
-      }
-      pieces.push(piece);
-    }
+    return await gatherWithin(process.stdin, INPUT_BYTES_MAX[kind]);
   } catch (error) {
-    throw fileFailure(`${what} could not be read from ${source}`, error);
+    throw inputFailure(what, "stdin", error);
   }
-  if (bytes > INPUT_BYTES_MAX) {
-    throw badInput(`${what} is larger than ${formatBytes(INPUT_BYTES_MAX)}`, "smaller parts");
-  }
-  return Buffer.concat(pieces);
 }
 
 /** The next line of stdin; undefined at its end. */

@@ -2,12 +2,15 @@
  * `synod check-history FILE`: says whether a recorded history is linearizable. If not, it lists and draws the operations that prove it. It
  * must never print a verdict on a history that it did not read to the end.
  */
+
 import { createReadStream } from "node:fs";
 import { codeOf, messageOf } from "../base/errors.js";
+import { INPUT_BYTES_MAX, InputTooLarge, piecesWithin } from "../base/limited-input.js";
 import { counted } from "../base/quantities.js";
 import { badArgument, badInput, CliError, EXIT } from "../terminal/errors.js";
 import { type Flags, textFlag } from "../terminal/flags.js";
 import { decodeLines } from "../terminal/input/decode.js";
+import { inputFailure } from "../terminal/input/file.js";
 import { clearProgress, showProgress } from "../terminal/output/progress.js";
 import { renderTable } from "../terminal/output/table.js";
 import { harmless, strayAt } from "../terminal/output/text.js";
@@ -119,7 +122,8 @@ async function readHistory(file: string, name: string): Promise<History> {
   const reader = new HistoryReader();
   let [last, number] = [0, 0];
   try {
-    for await (const line of decodeLines(file === STDIN ? process.stdin : createReadStream(file), name, LINE_BYTES_MAX)) {
+    const pieces = piecesWithin(file === STDIN ? process.stdin : createReadStream(file), INPUT_BYTES_MAX.history);
+    for await (const line of decodeLines(pieces, name, LINE_BYTES_MAX)) {
       number++;
       if (strayAt(line) >= 0) {
         throw new Error(`line ${number} is not UTF-8 text`);
@@ -135,6 +139,9 @@ async function readHistory(file: string, name: string): Promise<History> {
     clearProgress();
     if (error instanceof CliError) {
       throw error;
+    }
+    if (error instanceof InputTooLarge) {
+      throw inputFailure("the history", name, error).with({ hint: "several files, each with all the operations of some of the keys" });
     }
     if (error instanceof HistoryError) {
       throw new CliError(`${name}, ${error.message}`, { exitCode: EXIT.invalidInput, hint: error.remedy, cause: error });

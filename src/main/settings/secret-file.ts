@@ -3,12 +3,14 @@
  * Must never write over a file, nor go on with the default one if other users may read it.
  */
 
-import { accessSync, constants, existsSync, readFileSync, rmSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { asUtf8 } from "../../base/encoding.js";
+import { InputTooLarge } from "../../base/limited-input.js";
 import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { parseSecrets, SECRET_BYTES, type Secret } from "../../grpc/tls/secret.js";
 import { reasonOf } from "../../terminal/errors.js";
+import { type InputKind, readInput } from "../../terminal/input/file.js";
 import { homeDirectory } from "../../terminal/input/path.js";
 import { writeWholeSync } from "../../terminal/output/whole-file.js";
 
@@ -70,8 +72,8 @@ export function isAnothers(path: string): boolean {
 }
 
 /** The text of a file with a secret or a certificate, however an editor has saved it. */
-export function readSecretText(path: string): string {
-  return Buffer.from(asUtf8(readFileSync(path)))
+export function readSecretText(path: string, kind: InputKind = "settings"): string {
+  return Buffer.from(asUtf8(readInput(path, kind)))
     .toString()
     .replace(/\r\n?/g, "\n");
 }
@@ -121,6 +123,9 @@ function refusedBySystem(path: string, error: unknown): StorageFailure {
   if (reason === "ENOENT") {
     const missing = existsSync(dirname(path)) ? "it" : `the directory ${dirname(path)}`;
     return unusable(path, `${missing} does not exist`, "Create it, or name another file with secret_file (SYNOD_SECRET_FILE).");
+  }
+  if (error instanceof InputTooLarge) {
+    return unusable(path, reason, "Name the file with the secret in secret_file.");
   }
   return unusable(path, reason, "Give this user the right to it, or name another file with secret_file.");
 }

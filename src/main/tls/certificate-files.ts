@@ -2,8 +2,8 @@
  * Reads a port's certificate, its private key, and the authorities of its callers, at the start and after each change. An unusable file is
  * refused here with the name of its setting, because a failed handshake would explain nothing.
  */
+
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { messageOf } from "../../base/errors.js";
 import { pemProblem } from "../../base/pem.js";
@@ -12,6 +12,7 @@ import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { PEM_CERTIFICATE } from "../../grpc/tls/chain.js";
 import type { KeyPair } from "../../grpc/tls/client.js";
 import { type Revoked, revokedInDer, revokedInPem } from "../../grpc/tls/revocation.js";
+import { readInput } from "../../terminal/input/file.js";
 import { readSecretText } from "../settings/secret-file.js";
 import { ETCD_FILE_FLAGS } from "../settings/tls-settings.js";
 
@@ -99,7 +100,10 @@ class PemFile {
   constructor(setting: string, path: string) {
     this.setting = setting;
     this.path = path;
-    this.text = this.attempt(() => readSecretText(path), `Give this user the right to read it, or name another file with ${setting}.`);
+    this.text = this.attempt(
+      () => readSecretText(path, "certificates"),
+      `Give this user the right to read it, or name another file with ${setting}.`,
+    );
   }
 
   /** Throws unless the file has at least one. */
@@ -124,7 +128,7 @@ class PemFile {
   /** A revocation list may be in DER form too. */
   revoked(): Revoked {
     return this.attempt(() => {
-      const bytes = readFileSync(this.path);
+      const bytes = readInput(this.path, "certificates");
       return DER_START.test(bytes.toString("hex", 0, 2)) ? revokedInDer(bytes) : revokedInPem(this.text);
     }, "Give revocation lists in PEM or DER form.");
   }

@@ -1,12 +1,14 @@
 /** The certificate that a server makes for itself under `self_signed`. It lies where etcd's --auto-tls puts it, so scripts find it. */
+
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { isWildcard, splitAddress } from "../../base/address.js";
 import type { CertificateFiles, ServerConfig } from "../../core/server/terms/config.js";
 import type { Logger } from "../../core/server/terms/logger.js";
 import { failureOf } from "../../core/storage/storage-failure.js";
 import { namesHost } from "../../grpc/tls/certificate.js";
+import { readInput } from "../../terminal/input/file.js";
 import { CLIENT_SETTINGS, expiryText, readCertificates } from "./certificate-files.js";
 
 const YEAR_MS = 365 * 24 * 3_600_000;
@@ -44,7 +46,7 @@ export async function provideSelfSigned(config: Config, log: Logger): Promise<vo
 function isGood({ cert, key }: CertificateFiles, hosts: readonly string[]): boolean {
   try {
     const isFresh = expiryText(readCertificates({ cert, key, ca: null }, CLIENT_SETTINGS).dates[0], Date.now()) === null;
-    const certificate = new X509Certificate(readFileSync(cert));
+    const certificate = new X509Certificate(readInput(cert, "certificates"));
     return isFresh && hosts.every((host) => namesHost(certificate, host));
   } catch {
     return false; // it is missing, or a crash left half a pair

@@ -2,12 +2,14 @@
  * The folder of `synod certs`: STEM.crt and STEM.key for each authority, server and user. Files are gathered first and written by `save`, so
  * a refusal changes nothing. It must never overwrite a key or a password.
  */
+
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { asUtf8 } from "../../base/encoding.js";
 import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
 import { badInput, CliError, EXIT, reasonOf, refusal } from "../../terminal/errors.js";
+import { readInput } from "../../terminal/input/file.js";
 import { writeWholeSync } from "../../terminal/output/whole-file.js";
 import { makeDirectories } from "../up/directories.js";
 
@@ -38,7 +40,7 @@ export class Folder {
   /** The text of a file; undefined if there is none. */
   read(name: string): string | undefined {
     try {
-      return Buffer.from(asUtf8(readFileSync(this.pathOf(name)))).toString();
+      return Buffer.from(asUtf8(readInput(this.pathOf(name), "certificates"))).toString();
     } catch (cause) {
       if (reasonOf(cause) === "ENOENT") {
         return undefined;

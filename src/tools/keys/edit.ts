@@ -1,10 +1,12 @@
 /** `edit`: keys in the user's editor. It must never overwrite another client's change, and never throw the user's text away. */
+
 import { join } from "node:path";
 import { counted } from "../../base/quantities.js";
 import { writtenAt } from "../../client/wire/compares.js";
 import { KV } from "../../client/wire/etcd.js";
 import { EXIT, fileFailure, refusal } from "../../terminal/errors.js";
 import { isSet, variable } from "../../terminal/flags.js";
+import { readData, readInput } from "../../terminal/input/file.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { note, printEach, warn } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
@@ -16,7 +18,7 @@ import { changesBetween, readPairs, requestFor, type Values, valuesOf } from "./
 import { documentLine, readDocument } from "./document.js";
 import { spanOf } from "./requests.js";
 
-const { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } = process.getBuiltinModule("node:fs");
+const { mkdtempSync, readdirSync, rmSync, statSync } = process.getBuiltinModule("node:fs");
 
 /** The file for the editor, and the way from its edited text back to values. */
 type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: Uint8Array) => Values | Promise<Values> };
@@ -38,6 +40,7 @@ Nothing is written if another client has changed one of the edited keys meanwhil
     const isFolder = key.endsWith("/");
     const pairs = await readPairs(job.caller, spanOf({ args: [key], flags: { prefix: isFolder } }));
     const draft = (isFolder ? folderDraft : valueDraft)(key, valuesOf(pairs));
+    const kind = isFolder ? "document" : "value";
     const folder = mkdtempSync(join(process.getBuiltinModule("node:os").tmpdir(), "synod-edit-"));
     const path = join(folder, draft.name);
     await writeWhole(path, bytesOf(draft.text)).catch((error: unknown) => {
@@ -46,13 +49,13 @@ Nothing is written if another client has changed one of the edited keys meanwhil
     });
     try {
       await runEditor(path);
-      const edits = changesBetween(pairs, await draft.parse(readFileSync(path))).map((change) => {
+      const edits = changesBetween(pairs, await draft.parse(readData(path, kind, "your text"))).map((change) => {
         const { modRevision = 0, lease } = pairs.get(change.key) ?? {};
         return { ...change, seenRevision: modRevision, lease };
       });
       await writeIfUnchanged(job, edits, `nothing was written, and your text is kept in ${path}`);
     } catch (error) {
-      if (existsSync(path) && textOf(readFileSync(path)) !== draft.text) {
+      if (isChanged(path, draft)) {
         note(`Your text is kept in ${path}`);
       } else if (readdirSync(folder).some((name) => name !== draft.name)) {
         note(`The editor has left files in ${folder}`); // as vim does with text that was not saved
@@ -84,6 +87,12 @@ export async function writeIfUnchanged(
     throw refusal("another client has changed one of these keys meanwhile; nothing was written", hint);
   }
   note(`${counted(changes.length, "key")} changed.`);
+}
+
+/** Reads the file only if it has the draft's size. */
+function isChanged(path: string, { text }: Draft): boolean {
+  const size = statSync(path, { throwIfNoEntry: false })?.size;
+  return size !== undefined && (size !== bytesOf(text).length || textOf(readInput(path, "document")) !== text);
 }
 
 function folderDraft(prefix: string, values: Values): Draft {

@@ -62,7 +62,7 @@ export const put = storeCommand({
   flags: { ...PUT.flags, ...HEX_FLAG },
   formats: [...FORMATS, "table"],
   async run({ args, flags, caller, show }) {
-    const stdin = args.length === 1 && !isSet(flags, "ignoreValue") ? await readStdin("the value") : undefined;
+    const stdin = args.length === 1 && !isSet(flags, "ignoreValue") ? await readStdin("the value", "value") : undefined;
     await show(withTable(putResult(await caller.write(KV.put, putOf({ args, flags }, stdin)), flags), caller.endpoint));
   },
 });

@@ -7,11 +7,12 @@ import { KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY, prefixSpan, spanBetween } from "../../client/wire/keys.js";
 import { badInput } from "../../terminal/errors.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
+import { readData } from "../../terminal/input/file.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { type Line, note, print, printEach, warn } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import { readAll, readStdin } from "../../terminal/stdin.js";
+import { readStdin } from "../../terminal/stdin.js";
 import { storeCommand } from "../common/job.js";
 import { REV_FLAG } from "./browse.js";
 import { batchesOf, readEach, requestFor, type Values } from "./changes.js";
@@ -99,8 +100,7 @@ export const importKeys = storeCommand({
 Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${NOTES}`,
   async run({ args: [prefix = "", file = "-"], flags, caller }) {
     const what = "the JSON or YAML";
-    const { createReadStream } = process.getBuiltinModule("node:fs");
-    const bytes = await (file === "-" ? readStdin(what) : readAll(createReadStream(file), what, `'${file}'`));
+    const bytes = file === "-" ? await readStdin(what, "document") : readData(file, "document", what);
     const wanted = await readDocument(bytes, prefix, warn);
     if (wanted === undefined) {
       throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");

@@ -2,9 +2,12 @@
  * Reads a transaction in etcdctl's form: comparisons, requests if all of them hold, requests if not. An empty line ends each part.
  * It must never guess: a line that is not understood ends the command before anything is sent.
  */
+
+import { formatBytes } from "../../base/quantities.js";
 import { COMPARE_RESULT, COMPARE_TARGET, type Compare, type RequestOp, type TxnRequest } from "../../client/wire/etcd.js";
 import { badInput, CliError } from "../../terminal/errors.js";
 import { wholeNumber } from "../../terminal/flags.js";
+import { LINE_BYTES_MAX } from "../../terminal/input/decode.js";
 import { quoteEnd, splitWords } from "../../terminal/input/words.js";
 import { bytesOf, printable, unquote } from "../../terminal/output/text.js";
 import type { Command, Input } from "../common/frame/command.js";
@@ -19,6 +22,8 @@ const DIALECT = { unquote, bareWord: /[^ \t\f\v]*/y, hasComments: false };
 const GET_IN_TXN = { ...GET, flags: { ...GET.flags, "--print-value-only": "", "--stream": "" } };
 /** An error quotes this many characters of its line. */
 const QUOTED_LENGTH_MAX = 80;
+/** A server can be set to take 65,536 operations in each of the three parts. */
+const LINES_MAX = 200_000;
 const RESULTS: Readonly<Record<string, number>> = {
   "=": COMPARE_RESULT.equal,
   "!=": COMPARE_RESULT.notEqual,
@@ -28,8 +33,15 @@ const RESULTS: Readonly<Record<string, number>> = {
 
 /** Reads no further than to the end of the transaction. `prompt` gets the heading of each part. */
 export async function readTxn(nextLine: NextLine, prompt: (heading: string) => unknown): Promise<TxnRequest> {
-  let number = 0;
-  const next = async () => ({ line: (await nextLine())?.trim(), number: ++number });
+  let [number, length] = [0, 0];
+  const next = async () => {
+    const line = await nextLine();
+    length += line?.length ?? 0;
+    if (++number > LINES_MAX || length > LINE_BYTES_MAX) {
+      throw badInput(`the transaction has more than ${LINES_MAX} lines or ${formatBytes(LINE_BYTES_MAX)}`, "several smaller ones");
+    }
+    return { line: line?.trim(), number };
+  };
   prompt("compares:");
   const compare = await readPart(next, compareOf);
   prompt("success requests (get, put, del):");

@@ -1,10 +1,11 @@
 /** What stops a move until the operator accepts it by name: a wider access, a loss of data or history, or a refusal of today's use. */
-import { readFileSync } from "node:fs";
+
 import { isPublicHost, splitAddress } from "../../base/address.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { LIMITS } from "../../core/server/terms/config.js";
 import { refusal } from "../../terminal/errors.js";
 import { type Flags, oneOf } from "../../terminal/flags.js";
+import { readInput } from "../../terminal/input/file.js";
 import { warn } from "../../terminal/output/print.js";
 import type { Demand, Service } from "./service.js";
 
@@ -30,7 +31,9 @@ function isSame(old: Value, next: Value): boolean {
 
 function isSameFile(old: string | undefined, next: string | undefined): boolean {
   try {
-    return old === next || (old !== undefined && next !== undefined && readFileSync(old).equals(readFileSync(next)));
+    return (
+      old === next || (old !== undefined && next !== undefined && readInput(old, "certificates").equals(readInput(next, "certificates")))
+    );
   } catch {
     return false; // one that cannot be read may have any content
   }

@@ -1,4 +1,5 @@
 /** Asks etcd itself whether it serves with the settings of its service: starts it alone, and calls it as the operator and its peers will. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
@@ -9,6 +10,7 @@ import { asksForTls, lowestAddress, splitAddress } from "../../base/address.js";
 import { Caller } from "../../client/calls/caller.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { KV } from "../../client/wire/etcd.js";
+import { readInput } from "../../terminal/input/file.js";
 import { warn } from "../../terminal/output/print.js";
 import type { ConnectionOptions } from "../common/connect/options.js";
 import { knock } from "../mirror/ports.js";
@@ -137,7 +139,7 @@ async function callAsOperator(
 
 function callAsPeer({ peerUrls }: TrialSettings, { config: { peerCertificate } }: Member): Promise<string | undefined> {
   const { cert = "", key = "" } = peerCertificate?.dialling ?? peerCertificate ?? {};
-  const options = { cert: readFileSync(cert), key: readFileSync(key), rejectUnauthorized: false, agent: false };
+  const options = { cert: readInput(cert, "certificates"), key: readInput(key, "certificates"), rejectUnauthorized: false, agent: false };
   return new Promise((resolve) => {
     get(`${peerUrls[0]}/version`, { ...options, signal: AbortSignal.timeout(START_MS) }, (answer) => resolve(void answer.resume())).on(
       "error",

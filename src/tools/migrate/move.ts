@@ -8,11 +8,13 @@
  *
  * One rename makes the switch: that of new/member. A switch that was killed before it is taken back, and one killed after it is finished.
  */
-import { closeSync, constants, copyFileSync, existsSync, fstatSync, openSync, readFileSync } from "node:fs";
+
+import { closeSync, constants, copyFileSync, existsSync, fstatSync, openSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Summary } from "../../core/offline/state-summary.js";
 import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
 import { refusal } from "../../terminal/errors.js";
+import { readInput } from "../../terminal/input/file.js";
 import { syncPath, writeWholeSync } from "../../terminal/output/whole-file.js";
 import { makeFolder, moveAll, namesIn, remove } from "./files.js";
 import type { Folders } from "./folders.js";
@@ -96,7 +98,7 @@ export class Move {
     const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW); // a link could lead to a file of another owner
     try {
       const { uid, gid } = fstatSync(descriptor);
-      return { record: JSON.parse(readFileSync(descriptor, "utf8")), owner: { uid, gid } };
+      return { record: JSON.parse(readInput(descriptor, "settings").toString()), owner: { uid, gid } };
     } catch (error) {
       throw error instanceof SyntaxError ? refusal(`${path} is damaged`, `moving ${this.folder} away; it may hold old files`) : error;
     } finally {

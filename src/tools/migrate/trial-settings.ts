@@ -2,7 +2,8 @@
  * The settings of etcd's service, changed so that it runs alone, on scratch files and free loopback ports. Each value stays in its flag,
  * variable or key, and keeps its form, so that etcd objects to whatever it would in the service. No written path and no address may be left.
  */
-import { accessSync, constants, existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+
+import { accessSync, constants, existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseAllDocuments, stringify } from "yaml";
@@ -13,6 +14,7 @@ import { readConfigFile } from "../../main/settings/sources/files.js";
 import { refusal } from "../../terminal/errors.js";
 import { camelCase } from "../../terminal/flags.js";
 import { decodeText } from "../../terminal/input/decode.js";
+import { readInput } from "../../terminal/input/file.js";
 import { strayAt } from "../../terminal/output/text.js";
 import type { Member } from "./member.js";
 import { etcdFileOf } from "./service.js";
@@ -113,7 +115,7 @@ function logFileFor(path: string, folder: string): string {
 function standIn(name: string, text: string, { folder, ports, workingDir, authority }: Scratch): string {
   if (name.endsWith("trusted-ca-file") && existsSync(resolve(workingDir, text))) {
     const copy = join(mkdtempSync(join(folder, "ca-")), basename(text));
-    writeFileSync(copy, Buffer.concat([readFileSync(resolve(workingDir, text)), Buffer.from(`\n${authority}`)]));
+    writeFileSync(copy, Buffer.concat([readInput(resolve(workingDir, text), "certificates"), Buffer.from(`\n${authority}`)]));
     return copy;
   }
   if (name.endsWith("-urls")) {

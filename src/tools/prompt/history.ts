@@ -1,7 +1,8 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
-import { readFileSync } from "node:fs";
+
 import { join } from "node:path";
 import { type Environment, variable } from "../../terminal/flags.js";
+import { readInput } from "../../terminal/input/file.js";
 import { homeDirectory } from "../../terminal/input/path.js";
 import { writeThrough } from "../../terminal/output/whole-file.js";
 
@@ -16,13 +17,13 @@ export function historyPath(environment: Environment): string {
 /** The newest line first, as readline wants it. */
 export function loadHistory(path: string): string[] {
   try {
-    const lines = readFileSync(path, "utf8").split("\n");
+    const lines = readInput(path, "promptHistory").toString().split("\n");
     return lines
       .filter((line) => line !== "")
       .slice(-HISTORY_MAX)
       .reverse();
   } catch {
-    return []; // the file is missing or unreadable
+    return []; // the file is missing, unreadable or too large
   }
 }
 

@@ -2,10 +2,12 @@
  * The files of `synod up` in its data directory. cluster.json describes the cluster. up.json lists the running processes, and locks the
  * directory against a second `up`. It must never remove a file that it does not know.
  */
-import { existsSync, readdirSync, readFileSync, realpathSync, rmdirSync, rmSync, statSync, unlinkSync } from "node:fs";
+
+import { existsSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../base/errors.js";
 import { CliError, EXIT, refusal } from "../../terminal/errors.js";
+import { readInput } from "../../terminal/input/file.js";
 import { writeWholeSync } from "../../terminal/output/whole-file.js";
 import { dataDirFlag, ENDPOINTS_NAME } from "../common/connect/local-cluster.js";
 import { makeDirectories } from "./directories.js";
@@ -175,7 +177,7 @@ function writeJson(path: string, file: ClusterFile | UpFile, existing: Existing 
 
 function parseJson(path: string): unknown {
   try {
-    return JSON.parse(readFileSync(path, "utf8"));
+    return JSON.parse(readInput(path, "settings").toString());
   } catch {
     return undefined; // absent or damaged; the caller decides whether that matters
   }

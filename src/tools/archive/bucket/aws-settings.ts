@@ -3,11 +3,13 @@
  * It must never ask the network or run a program for them, nor quote a value in an error. Of a role it only tells where to get it.
  * AWS's library has a reader of these files too, which skips an unreadable file, and names in capitals, in silence.
  */
-import { existsSync, readFileSync } from "node:fs";
+
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { badArgument, reasonOf } from "../../../terminal/errors.js";
 import type { Environment } from "../../../terminal/flags.js";
 import { decodeText } from "../../../terminal/input/decode.js";
+import { type InputKind, readInput } from "../../../terminal/input/file.js";
 import { homeDirectory } from "../../../terminal/input/path.js";
 import type { ProxySettings } from "./proxy.js";
 
@@ -68,7 +70,7 @@ export function readAwsSettings(env: Environment): AwsSettings {
     throw badArgument("the endpoint for S3 must be http://HOST or https://HOST, without credentials", "AWS_ENDPOINT_URL=https://HOST:PORT");
   }
   const bundle = variable("AWS_CA_BUNDLE") ?? profile.get("ca_bundle");
-  const authorities = bundle && readText(bundle);
+  const authorities = bundle && readText(bundle, "certificates");
   if (authorities?.includes("-----BEGIN ") === false) {
     throw badArgument(`${bundle} does not exist, or holds no certificate`, "AWS_CA_BUNDLE with a PEM file");
   }
@@ -182,7 +184,7 @@ function readSections(path: string): ReadonlyMap<string, Section> {
   const sections = new Map<string, Section>();
   let section: Section = new Map();
   let parent: { readonly name: string; readonly indent: number } | undefined;
-  for (const line of readText(path).split("\n")) {
+  for (const line of readText(path, "settings").split("\n")) {
     const title = /^\s*\[(.*?)\]/.exec(line)?.[1]?.replace(/["']/g, "").trim().replace(/\s+/g, " ");
     const [, { length: indent } = "", key, rest = ""] = /^(\s*)(\w+)\s*[=:](.*)/.exec(line) ?? [];
     if (title !== undefined) {
@@ -207,10 +209,10 @@ function readSections(path: string): ReadonlyMap<string, Section> {
 }
 
 /** A file in a directory that we may not enter, as in another user's home after `sudo`, counts as not there. */
-function readText(path: string): string {
+function readText(path: string, kind: InputKind): string {
   let bytes: Uint8Array;
   try {
-    bytes = existsSync(path) ? readFileSync(path) : new Uint8Array(0);
+    bytes = existsSync(path) ? readInput(path, kind) : new Uint8Array(0);
   } catch (error) {
     throw badArgument(`cannot read ${path}: ${reasonOf(error)}`, "a file that this user may read");
   }

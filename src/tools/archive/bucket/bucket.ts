@@ -1,6 +1,9 @@
 /** What every kind of bucket provides. */
 import type { Environment } from "../../../terminal/flags.js";
 
+/** The largest object that is read. It is the most that Node reads from a file at once. */
+export const OBJECT_BYTES_MAX = 2000 * 2 ** 20;
+
 export type StoredObject = { readonly name: string; readonly size: number };
 
 /** `isVersioned`: the bucket keeps what is replaced or deleted. */

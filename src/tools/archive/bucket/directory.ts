@@ -1,11 +1,13 @@
 /** A bucket in a directory: each object is a file that only this user may read. */
+
 import { randomUUID } from "node:crypto";
 import { readdir, readFile, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { checkSize, InputTooLarge } from "../../../base/limited-input.js";
 import { NodeFileSystem } from "../../../main/adapters/node-file-system.js";
 import { reasonOf } from "../../../terminal/errors.js";
 import { writeWhole } from "../../../terminal/output/whole-file.js";
-import type { Bucket, Receipt, StoredObject } from "./bucket.js";
+import { type Bucket, OBJECT_BYTES_MAX, type Receipt, type StoredObject } from "./bucket.js";
 import { forEachEntry, ifMissing, walkFiles } from "./directory-walk.js";
 import { BucketFailure } from "./failure.js";
 
@@ -45,7 +47,7 @@ export class DirectoryBucket implements Bucket {
   }
 
   get(name: string): Promise<Uint8Array | undefined> {
-    return this.attempt("read", name, (path) => readFile(path).catch(ifMissing));
+    return this.attempt("read", name, (path) => readObject(path).catch(ifMissing));
   }
 
   async *pages(prefix: string, after = ""): AsyncGenerator<readonly StoredObject[]> {
@@ -110,8 +112,15 @@ export class DirectoryBucket implements Bucket {
   }
 }
 
+/** A pipe or a device may never end, and is no object. It reads as an empty one, which is damaged. */
+async function readObject(path: string): Promise<Uint8Array> {
+  const facts = await stat(path);
+  checkSize(facts.size, OBJECT_BYTES_MAX);
+  return facts.isFile() || facts.isDirectory() ? await readFile(path) : new Uint8Array();
+}
+
 function failureOf(verb: string, path: string, cause: unknown): BucketFailure {
-  const kind = REFUSALS.includes(reasonOf(cause)) ? "refused" : "unavailable";
+  const kind = REFUSALS.includes(reasonOf(cause)) || cause instanceof InputTooLarge ? "refused" : "unavailable";
   return new BucketFailure(kind, `cannot ${verb} ${path}: ${reasonOf(cause)}`, {
     code: `${verb} ${reasonOf(cause)}`,
     hint: REMEDIES[reasonOf(cause)],

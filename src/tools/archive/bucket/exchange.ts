@@ -2,12 +2,15 @@
  * Carries the requests of AWS's library, through a proxy if the settings name one. The library's own transport knows no proxy, and hands
  * on an answer before it is whole.
  */
+
 import { type ClientRequest, request as http, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { request as https, type RequestOptions } from "node:https";
 import { isIP, type Socket } from "node:net";
 import { Readable } from "node:stream";
 import { checkServerIdentity } from "node:tls";
+import { checkSize, gatherWithin } from "../../../base/limited-input.js";
 import type { AwsSettings } from "./aws-settings.js";
+import { OBJECT_BYTES_MAX } from "./bucket.js";
 import { buildQueryString, type HttpRequest, HttpsProxyAgent } from "./libraries.js";
 import { hostOf, proxyFor } from "./proxy.js";
 
@@ -38,7 +41,7 @@ async function exchange(wanted: HttpRequest, route: Route, signal: AbortSignal |
         status: response.statusCode ?? 0,
         headers: response.headers,
         // A proxy that wants a login may close without reading the request, and that reset cuts its own page off.
-        body: Buffer.concat(response.statusCode === 407 ? [] : await response.toArray()),
+        body: response.statusCode === 407 ? Buffer.alloc(0) : await bodyOf(response, wanted),
       });
       // While it waits for a tunnel, a request has no socket, and notices neither its timeout nor its signal.
       unanswered = setTimeout(() => reject("ETIMEDOUT"), IDLE_MS);
@@ -54,6 +57,12 @@ async function exchange(wanted: HttpRequest, route: Route, signal: AbortSignal |
     request.destroy(); // ends what is still under way; a finished request has given its connection back
     ended.abort();
   }
+}
+
+async function bodyOf(response: IncomingMessage, { method }: HttpRequest): Promise<Buffer> {
+  checkSize(method === "HEAD" ? 0 : Number(response.headers["content-length"] ?? 0), OBJECT_BYTES_MAX);
+  const bytes = await gatherWithin(response, OBJECT_BYTES_MAX);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 function open(wanted: HttpRequest, route: Route, signal: AbortSignal | undefined, ended: AbortSignal): ClientRequest {

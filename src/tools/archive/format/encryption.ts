@@ -2,11 +2,12 @@
  * Encrypts to age keys (age-encryption.org), so that the archiver holds no key that opens its archive. The library loads on use.
  * Its errors about a key quote the key, so they must never be passed on.
  */
-import { readFile } from "node:fs/promises";
+
 import { setImmediate } from "node:timers/promises";
 import { messageOf } from "../../../client/checks.js";
 import { badArgument, CliError, EXIT, reasonOf } from "../../../terminal/errors.js";
 import { decodeText } from "../../../terminal/input/decode.js";
+import { readInput } from "../../../terminal/input/file.js";
 
 /** Gives an age file. */
 export type Encrypt = (bytes: Uint8Array) => Promise<Uint8Array>;
@@ -83,9 +84,12 @@ async function readKeys(path: string): Promise<readonly string[]> {
   if (path.match(PRIVATE_KEY) !== null) {
     throw badArgument("the identity is a key, not the name of its file: other users can read a command line", "--identity FILE");
   }
-  const bytes = await readFile(path).catch((error) => {
+  let bytes: Uint8Array;
+  try {
+    bytes = readInput(path, "settings");
+  } catch (error) {
     throw badArgument(`cannot read the identity file ${path}: ${reasonOf(error)}`, "--identity with the file that age-keygen wrote");
-  });
+  }
   const text = decodeText(bytes, path);
   const keys = text.replace(/#.*/g, "").match(PRIVATE_KEY);
   if (keys !== null) {

@@ -4,10 +4,13 @@
  *
  * Names and headers show revisions, times, sizes and the cluster's id, but no key, value, lease or user.
  */
+
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
-import { constants, gunzip, gzip } from "node:zlib";
+import { constants, createGunzip, gunzip, gzip } from "node:zlib";
 import { ByteReader, MalformedBytes } from "../../../base/bytes.js";
+import { codeOf } from "../../../base/errors.js";
+import { InputTooLarge, piecesWithin } from "../../../base/limited-input.js";
 import type { Bucket } from "../bucket/bucket.js";
 import type { Decrypt, Encrypt } from "./encryption.js";
 
@@ -20,6 +23,10 @@ export const OBJECT_BYTES_MIN = 128;
 const NEWLINE = 0x0a;
 /** Twice a piece. The size that a gzip states is not checked until it is unpacked. */
 const CHUNK_BYTES_MAX = 16 * 2 ** 20;
+/** Eight times the size at which pieces and parts are cut. */
+const USUAL_CONTENT_BYTES_MAX = 64 * 2 ** 20;
+/** A part holds whole revisions, and one may delete tens of millions of keys. A buffer of Node 20 holds 4 GiB. */
+const PART_CONTENT_BYTES_MAX = 4000 * 2 ** 20;
 
 /** The digest of a timeline's history up to a revision: see `beginDigest`. */
 export type Link = readonly [revision: number, digest: string];
@@ -203,11 +210,29 @@ export async function readIfWhole<K extends Header["kind"]>(bucket: Bucket, name
 }
 
 /** The content of a part or a piece. `decrypt` is called only if the object is encrypted. */
-export async function unpack({ isEncrypted, body }: Checked, decrypt: Decrypt): Promise<Uint8Array> {
+export async function unpack({ header, isEncrypted, body }: Checked, decrypt: Decrypt): Promise<Uint8Array> {
   const zipped = isEncrypted ? await decrypt(body) : body;
-  return promisify(gunzip)(zipped, { chunkSize: chunkBytesFor(zipped) }).catch(() => {
-    throw new MalformedBytes("its body is not gzipped");
-  });
+  try {
+    return await gunzipWithin(zipped, header.kind === "part" ? PART_CONTENT_BYTES_MAX : USUAL_CONTENT_BYTES_MAX);
+  } catch (error) {
+    throw new MalformedBytes(error instanceof InputTooLarge ? `unpacked, ${error.message}` : "its body is not gzipped");
+  }
+}
+
+/** A few bytes of gzip can hold any amount. So an unusually large content is first measured, without being kept. */
+async function gunzipWithin(zipped: Uint8Array, bytesMax: number): Promise<Uint8Array> {
+  try {
+    return await promisify(gunzip)(zipped, { chunkSize: chunkBytesFor(zipped), maxOutputLength: USUAL_CONTENT_BYTES_MAX });
+  } catch (error) {
+    if (codeOf(error) !== "ERR_BUFFER_TOO_LARGE") {
+      throw error;
+    }
+  }
+  let bytes = 0;
+  for await (const piece of piecesWithin(createGunzip({ chunkSize: 2 ** 20 }).end(zipped), bytesMax)) {
+    bytes += piece.length;
+  }
+  return await promisify(gunzip)(zipped, { chunkSize: bytes + constants.Z_MIN_CHUNK });
 }
 
 /**

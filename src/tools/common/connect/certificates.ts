@@ -1,7 +1,9 @@
 /** The files of --cacert, --cert and --key. A command keeps their paths, so that renewed files need no restart. */
+
 import type { TlsOptions } from "../../../client/api.js";
 import { badArgument, reasonOf } from "../../../terminal/errors.js";
 import { decodeText } from "../../../terminal/input/decode.js";
+import { readInput } from "../../../terminal/input/file.js";
 import { readPath } from "../../../terminal/input/path.js";
 import { isRereadable } from "../../../terminal/input/rereadable.js";
 import { warn } from "../../../terminal/output/print.js";
@@ -28,7 +30,7 @@ function openPem({ text, where }: Given): () => string {
     }
   };
   const path = attempt(() => readPath(text, where, warn));
-  const read = (): string => attempt(() => decodeText(process.getBuiltinModule("node:fs").readFileSync(path), "the file"));
+  const read = (): string => attempt(() => decodeText(readInput(path, "certificates"), "the file"));
   const first = read();
   const reread = (): string => {
     const pem = read();

@@ -5,10 +5,11 @@ import { shellWord } from "../../../terminal/as-typed.js";
 import { badArgument, CliError, fileFailure, reasonOf, refusal } from "../../../terminal/errors.js";
 import { type Environment, variable } from "../../../terminal/flags.js";
 import { decodeText } from "../../../terminal/input/decode.js";
+import { readInput } from "../../../terminal/input/file.js";
 import { homeDirectory } from "../../../terminal/input/path.js";
 import { writeWholeSync } from "../../../terminal/output/whole-file.js";
 
-const { existsSync, mkdirSync, readFileSync, rmdirSync } = process.getBuiltinModule("node:fs");
+const { existsSync, mkdirSync, rmdirSync } = process.getBuiltinModule("node:fs");
 
 /** Others hold the lock only while they write the file. */
 const LOCK_WAIT_MS = 10_000;
@@ -29,7 +30,7 @@ export function readContexts(environment: Environment): Contexts {
     return { contexts: new Map() };
   }
   try {
-    const file = JSON.parse(decodeText(readFileSync(path), "the file")) as { current?: string; contexts: Record<string, Context> };
+    const file = JSON.parse(decodeText(readInput(path, "settings"), "the file")) as { current?: string; contexts: Record<string, Context> };
     if (Object.values(file.contexts).some((context) => typeof context["endpoints"] !== "string")) {
       throw new Error("a context has no endpoints");
     }

@@ -2,11 +2,13 @@
  * Finds the cluster on this machine for commands that name no servers, even while its first server is dead.
  * It must never lead to another cluster that happens to listen nearby.
  */
+
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import { Caller } from "../../../client/calls/caller.js";
 import { type CallerOptions, dialled } from "../../../client/calls/settings.js";
 import { Cluster } from "../../../client/wire/etcd.js";
+import { readInput } from "../../../terminal/input/file.js";
 import type { Given } from "./options.js";
 
 /** The data directory of `synod up`. */
@@ -30,7 +32,7 @@ export function dataDirFlag(shown: string): string {
 export function endpointsOfUp(): Given | undefined {
   const where = `${DEFAULT_DATA_DIR}/${ENDPOINTS_NAME}`;
   try {
-    return { text: process.getBuiltinModule("node:fs").readFileSync(where, "utf8"), where };
+    return { text: readInput(where, "settings").toString(), where };
   } catch {
     return undefined; // no cluster runs here
   }
