@@ -1,6 +1,6 @@
 /**
  * Checks that equal slots mean equal states (invariant 21). It regularly compares the servers with each other and with the model, and also
- * compares the hashes of snapshots. It must change nothing.
+ * compares the hashes of snapshots, and what the servers would export. It must change nothing.
  */
 import type { Hash64 } from "../../../src/base/hash64.js";
 import type { KvStore } from "../../../src/core/kv/kv-store.js";
@@ -9,6 +9,7 @@ import type { Engine } from "../../engine/engine.js";
 import { seconds } from "../../narrate/words.js";
 import { type Observer, Violation } from "../../observer.js";
 import { compareState } from "./durability.js";
+import { compareExports } from "./exports.js";
 import type { Replay } from "./replay.js";
 
 /** The parts of a cluster that this checker uses. */
@@ -21,12 +22,16 @@ export interface Observed {
 /** The time between two checks. */
 const EVERY_MICROS = 2_000_000;
 
+/** An export reads the whole store, so only every fifth check makes them. */
+const EXPORT_EVERY_CHECKS = 5;
+
 type StateSample = { readonly hash: Hash64; readonly server: number; readonly at: number };
 
 /** Remembers the first state hash seen after each slot. */
 export class StateChecker implements Observer {
   private readonly replay: Replay;
   private readonly samples = new Map<number, StateSample>();
+  private checks = 0;
   /** Times that two servers were found at the same slot. */
   comparisons = 0;
 
@@ -49,14 +54,19 @@ export class StateChecker implements Observer {
 
   /** Compares all servers that are between two batches. Before slot 1, one may not have learned the origin yet. */
   check({ engine, machines }: Observed): void {
+    const settled = new Map<number, KvStore>();
     for (const [index, { server }] of machines.entries()) {
       const store = server?.store;
       if (store !== undefined && !store.busy && store.appliedSlot > 0) {
+        settled.set(index, store);
         this.see(engine.now, index, store.appliedSlot, store.stateHash());
         if (store.appliedSlot === this.replay.slot) {
           compareState(this.replay.model, index, store);
         }
       }
+    }
+    if (++this.checks % EXPORT_EVERY_CHECKS === 0) {
+      compareExports(settled);
     }
   }
 

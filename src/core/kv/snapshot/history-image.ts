@@ -32,9 +32,10 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
     users: listUsers(auth),
     isFenced,
     *versions(): Paced<Pair> {
+      // etcd's hash covers the order within a revision. Rows differ between servers, so only the keys may decide it.
       oldRows ??= yield* sorted(
         rowsAt(mvcc, oldestRevision, compactedRevision),
-        (a, b) => versions.revisionOf(a) - versions.revisionOf(b) || a - b,
+        (a, b) => versions.revisionOf(a) - versions.revisionOf(b) || versions.compareKeys(a, b),
       );
       for (const row of oldRows) {
         yield mvcc.lentPairOf(row);
