@@ -47,7 +47,8 @@ export const compare = storeCommand({
     }
     if (save !== undefined) {
       const inventory = await takeInventory(caller, prefix ?? "", await revisionOf(caller, prefix ?? ""));
-      await print([`Saved ${summaryOf(inventory, await saveInventory(inventory, save, interruption()))} to ${save}`]);
+      const keys = await saveInventory(inventory, save, interruption());
+      await print([`Saved ${summaryOf(inventory, keys, Object.keys(inventory.leases).length)} to ${save}`]);
       return EXIT.ok;
     }
     if (file !== undefined) {
@@ -81,10 +82,11 @@ export async function compareWith({ caller, flags }: Pick<Job, "caller" | "flags
     const text = ours && theirs ? differenceOf(ours, theirs, isValuesOnly, where) : `only ${ours ? "here" : where}`;
     await report(text === undefined ? "" : `key ${printable(textOf(Buffer.from(key, "latin1")))}`, text);
   }
-  let ignored = 0;
+  let [leases, ignored] = [0, 0];
   for (const id of isValuesOnly ? [] : Object.keys({ ...here.leases, ...there.leases })) {
     const [ours, theirs] = [here.leases[id], there.leases[id]];
     if (ours && theirs) {
+      leases++;
       await report(`lease ${id}`, contrast("TTL", ours, theirs, where));
     } else if (ignoresLater) {
       ignored++;
@@ -96,13 +98,13 @@ export async function compareWith({ caller, flags }: Pick<Job, "caller" | "flags
     note(`Not compared: ${counted(newest - here.revision, "later revision")}, and ${counted(ignored, "lease")} that began or ended.`);
   }
   const shown = differences > DIFFERENCES_SHOWN ? `; the first ${DIFFERENCES_SHOWN} are shown` : "";
-  const same = isValuesOnly ? `the values of ${counted(keys, "key")}` : summaryOf(there, keys);
+  const same = isValuesOnly ? `the values of ${counted(keys, "key")}` : summaryOf(there, keys, leases);
   await print([
     differences === 0 ? `Identical: ${same}` : `NOT identical: ${counted(differences, "difference")} in ${counted(keys, "key")}${shown}`,
   ]);
   return differences === 0 ? EXIT.ok : EXIT.error;
 }
 
-function summaryOf({ prefix, leases, revision }: Inventory, keys: number): string {
-  return `${counted(keys, "key")}${prefix === "" ? ` and ${counted(Object.keys(leases).length, "lease")}` : ""} at revision ${revision}`;
+function summaryOf({ prefix, revision }: Inventory, keys: number, leases: number): string {
+  return `${counted(keys, "key")}${prefix === "" ? ` and ${counted(leases, "lease")}` : ""} at revision ${revision}`;
 }

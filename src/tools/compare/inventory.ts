@@ -7,6 +7,7 @@ import { badInput, fileFailure } from "../../terminal/errors.js";
 import { decodeLines } from "../../terminal/input/decode.js";
 import { bytesOf } from "../../terminal/output/text.js";
 import { writeWhole } from "../../terminal/output/whole-file.js";
+import { inGroups } from "../common/in-groups.js";
 
 /** One key. `key` is its `idOf`, `value` a SHA-256 hash, `lease` an id in hex. */
 export type Item = {
@@ -34,6 +35,8 @@ const END = '"end"';
 const WRITE_CHARACTERS = 65_536;
 /** etcd counts all remaining keys for each page, so small pages make a large store slow to read. */
 const PAGE_BYTES = 8 * 1024 * 1024;
+/** A follower of etcd forwards each open question about a lease to its leader over a connection of its own. */
+const LEASE_CALLS_MAX = 16;
 
 /** The newest revision of the store. */
 export async function revisionOf(caller: Pick<Caller, "read">, prefix: string): Promise<number> {
@@ -41,9 +44,9 @@ export async function revisionOf(caller: Pick<Caller, "read">, prefix: string): 
 }
 
 /** The store's keys at `revision`, and the leases that it has now. */
-export async function takeInventory(caller: Caller, prefix: string, revision: number): Promise<Inventory> {
+export async function takeInventory(caller: Pick<Caller, "read">, prefix: string, revision: number): Promise<Inventory> {
   const ids = prefix === "" ? (await caller.read(Lease.leases, {})).leases : [];
-  const times = await Promise.all(ids.map(({ id }) => caller.read(Lease.timeToLive, { id })));
+  const times = await inGroups(ids, LEASE_CALLS_MAX, ({ id }) => caller.read(Lease.timeToLive, { id }));
   const leases = Object.fromEntries(times.filter(({ grantedTtl }) => grantedTtl > 0).map(({ id, grantedTtl }) => [hexId(id), grantedTtl]));
   return { prefix, revision, leases, items: itemsOf(caller, prefix, revision) };
 }

@@ -3,6 +3,7 @@
 import { hasServerCode } from "../../client/calls/call-error.js";
 import { hasCode } from "../../client/checks.js";
 import { Lease } from "../../client/wire/etcd.js";
+import { inGroups } from "../common/in-groups.js";
 import { hexId } from "../compare/inventory.js";
 import type { Change } from "./change.js";
 import { type Mirror, pause } from "./mirror.js";
@@ -25,7 +26,7 @@ type Held = { readonly id: bigint; readonly ttl: number; renewedAt: number };
 
 /** The leases of a store, with those that have run out behind a fence. */
 export async function readLeases(side: Side): Promise<LeaseTimes> {
-  const times = await inGroups(await listLeases(side), async (id) => [id, await ttlOf(side, id)] as const);
+  const times = await inGroups(await listLeases(side), CALLS_AT_ONCE, async (id) => [id, await ttlOf(side, id)] as const);
   return new Map(times.filter(([, ttl]) => ttl > 0));
 }
 
@@ -47,7 +48,7 @@ export class Leases {
         this.held.delete(id);
       }
     }
-    await inGroups([...ids], (id) => this.takeOver(id));
+    await inGroups([...ids], CALLS_AT_ONCE, (id) => this.takeOver(id));
   }
 
   /** Renews each lease after a third of its time, the most urgent first. */
@@ -65,6 +66,7 @@ export class Leases {
   async renewAll(): Promise<void> {
     await inGroups(
       [...this.held.values()].sort((a, b) => b.ttl - a.ttl),
+      CALLS_AT_ONCE,
       (lease) => this.renew(lease),
     );
     this.throwIfLapsed();
@@ -87,7 +89,7 @@ export class Leases {
   /** Grants the leases that these revisions are the first to name. */
   async provideFor(changes: readonly Change[]): Promise<void> {
     const ids = new Set(changes.flatMap(({ puts }) => puts.map(({ lease }) => lease).filter((id) => id !== 0n && !this.held.has(id))));
-    await inGroups([...ids], async (id) => this.grant(id, (await ttlOf(this.mirror.source, id)) || GONE_TTL_SECONDS));
+    await inGroups([...ids], CALLS_AT_ONCE, async (id) => this.grant(id, (await ttlOf(this.mirror.source, id)) || GONE_TTL_SECONDS));
   }
 
   /** The target lacks one of the leases of this revision. */
@@ -104,7 +106,7 @@ export class Leases {
     await this.adopt();
     const differing = (): bigint[] =>
       [...new Set([...wanted.keys(), ...this.held.keys()])].filter((id) => wanted.get(id) !== this.held.get(id)?.ttl);
-    await inGroups(differing(), async (id) => {
+    await inGroups(differing(), CALLS_AT_ONCE, async (id) => {
       const ttl = wanted.get(id);
       if (this.held.has(id)) {
         if ((await target.read(Lease.timeToLive, { id, keys: true })).keys.length > 0) {
@@ -197,12 +199,4 @@ function listLeases(side: Side): Promise<readonly bigint[]> {
 /** 0 if the lease is gone. */
 async function ttlOf(side: Side, id: bigint): Promise<number> {
   return (await side.read(Lease.timeToLive, { id })).grantedTtl;
-}
-
-async function inGroups<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<readonly R[]> {
-  const results: R[] = [];
-  for (let at = 0; at < items.length; at += CALLS_AT_ONCE) {
-    results.push(...(await Promise.all(items.slice(at, at + CALLS_AT_ONCE).map(work))));
-  }
-  return results;
 }

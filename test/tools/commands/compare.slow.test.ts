@@ -3,7 +3,10 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Caller } from "../../../src/client/calls/caller.js";
 import { connect } from "../../../src/client/index.js";
+import { Lease } from "../../../src/client/wire/etcd.js";
+import { takeInventory } from "../../../src/tools/compare/inventory.js";
 import { LACKS_ETCD } from "../../support/etcd.js";
 import { runProgram, SYNODCTL } from "../../support/processes.js";
 import { withBoth } from "../../support/stores.js";
@@ -55,6 +58,8 @@ test("compare names every kind of difference, and finds none between equal store
     match(await run("compare --file before --ignore-later", etcd), /^1 the store: revision 144 here, 148 in before\n/);
     await here.deleteRange({ prefix: "many/" });
     match(await run("compare --file before"), /^1 (.*\n){100}NOT identical: 141 differences in 143 keys; the first 100 are shown\n$/);
+    await lease.release();
+    match(await run("compare --file before --ignore-later"), /^0 Identical: 143 keys and 0 leases .*\nNot compared: .* and 1 lease /);
 
     writeFileSync(join(cwd, "cut"), saved.slice(0, saved.lastIndexOf('"end"')));
     match(await run("compare --file cut", etcd), /^3 Error: cut is damaged or cut short/);
@@ -63,5 +68,19 @@ test("compare names every kind of difference, and finds none between equal store
     match(await run("compare --file notes"), /^3 Error: notes was not written by compare/);
     match(await run("compare --file missing"), /^6 Error: missing cannot be read: ENOENT/);
     match(await run("compare"), /^128 Error: compare needs one of/);
+    await asksForFewLeasesAtOnce(etcd);
   }),
 );
+
+/** A follower of etcd opens a connection to its leader for each open question about a lease. */
+async function asksForFewLeasesAtOnce(endpoint: string): Promise<void> {
+  await using caller = new Caller([endpoint], { timeoutMs: PATIENCE_MS });
+  await Promise.all(Array.from({ length: 50 }, (_, at) => caller.writeOnce(Lease.grant, { id: BigInt(at + 1), ttl: 600 })));
+  let [open, openMax] = [0, 0];
+  const read: Caller["read"] = (...call) => {
+    openMax = Math.max(openMax, ++open);
+    return caller.read(...call).finally(() => open--);
+  };
+  const { leases } = await takeInventory({ read }, "", 1);
+  deepEqual([Object.keys(leases).length, openMax], [50, 16]);
+}

@@ -1,4 +1,5 @@
 /** Compares the keys of a running cluster with an earlier state, and lists the writes that bring that state back. It writes nothing. */
+
 import type { Caller } from "../../../client/calls/caller.js";
 import { hasCode } from "../../../client/checks.js";
 import { readPages } from "../../../client/store/reads.js";
@@ -7,6 +8,7 @@ import type { Span } from "../../../client/wire/keys.js";
 import type { KvStore } from "../../../core/kv/kv-store.js";
 import type { Pair } from "../../../core/kv/model.js";
 import { textOf } from "../../../terminal/output/text.js";
+import { inGroups } from "../../common/in-groups.js";
 
 /** Calls at a time, when asking whether leases live. */
 const LEASE_CALLS_MAX = 32;
@@ -69,9 +71,7 @@ async function livingOf(caller: Caller, leases: readonly bigint[]): Promise<Read
       living.add(id);
     }
   };
-  for (let at = 0; at < leases.length; at += LEASE_CALLS_MAX) {
-    await Promise.all(leases.slice(at, at + LEASE_CALLS_MAX).map(ask));
-  }
+  await inGroups(leases, LEASE_CALLS_MAX, ask);
   return living;
 }
 
