@@ -16,6 +16,8 @@ const EXPECTED = "member.expected";
 export const GUARDS_EXPECTED = "snap.expected";
 /** Present while `synod migrate` exchanges the files of the two stores. */
 export const SWITCHING = "member.switching";
+/** In the folder `member` that `synod migrate` makes for etcd. It tells those files from a restore that is meant for Synod. */
+export const MOVED_TO_ETCD = "moved-to-etcd";
 /** Names that appear only beside a store, and after it. */
 const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|ballast|log-end|force-new-cluster\.used|before-force-\d+)$/;
 const SIGN_OF_STORE = /^(synod-(format|unfinished)|wal-\d{8,}\.log|snapshot-\d{16}\.snap|forced\.(built|cleared))$/;

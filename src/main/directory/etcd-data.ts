@@ -1,6 +1,7 @@
 /**
- * etcd's files in a data directory. Those that its `snapshot restore` has just made are converted, and set aside. Any others are refused
- * and never touched, not even by a lock: once etcd has run, its database may lack writes that only its log has.
+ * etcd's files in a data directory. Those that its `snapshot restore` has just made are converted, and set aside, unless a move to etcd has
+ * made them. Any others are refused and never touched, not even by a lock: once etcd has run, its database may lack writes that only its
+ * log has.
  */
 
 import { lowestAddress } from "../../base/address.js";
@@ -11,7 +12,7 @@ import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { address } from "../../paxos/terms/ids.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
-import { GUARDS_EXPECTED, guardMember, holdsStore, MEMBER, namesIn } from "./data-directory.js";
+import { GUARDS_EXPECTED, guardMember, holdsStore, MEMBER, MOVED_TO_ETCD, namesIn } from "./data-directory.js";
 import { BUILT, OLD, replaceFiles } from "./force-new-cluster.js";
 
 const ETCD_FILE = /^db$|\.(snap|db|wal|tmp)$/;
@@ -44,6 +45,14 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
       remedy:
         `Nothing was changed. To go on with Synod's data, move ${etcds} away${mark}: what etcd has written is not in it. ` +
         "To go on with etcd's, make a new directory from a snapshot of etcd with `synod snapshot restore`.",
+    });
+  }
+  if (names.includes(MOVED_TO_ETCD)) {
+    throw new StorageFailure("foreign", "this directory holds the data of etcd, to which `synod migrate` has moved this member", {
+      path: dataDir,
+      remedy:
+        "Nothing was changed. Start etcd, and disable Synod's service. To give that move up, run `synod migrate undo --to etcd`. " +
+        `Move a running etcd with \`synod migrate\`. If you have restored a snapshot here since, delete ${member}/${MOVED_TO_ETCD}.`,
     });
   }
   const founders = members?.flatMap(({ peerUrls }) => lowestAddress(peerUrls) ?? []).map(address) ?? [];

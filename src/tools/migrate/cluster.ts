@@ -3,7 +3,8 @@
 import { lowestAddress } from "../../base/address.js";
 import { Caller } from "../../client/calls/caller.js";
 import { messageOf } from "../../client/checks.js";
-import { Cluster, Maintenance } from "../../client/wire/etcd.js";
+import { StoreError } from "../../client/error.js";
+import { Cluster, KV, Maintenance } from "../../client/wire/etcd.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../main/settings/operator-secret.js";
 import { asTyped } from "../../terminal/as-typed.js";
@@ -18,6 +19,9 @@ import type { Copy } from "./move.js";
 import { inFolder, type Service } from "./service.js";
 import { dialled } from "./stranger.js";
 import type { Peer, Roster, Task } from "./task.js";
+
+/** A running store, through this member. */
+export type Source = { readonly connection: ConnectionOptions; readonly caller: Caller; readonly roster: Roster };
 
 /** The time of one call, unless the operator sets it. It also covers a new cluster's start. */
 const COMMAND_TIMEOUT = "30s";
@@ -84,10 +88,26 @@ export async function checkOwnAddress(own: Peer | undefined, { config }: Member,
   if (own === undefined || (own.address !== config.paxosAddress && own.address !== (await findAlias(config, own.address)))) {
     throw refusal(
       `${source} has the peer address ${own?.address}, and the flags have ${config.paxosAddress}`,
-      "--endpoints with this member's own address, and an --initial-advertise-peer-urls as in the list of members",
+      "--endpoints with this member's own address, and an --initial-advertise-peer-urls as in the list of members\n" +
+        "if that list is wrong, as after a restore without flags: etcdctl member update ID --peer-urls URL",
     );
   }
   return own;
+}
+
+/** A caller to another member, which a read has made catch up. Undefined if none of its addresses leads to it. */
+export async function reach({ connection, roster }: Source, peer: Peer): Promise<Caller | undefined> {
+  for (const url of peer.clientUrls) {
+    const caller = new Caller([url], { ...connection, waitForStartMs: 0 });
+    const answer = await caller
+      .read(KV.range, { key: Uint8Array.of(0), countOnly: true })
+      .catch((error: unknown) => (error instanceof StoreError ? undefined : Promise.reject(error)));
+    if (answer?.header.memberId === peer.id && answer.header.clusterId === roster.clusterId) {
+      return caller;
+    }
+    await caller.close();
+  }
+  return undefined;
 }
 
 /** A peer address of the member at which something listens. This also finds a server whose lock does not reach this process. */

@@ -1,29 +1,24 @@
 /** Makes the new store's files from a snapshot of the running one: as a trial, and again behind the fence. */
+import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { counted } from "../../base/quantities.js";
-import { Caller } from "../../client/calls/caller.js";
-import { StoreError } from "../../client/error.js";
-import { KV } from "../../client/wire/etcd.js";
+import type { Caller } from "../../client/calls/caller.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../core/offline/state-summary.js";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
 import { refusal } from "../../terminal/errors.js";
 import { progressLine } from "../../terminal/output/progress.js";
 import { syncPath } from "../../terminal/output/whole-file.js";
-import type { ConnectionOptions } from "../common/connect/options.js";
 import { hexId, type Inventory, revisionOf, saveInventory, takeInventory } from "../compare/inventory.js";
 import { snapshotBlobs } from "../snapshot/save.js";
-import type { Difference } from "./differences.js";
+import { reach, type Source } from "./cluster.js";
 import { checkSpace, remove, syncAll } from "./files.js";
 import { marksOf } from "./marks.js";
 import type { Converted, Copy, Findings, Move } from "./move.js";
-import type { Roster, Snapshot, Task } from "./task.js";
-
-/** The old store, through this member. */
-export type Source = { readonly connection: ConnectionOptions; readonly caller: Caller; readonly roster: Roster };
+import type { Built, Roster, Snapshot, Task } from "./task.js";
 
 /** Makes `new` and `keys` in the folder. */
-export async function convert(task: Task, source: Source, folder: string): Promise<Converted & { differences: readonly Difference[] }> {
+export async function convert(task: Task, source: Source, folder: string): Promise<Converted & Omit<Built, "summary">> {
   const { caller, roster } = source;
   const [path, keys] = [join(folder, "snapshot.db"), join(folder, "keys")];
   const download = async (server: Caller): Promise<Summary> => {
@@ -38,21 +33,22 @@ export async function convert(task: Task, source: Source, folder: string): Promi
     await saveKeys(source, keys, own.keyCount);
     await using donor = task.from.name === "etcd" ? await donorOf(source) : undefined;
     const made = donor === undefined ? own : await download(donor);
-    return { own, made, differences: await buildFrom(task, roster, { path, summary: made }, folder) };
+    return { own, made, ...(await buildFrom(task, roster, { path, summary: made }, folder)) };
   } finally {
     remove(path);
   }
 }
 
-/** Makes `new` in the folder. Gives what the new store would drop of it. */
-export async function buildFrom({ member, to }: Task, roster: Roster, snapshot: Snapshot, folder: string): Promise<readonly Difference[]> {
+/** Makes `new` in the folder. The fingerprint that it gives is short, for people, and also covers the members. */
+export async function buildFrom({ member, to }: Task, roster: Roster, snapshot: Snapshot, folder: string): Promise<Omit<Built, "summary">> {
   remove(join(folder, "new"));
-  const { summary, differences } = await to.build(member, roster, snapshot, join(folder, "new"));
+  const { summary, differences, fingerprint } = await to.build(member, roster, snapshot, join(folder, "new"));
   const fault = differenceOf(snapshot.summary, summary);
   if (fault !== undefined) {
     throw refusal(`the copy for ${to.name} is not the same as the snapshot: ${fault}`, "reporting this as a bug");
   }
-  return differences;
+  const founding = [fingerprint, ...roster.peers.map(({ address }) => address)].join();
+  return { differences, fingerprint: createHash("sha256").update(founding).digest("hex").slice(0, 8) };
 }
 
 /** Makes the copy durable, and only then records that it is whole. */
@@ -77,20 +73,10 @@ export function describe({ keyCount: count, revision }: Summary): string {
  * The first member, unless that is this one or cannot be reached. All take its snapshot, because founders need the same bytes, and
  * healthy members of etcd can differ: before 3.5, each hashed a new password with a salt of its own.
  */
-async function donorOf({ connection, roster: { clusterId, own, peers } }: Source): Promise<Caller | undefined> {
+async function donorOf(source: Source): Promise<Caller | undefined> {
+  const { own, peers } = source.roster;
   const [first = own] = peers;
-  for (const url of first === own ? [] : first.clientUrls) {
-    const caller = new Caller([url], { ...connection, waitForStartMs: 0 });
-    // The read also makes it catch up.
-    const answer = await caller
-      .read(KV.range, { key: Uint8Array.of(0), countOnly: true })
-      .catch((error: unknown) => (error instanceof StoreError ? undefined : Promise.reject(error)));
-    if (answer?.header.memberId === first.id && answer.header.clusterId === clusterId) {
-      return caller;
-    }
-    await caller.close();
-  }
-  return undefined;
+  return first === own ? undefined : await reach(source, first);
 }
 
 /** Reads the keys as a client does, so that `verify` relies on no code that has made the copy. */

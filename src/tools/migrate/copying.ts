@@ -10,13 +10,14 @@ import { Authentication } from "../common/wire.js";
 import { compareWith } from "../compare/compare.js";
 import { hexId, loadInventory } from "../compare/inventory.js";
 import { checkNoOtherAlarm, fenceWarning, raiseFence, readFence } from "../mirror/fence.js";
-import { connectionFlags, liftCommand, readRoster, takenAddress } from "./cluster.js";
+import { connectionFlags, liftCommand, readRoster, type Source, takenAddress } from "./cluster.js";
 import { checkDifferences } from "./comparing.js";
-import { convert, describe, keepCopy, type Source } from "./convert.js";
+import { convert, describe, keepCopy } from "./convert.js";
 import { refuseUnaccepted } from "./differences.js";
 import { makeFolder, remove } from "./files.js";
 import { clearMarks, setMark, unchecked } from "./marks.js";
 import { changesOf, type Member, planOf } from "./member.js";
+import { compareMemberHashes } from "./member-hashes.js";
 import type { Converted } from "./move.js";
 import { convertStopped, othersOf } from "./stopped.js";
 import { probeServer } from "./stranger.js";
@@ -80,7 +81,8 @@ async function checkRunning(task: Task): Promise<readonly string[]> {
   const start = await checkMember(task, source);
   const trial = makeFolder(join(member.folders.moves, "trial"));
   const startMs = performance.now();
-  const { differences, ...checked } = await convert(task, source, trial).finally(() => remove(trial));
+  const { own, made, differences } = await convert(task, source, trial).finally(() => remove(trial));
+  const checked = { own, made };
   const seconds = Math.ceil((performance.now() - startMs) / 1000);
   checkDifferences(task, checked.made, [...start.differences, ...differences]);
   const found = [`${roster.own.name} can move to ${to.name}: a trial copy of ${describe(checked.made)} took ${seconds} s.`, ...start.lines];
@@ -114,7 +116,7 @@ async function copyRunning(task: Task): Promise<readonly string[]> {
   const revision = await raiseFence(caller, connectionFlags(member));
   note(`Fenced at revision ${revision}: ${from.name} refuses writes. To give up: ${liftCommand(task)}`);
   const { raftAppliedIndex: fencedAt } = await caller.read(Maintenance.status, {});
-  const { own, made, differences } = await convert(task, source, move.folder);
+  const { own, made, differences, fingerprint } = await convert(task, source, move.folder);
   if (own.revision !== revision || (await readFence(caller)) !== revision) {
     throw refusal("the fence was opened during the copy", `${commandFor("copy")}\non every member, after pausing jobs that disarm alarms`);
   }
@@ -135,8 +137,8 @@ async function copyRunning(task: Task): Promise<readonly string[]> {
   );
   keepCopy(task, move, record, { own, made, fencedAt, roster: source.roster });
   return [
-    `Copied ${describe(made)}.`,
-    `Next, when every member has its copy: stop ${from.name} on all, then on each: ${commandFor("switch")}`,
+    `Copied ${describe(made)}. Its fingerprint is ${fingerprint}.`,
+    `Next, when every member shows that fingerprint: stop ${from.name} on all, then on each: ${commandFor("switch")}`,
   ];
 }
 
@@ -182,7 +184,8 @@ export async function verify(task: Task): Promise<readonly string[]> {
     throw hasCode(error, "compacted") ? refusal("the revision of the move is compacted, and cannot be read any more", hint) : error;
   });
   await compareService(task.readAgain()); // at first the server may have been starting
-  const { clusterId, peers } = await readRoster(caller, member);
+  const roster = await readRoster(caller, member);
+  const { clusterId, peers } = roster;
   const lost = record.copy.peers.filter((old) => !peers.some(({ address }) => address === old.address));
   if (status !== EXIT.ok || String(clusterId) === record.copy.clusterId || lost.length > 0) {
     const problem = status !== EXIT.ok ? `does not hold the last state of ${from.name}` : "is not the one that this move has made";
@@ -191,10 +194,13 @@ export async function verify(task: Task): Promise<readonly string[]> {
       `stopping it, and checking the flags of its service, or ${commandFor("undo")}`,
     );
   }
+  const hashes = await compareMemberHashes({ connection, caller, roster });
+  await checkNoOtherAlarm(caller, connectionFlags(member));
   if (!isDry) {
     await clearMarks(caller, record.copy);
   }
   return [
+    ...hashes,
     `An archiver that starts from now on needs --new-cluster ${hexId(clusterId).padStart(16, "0")} once.`,
     `This member has moved to ${to.name}. Delete ${move.oldFiles.join(" and ")} when you no longer need the old files.`,
   ];

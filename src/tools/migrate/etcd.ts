@@ -1,6 +1,7 @@
 /** etcd's part in a move. Its own tool makes its files, because only that knows the format of its release. */
-import { accessSync, constants, existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { accessSync, constants, createReadStream, existsSync, readFileSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { asksForTls, urlOf } from "../../base/address.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { formatBytes } from "../../base/quantities.js";
@@ -8,7 +9,7 @@ import { type Change, entriesOf, writerOf } from "../../core/etcd-file/log.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../core/offline/state-summary.js";
 import { lockFile } from "../../main/adapters/file-lock.js";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
-import { MEMBER } from "../../main/directory/data-directory.js";
+import { MEMBER, MOVED_TO_ETCD } from "../../main/directory/data-directory.js";
 import { refusal } from "../../terminal/errors.js";
 import { progressLine } from "../../terminal/output/progress.js";
 import { checkPrograms, restoreSnapshot } from "./etcd-programs.js";
@@ -19,6 +20,9 @@ import type { Member } from "./member.js";
 import { logFilesIn } from "./move.js";
 import { checkNamedFiles } from "./start-checks.js";
 import type { Peer, Store } from "./task.js";
+
+const SHA256_BYTES = 32;
+const MARK_TEXT = "synod migrate has made these files for etcd. This file keeps Synod from taking them over.\n";
 
 export const ETCD: Store = {
   name: "etcd",
@@ -46,12 +50,13 @@ export const ETCD: Store = {
     return { differences: [...differences, ...ofTrial], lines: [...lines, ...passed], shared: String(hasPeerTls(config)) };
   },
 
-  async build(member, { clusterId, own, peers }, { path, summary }, directory) {
+  async build(member, { clusterId, own, peers }, { path }, directory) {
     const { config, folders } = member;
     const { size } = statSync(path);
     if (size >= config.quotaBytes) {
       throw refusal(`etcd's database would take ${formatBytes(size)}, more than its quota`, "a larger --quota-backend-bytes");
     }
+    const fingerprint = await checksumOf(path, size);
     // Members announce their own names when they start. Ours need not be unique.
     const nameOf = ({ id }: Peer): string => id.toString(16);
     const urlTo = ({ address }: Peer): string => urlOf(address, hasPeerTls(config));
@@ -59,10 +64,11 @@ export const ETCD: Store = {
       ...[path, `--data-dir=${directory}`, `--name=${nameOf(own)}`, `--initial-advertise-peer-urls=${urlTo(own)}`],
       `--initial-cluster=${peers.map((peer) => `${nameOf(peer)}=${urlTo(peer)}`)}`,
       // etcd derives the cluster's id from the token, so members with different copies never form one cluster.
-      `--initial-cluster-token=${[clusterId, ...Object.values(summary)].join("-")}`,
+      `--initial-cluster-token=${clusterId}-${fingerprint}`,
       ...(folders.walDir === undefined ? [] : [`--wal-dir=${join(directory, "wal")}`]),
     ]);
-    return { summary: await readSummary(join(directory, MEMBER)), differences: [] };
+    writeFileSync(join(directory, MEMBER, MOVED_TO_ETCD), MARK_TEXT);
+    return { summary: await readSummary(join(directory, MEMBER)), differences: [], fingerprint };
   },
 
   async lock({ folders }) {
@@ -81,6 +87,11 @@ export const ETCD: Store = {
     return differenceOf(summary, await readSummary(folders.member)) ?? changeInLog(folders.log, after, harmless);
   },
 };
+
+/** A snapshot ends with its SHA-256, which etcd's tool verifies. */
+async function checksumOf(path: string, size: number): Promise<string> {
+  return (await buffer(createReadStream(path, { start: size - SHA256_BYTES }))).toString("hex");
+}
 
 function hasPeerTls({ peerUrls }: Member["config"]): boolean {
   return asksForTls(peerUrls[0] ?? "");

@@ -9,15 +9,15 @@
  * One rename makes the switch: that of new/member. A switch that was killed before it is taken back, and one killed after it is finished.
  */
 
-import { closeSync, constants, copyFileSync, existsSync, fstatSync, openSync } from "node:fs";
+import { closeSync, constants, copyFileSync, existsSync, fstatSync, lstatSync, openSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Summary } from "../../core/offline/state-summary.js";
-import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
+import { holdsStore, isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
 import { refusal } from "../../terminal/errors.js";
 import { readInput } from "../../terminal/input/file.js";
 import { syncPath, writeWholeSync } from "../../terminal/output/whole-file.js";
 import { makeFolder, moveAll, namesIn, remove } from "./files.js";
-import type { Folders } from "./folders.js";
+import { databaseIn, type Folders } from "./folders.js";
 import type { User } from "./running-server.js";
 import type { Service, Start, StoreName } from "./service.js";
 
@@ -131,9 +131,20 @@ export class Move {
     return existsSync(this.path("new", MEMBER)) && !(this.record?.isUndone === true && existsSync(this.path("new", "wal")));
   }
 
+  /** Whether the old store's files are set aside, whatever has taken their place since. */
+  get hasSetAside(): boolean {
+    return existsSync(this.path("old", MEMBER));
+  }
+
+  /** Whether the files that were set aside still hold a store. */
   get hasOldFiles(): boolean {
-    const [, log] = this.oldFiles;
-    return existsSync(this.path("old", MEMBER)) && (log === undefined || logFilesIn(log).length > 0);
+    const old = this.path("old", MEMBER);
+    if (this.record?.to === "etcd") {
+      return holdsStore(namesIn(old)) || holdsStore(namesIn(this.path("old")));
+    }
+    const [, log = join(old, "wal")] = this.oldFiles;
+    const hasDatabase = isLink(join(old, "snap")) || existsSync(databaseIn(old));
+    return hasDatabase && (isLink(log) || logFilesIn(log).length > 0);
   }
 
   /** Whether a switch or its undoing was killed. Synod does not start then. */
@@ -164,7 +175,8 @@ export class Move {
     if (record.to === "Synod") {
       this.placeLog(this.oldLog);
     }
-    moveAll([[this.folders.member, this.path("new", MEMBER)], ...this.returns()]);
+    const { member } = this.folders;
+    moveAll([...(existsSync(member) ? [[member, this.path("new", MEMBER)] as const] : []), ...this.returns()]);
     this.settle();
   }
 
@@ -238,6 +250,11 @@ export class Move {
       moveAll(files.map((path) => [path, join(to, basename(path))]));
     }
   }
+}
+
+/** A link is not followed, because a relative one leads nowhere while it is set aside. */
+function isLink(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
 /** The files of etcd's log, oldest first. */

@@ -9,7 +9,6 @@
  * own real directory, which `switch` finds untouched. If all members vote, that majority meets every quorum by itself, and
  * leaves Synod none. Once the voters have shrunk it may not, and nothing shows whether the copy of a voter is its last state.
  */
-import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { memberIdOf } from "../../api/etcd/header.js";
@@ -60,19 +59,16 @@ export async function convertStopped(task: Task, step: "check" | "copy"): Promis
   }
   const folder = isKept ? move.folder : makeFolder(join(member.folders.moves, "trial"));
   const path = join(folder, "snapshot.db");
+  let fingerprint: string;
   try {
     remove(path);
     checkSpace(folder, 2 * store.stats().dataBytes);
     await writeFile(path, snapshotOf(store, progressLine("Writing")), { mode: 0o600, flag: "wx" });
-    await buildFrom(task, roster, { path, summary }, folder);
+    ({ fingerprint } = await buildFrom(task, roster, { path, summary }, folder));
   } finally {
     remove(isKept ? path : folder);
   }
   const names = roster.peers.map(({ name }) => name).join(", ");
-  const fingerprint = createHash("sha256")
-    .update(JSON.stringify([summary, names]))
-    .digest("hex")
-    .slice(0, 8);
   const found = `${describe(summary)}, for the members ${names}. Its fingerprint is ${fingerprint}.`;
   if (!isKept) {
     return [

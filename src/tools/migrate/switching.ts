@@ -1,4 +1,5 @@
 /** The steps that work on the files of a stopped server: `switch` and `undo`. */
+import { existsSync } from "node:fs";
 import { messageOf } from "../../client/checks.js";
 import { asTyped, shellWord } from "../../terminal/as-typed.js";
 import { refusal } from "../../terminal/errors.js";
@@ -12,6 +13,7 @@ import type { Store, Task } from "./task.js";
 export async function switchOver(task: Task): Promise<readonly string[]> {
   const { member, from, to, move, isDry, commandFor } = task;
   const { record, isSwitched } = move;
+  checkNotReplaced(task);
   if (record?.to !== to.name || record.copy === undefined || !(isSwitched || move.hasCopy)) {
     throw refusal(`this member has no copy for ${to.name}`, `${commandFor("copy")}\nwhile ${from.name} runs`);
   }
@@ -44,13 +46,17 @@ export async function undo(task: Task): Promise<readonly string[]> {
   const command = `synod migrate check --to ${from.name.toLowerCase()} --data-dir ${shellWord(member.folders.dataDir)}`;
   const wayBack = `${command}\n${to.name === "etcd" ? "while etcd runs" : "whether Synod runs or not"}; that way back keeps all writes`;
   let change: string | undefined;
-  if (record?.to === to.name && record.copy !== undefined && move.isSwitched) {
-    await using _ = await lockStopped(member, to);
+  checkNotReplaced(task);
+  const { isSwitched } = move;
+  if (record?.to === to.name && record.copy !== undefined && (isSwitched || move.hasSetAside)) {
+    await using _ = isSwitched ? await lockStopped(member, to) : undefined;
     const problem = `the move to ${to.name} cannot be undone`;
     if (!move.hasOldFiles) {
       throw refusal(`${problem}: the old files are gone`, wayBack);
     }
-    change = await to.changeSince(member, record.copy.made).catch((error: unknown) => `its files cannot be read (${messageOf(error)})`);
+    change = isSwitched
+      ? await to.changeSince(member, record.copy.made).catch((error: unknown) => `its files cannot be read (${messageOf(error)})`)
+      : "its files are gone";
     const loss = `${to.name} may hold changes after revision ${record.copy.made.revision}: ${change}`;
     refuseUnaccepted(
       change === undefined ? [] : [{ name: "later-writes", text: loss }],
@@ -62,6 +68,9 @@ export async function undo(task: Task): Promise<readonly string[]> {
       await checkSilent(member, to);
       move.switchBack(record);
     }
+  } else if (isSwitched) {
+    const other = `synod migrate undo --to ${from.name.toLowerCase()} --data-dir ${shellWord(member.folders.dataDir)}`;
+    throw refusal(`the last move of this member was to ${from.name}, not to ${to.name}`, `${asTyped(other)}\nto give that one up`);
   } else if (member.folders.kind !== from.name) {
     throw refusal(`found no move to ${to.name} that can be undone`, wayBack);
   } else if (!isDry && move.orNext() === move) {
@@ -73,6 +82,18 @@ export async function undo(task: Task): Promise<readonly string[]> {
         `The files of ${from.name} are in place.${from.name === "etcd" ? " Review its users: up to 3.5, a fence lets anybody change them." : ""}`,
         `Next, when every member says so: start ${from.name} where it is stopped, then once: ${liftCommand(task)}`,
       ];
+}
+
+/** Throws if the old files are set aside, and others than the new store's have taken their place. */
+function checkNotReplaced({ member: { folders }, from, to, move, commandFor }: Task): void {
+  const isFlat = folders.store === folders.dataDir;
+  if (move.record?.to === to.name && move.hasSetAside && !move.isSwitched && (isFlat || existsSync(folders.member))) {
+    const others = isFlat ? `the files of Synod in ${folders.dataDir}` : folders.member;
+    throw refusal(
+      `the files that the switch has placed for ${to.name} were replaced. Those of ${from.name} are still in ${move.path("old")}`,
+      `stopping the server, and moving ${others} away\nthen, to put the old files back: ${commandFor("undo")} --accept later-writes`,
+    );
+  }
 }
 
 const STOP = "stopping it so that nothing starts it again";

@@ -65,7 +65,7 @@ export const SYNOD: Store = {
     const memoryBytesMax = Math.min(config.maxMemoryBytes, freeMemoryBytes());
     const members = { address: own.address, founders: peers.map(({ address }) => address), isListed: true };
     const progress = { onProgress: progressLine("Loading"), onWritten: progressLine("Writing") };
-    const { store, warnings } = await restoreAsFounder({ path, to, bump: 0, memoryBytesMax, ...members, ...progress }, {});
+    const { store, warnings, fingerprint } = await restoreAsFounder({ path, to, bump: 0, memoryBytesMax, ...members, ...progress }, {});
     const room = Math.min(config.quotaBytes, dataBytesWithin(config.maxMemoryBytes));
     if (store.liveBytes >= room) {
       const problem = `the data take ${formatBytes(store.liveBytes)}, and Synod would refuse writes above ${formatBytes(room)}`;
@@ -74,7 +74,7 @@ export const SYNOD: Store = {
     for (const warning of warnings) {
       warn(warning);
     }
-    return { summary: summaryOfStore(store), differences: historyLoss(store, member) };
+    return { summary: summaryOfStore(store), differences: historyLoss(store, member), fingerprint };
   },
 
   async lock({ folders }) {

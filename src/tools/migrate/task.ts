@@ -24,8 +24,14 @@ export type StartCheck = {
   readonly lines: readonly string[];
 };
 
-/** What the new store's files hold, and what that store would drop of it. */
-export type Built = { readonly summary: Summary; readonly differences: readonly Difference[] };
+export type Built = {
+  /** What the new store's files hold. */
+  readonly summary: Summary;
+  /** What that store would drop of it. */
+  readonly differences: readonly Difference[];
+  /** Unlike the summary, it covers the history too. Members form one cluster only if theirs are equal. */
+  readonly fingerprint: string;
+};
 
 /** etcd or Synod. Each function rejects with what the operator must do. */
 export type Store = {

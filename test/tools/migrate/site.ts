@@ -3,7 +3,7 @@
  * docs/etcd/migration.md.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { type ConnectOptions, connect } from "../../../src/client/index.js";
@@ -19,6 +19,12 @@ const PAGE = readFileSync(join(ROOT, "docs/etcd/migration.md"), "utf8");
 const ETCD = etcdWithAllChecks()?.program;
 export const skip = ETCD === undefined && "etcd 3.5.30 is not installed (scripts/fetch-etcd.sh)";
 
+/** etcd's checks for corruption, at its start and every second, under the names that its release has for them. */
+const CORRUPTION_CHECKS = `$(case $(etcd --version) in
+  "etcd Version: 3."[45].*) echo --experimental-initial-corrupt-check --experimental-corrupt-check-time=1s;;
+  *) echo --feature-gates=InitialCorruptCheck=true --corrupt-check-time=1s;;
+esac)`.replaceAll("\n", "");
+
 type Options = { readonly size: number; readonly flags?: readonly string[]; readonly network?: CutNetwork };
 
 /** The page's command for a step. By default the flags are typed in place of the data directory, as version 0.4.0 needed it. */
@@ -31,6 +37,10 @@ export function commandOf(step: string, to: Kind = "Synod", more = "", member = 
 /** The page's command as it stands, with none of the service's flags. */
 export function untyped(step: string, to: Kind = "Synod", more = ""): string {
   return commandOf(step, to, more, "--data-dir $DIR");
+}
+
+export function fingerprintIn(output: string): string {
+  return /Its fingerprint is (\w+)\./.exec(output)?.[1] ?? assert.fail(output);
 }
 
 /** The host of one member. */
@@ -50,6 +60,13 @@ export class Machine extends Host {
     };
     super({ folder, env, address: new URL(`http://${endpoint}`).hostname, shell: (script) => [...shell, script] });
     this.endpoint = endpoint;
+  }
+
+  /** `launcher` is a command that runs the server. An etcd that a move has made checks its members for corruption. */
+  startServer(kind: Kind, launcher = ""): void {
+    const isMovedBack = existsSync(join(this.folder, "data/member/moved-to-etcd"));
+    const command = kind === "etcd" ? `etcd $FLAGS ${isMovedBack ? CORRUPTION_CHECKS : ""}` : "synod server $FLAGS";
+    this.server = this.start(`${launcher} ${command}`);
   }
 
   /** Without `expected`, `synod migrate` must exit with 1, and another program with anything but 0. */
@@ -95,10 +112,9 @@ export class Site {
     }
   }
 
-  /** `launcher` is a command that runs the server. */
   async start(kind: Kind, launcher = ""): Promise<void> {
     for (const machine of this.machines) {
-      machine.server = machine.start(`${launcher} ${kind === "etcd" ? "etcd" : "synod server"} $FLAGS`);
+      machine.startServer(kind, launcher);
     }
     await until(kind, () => this.each("etcdctl get any"));
   }
@@ -110,7 +126,8 @@ export class Site {
   /** The steps while the old store runs. */
   async prepare(to: Kind): Promise<void> {
     await this.each(this.commandOf("check", to));
-    await this.each(this.commandOf("copy", to));
+    const said = await this.each(this.commandOf("copy", to));
+    assert.equal(new Set(said.map(fingerprintIn)).size, 1, said.join(""));
   }
 
   /** All steps. Gives what the first member's last one prints. */

@@ -16,7 +16,7 @@ async function leave(machines: readonly Machine[], more: string): Promise<Readon
   const said = await Promise.all(machines.map((one) => one.run(`${back("check", more)}; ${untyped("copy", "etcd", more)}`)));
   for (const one of machines) {
     await one.run(untyped("switch", "etcd"));
-    one.server = one.start("etcd $FLAGS");
+    one.startServer("etcd");
   }
   for (const one of machines) {
     await until("etcd", () => one.run("etcdctl get any"));
