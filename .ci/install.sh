@@ -12,6 +12,7 @@ install_from_debian() {
   command -v ip && command -v nft || missing+=(iproute2 nftables)
   [ -z "$full" ] || { command -v cc && command -v strace && command -v valgrind; } || missing+=(gcc libc6-dev strace valgrind)
   [ -z "$full" ] || command -v spin || missing+=(spin)
+  [ -z "$full" ] || { command -v debugfs && command -v xfs_db; } || missing+=(e2fsprogs xfsprogs)
   [ -z "$full" ] || command -v bindfs || missing+=(bindfs)
   [ -z "$full" ] || command -v tinyproxy || missing+=(tinyproxy-bin)
   [ -z "$full" ] || { command -v haproxy && command -v nginx && command -v caddy; } || missing+=(haproxy nginx caddy)

@@ -64,6 +64,8 @@ export type Recovery = {
   readonly isSalvaged: boolean;
   /** Of the state that is kept. */
   readonly state: { readonly revision: number; readonly keys: number; readonly hasAuthentication: boolean };
+  /** Whether a disk is read-only, full or damaged, so that no server can start on it. */
+  readonly hasUnusableDisk: boolean;
   /** Warnings about the directories, for the operator. */
   readonly warnings: readonly string[];
   /** Makes the new directory; once. */
@@ -122,6 +124,7 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
     clusterId: own.clusterId,
     lineage: own.lineage,
     replica: merged.configuration.nextReplicaId,
+    hasUnusableDisk: read.some(({ isUnlocked }) => isUnlocked === true),
     warnings,
     carryOut: () => carryOut(options, { merged, first, isTorn }, source),
   };

@@ -6,7 +6,7 @@ import type { Merged } from "./merge.js";
 
 /** The lines, without ends. */
 export function recoveryReport(
-  { merged, clusterId, lineage, replica, warnings, skip, isSalvaged, state }: Recovery,
+  { merged, clusterId, lineage, replica, warnings, skip, isSalvaged, hasUnusableDisk, state }: Recovery,
   to: string,
   address: string,
 ): readonly string[] {
@@ -24,7 +24,7 @@ export function recoveryReport(
       ? [`  Not known to be decided, and kept all the same: ${slots(decided + 1, last)}. Clients may not have been told of them.`]
       : []),
     ...beyondLines(merged),
-    ...absentLines(merged, isSalvaged),
+    ...absentLines({ ...merged, canStart: merged.canStart && !hasUnusableDisk }, isSalvaged),
     ...(merged.absentQuorum || merged.lostLast !== null ? stateLines(state) : []),
     `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. ${revisions}`,
     ...(skip.warning === null ? [] : [skip.warning]),

@@ -171,6 +171,33 @@ test("a block that the disk cannot read is damage", async () => {
   equal((await prepare(fileSystem, from)).state.keys, 39);
 });
 
+/** As Node reports them. test/tools/commands/failing-disk.slow.test.ts has the real file systems. */
+const systemError = (code: string, errno: number): Error => Object.assign(new Error(`${code}: failed, open`), { code, errno });
+const UNOPENABLE = [-74, -117].map((errno) => systemError(`Unknown system error ${errno}`, errno));
+
+test("a file that a damaged file system cannot open counts as a missing one, but not one that this user may not read", async () => {
+  const { directories } = await history(1, { snapshotEverySlots: 25, keepSlots: 5 });
+  const [whole = new Map<string, Uint8Array>()] = directories;
+  const outcomeOf = ({ fileSystem, from }: ReturnType<typeof diskWith>): Promise<number | string> =>
+    prepare(fileSystem, from).then(
+      ({ state }) => state.keys,
+      (error: Error) => error.message,
+    );
+  const failing = (name: string, error: Error): ReturnType<typeof diskWith> => {
+    const disk = diskWith(directories);
+    const open = disk.fileSystem.open.bind(disk.fileSystem);
+    disk.fileSystem.open = (path, options) => (path === `/0/${name}` ? Promise.reject(error) : open(path, options));
+    return disk;
+  };
+  for (const name of whole.keys()) {
+    const without = await outcomeOf(diskWith([new Map([...whole].filter(([other]) => other !== name))]));
+    for (const error of [...UNOPENABLE, systemError("EIO", -5), systemError("ENOENT", -2)]) {
+      equal(await outcomeOf(failing(name, error)), without, `${name}: ${error.message}`);
+    }
+  }
+  match(String(await outcomeOf(failing("wal-00000001.log", systemError("EACCES", -13)))), /EACCES/);
+});
+
 const [OLD, CHOSEN, LATER] = [1, 2, 3].map((fill) => new Uint8Array(100).fill(fill)) as [Uint8Array, Uint8Array, Uint8Array];
 const decided = (at: number): WalRecord => ({ kind: "decided", slot: slot(at) });
 

@@ -4,7 +4,7 @@
  */
 
 import { AssertionFailure } from "../../base/assert.js";
-import { codeOf, isError, messageOf } from "../../base/errors.js";
+import { codeOf, fileSystemDamageOf, isError, isUnreadable, messageOf } from "../../base/errors.js";
 
 /**
  * The kinds of failure.
@@ -56,6 +56,9 @@ export const REMEDY_CORRUPT = `Do not edit the file, and do not start from an ol
 /** The remedy for EIO: a block that the disk cannot read fails every further start. */
 const REMEDY_EIO = `${REMEDY_IO} If a file of the data directory stays unreadable, it is damaged. ${WAY_OUT}`;
 
+/** The remedy for damage that the file system itself reports. No further start gets past it. */
+const REMEDY_FILE_SYSTEM = `The system's log names the damage. ${WAY_OUT}`;
+
 /** Remedies for the error codes that point to a bad path rather than a bad disk. */
 const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
   EEXIST: "Choose a directory as data_dir, or a new name: a file is in its place.",
@@ -64,7 +67,8 @@ const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
   EACCES: "Choose a data_dir that this user may write to, or give the user that right.",
   EPERM: "Choose a data_dir that this user may write to, or give the user that right.",
   EROFS:
-    "Choose a data_dir that can be written. If this one used to be writable, see the system's log: a file system with errors is made read-only.",
+    "Choose a data_dir that can be written. If this one used to be writable, see the system's log: a file system with errors is made read-only. " +
+    "If no other server has its data, `synod recover --salvage` reads them from there.",
   ENOLCK: "Install flock (util-linux) and mount the volume with locks, or choose a data_dir on another file system.",
   ENAMETOOLONG: "Choose a data_dir with a shorter path.",
   ELOOP: "Choose a data_dir whose path has no symbolic link loop.",
@@ -100,6 +104,12 @@ export function failureOf(error: unknown, path: string, action: string): Storage
     const remedy = "Stop the other server, or give this one a data_dir of its own.";
     return new StorageFailure("locked", messageOf(error), { path, remedy, cause: error });
   }
+  const damage = fileSystemDamageOf(error);
+  if (damage !== undefined) {
+    // Node's message is "CODE: TEXT, CALL 'PATH'".
+    const reason = messageOf(error).replace(/^[^,]*/, damage);
+    return new StorageFailure("io", `cannot ${action}: ${reason}`, { path, remedy: REMEDY_FILE_SYSTEM, cause: error });
+  }
   const full = isNoSpace(error);
   const reason = messageOf(error);
   return new StorageFailure(full ? "full" : "io", `cannot ${action}: ${reason}`, {
@@ -114,9 +124,19 @@ export function corrupt(path: string, message: string): StorageFailure {
   return new StorageFailure("corrupt", message, { path, remedy: REMEDY_CORRUPT });
 }
 
-/** Whether a file differs from what was written, or has a block that the disk cannot read. */
+/** Whether a file differs from what was written, or the disk cannot read it. */
 export function isDamage({ kind, cause }: StorageFailure): boolean {
-  return kind === "corrupt" || codeOf(cause) === "EIO";
+  return kind === "corrupt" || isUnreadable(cause);
+}
+
+/** Runs `read`. Resolves to undefined if it meets damage. */
+export async function unlessDamaged<T>(path: string, action: string, read: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    const failure = failureOf(error, path, action);
+    return isDamage(failure) ? undefined : Promise.reject(failure);
+  }
 }
 
 /** Runs `work`; an error of the disk becomes a StorageFailure about `path`. */

@@ -14,7 +14,7 @@ import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { codeOf } from "../../base/errors.js";
+import { codeOf, isUnreadable } from "../../base/errors.js";
 import type { DirectoryLock } from "../../core/ports/file.js";
 import { type FileLock, lockFile } from "./file-lock.js";
 
@@ -27,8 +27,12 @@ const SOCKET_PATH_MAX = 100;
 const SOCKET_NAME_MAX = 50;
 /** Of the 103 bytes on macOS, the link below TMPDIR takes 16, and the socket's name up to 37. */
 const TMPDIR_BYTES_MAX = 50;
-/** How file systems without sockets refuse one. */
-const NO_SOCKETS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"];
+/** How a sandbox refuses all Unix sockets, as under systemd's RestrictAddressFamilies. */
+const SOCKETS_FORBIDDEN = "EAFNOSUPPORT";
+/** That, and how file systems without sockets refuse one. */
+const NO_SOCKETS = [SOCKETS_FORBIDDEN, "EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"];
+/** How a connection fails if no holder is known behind the name. Without sockets, the file lock has shown that there is none. */
+const NO_HOLDER = [SOCKETS_FORBIDDEN, "ECONNREFUSED", "ENOENT", "ENOTSOCK"];
 const DESCRIPTORS = "/proc/self/fd";
 const DESCRIPTOR_WAIT_MS = 20;
 /** ext4, XFS, Btrfs, ZFS, F2FS, tmpfs and overlayfs, as Linux numbers them. Any other may be shared, and answer from a stale cache. */
@@ -49,7 +53,11 @@ async function take(directory: string, socketDirectory: string): Promise<Directo
   const isLocal = LOCAL_TYPES.includes((await statfs(directory)).type);
   const name = `lock.${process.pid}.${Date.now().toString(16).padStart(12, "0")}${randomBytes(6).toString("hex")}`;
   const path = join(directory, name);
-  const fileLock = await lockFile(join(directory, LOCK_FILE));
+  const fileLock = await lockFile(join(directory, LOCK_FILE)).catch(async (error: unknown) => {
+    // A read-only mount may show a directory that is in use through another.
+    const others = await otherSockets(socketDirectory, name).catch(() => undefined);
+    return others?.alive === undefined ? Promise.reject(error) : null;
+  });
   if (fileLock === null) {
     throw inUse(directory, (await otherSockets(socketDirectory, name)).alive);
   }
@@ -61,6 +69,11 @@ async function take(directory: string, socketDirectory: string): Promise<Directo
         await rm(join(directory, LOCK_FILE), { force: true });
       }
       await rm(path, { force: true });
+    } catch (error) {
+      // A file system may turn read-only when it meets damage. The files then stay as after a kill, and the first error is the one to tell.
+      if (codeOf(error) !== "EROFS" && !isUnreadable(error)) {
+        throw error;
+      }
     } finally {
       server.close();
       await fileLock.file.close();
@@ -86,7 +99,8 @@ async function markWithoutSocket(path: string, { lack }: FileLock, cause: unknow
     throw cause;
   }
   if (lack !== null) {
-    throw Object.assign(new Error(`its file system takes no socket, and no file lock: ${lack}`, { cause }), { code: "ENOLCK" });
+    const who = codeOf(cause) === SOCKETS_FORBIDDEN ? "this process may have" : "its file system takes";
+    throw Object.assign(new Error(`${who} no socket, and no file lock: ${lack}`, { cause }), { code: "ENOLCK" });
   }
   await writeFile(path, "");
 }
@@ -127,7 +141,7 @@ async function isRefusing(path: string): Promise<boolean> {
     return false;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    return code === "EACCES" || code === "EPERM" ? Promise.reject(error) : ["ECONNREFUSED", "ENOENT", "ENOTSOCK"].includes(code ?? "");
+    return code === "EACCES" || code === "EPERM" ? Promise.reject(error) : NO_HOLDER.includes(code ?? "") || isUnreadable(error);
   } finally {
     socket.destroy();
   }

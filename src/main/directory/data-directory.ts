@@ -7,7 +7,7 @@ import { codeOf } from "../../base/errors.js";
 import type { FileSystem } from "../../core/ports/file.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import { writeAt } from "../../core/storage/directory/layout.js";
-import { failureOfPlace, StorageFailure } from "../../core/storage/storage-failure.js";
+import { failureOfPlace, StorageFailure, unlessDamaged } from "../../core/storage/storage-failure.js";
 
 export const MEMBER = "member";
 /** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */
@@ -51,7 +51,9 @@ export function isOfFlatStore(name: string): boolean {
 /** The folder of the store's files. `layout` counts only for a new directory. */
 export async function findStore(fileSystem: FileSystem, dataDir: string, layout: Layout): Promise<string> {
   const member = `${dataDir}/${MEMBER}`;
-  const [outer, inner] = [await namesIn(fileSystem, dataDir), await namesIn(fileSystem, member)];
+  // Damage stops only those who go on to read there. In a flat directory, `member` holds no data.
+  const listed = (path: string) => unlessDamaged(path, "read the data directory", () => namesIn(fileSystem, path));
+  const [outer, inner] = [await listed(dataDir), await listed(member)];
   if (holdsStore(outer) && holdsStore(inner)) {
     throw new StorageFailure("foreign", `this directory holds two stores of Synod, one of them in ${MEMBER}/`, {
       path: dataDir,

@@ -135,6 +135,15 @@ export async function listContent(fileSystem: FileSystem, directory: string): Pr
   return names.filter((name) => !IGNORED_NAME.test(name));
 }
 
+/** Opens a file for reading that its directory lists. XFS does not find one whose inode is lost. */
+export async function openListed(fileSystem: FileSystem, path: string): Promise<File> {
+  try {
+    return await fileSystem.open(path, { mode: "read", durable: false });
+  } catch (error) {
+    throw codeOf(error) === "ENOENT" ? corrupt(path, "is listed in its directory, but cannot be found") : error;
+  }
+}
+
 /** Returns the level that the file pins. */
 async function checkFormat(fileSystem: FileSystem, path: string): Promise<number> {
   const bytes = await readSmall(fileSystem, path);
@@ -169,10 +178,8 @@ export function newerFormat(path: string, version: number): StorageFailure {
 
 async function readSmall(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
   return await guard(path, "read the format of the data directory", async () => {
-    const file = await fileSystem.open(path, { mode: "read", durable: false });
-    const bytes = await file.read(0, FORMAT_BYTES_MAX);
-    await file.close();
-    return bytes;
+    const file = await openListed(fileSystem, path);
+    return await file.read(0, FORMAT_BYTES_MAX).finally(() => file.close());
   });
 }
 

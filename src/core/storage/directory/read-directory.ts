@@ -1,16 +1,16 @@
 /**
  * Reads a data directory for the recovery tools. It is locked and checked as at start-up, but no boot is counted and nothing is copied or
- * deleted. Must never write to it, except for the lock's files.
+ * deleted. Must never write to it, except for the lock's files. Where a failing disk does not take those, it is read without a lock.
  */
-import { codeOf, isError } from "../../../base/errors.js";
+import { codeOf, isError, isUnreadable } from "../../../base/errors.js";
 import type { Slot } from "../../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../../../paxos/terms/record.js";
-import type { DirectoryLock, FileSystem } from "../../ports/file.js";
+import type { FileSystem } from "../../ports/file.js";
 import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
 import { chunksOf } from "../snapshots/snapshot-file.js";
 import { verifySnapshot } from "../snapshots/snapshot-writing.js";
-import { corrupt, failureOf, isDamage, StorageFailure } from "../storage-failure.js";
+import { corrupt, failureOf, isDamage, isNoSpace, StorageFailure } from "../storage-failure.js";
 import { checkEnd } from "../wal/end-note.js";
 import { recoverLog } from "../wal/recovery.js";
 import { FORMAT_FILE, missingFormat, pathIn, snapshotName, takeInventory } from "./layout.js";
@@ -25,6 +25,8 @@ export type ReadDirectory = {
    * may lack values below that.
    */
   readonly decidedLast?: Slot;
+  /** Whether its disk did not take the lock. No server can start on it then. */
+  readonly isUnlocked?: true;
   /** Warnings for the operator. */
   readonly warnings: readonly string[];
   /** Reads the whole snapshot and checks it. */
@@ -43,13 +45,14 @@ export async function readDirectory(fileSystem: FileSystem, directory: string, {
     const pathOf = (snapshot: SnapshotMeta): string => pathIn(directory, snapshotName(snapshot.index));
     return {
       directory,
+      ...lock,
       ...state,
+      warnings: [...lock.warnings, ...state.warnings],
       verify: (snapshot) =>
         verifySnapshot(fileSystem, pathOf(snapshot), snapshot).catch((error: unknown) => {
           throw damagedHere(failureOf(error, pathOf(snapshot), "read a snapshot"));
         }),
       chunks: (snapshot, roomFor) => chunksOf(fileSystem, pathOf(snapshot), roomFor),
-      release: () => lock.release(),
     };
   } catch (error) {
     await lock.release();
@@ -81,7 +84,7 @@ async function readOrSalvage(fileSystem: FileSystem, directory: string): Promise
 /** Replaces the remedy for a damaged directory, because no server is going to run on it. */
 function damagedHere(failure: StorageFailure): StorageFailure {
   const remedy = "`synod recover --salvage` takes what is sound in a damaged directory. Or leave it out, and lose what only it held.";
-  return isDamage(failure) ? new StorageFailure(failure.kind, failure.finding, { path: failure.path, remedy, cause: failure }) : failure;
+  return isDamage(failure) ? new StorageFailure("corrupt", failure.finding, { path: failure.path, remedy, cause: failure }) : failure;
 }
 
 /** Does the same for a directory that is not a data directory, or is unfinished. */
@@ -90,11 +93,35 @@ function leftOut(failure: StorageFailure): StorageFailure {
   return kind === "foreign" ? new StorageFailure(kind, finding, { path, remedy: "Leave it out.", cause: failure }) : failure;
 }
 
-async function lockExisting(fileSystem: FileSystem, directory: string): Promise<DirectoryLock> {
+type Hold = Pick<ReadDirectory, "isUnlocked" | "warnings" | "release">;
+
+async function lockIfPossible(fileSystem: FileSystem, directory: string): Promise<Hold> {
+  try {
+    const lock = await fileSystem.lock(directory);
+    return { warnings: [], release: () => lock.release() };
+  } catch (error) {
+    if (codeOf(error) !== "EROFS" && !isUnreadable(error) && !isNoSpace(error)) {
+      throw error;
+    }
+    const { finding } = failureOf(error, directory, "lock it");
+    return {
+      isUnlocked: true,
+      warnings: [`${directory} is read without a lock (${finding}). Make sure that no server runs on it.`],
+      release: async () => {},
+    };
+  }
+}
+
+async function lockExisting(fileSystem: FileSystem, directory: string): Promise<Hold> {
   try {
     await fileSystem.list(directory);
-    return await fileSystem.lock(directory);
+    return await lockIfPossible(fileSystem, directory);
   } catch (error) {
+    if (isUnreadable(error)) {
+      const { finding } = failureOf(error, directory, "list its files");
+      const remedy = "Leave it out. Or copy its disk to an image, repair that with fsck or xfs_repair, and salvage the directory there.";
+      throw new StorageFailure("corrupt", finding, { path: directory, remedy, cause: error });
+    }
     switch (codeOf(error)) {
       case "ENOENT":
       case "ENOTDIR":
@@ -107,7 +134,6 @@ async function lockExisting(fileSystem: FileSystem, directory: string): Promise<
         });
       case "EACCES":
       case "EPERM":
-      case "EROFS":
         throw new StorageFailure("foreign", `cannot be locked: ${isError(error) ? error.message : ""}`, {
           path: directory,
           remedy: "Run this as the user of the servers, or on a copy that can be written to: the lock is a file in the directory.",

@@ -4,7 +4,7 @@ import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import { applyRecord } from "../../../paxos/terms/record.js";
 import type { FileSystem } from "../../ports/file.js";
 import { examineSnapshot } from "../snapshots/snapshot-choice.js";
-import { failureOf, isDamage, StorageFailure } from "../storage-failure.js";
+import { StorageFailure, unlessDamaged } from "../storage-failure.js";
 import { type SalvagedLog, salvageLog } from "../wal/salvage.js";
 import { dataFilesOf, listContent, pathIn, snapshotName } from "./layout.js";
 
@@ -35,16 +35,9 @@ export async function salvageDirectory(fileSystem: FileSystem, directory: string
 async function newestSound(fileSystem: FileSystem, directory: string, indexes: readonly number[]): Promise<SnapshotMeta | null> {
   for (const index of indexes) {
     const path = pathIn(directory, snapshotName(index));
-    try {
-      const { meta } = await examineSnapshot(fileSystem, path, { expected: null, whole: true });
-      if (meta.index === index) {
-        return meta;
-      }
-    } catch (error) {
-      const failure = failureOf(error, path, "read a snapshot");
-      if (!isDamage(failure)) {
-        throw failure;
-      }
+    const found = await unlessDamaged(path, "read a snapshot", () => examineSnapshot(fileSystem, path, { expected: null, whole: true }));
+    if (found?.meta.index === index) {
+      return found.meta;
     }
   }
   return null;

@@ -3,12 +3,11 @@
  * A snapshot that the log does not name is a half-made one and never chosen.
  */
 import { ByteWriter, equalBytes } from "../../../base/bytes.js";
-import { codeOf } from "../../../base/errors.js";
 import { writeSnapshotMeta } from "../../../paxos/codec/message-fields.js";
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import type { Durable } from "../../../paxos/terms/record.js";
 import type { FileSystem } from "../../ports/file.js";
-import { pathIn, snapshotName } from "../directory/layout.js";
+import { openListed, pathIn, snapshotName } from "../directory/layout.js";
 import { corrupt, failureOf, type StorageFailure } from "../storage-failure.js";
 import { readContent } from "./snapshot-file.js";
 import { verifySnapshot } from "./snapshot-writing.js";
@@ -41,7 +40,7 @@ export async function chooseSnapshot(
       const chosen = await examineSnapshot(fileSystem, path, { expected: index === named.index ? named : null, whole });
       return { chosen, warnings };
     } catch (error) {
-      const gone = codeOf(error) === "ENOENT";
+      const gone = !indexes.includes(index);
       const failure = gone ? corrupt(path, "is gone although the log names it") : failureOf(error, path, "read a snapshot");
       first ??= failure;
       if (failure.kind !== "corrupt") {
@@ -61,7 +60,7 @@ export async function examineSnapshot(
   path: string,
   { expected, whole }: { readonly expected: SnapshotMeta | null; readonly whole: boolean },
 ): Promise<{ readonly meta: SnapshotMeta; readonly bytes: number }> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
+  const file = await openListed(fileSystem, path);
   try {
     const { meta } = await readContent(file, path);
     if (expected !== null && !equalBytes(encoded(meta), encoded(expected))) {

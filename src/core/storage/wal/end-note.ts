@@ -4,7 +4,7 @@
  */
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { crc32c } from "../../../base/crc32c.js";
-import { codeOf } from "../../../base/errors.js";
+import { codeOf, isUnreadable } from "../../../base/errors.js";
 import { readDiskId, writeDiskId } from "../../../paxos/codec/message-fields.js";
 import type { Durable } from "../../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
@@ -90,7 +90,7 @@ async function readEndNote(fileSystem: FileSystem, path: string): Promise<{ read
       await file.close();
     }
   } catch (error) {
-    if (codeOf(error) === "ENOENT" || codeOf(error) === "EIO") {
+    if (codeOf(error) === "ENOENT" || isUnreadable(error)) {
       return null;
     }
     throw error;

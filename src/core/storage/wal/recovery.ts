@@ -10,7 +10,7 @@ import { slot } from "../../../paxos/terms/ids.js";
 import { applyRecord, copyDurable, type Durable, leaveOnDisk, type WalRecord } from "../../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import type { LogFollower } from "../../ports/log-follower.js";
-import { newerFormat, pathIn, segmentName, snapshotName } from "../directory/layout.js";
+import { newerFormat, openListed, pathIn, segmentName, snapshotName } from "../directory/layout.js";
 import { LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
 import { chunksOf } from "../snapshots/snapshot-file.js";
 import { corrupt, failureOf } from "../storage-failure.js";
@@ -77,7 +77,7 @@ export async function recoverLog(
 }
 
 async function openSegment(fileSystem: FileSystem, path: string, number: number): Promise<Opened> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
+  const file = await openListed(fileSystem, path);
   const at = { path, number, bytes: await file.size() };
   const head = await file.read(0, SEGMENT_HEADER_MAX);
   const header = decodeSegmentHeader(head);

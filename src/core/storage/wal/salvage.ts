@@ -8,9 +8,9 @@ import { ZERO_HASH } from "../../../base/hash64.js";
 import { diskId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.js";
 import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
-import { newerFormat, pathIn, segmentName } from "../directory/layout.js";
+import { newerFormat, openListed, pathIn, segmentName } from "../directory/layout.js";
 import { BLOCK_BYTES, LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
-import { StorageFailure } from "../storage-failure.js";
+import { StorageFailure, unlessDamaged } from "../storage-failure.js";
 import { BATCH_HEADER_BYTES, decodeBatchHeader } from "./batch-header.js";
 import { decodeRecords } from "./recovery.js";
 import { decodeSegmentHeader } from "./segment-header.js";
@@ -32,7 +32,9 @@ type Segment = SegmentMark & { readonly path: string; readonly base: Durable | n
 export async function salvageLog(fileSystem: FileSystem, directory: string, numbers: readonly number[]): Promise<SalvagedLog> {
   const segments: Segment[] = [];
   for (const path of numbers.map((number) => pathIn(directory, segmentName(number)))) {
-    segments.push(...(await withFile(fileSystem, path, (file) => identify(file, path))));
+    // A segment that cannot be opened counts as a missing one.
+    const found = await unlessDamaged(path, "read the log", () => withFile(fileSystem, path, (file) => identify(file, path)));
+    segments.push(...(found ?? []));
   }
   const named = segments.flatMap(({ base }) => (base === null || base.replica === UNASSIGNED ? [] : base.diskId));
   if (new Set(named).size > 1) {
@@ -61,7 +63,7 @@ function recordsOf({ header, body, position }: ScannedBatch, path: string): read
 }
 
 async function withFile<T>(fileSystem: FileSystem, path: string, work: (file: File) => Promise<T>): Promise<T> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
+  const file = await openListed(fileSystem, path);
   try {
     return await work(file);
   } finally {

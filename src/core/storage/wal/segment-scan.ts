@@ -6,7 +6,7 @@
 
 import { concatBytes } from "../../../base/bytes.js";
 import { crc32c } from "../../../base/crc32c.js";
-import { codeOf } from "../../../base/errors.js";
+import { isUnreadable } from "../../../base/errors.js";
 import { crc32 } from "../../../base/native.js";
 import type { File } from "../../ports/file.js";
 import { BLOCK_BYTES, COMMIT_BYTES_MAX, READ_WINDOW_BYTES } from "../limits.js";
@@ -136,7 +136,7 @@ export async function* soundBatches(file: File, segment: SegmentMark): AsyncIter
 
 /** Reads zeros in place of the blocks that the disk cannot read. */
 export async function readAround(file: File, position: number, length: number): Promise<Uint8Array> {
-  const orNull = (error: unknown): Promise<null> => (codeOf(error) === "EIO" ? Promise.resolve(null) : Promise.reject(error));
+  const orNull = (error: unknown): Promise<null> => (isUnreadable(error) ? Promise.resolve(null) : Promise.reject(error));
   const whole = await file.read(position, length).catch(orNull);
   if (whole !== null) {
     return whole;
