@@ -65,6 +65,12 @@ test("a leftover secret beats neither a certificate nor a login", async (t) => {
       await expect(`backup 7.backup ${alice} --user root:wrong`, holder, 4, /authentication failed/);
     });
 
+    await t.test("a context that trusts any server does not switch off --cacert", async () => {
+      await expect(`context add lax ${root} --insecure-skip-tls-verify`, stranger, 0, /lax/);
+      await expect("put k v -c lax", stranger, 0, /OK/);
+      await expect("put k v -c lax --cacert synod-certs/client-ca.crt", stranger, 2, /certificate/);
+    });
+
     await t.test("the list of a killed `synod up` does not hide the current context", async () => {
       await expect(`context add db ${root}`, stranger, 0, /db/);
       await expect("context use db", stranger, 0, /db/);

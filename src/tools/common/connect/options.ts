@@ -22,7 +22,7 @@ import { note, warn } from "../../../terminal/output/print.js";
 import { printable } from "../../../terminal/output/text.js";
 import { readPassword } from "../../../terminal/stdin.js";
 import { openCertificates } from "./certificates.js";
-import { CONTEXT_SETTINGS, contextNamed, readContexts } from "./contexts.js";
+import { CONTEXT_SETTINGS, type Context, contextNamed, readContexts } from "./contexts.js";
 import { discover } from "./discovery.js";
 import type { Given, Lookup } from "./lookup.js";
 
@@ -93,7 +93,9 @@ export function settingLookup(flags: Flags, environment: Environment, nearby?: G
   if (chosen === undefined) {
     return direct;
   }
-  const context = contextNamed(readContexts(environment), chosen);
+  const saved = contextNamed(readContexts(environment), chosen);
+  // Whoever names an authority wants the servers verified.
+  const context: Context = fromFlag("cacert")?.text ? { ...saved, "insecure-skip-tls-verify": undefined } : saved;
   // Beside ETCDCTL_USER, ETCDCTL_PASSWORD is part of the login to another cluster.
   const ofContext = [...CONTEXT_SETTINGS, "discovery-srv", "auth-jwt-token", ...(fromVariable("user") === undefined ? [] : ["password"])];
   return (name) => (ofContext.includes(name) ? (fromFlag(name) ?? givenAt(`the context '${chosen}'`, context[name])) : direct(name));
