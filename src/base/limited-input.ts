@@ -1,5 +1,5 @@
 /**
- * Reads files and streams up to a limit. A wrong path may name a backup, a device or a pipe that never ends, so whatever a user can name is
+ * Reads files up to a limit. A wrong path may name a backup, a device or a pipe that never ends, so whatever a user can name is
  * read here. It must never hold much more than the limit.
  */
 import { formatBytes } from "./quantities.js";
@@ -67,28 +67,7 @@ export function readWithin(files: SyncFiles, file: string | number, bytesMax: nu
   }
 }
 
-/** The pieces of `stream`. Throws `InputTooLarge` in place of the one that passes the limit. */
-export async function* piecesWithin(stream: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<Uint8Array, void> {
-  let bytes = 0;
-  for await (const piece of stream) {
-    bytes += piece.length;
-    checkSize(bytes, bytesMax);
-    yield piece;
-  }
-}
-
-/** All bytes of `stream`. Rejects with `InputTooLarge`, or as the stream does. */
-export async function gatherWithin(stream: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const piece of piecesWithin(stream, bytesMax)) {
-    pieces.push(piece);
-    bytes += piece.length;
-  }
-  return joined(pieces, bytes);
-}
-
-/** For an input whose size is known before it is read. */
+/** Throws `InputTooLarge` above the limit. */
 export function checkSize(bytes: number, bytesMax: number): void {
   if (bytes > bytesMax) {
     throw new InputTooLarge(bytesMax);

@@ -1,8 +1,9 @@
 /** Reads stdin: all of it, line by line, or a password. It must never show a password. */
-import { gatherWithin, INPUT_BYTES_MAX } from "../base/limited-input.js";
+import { INPUT_BYTES_MAX } from "../base/limited-input.js";
 import { badArgument } from "./errors.js";
 import { decodeLines, keptBytesWarning } from "./input/decode.js";
 import { type InputKind, inputFailure } from "./input/file.js";
+import { gatherWithin } from "./input/stream.js";
 import { warn } from "./output/print.js";
 import { strayAt } from "./output/text.js";
 

@@ -5,12 +5,13 @@
 
 import { createReadStream } from "node:fs";
 import { codeOf, messageOf } from "../base/errors.js";
-import { INPUT_BYTES_MAX, InputTooLarge, piecesWithin } from "../base/limited-input.js";
+import { INPUT_BYTES_MAX, InputTooLarge } from "../base/limited-input.js";
 import { counted } from "../base/quantities.js";
 import { badArgument, badInput, CliError, EXIT } from "../terminal/errors.js";
 import { type Flags, textFlag } from "../terminal/flags.js";
 import { decodeLines } from "../terminal/input/decode.js";
 import { inputFailure } from "../terminal/input/file.js";
+import { piecesWithin } from "../terminal/input/stream.js";
 import { clearProgress, showProgress } from "../terminal/output/progress.js";
 import { renderTable } from "../terminal/output/table.js";
 import { harmless, strayAt } from "../terminal/output/text.js";

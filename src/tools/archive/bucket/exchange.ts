@@ -8,7 +8,8 @@ import { request as https, type RequestOptions } from "node:https";
 import { isIP, type Socket } from "node:net";
 import { Readable } from "node:stream";
 import { checkServerIdentity } from "node:tls";
-import { checkSize, gatherWithin } from "../../../base/limited-input.js";
+import { checkSize } from "../../../base/limited-input.js";
+import { gatherWithin } from "../../../terminal/input/stream.js";
 import type { AwsSettings } from "./aws-settings.js";
 import { OBJECT_BYTES_MAX } from "./bucket.js";
 import { buildQueryString, type HttpRequest, HttpsProxyAgent } from "./libraries.js";
@@ -61,8 +62,7 @@ async function exchange(wanted: HttpRequest, route: Route, signal: AbortSignal |
 
 async function bodyOf(response: IncomingMessage, { method }: HttpRequest): Promise<Buffer> {
   checkSize(method === "HEAD" ? 0 : Number(response.headers["content-length"] ?? 0), OBJECT_BYTES_MAX);
-  const bytes = await gatherWithin(response, OBJECT_BYTES_MAX);
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return await gatherWithin(response, OBJECT_BYTES_MAX);
 }
 
 function open(wanted: HttpRequest, route: Route, signal: AbortSignal | undefined, ended: AbortSignal): ClientRequest {

@@ -10,7 +10,8 @@ import { promisify } from "node:util";
 import { constants, createGunzip, gunzip, gzip } from "node:zlib";
 import { ByteReader, MalformedBytes } from "../../../base/bytes.js";
 import { codeOf } from "../../../base/errors.js";
-import { InputTooLarge, piecesWithin } from "../../../base/limited-input.js";
+import { InputTooLarge } from "../../../base/limited-input.js";
+import { piecesWithin } from "../../../terminal/input/stream.js";
 import type { Bucket } from "../bucket/bucket.js";
 import type { Decrypt, Encrypt } from "./encryption.js";
 
