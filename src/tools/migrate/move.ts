@@ -131,9 +131,9 @@ export class Move {
     return existsSync(this.path("new", MEMBER)) && !(this.record?.isUndone === true && existsSync(this.path("new", "wal")));
   }
 
-  /** Whether the old store's files are set aside, whatever has taken their place since. */
+  /** Whether a switch has exchanged the files, whatever has become of the new ones since. */
   get hasSetAside(): boolean {
-    return existsSync(this.path("old", MEMBER));
+    return existsSync(this.path("old", MEMBER)) && !existsSync(this.path("new", MEMBER));
   }
 
   /** Whether the files that were set aside still hold a store. */
