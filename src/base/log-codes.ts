@@ -47,7 +47,6 @@ export const LOG_CODES = {
   members: "The members or their votes have changed.",
   "memory-high": "The data nears what the memory holds. Delete keys, or add memory.",
   "memory-history": "`history_max_bytes` does not fit the memory. Lower it, or add memory.",
-  "memory-idle": "Old versions have left memory behind that large values cannot use. Restart the servers, one at a time.",
   "memory-kept": "Compacted history fills the memory, as during a slow backup or snapshot. Wait for its end, or add memory.",
   "memory-limit": "The memory limit of the container or machine has changed, and the server follows it.",
   "memory-quota": "The quota does not fit the memory. Lower it, or add memory.",

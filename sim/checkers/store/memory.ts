@@ -46,7 +46,7 @@ export class MemoryChecker implements Observer {
     this.dataBytes = Math.max(this.dataBytes, store.stats().historyBytes + store.footprintBytes);
     const life = this.lifeOf(index, store);
     life.memoryBytes = Math.max(life.memoryBytes, server.memoryBytes);
-    const held = life.stores.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0) - store.idleBytes;
+    const held = life.stores.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
     const bound = Math.max(this.boundOf(life.memoryBytes), life.firstBytes) + TABLE_BYTES + BATCH_FACTOR * this.batchBytes;
     if (held > bound) {
       throw new Violation("memory", `the store of n${index + 1} holds ${held} bytes, and its memory allows ${Math.floor(bound)}`);

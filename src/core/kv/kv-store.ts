@@ -223,8 +223,6 @@ export type KvStats = {
   readonly sessions: number;
   /** Bytes this process allocated for all of it; differs between replicas. */
   readonly memoryBytes: number;
-  /** The part of it that versions have left behind, and that only new versions can use. */
-  readonly idleBytes: number;
 };
 
 export interface KvStore {
@@ -238,7 +236,6 @@ export interface KvStore {
   /** What no compaction frees: `liveBytes`, and the memory of users and roles. The plan of memory counts this as the data. */
   readonly footprintBytes: number;
   readonly memoryBytes: number;
-  readonly idleBytes: number;
   readonly isFenced: boolean;
   /** The keys that a command has changed which is not finished yet. */
   readonly changesUnderWay: number;
@@ -330,7 +327,7 @@ export interface KvStore {
   readonly oldestPins: readonly Pin[];
   /**
    * Reclaims compacted history and closes gaps between values, for about `units` microseconds; true when nothing is left to do.
-   * It leaves no more gaps than `roomBytes`, the memory that is still free.
+   * It leaves no more gaps, and no more free rows, than `roomBytes`, the memory that is still free.
    */
   maintain(units: number, roomBytes?: number): boolean;
   /** While the store is filled as fast as possible, another thread prepares its memory. */

@@ -189,10 +189,6 @@ export class Store implements KvStore {
     return this.mvcc.memoryBytes + this.context.auth.memoryBytes;
   }
 
-  get idleBytes(): number {
-    return this.mvcc.idleBytes;
-  }
-
   get isFenced(): boolean {
     return this.context.quota.isFenced;
   }
@@ -427,7 +423,6 @@ export class Store implements KvStore {
       isFenced: quota.isFenced,
       sessions: this.sessions.size,
       memoryBytes: this.memoryBytes,
-      idleBytes: this.idleBytes,
     };
   }
 

@@ -70,7 +70,7 @@ export function createParts({ store, ...options }: ServerOptions, server: Owner,
   const failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
   const backlog = new Backlog(parts);
   const linkHandover = new LinkHandover(parts, backlog);
-  const memory: MemoryMonitor = new MemoryMonitor({ ...parts, takeSnapshot: () => life.serves && snapshots.takeNow() });
+  const memory = new MemoryMonitor(parts);
   const snapshots = new Snapshots({ ...parts, failAll: callbacks.failAll });
   const retention = new Retention({ ...parts, memory });
   const disk = new DiskMonitor(parts);

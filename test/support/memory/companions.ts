@@ -208,7 +208,7 @@ export const frozenMember: Companion = async (stage, [seat]) => {
   await demandWholeOrReason(stage, readers);
 };
 
-/** One server restarts after the delete, which frees the memory of its deleted keys. The others keep theirs, and it takes the fill. */
+/** One server restarts after the delete, and takes the fill. The others must give back the rows of the deleted keys to hold it. */
 export const restartedMember: Companion = async (stage, [{ place, index }]) => {
   const { cluster } = stage;
   await stage.step("delete", () => stage.deleteAll("txn"));

@@ -98,7 +98,7 @@ export const MEMORY_ROWS: readonly MemoryRow[] = [
   ...rowsOf("tiny", ["restarted"], [COORDINATOR_SAME, FOLLOWER_SAME]),
   ...rowsOf("refilled", namesOf("slow", BY_GRPC), EVERY_SEATING),
   ...rowsOf("refilled", namesOf("slow", IN_JSON), [COORDINATOR_SAME, FOLLOWER_OTHER]),
-  // A member that has dropped its state no longer has the memory of deleted keys, so this is the last row of its cluster.
+  // A member that has dropped its state has never held the tiny keys, so this is the last row of its cluster.
   ...rowsOf("refilled", ["frozen"], [COORDINATOR_OTHER]),
   ...rowsOf("large", ["slow-range", "slow-snapshot", "frozen"], [FOLLOWER_OTHER]),
   ...rowsOf("half", namesOf("prompt", [...PROMPT_READERS, "watch"]), [COORDINATOR_SAME, FOLLOWER_OTHER]),

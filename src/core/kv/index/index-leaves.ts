@@ -4,6 +4,7 @@
  * once. Knows nothing of the tree above; never frees versions.
  */
 
+import { Cells } from "../versions/cells.js";
 import type { Row, Versions } from "../versions/versions.js";
 import { headOf, lowerBound, sharedLength, upperBound } from "./key-head.js";
 
@@ -34,48 +35,49 @@ export class IndexLeaves {
   /** Where `search` ended: the first slot whose key is not below the probe. */
   slot = 0;
   private readonly versions: Versions;
-  private readonly words: Uint32Array[] = [];
-  private readonly bytes: Uint8Array[] = [];
-  private nextLeaf: Leaf = 1;
-  private freeLeaf: Leaf = NO_LEAF;
+  readonly cells = new Cells({
+    cellWords: LEAF_WORDS,
+    chunkBits: CHUNK_BITS,
+    markAt: COUNT,
+    viewOf: ({ buffer, byteOffset, byteLength }) => new Uint8Array(buffer, byteOffset, byteLength),
+  });
+  private readonly words = this.cells.words;
+  private readonly bytes = this.cells.views;
 
   constructor(versions: Versions) {
     this.versions = versions;
   }
 
-  /** A leaf that was never used takes none. */
-  get memoryBytes(): number {
-    return this.nextLeaf * LEAF_WORDS * 4;
-  }
-
   create(): Leaf {
-    let leaf = this.freeLeaf;
-    if (leaf === NO_LEAF) {
-      leaf = this.nextLeaf++;
-      if (leaf >>> CHUNK_BITS === this.words.length) {
-        const chunk = new ArrayBuffer(CHUNK_LEAVES * LEAF_WORDS * 4);
-        this.words.push(new Uint32Array(chunk));
-        this.bytes.push(new Uint8Array(chunk));
-      }
-    } else {
-      this.freeLeaf = this.next(leaf);
-    }
+    const leaf = this.cells.take();
     this.wordsOf(leaf).fill(0, this.baseOf(leaf), this.baseOf(leaf) + HEADS);
     return leaf;
   }
 
   /** Unlinks a leaf from its neighbours and frees it. */
   drop(leaf: Leaf): void {
-    const before = this.before(leaf);
-    const next = this.next(leaf);
+    this.join(this.before(leaf), this.next(leaf));
+    this.cells.free(leaf);
+  }
+
+  /** Moves the last leaf of the table into a free place. Returns its new number; NO_LEAF if the last place was free itself. */
+  shrink(): Leaf {
+    const leaf = this.cells.dropLast();
+    if (leaf !== NO_LEAF) {
+      this.join(this.before(leaf), leaf);
+      this.join(leaf, this.next(leaf));
+    }
+    return leaf;
+  }
+
+  /** Makes two leaves neighbours. Either may be NO_LEAF. */
+  private join(before: Leaf, next: Leaf): void {
     if (before !== NO_LEAF) {
       this.set(before, NEXT, next);
     }
     if (next !== NO_LEAF) {
       this.set(next, BEFORE, before);
     }
-    this.set(leaf, NEXT, this.freeLeaf);
-    this.freeLeaf = leaf;
   }
 
   count(leaf: Leaf): number {

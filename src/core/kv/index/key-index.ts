@@ -132,7 +132,36 @@ export class KeyIndex {
   }
 
   get memoryBytes(): number {
-    return this.leaves.memoryBytes;
+    return this.leaves.cells.memoryBytes;
+  }
+
+  /** The memory of the leaves that are free. */
+  get freeBytes(): number {
+    return this.leaves.cells.freeBytes;
+  }
+
+  /** Makes the table of leaves one shorter. It has a free one. As after a removal, no position stays valid. */
+  shrink(): void {
+    const { leaves, versions } = this;
+    const leaf = leaves.shrink();
+    if (leaf === NO_LEAF) {
+      return;
+    }
+    // Only the one leaf of an empty index has no key, and any probe leads to it.
+    this.setProbe(NO_BYTES, 0, 0);
+    if (this.keys > 0) {
+      versions.open(leaves.rowAt(leaf, 0));
+      this.setProbe(versions.bytes, versions.keyFrom, versions.keyFrom + versions.keyLength);
+    }
+    this.locate(); // the old place still has a copy of the leaf
+    assert(this.leaf === leaves.cells.end, "a leaf is found by its first key");
+    (this.pathNodes[this.pathLast] as Inner).leaves[this.pathChildren[this.pathLast] as number] = leaf;
+    this.leaf = leaf;
+  }
+
+  /** Gives back the memory that `shrink` has won. */
+  trim(): void {
+    this.leaves.cells.trim();
   }
 
   /** Finds the probe's place; true when its key is there. */

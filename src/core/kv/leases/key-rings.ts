@@ -2,7 +2,7 @@
  * The keys of each lease, as a ring of their rows in the order in which they were attached. A key takes eight bytes outside the
  * JavaScript heap, and no step depends on how many keys its lease has.
  */
-import { NumberTable } from "../versions/number-table.js";
+import type { Column, RowPlaces } from "../versions/row-places.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 
 /** What a lease keeps of its ring. `addedCount` never falls. */
@@ -10,10 +10,12 @@ export type Ring = { firstRow: Row; keyCount: number; addedCount: number };
 
 export class KeyRings {
   /** For each row the next and the one before. The next is NO_ROW for a row that is in no ring. */
-  private readonly links = new NumberTable();
+  private readonly links: Column;
+  private readonly places: RowPlaces;
 
-  get memoryBytes(): number {
-    return this.links.memoryBytes;
+  constructor(places: RowPlaces) {
+    this.places = places;
+    this.links = places.addColumn();
   }
 
   add(ring: Ring, row: Row): void {
@@ -31,7 +33,7 @@ export class KeyRings {
       return;
     }
     this.join(this.before(row), next);
-    this.links.set(2 * row, NO_ROW);
+    this.links.set(2 * this.places.cellOf(row), NO_ROW);
     ring.keyCount--;
     if (ring.firstRow === row) {
       ring.firstRow = ring.keyCount === 0 ? NO_ROW : next;
@@ -50,15 +52,15 @@ export class KeyRings {
   }
 
   private after(row: Row): Row {
-    return this.links.get(2 * row);
+    return this.links.get(2 * this.places.cellOf(row));
   }
 
   private before(row: Row): Row {
-    return this.links.get(2 * row + 1);
+    return this.links.get(2 * this.places.cellOf(row) + 1);
   }
 
   private join(row: Row, next: Row): void {
-    this.links.set(2 * row, next);
-    this.links.set(2 * next + 1, row);
+    this.links.set(2 * this.places.cellOf(row), next);
+    this.links.set(2 * this.places.cellOf(next) + 1, row);
   }
 }

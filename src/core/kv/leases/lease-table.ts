@@ -117,7 +117,7 @@ export class LeaseTable {
   private readonly versions: Versions;
   private readonly leases = new Map<LeaseId, Lease>();
   private readonly hasher = new ItemHasher();
-  private readonly rings = new KeyRings();
+  private readonly rings: KeyRings;
   private readonly order = new Chain<Lease>();
   private moment = 0;
   private readonly images = new Set<LeaseImage>();
@@ -128,15 +128,11 @@ export class LeaseTable {
 
   constructor(versions: Versions) {
     this.versions = versions;
+    this.rings = new KeyRings(versions.places);
   }
 
   get size(): number {
     return this.leases.size;
-  }
-
-  /** Outside the JavaScript heap. */
-  get memoryBytes(): number {
-    return this.rings.memoryBytes;
   }
 
   get(id: LeaseId): Lease | undefined {

@@ -6,7 +6,7 @@ import { nextInt, seedPrng } from "../../../base/prng.js";
 import { IndexCursor } from "../index/index-cursor.js";
 import { FIRST_KEY, OPEN_END, type Operation, type Pair } from "../model.js";
 import { Store } from "../store.js";
-import { bytes, chunksOf, put, restoreFrom, run, runIn } from "../testing/kit.js";
+import { bytes, chunksOf, restoreFrom, run, runIn } from "../testing/kit.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import type { Command } from "./command.js";
 import { encodeReply, type Reply } from "./reply.js";
@@ -103,17 +103,4 @@ test("a cursor counts the keys of any range", () => {
     const count = Math.max(0, Math.min(end, KEYS) - from);
     equal(new IndexCursor(index, keyOf(from), keyOf(end)).count(most), Math.min(count, most), `${from} to ${end}, at most ${most}`);
   }
-});
-
-test("compacted versions leave idle memory, which new ones use up", () => {
-  const { store } = filled("v");
-  run(store, { kind: "deleteRange", ...ALL });
-  run(store, { kind: "compact", revision: store.revision });
-  ok(store.idleBytes >= 64 * KEYS);
-  store.maintain(Number.MAX_SAFE_INTEGER);
-  ok(store.idleBytes >= 64 * KEYS && store.idleBytes < store.memoryBytes);
-  for (let i = 0; i < KEYS; i++) {
-    put(store, `new ${i}`, "v");
-  }
-  equal(store.idleBytes, 0);
 });

@@ -16,7 +16,6 @@ export class EventLog {
   keptFrom = Number.POSITIVE_INFINITY;
   private readonly versions: Versions;
   private chunks: Chunk[] = [];
-  private chunksMost = 0;
   /** Position of the first event of chunks[0]. */
   private base = 0;
   private firstEvent = 0;
@@ -37,9 +36,8 @@ export class EventLog {
     return this.endEvent;
   }
 
-  /** The most that it ever took: the allocator keeps such small blocks when they are freed. */
   get memoryBytes(): number {
-    return this.chunksMost * CHUNK_EVENTS * 4;
+    return this.chunks.length * CHUNK_EVENTS * 4;
   }
 
   /** `freed`: the total freed by compacting up to, but not including, this event. */
@@ -49,7 +47,6 @@ export class EventLog {
       const freedBefore = new HashSum();
       freedBefore.copyFrom(freed);
       this.chunks.push({ rows: new Uint32Array(CHUNK_EVENTS), freedBefore });
-      this.chunksMost = Math.max(this.chunksMost, this.chunks.length);
     }
     this.chunkAt(at).rows[at % CHUNK_EVENTS] = row;
     this.endEvent++;

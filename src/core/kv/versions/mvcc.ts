@@ -18,8 +18,6 @@ import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
 const EVENT_UNITS = 0.2;
 /** A reply names each pair in four bytes, and so takes a sixteenth of the memory at most. */
 const MEMORY_BYTES_PER_LISTED = 64;
-/** What a version may take of the tables: its overhead in the quota less its record's header, and the quarter that is planned for gaps. */
-const VERSION_TABLE_BYTES = 104;
 /** The first chunks of the tables, which even the smallest store has. */
 export const FIRST_TABLE_BYTES = 64 * 1024;
 
@@ -82,17 +80,8 @@ export class Mvcc {
   }
 
   get memoryBytes(): number {
-    return this.tableBytes + this.versions.slab.memoryBytes;
-  }
-
-  /** The memory beside the slab. It is not given back, and only new versions can reuse it. */
-  private get tableBytes(): number {
-    return this.versions.tableBytes + this.index.memoryBytes + this.log.memoryBytes + this.leases.memoryBytes;
-  }
-
-  /** The part of the tables that the retained versions do not pay for. Compacted ones have left it, whether or not they are reclaimed yet. */
-  get idleBytes(): number {
-    return Math.max(0, this.tableBytes - FIRST_TABLE_BYTES - this.retained.count * VERSION_TABLE_BYTES);
+    const { versions, index, log } = this;
+    return versions.places.memoryBytes + versions.slab.memoryBytes + index.memoryBytes + log.memoryBytes;
   }
 
   /** Sets key and value of the next `putDraft`: both lie in `source`, the value ends it at `end`. No copy. */

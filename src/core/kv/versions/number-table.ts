@@ -1,27 +1,39 @@
+import { Chunks } from "./chunks.js";
+
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LENGTH - 1;
 
-/** An array of 32-bit numbers, all 0 at first. Its chunks are made as they are needed, so it is never copied. */
+/** An array of 32-bit numbers, all 0 at first. Its chunks are made as they are needed, so it is not copied as it grows. */
 export class NumberTable {
-  memoryBytes = 0;
-  private readonly chunks: (Uint32Array | undefined)[] = [];
+  private readonly chunks = new Chunks(CHUNK_LENGTH * Uint32Array.BYTES_PER_ELEMENT);
+  private readonly words = this.chunks.words;
+
+  get memoryBytes(): number {
+    return this.chunks.memoryBytes;
+  }
 
   get(index: number): number {
-    return this.chunks[index >>> CHUNK_BITS]?.[index & CHUNK_MASK] ?? 0;
+    return this.words[index >>> CHUNK_BITS]?.[index & CHUNK_MASK] ?? 0;
   }
 
   set(index: number, value: number): void {
-    (this.chunks[index >>> CHUNK_BITS] ?? this.addChunk(index >>> CHUNK_BITS))[index & CHUNK_MASK] = value;
+    (this.words[index >>> CHUNK_BITS] ?? this.chunks.add(index >>> CHUNK_BITS))[index & CHUNK_MASK] = value;
   }
 
-  private addChunk(at: number): Uint32Array {
-    const chunk = new Uint32Array(CHUNK_LENGTH);
-    while (this.chunks.length < at) {
-      this.chunks.push(undefined); // V8 would turn an array with a long gap into a dictionary
+  /** Leaves 0 at `from`. It makes no chunk for a 0. */
+  move(from: number, to: number): void {
+    const value = this.get(from);
+    if (value !== this.get(to)) {
+      this.set(to, value);
     }
-    this.chunks[at] = chunk;
-    this.memoryBytes += chunk.byteLength;
-    return chunk;
+    if (value !== 0) {
+      this.set(from, 0);
+    }
+  }
+
+  /** Gives back the memory of the numbers from `length` on. */
+  truncate(length: number): void {
+    this.chunks.truncate(Math.ceil(length / CHUNK_LENGTH));
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Frees memory in small steps: drops compacted events and ended leases, and empties mostly free pages by moving their live records.
+ * Frees memory in small steps: drops compacted events and ended leases, empties mostly free pages by moving their live records,
+ * and shrinks the tables when their free rows and leaves are needed for values.
  * Its timing affects only the memory layout, never a reply, a hash or a snapshot.
  */
 import type { Mvcc } from "./mvcc.js";
@@ -11,6 +12,10 @@ const FREE_SHARE_MAX = 0.25;
 export const FREE_PAGES_MIN = 8;
 /** A page is not worth moving if a larger share of its records' bytes lives. */
 const VICTIM_LIVE_MAX = 15 / 16;
+/** A pass over the tables must win a small page, or this share of the rows. */
+const SHRINK_SHARE_MIN = 1 / 16;
+/** The work of making the table of rows, or that of leaves, one shorter. */
+const SHRINK_UNITS = { row: 0.2, leaf: 2 } as const;
 
 /** The page being emptied; `epoch` tells whether the page was given up and reused since. */
 type Victim = { readonly index: number; readonly page: Page; readonly epoch: number; offset: number };
@@ -18,6 +23,7 @@ type Victim = { readonly index: number; readonly page: Page; readonly epoch: num
 export class Reclaimer {
   private readonly mvcc: Mvcc;
   private victim: Victim | undefined;
+  private isShrinking = false;
 
   constructor(mvcc: Mvcc) {
     this.mvcc = mvcc;
@@ -34,6 +40,7 @@ export class Reclaimer {
     while (left > 0 && mvcc.leases.unlinkEnded()) {
       left -= 0.2;
     }
+    left = mvcc.isCommandRunning ? left : this.shrinkTables(left, roomBytes);
     while (left > 0) {
       if (this.victim === undefined) {
         this.victim = this.chooseVictim(roomBytes);
@@ -45,6 +52,33 @@ export class Reclaimer {
       left -= this.moveRecord(this.victim);
     }
     return false;
+  }
+
+  /**
+   * Free rows stay while there is room, because new versions use them again. Otherwise all of them go in one pass, whose end copies a part
+   * of each table. Returns the units that are left.
+   */
+  private shrinkTables(units: number, roomBytes: number): number {
+    const { index, versions } = this.mvcc;
+    const { places, slab } = versions;
+    const freeBytes = places.freeBytes + index.freeBytes;
+    this.isShrinking ||= freeBytes >= roomBytes && freeBytes >= Math.min(slab.smallPageBytes, places.memoryBytes * SHRINK_SHARE_MIN);
+    let left = units;
+    while (this.isShrinking && left > 0) {
+      if (places.freeBytes > 0) {
+        places.shrink();
+        left -= SHRINK_UNITS.row;
+      } else if (index.freeBytes > 0) {
+        index.shrink();
+        left -= SHRINK_UNITS.leaf;
+      } else {
+        places.trim();
+        index.trim();
+        this.isShrinking = false;
+        return 0; // the room has changed
+      }
+    }
+    return left;
   }
 
   /** Visits the next record of the page, moves it if it lives, and returns the work done. */

@@ -2,7 +2,7 @@
  * What a tombstone adds to the row of the put that it ends: its revision and its hash. So a delete needs 16 bytes for each key, however
  * long that is, and a store that fits into the memory can be deleted there.
  */
-import { NumberTable } from "./number-table.js";
+import type { Column, RowPlaces } from "./row-places.js";
 import { copyBytes, RECORD_HEADER_BYTES, recordBytes } from "./slab.js";
 import { HASH_SEED, ItemHasher } from "./state-hash.js";
 
@@ -12,44 +12,51 @@ const WORD = 2 ** 32;
 type Key = { readonly bytes: Uint8Array; readonly keyFrom: number; readonly keyLength: number };
 
 export class Tombstones {
-  /** Two numbers for each row, in each table. */
-  private readonly revisions = new NumberTable();
-  private readonly hashes = new NumberTable();
+  private readonly places: RowPlaces;
+  private readonly revisions: Column;
+  private readonly hashes: Column;
   private readonly hasher = new ItemHasher();
   private record = new Uint8Array(0);
   private recordWords = new Int32Array(0);
 
-  get memoryBytes(): number {
-    return this.revisions.memoryBytes + this.hashes.memoryBytes;
+  constructor(places: RowPlaces) {
+    this.places = places;
+    this.revisions = places.addColumn();
+    this.hashes = places.addColumn();
   }
 
   /** 0 if the row has no tombstone. */
   revisionOf(row: number): number {
-    return this.revisions.get(2 * row) * WORD + this.revisions.get(2 * row + 1);
+    const at = this.at(row);
+    return this.revisions.get(at) * WORD + this.revisions.get(at + 1);
   }
 
   hashHighOf(row: number): number {
-    return this.hashes.get(2 * row) | 0;
+    return this.hashes.get(this.at(row)) | 0;
   }
 
   hashLowOf(row: number): number {
-    return this.hashes.get(2 * row + 1) | 0;
+    return this.hashes.get(this.at(row) + 1) | 0;
   }
 
   add(row: number, revision: number, key: Key): void {
     const { high, low } = this.hashOf(revision, key);
     this.setRevision(row, revision);
-    this.hashes.set(2 * row, high);
-    this.hashes.set(2 * row + 1, low);
+    this.hashes.set(this.at(row), high);
+    this.hashes.set(this.at(row) + 1, low);
   }
 
   remove(row: number): void {
     this.setRevision(row, 0);
   }
 
+  private at(row: number): number {
+    return 2 * this.places.cellOf(row);
+  }
+
   private setRevision(row: number, revision: number): void {
-    this.revisions.set(2 * row, Math.floor(revision / WORD));
-    this.revisions.set(2 * row + 1, revision % WORD);
+    this.revisions.set(this.at(row), Math.floor(revision / WORD));
+    this.revisions.set(this.at(row) + 1, revision % WORD);
   }
 
   /** The hash of a put with an empty value, whose other numbers are 0. It covers a record in one piece, so the key is copied. */

@@ -2,11 +2,14 @@
  * All retained versions of all keys. A put has one row of 64 bytes (a cache line), in chunks, and one record in the slab. A tombstone
  * (version 0) shares row and record with the put that it ends, and keeps them when that put is freed. The versions of a key form a chain
  * from the newest back, with jumps, so that any revision is found in a logarithmic number of steps. Rows are reused: a link into a row that
- * was freed since is recognised by its revision, which is then higher than the holder's. No JavaScript object per version, ever.
+ * was freed since is recognised by its revision, which is then higher than the holder's, or by `RowPlaces.isLent`.
+ * No JavaScript object per version, ever.
  */
 import { assert } from "../../../base/assert.js";
 import { VERSION_OVERHEAD_BYTES } from "../limits.js";
 import type { Found } from "../model.js";
+import { Cells } from "./cells.js";
+import { RowPlaces } from "./row-places.js";
 import { copyBytes, RECORD_HEADER_BYTES, recordBytes, Slab } from "./slab.js";
 import { HASH_SEED, ItemHasher } from "./state-hash.js";
 import { Tombstones } from "./tombstones.js";
@@ -22,14 +25,12 @@ const CHUNK_ROWS = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_ROWS - 1;
 const ROW_WORDS = 16;
 const ROW_FLOATS = ROW_WORDS / 2;
-const ROW_BYTES = ROW_WORDS * 4;
-const CHUNK_BYTES = CHUNK_ROWS * ROW_BYTES;
 
 /** Positions in a row, of floats. A free row has revision 0. One that has only a tombstone has its revision, and version 0. */
 const REVISION = 0;
 const CREATE = 1;
 const VERSION = 2;
-/** Positions in a row, of words. A free row keeps the next free one in PREVIOUS. */
+/** Positions in a row, of words. A free row lends PREVIOUS, JUMP and DEPTH to the list of free cells. */
 const PAGE = 6;
 const OFFSET = 7;
 const PREVIOUS = 8;
@@ -84,17 +85,17 @@ export class Versions {
   keyLength = 0;
   valueLength = 0;
 
-  private readonly words: Uint32Array[] = [];
-  private readonly floats: Float64Array[] = [];
-  private readonly tombstones = new Tombstones();
+  private readonly cells = new Cells({
+    cellWords: ROW_WORDS,
+    chunkBits: CHUNK_BITS,
+    markAt: PREVIOUS,
+    viewOf: ({ buffer, byteOffset, length }) => new Float64Array(buffer, byteOffset, length / 2),
+  });
+  readonly places = new RowPlaces(this.cells);
+  private readonly words = this.cells.words;
+  private readonly floats = this.cells.views;
+  private readonly tombstones = new Tombstones(this.places);
   private readonly hasher = new ItemHasher();
-  private nextRow: Row = 1;
-  private freeRow: Row = NO_ROW;
-
-  /** The memory of rows and tombstones. A row that was never used takes none. */
-  get tableBytes(): number {
-    return this.nextRow * ROW_BYTES + this.tombstones.memoryBytes;
-  }
 
   /** Stores the version in `draft` and returns its row. */
   add(): Row {
@@ -102,7 +103,8 @@ export class Versions {
     if (draft.version === 0 && draft.previous !== NO_ROW && !this.isTombstone(draft.previous)) {
       return this.end(draft.previous, draft.revision);
     }
-    const row = this.takeRow();
+    const row = this.places.take(); // it lies in the cell of its number
+    assert(row < ROW_MASK, "fewer than 2^30 puts");
     this.writeRecord(row, draft);
     const floats = this.floatsOf(row);
     const at = (row & CHUNK_MASK) * ROW_FLOATS;
@@ -136,10 +138,11 @@ export class Versions {
   /** Frees a version, and its row and record unless the other version in that row still needs them. */
   free(version: Row): void {
     const row = version & ROW_MASK;
-    const words = this.wordsOf(row);
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
-    const floats = this.floatsOf(row);
-    const at = (row & CHUNK_MASK) * ROW_FLOATS;
+    const cell = this.cellOf(row);
+    const words = this.wordsOf(cell);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
+    const floats = this.floatsOf(cell);
+    const at = (cell & CHUNK_MASK) * ROW_FLOATS;
     const endedAt = this.tombstones.revisionOf(row);
     const hasPut = floats[at + VERSION] !== 0;
     assert(this.revisionOf(version) !== 0 && (version !== row || hasPut), "a version is freed once");
@@ -149,8 +152,7 @@ export class Versions {
     if (endedAt === 0 || !hasPut) {
       this.slab.free(words[base + PAGE] as number, this.sizeOf(row));
       floats[at + REVISION] = 0;
-      words[base + PREVIOUS] = this.freeRow;
-      this.freeRow = row;
+      this.places.free(row);
     } else if (version === row) {
       this.slab.cutValue(words[base + PAGE] as number, words[base + OFFSET] as number);
       floats[at + REVISION] = endedAt;
@@ -162,8 +164,9 @@ export class Versions {
 
   /** Makes `previous` (or NO_ROW) the version before `row`: prev link, jump and depth. */
   link(row: Row, previous: Row): void {
-    const words = this.wordsOf(row);
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
+    const cell = this.cellOf(row);
+    const words = this.wordsOf(cell);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
     words[base + PREVIOUS] = previous;
     if (previous === NO_ROW) {
       words[base + JUMP] = NO_ROW;
@@ -240,8 +243,9 @@ export class Versions {
 
   /** Points `bytes`, `keyFrom`, `keyLength` and `valueLength` at the record; the value follows the key. Valid until the next change. */
   open(row: Row): void {
-    const words = this.wordsOf(row);
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
+    const cell = this.cellOf(row);
+    const words = this.wordsOf(cell);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
     const page = this.slab.pageAt(words[base + PAGE] as number);
     const offset = words[base + OFFSET] as number;
     const at = offset >> 2;
@@ -286,19 +290,14 @@ export class Versions {
 
   /** Whether the record at `page`, `offset` is the one that `row` owns: else it was freed. */
   owns(row: Row, page: number, offset: number): boolean {
-    return (
-      row !== NO_ROW &&
-      row < this.nextRow &&
-      this.revisionOf(row) !== 0 &&
-      this.word(row, PAGE) === page &&
-      this.word(row, OFFSET) === offset
-    );
+    return row !== NO_ROW && this.revisionOf(row) !== 0 && this.word(row, PAGE) === page && this.word(row, OFFSET) === offset;
   }
 
   /** Copies the record of `row` to where the slab writes now, and frees the old one. */
   move(row: Row): void {
-    const words = this.wordsOf(row);
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
+    const cell = this.cellOf(row);
+    const words = this.wordsOf(cell);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
     const fromPage = words[base + PAGE] as number;
     const offset = words[base + OFFSET] as number;
     const size = this.sizeOf(row);
@@ -312,14 +311,16 @@ export class Versions {
 
   /** Only while a store is being loaded: nothing else may have seen the version. */
   clearLease(row: Row): void {
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
-    this.wordsOf(row).fill(0, base + LEASE_LOW, base + LEASE_HIGH + 1);
+    const cell = this.cellOf(row);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
+    this.wordsOf(cell).fill(0, base + LEASE_LOW, base + LEASE_HIGH + 1);
     this.hash(row);
   }
 
   private hash(row: Row): void {
-    const words = this.wordsOf(row);
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
+    const cell = this.cellOf(row);
+    const words = this.wordsOf(cell);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
     const page = this.slab.pageAt(words[base + PAGE] as number);
     const from = (words[base + OFFSET] as number) >> 2;
     const end = from + (this.sizeOf(row) >> 2);
@@ -346,21 +347,6 @@ export class Versions {
     return this.slab.pageAt(this.word(row, PAGE)).words[(this.word(row, OFFSET) >> 2) + position] as number;
   }
 
-  private takeRow(): Row {
-    const free = this.freeRow;
-    if (free !== NO_ROW) {
-      this.freeRow = this.word(free, PREVIOUS);
-      return free;
-    }
-    if (this.nextRow >>> CHUNK_BITS === this.words.length) {
-      const chunk = new ArrayBuffer(CHUNK_BYTES);
-      this.words.push(new Uint32Array(chunk));
-      this.floats.push(new Float64Array(chunk));
-    }
-    assert(this.nextRow < ROW_MASK, "fewer than 2^30 puts");
-    return this.nextRow++;
-  }
-
   private writeRecord(row: Row, draft: Draft): void {
     const { keyLength, valueLength } = draft;
     const size = recordBytes(keyLength, valueLength);
@@ -375,8 +361,9 @@ export class Versions {
     const keyAt = offset + RECORD_HEADER_BYTES;
     copyBytes(draft.keySource, draft.keyFrom, keyLength, { into: bytes, at: keyAt });
     copyBytes(draft.valueSource, draft.valueFrom, valueLength, { into: bytes, at: keyAt + keyLength });
-    const words = this.wordsOf(row);
-    const base = (row & CHUNK_MASK) * ROW_WORDS;
+    const cell = this.cellOf(row);
+    const words = this.wordsOf(cell);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
     words[base + PAGE] = pageIndex;
     words[base + OFFSET] = offset;
     words[base + WEIGHT] = keyLength + valueLength + VERSION_OVERHEAD_BYTES;
@@ -398,22 +385,30 @@ export class Versions {
       return NO_ROW;
     }
     const revision = this.revisionOf(target);
-    return revision !== 0 && revision <= this.float(row, REVISION) ? target : NO_ROW;
+    return revision !== 0 && revision <= this.float(row, REVISION) && !this.places.isLent(target & ROW_MASK) ? target : NO_ROW;
   }
 
   private word(row: Row, position: number): number {
-    return this.wordsOf(row)[(row & CHUNK_MASK) * ROW_WORDS + position] as number;
+    const cell = this.cellOf(row);
+    return (this.words[cell >>> CHUNK_BITS] as Uint32Array)[(cell & CHUNK_MASK) * ROW_WORDS + position] as number;
   }
 
   private float(row: Row, position: number): number {
-    return this.floatsOf(row)[(row & CHUNK_MASK) * ROW_FLOATS + position] as number;
+    const cell = this.cellOf(row);
+    return (this.floats[cell >>> CHUNK_BITS] as Float64Array)[(cell & CHUNK_MASK) * ROW_FLOATS + position] as number;
   }
 
-  private wordsOf(row: Row): Uint32Array {
-    return this.words[(row & ROW_MASK) >>> CHUNK_BITS] as Uint32Array;
+  /** The usual case is decided here: with one more call, V8 inlines less of a put. */
+  private cellOf(row: Row): number {
+    const number = row & ROW_MASK;
+    return number < this.cells.end ? number : this.places.cellOf(number);
   }
 
-  private floatsOf(row: Row): Float64Array {
-    return this.floats[(row & ROW_MASK) >>> CHUNK_BITS] as Float64Array;
+  private wordsOf(cell: number): Uint32Array {
+    return this.words[cell >>> CHUNK_BITS] as Uint32Array;
+  }
+
+  private floatsOf(cell: number): Float64Array {
+    return this.floats[cell >>> CHUNK_BITS] as Float64Array;
   }
 }

@@ -11,7 +11,7 @@ import type { MemoryLimit } from "../../ports/memory-limit.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { ServerConfig } from "../terms/config.js";
-import { type Marks, marksWithin, storeBytesWithin } from "../terms/memory.js";
+import { type Marks, marksWithin, roomWithin, storeBytesWithin } from "../terms/memory.js";
 
 /** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
 export const WAIT_MS_MAX = 3000;
@@ -57,10 +57,8 @@ export class MemoryGuard {
     return this.shortSince !== null || this.heldBytes > this.marks.highBytes;
   }
 
-  /** The bytes that the store may still grow by. Above the high mark there are none, so that all gaps are closed before a reader is ended. */
   get roomBytes(): number {
-    const { heldBytes, marks } = this;
-    return heldBytes > marks.highBytes ? 0 : marks.plannedBytes - heldBytes;
+    return roomWithin(this.marks, this.heldBytes);
   }
 
   /** Whether a state of `bytes` fits beside those that are held. */

@@ -1,5 +1,5 @@
 /** Tests, on simulated servers, how quota, history and growth follow the memory. */
-import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { LONG_WAITING_MAX } from "../../../api/etcd/watch/watch-stream.js";
@@ -9,7 +9,7 @@ import { utf8Encode } from "../../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { ServerConfig } from "../terms/config.js";
-import { dataBytesWithin, leasesWithin, marksWithin, quotaWithin, storeBytesWithin } from "../terms/memory.js";
+import { dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../terms/memory.js";
 import { REVISIONS_INTERVAL_MS } from "../upkeep/retention.js";
 
 const MIB = 1024 * 1024;
@@ -183,35 +183,6 @@ test("leases are refused before they fill the heap", async () => {
   match(await grant(2n), /hold at most 524288 leases. Revoke leases/);
 });
 
-test("memory that deleted keys left behind counts against large values, until a restart", async () => {
-  const cluster = await TestCluster.started(1, { maxMemoryBytes: TINY });
-  const { store } = cluster.server(0);
-  Object.defineProperty(store, "idleBytes", { value: 420 * 1024 });
-  for (const key of ["a", "b", "c"]) {
-    equal(await cluster.outcomeOf(cluster.put(0, key, VALUE.slice(1000))), "ok");
-  }
-  await cluster.run(1500);
-  const remedy = /Deleted or overwritten keys have left 420 KiB .* may not grow beyond 28 KiB. Restart the servers/;
-  match(cluster.put(0, "d", VALUE).outcome?.error?.message ?? "", remedy);
-  match(warningsOf(cluster), remedy);
-  ok(cluster.server(0).replicaState.durable.snapshot !== null, "the restart will not replay the deleted keys");
-  cluster.kill(0);
-  await cluster.start(0);
-  equal(await cluster.outcomeOf(cluster.put(0, "d", VALUE)), "ok");
-});
-
-test("a full store with a trifle of idle memory is not told to restart", async () => {
-  const cluster = await TestCluster.started(1, { maxMemoryBytes: 4 * MIB });
-  Object.defineProperty(cluster.server(0).store, "idleBytes", { value: 64 * 1024 });
-  await cluster.run(1500);
-  for (let i = 0; cluster.server(0).store.liveBytes < dataBytesWithin(4 * MIB) - 2 * VALUE.length; i++) {
-    equal(await cluster.outcomeOf(cluster.put(0, `k${i}`, VALUE)), "ok");
-  }
-  await cluster.run(1500);
-  match(warningsOf(cluster), /Delete keys/);
-  doesNotMatch(warningsOf(cluster), /Restart/);
-});
-
 test("a transaction whose reads do not fit is refused before it is proposed, with the remedy", async () => {
   const cluster = await TestCluster.started(1, { maxMemoryBytes: TINY });
   for (let i = 0; i < 200; i++) {
@@ -307,24 +278,6 @@ test("transactions and ranges that wait for a quorum are refused once they fill 
   cluster.lose = () => false;
   await cluster.run(2000);
   deepEqual((await outcomes()).slice(0, 6), Array(6).fill("ok"));
-});
-
-test("a server announces what idle memory leaves of its limit, so a peer without any refuses the same", async () => {
-  const cluster = await TestCluster.started(3, { maxMemoryBytes: 2 * GIB });
-  Object.defineProperty(cluster.server(1).store, "idleBytes", { value: 840 * MIB });
-  await cluster.run(1500);
-  const limits = [0, 1, 2].map((index) => cluster.server(index).counts().dataBytesMax);
-  deepEqual(limits, Array(3).fill(dataBytesWithin(GIB)));
-});
-
-test("the plan adds up whatever is idle: idle memory, data, history and gaps always take the same", () => {
-  for (const limit of [512 * MIB, GIB, 2 * GIB, 4 * GIB]) {
-    const room = ((limit - 168 * MIB - limit / 8) * 15) / 16;
-    for (const share of [0, 0.1, 0.3, 0.6]) {
-      const { plannedBytes } = marksWithin(limit, { footprintBytes: 0, idleBytes: share * room });
-      ok(Math.abs(plannedBytes - room) < 100, `${plannedBytes} of ${room} bytes`);
-    }
-  }
 });
 
 test("thousands of watchers on a stream that is not read have few responses waiting, and all get a large event later", async () => {

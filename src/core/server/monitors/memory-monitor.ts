@@ -18,24 +18,19 @@ import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { ServerConfig } from "../terms/config.js";
 import type { Logger } from "../terms/logger.js";
-import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin, usableBytesOf } from "../terms/memory.js";
+import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin } from "../terms/memory.js";
 import { StoreError, tooManyListed } from "../terms/store-error.js";
 import { KEPT_HISTORY, type MemoryGuard } from "./memory-guard.js";
 
 const CHECK_INTERVAL_MS = 1000;
 /** Decided bytes that bring the next tick forward. */
 const FILLING_BYTES = 256 * 1024;
-/** Less idle memory is not worth advice to restart, nor an announcement, which reopens the streams to the peers. */
-const IDLE_SHARE_TOLD = 1 / 32;
 const USERS_SHARE_TOLD = 1 / 100;
 const REMEDY = "give it more memory (max_memory_bytes)";
-const IDLE_REMEDY = "Restart the servers, one at a time.";
 
 export type MemoryMonitorOptions = {
   readonly config: Pick<ServerConfig, "maxMemoryBytes" | "quotaBytes" | "historyMaxBytes" | "isSet">;
   readonly log: Logger;
-  /** Returns false if none can begin now. */
-  readonly takeSnapshot: () => boolean;
   readonly applier: Pick<Applier, "store">;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
   readonly buffers: Buffers;
@@ -48,11 +43,7 @@ type Notice = { readonly code: LogCode; readonly text: string };
 export class MemoryMonitor {
   private readonly options: MemoryMonitorOptions;
   private notices: readonly Notice[] = [];
-  /** A start from an older snapshot would replay the deleted keys, and leave their memory idle again. */
-  private wantsSnapshot = false;
   private nextCheck: Micros = 0;
-  /** The memory that the peers were told of. */
-  private announcedBytes: number;
   /** The bytes that the last refused write would have added; 0 once there was room for them. */
   private wantedBytes = 0;
   /** The bytes that were decided at the last tick. */
@@ -72,7 +63,6 @@ export class MemoryMonitor {
     this.options = options;
     this.ownBytes = options.config.maxMemoryBytes;
     this.bytes = this.ownBytes;
-    this.announcedBytes = this.ownBytes;
     this.dataBytesMax = dataBytesWithin(this.bytes);
   }
 
@@ -122,8 +112,7 @@ export class MemoryMonitor {
     if (fits) {
       return null;
     }
-    const idle = this.notices.find(({ code }) => code === "memory-idle");
-    return idle?.text ?? `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)}${this.ofUsers} Delete keys, or ${REMEDY}.`;
+    return `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)}${this.ofUsers} Delete keys, or ${REMEDY}.`;
   }
 
   /** A sentence for those who wonder where the room went; empty while users and roles take little of it. */
@@ -144,15 +133,13 @@ export class MemoryMonitor {
     const isResized = this.followLimit();
     this.tickedAt = driver.replica.decidedBytes;
     applier.store.fitTo(this.forHeap(this.ownBytes)); // each time, because a snapshot replaces the store
-    const usableBytes = usableBytesOf(this.ownBytes, applier.store.idleBytes);
-    if (isResized || Math.abs(usableBytes - this.announcedBytes) >= this.ownBytes * IDLE_SHARE_TOLD) {
-      this.announcedBytes = usableBytes;
-      driver.deliver({ kind: "memory", bytes: usableBytes });
+    if (isResized) {
+      driver.deliver({ kind: "memory", bytes: this.ownBytes });
     }
     const smallest = smallestMemory(driver.replica);
-    const isOther = smallest !== null && smallest.bytes < usableBytes;
+    const isOther = smallest !== null && smallest.bytes < this.ownBytes;
     this.who = isOther ? smallest.address : "this server";
-    this.bytes = isOther ? smallest.bytes : usableBytes;
+    this.bytes = isOther ? smallest.bytes : this.ownBytes;
     this.isKnown = isMemoryKnown(driver.replica);
     this.dataBytesMax = dataBytesWithin(this.bytes);
     this.wantedBytes = this.isFull ? this.wantedBytes : 0;
@@ -162,9 +149,7 @@ export class MemoryMonitor {
       this.notices = this.check();
       for (const { code, text } of this.notices.filter((notice) => !before.some(({ code }) => code === notice.code))) {
         log.log("warn", code, text);
-        this.wantsSnapshot ||= code === "memory-idle";
       }
-      this.wantsSnapshot &&= !this.options.takeSnapshot();
     }
   }
 
@@ -195,7 +180,7 @@ export class MemoryMonitor {
     const { config, applier } = this.options;
     const { historyMaxBytes, isSet } = config;
     const maxMemoryBytes = this.ownBytes;
-    const { liveBytes, idleBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
+    const { liveBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
     const usersBytes = applier.store.footprintBytes - liveBytes;
     const dataBytesMax = dataBytesWithin(maxMemoryBytes);
     const holds = this.holds(`${formatBytes(dataBytesMax)} of data`, "this server", maxMemoryBytes);
@@ -213,12 +198,6 @@ export class MemoryMonitor {
     }
     if (this.options.memoryGuard.refusesPuts) {
       notices.push({ code: "memory-kept", text: `${KEPT_HISTORY} Writes wait or are refused. If that is frequent, ${REMEDY}.` });
-    }
-    const dataBytesNow = dataBytesWithin(usableBytesOf(maxMemoryBytes, idleBytes));
-    const isWorthRestart = idleBytes >= maxMemoryBytes * IDLE_SHARE_TOLD;
-    if (isWorthRestart && dataBytesNow < Math.min(quota, dataBytesMax) && liveBytes >= dataBytesNow * QUOTA_SHARE_HIGH) {
-      const text = `Deleted or overwritten keys have left ${formatBytes(idleBytes)} of memory that large values cannot use.`;
-      notices.push({ code: "memory-idle", text: `${text} The data may not grow beyond ${formatBytes(dataBytesNow)}. ${IDLE_REMEDY}` });
     }
     if (isSet.historyMaxBytes && Math.min(historyMaxBytes, quota) > storeBytesWithin(maxMemoryBytes)) {
       const text = `history_max_bytes of ${formatBytes(historyMaxBytes)} does not fit, so less history is kept. ${holds}`;

@@ -16,6 +16,7 @@ import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.js";
 import type { Storage } from "../../storage/storage.js";
 import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
 import { takeOrigin } from "../lifecycle/origin.js";
+import { marksWithin, roomWithin } from "../terms/memory.js";
 
 /** The most that is read or applied at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -70,8 +71,9 @@ export async function applyPiece(store: KvStore, piece: readonly Batch[], base: 
   store.fitTo(memoryLimit.bytes);
   memoryLimit.watch();
   const slices = applyInSlices(store, piece, levelsOf(base, piece), NO_SINK);
+  const roomBytes = (): number => roomWithin(marksWithin(memoryLimit.bytes, store), store.memoryBytes);
   // What the piece has compacted is freed before the next one comes.
-  while (slices.next().done !== true || !store.maintain(PAUSE_UNITS)) {
+  while (slices.next().done !== true || !store.maintain(PAUSE_UNITS, roomBytes())) {
     await pause(parts);
   }
   return piece.reduce(configurationAfter, base);

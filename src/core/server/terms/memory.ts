@@ -21,8 +21,6 @@ const SLACK_PAGES = FREE_PAGES_MIN + SPARE_PAGES_MAX;
 /** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
 const HISTORY_SHARE_MIN = 1 / 8;
 const BUFFERS_SHARE = 1 / 8;
-/** The share of the memory that counts however much is idle. */
-const USABLE_SHARE_MIN = 1 / 32;
 /** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
 const LEASE_BYTES = 2048;
 /** An idle connection takes 18 KB, or 46 KB with TLS. So the most connections take a fifth of the memory, or nearly half. */
@@ -78,16 +76,6 @@ export function storeBytesWithin(memoryBytes: number): number {
   return Math.floor(Math.max(left * PAGE_SHARE_USED, memoryBytes / 16));
 }
 
-/**
- * The memory of a server that has as much room as one of `memoryBytes` has beside `idleBytes`, which deleted keys have left behind.
- * They all come out of the store's room, because the buffers keep their share of the whole.
- */
-export function usableBytesOf(memoryBytes: number, idleBytes: number): number {
-  const lostRoom = idleBytes / (1 + GAP_SHARE);
-  const lostMemory = lostRoom / PAGE_SHARE_USED / (1 - BUFFERS_SHARE);
-  return Math.floor(Math.max(memoryBytes - lostMemory, memoryBytes * USABLE_SHARE_MIN));
-}
-
 /** The most memory that the pages of a store with `bytes` of data and history need. */
 export function pageBytesFor(bytes: number): number {
   return bytes / PAGE_SHARE_USED + SLACK_PAGES * PAGE_BYTES;
@@ -103,13 +91,17 @@ export type Marks = {
 };
 
 /** A store that has more data than the memory allows is measured by that data. */
-export function marksWithin(memoryBytes: number, store: { readonly footprintBytes: number; readonly idleBytes: number }): Marks {
-  const { footprintBytes, idleBytes } = store;
-  const counted = Math.max(storeBytesWithin(usableBytesOf(memoryBytes, idleBytes)), footprintBytes / (1 - HISTORY_SHARE_MIN));
+export function marksWithin(memoryBytes: number, { footprintBytes }: { readonly footprintBytes: number }): Marks {
+  const counted = Math.max(storeBytesWithin(memoryBytes), footprintBytes / (1 - HISTORY_SHARE_MIN));
   const gaps = counted * GAP_SHARE;
-  const plannedBytes = idleBytes + counted + gaps;
+  const plannedBytes = counted + gaps;
   const fullBytes = plannedBytes + SLACK_PAGES * smallPageBytesWithin(memoryBytes) + FIRST_TABLE_BYTES;
   return { plannedBytes, highBytes: fullBytes - gaps / 2, fullBytes };
+}
+
+/** The bytes that a store may still grow by. Above the high mark there are none, so that it frees all that it can before a reader is ended. */
+export function roomWithin({ plannedBytes, highBytes }: Marks, heldBytes: number): number {
+  return heldBytes > highBytes ? 0 : plannedBytes - heldBytes;
 }
 
 /** The most bytes of current keys, values and leases, and of the memory of users and roles. */

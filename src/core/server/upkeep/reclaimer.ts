@@ -1,4 +1,4 @@
-/** Reclaims compacted history and idle memory in small slices, so that no request waits for it. The guard reviews what is left. */
+/** Reclaims compacted history, gaps and free rows in small slices, so that no request waits for it. The guard reviews what is left. */
 
 import { promptCollection } from "../../../base/native.js";
 import { SLICE_UNITS } from "../../../base/slices.js";
