@@ -1,29 +1,26 @@
 /**
  * The responses of Watch, as bytes. Events are encoded once, however many watchers get them, as long as all such copies that wait for
- * clients fit into one bound. Other events stay in the store, and are encoded as their client reads.
+ * clients fit into one bound. Other events stay in the store, and leave as long answers (`shared-events.ts`).
  */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
-import type { PinnedPairs } from "../../../core/kv/kv-store.js";
-import { newFound, type Revision } from "../../../core/kv/model.js";
+import type { Revision } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
 import type { Events } from "../../../core/server/watch/events.js";
 import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
 import { WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import { eventsIn } from "../../rpc/long/forms.js";
-import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
+import { copyBytesMax, LongAnswer, piecesBytesMax } from "../../rpc/long/long-answer.js";
 import { type HeldArrays, outflowOf } from "../../rpc/long/outflows.js";
-import { EVENT, PAIR_OVERHEAD_MAX, writeFound } from "../../rpc/long/pair-codec.js";
-import { fixed, inRuns, message, type Run } from "../../rpc/long/parts.js";
+import { PAIR_OVERHEAD_MAX } from "../../rpc/long/pair-codec.js";
+import { fixed, message } from "../../rpc/long/parts.js";
 import type { Writing } from "../../rpc/long/piece.js";
 import { encode } from "../../rpc/messages.js";
 import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.js";
+import { writeEvents } from "./event-codec.js";
+import { type CopyRoom, SharedEvents } from "./shared-events.js";
 
-/** The fields of WatchResponse. */
+/** A field of WatchResponse. */
 const WATCH_ID = 2;
-const EVENTS = 11;
-const LISTED_EVENTS = eventsIn(EVENTS);
 /** A copy is made in one go, so it may take only as many events to read as fit into a few milliseconds. */
 const COPY_READS_MAX = 32_768;
 
@@ -53,7 +50,9 @@ export class WatchResponses {
   /** The copies that wait for clients have room for the largest value together with the one that it replaces. */
   private readonly copiesBytesMax: number;
   private readonly copies: HeldArrays = { bytes: 0 };
-  private readonly found = newFound();
+  private readonly longCopies: CopyRoom = { bytes: 0, bytesMax: () => piecesBytesMax(this.server) };
+  /** The events of the newest long answer, until all their answers are over. */
+  private lastLong: SharedEvents | undefined;
   /** The watchers of all streams that have a long response under way or waiting. */
   longCount = 0;
   private last: { readonly token: object; readonly bytes: Uint8Array } | undefined;
@@ -75,7 +74,7 @@ export class WatchResponses {
     const bytesMax = to.fragment ? this.fragmentBytesMax : Number.POSITIVE_INFINITY;
     const copy = this.copyOf(events, revision, to);
     if (copy === undefined || (events.count > 1 && copy.length + to.idBytes.length >= bytesMax)) {
-      return this.long(events.pin(), revision, { watchId: to.id, bytesMax });
+      return this.long(events, revision, { watchId: to.id, bytesMax });
     }
     return copy.length <= this.shortBytesMax(to) ? copy : this.outflowOf(copy, to);
   }
@@ -98,43 +97,38 @@ export class WatchResponses {
         return undefined;
       }
       writeHeader(writer.begin(uncleared(bytesMax)), this.server, revision);
-      this.writeEvents(events);
+      for (const list of events.slices()) {
+        writeEvents(writer, list, Math.floor(events.pairBytes / events.count));
+      }
       this.last = { token: events.token, bytes: writer.written() };
     }
     return this.last.bytes;
   }
 
-  private writeEvents(events: Events): void {
-    const { found } = this;
-    const typicalBytes = Math.floor(events.pairBytes / events.count);
-    for (const list of events.slices()) {
-      for (let index = 0; index < list.length; index += 2) {
-        const mark = writer.open(EVENTS, typicalBytes);
-        list.find(index, found);
-        writer.number(EVENT.type, found.version === 0 ? EVENT.deleteType : 0);
-        writeFound(writer, EVENT.pair, found);
-        if (list.find(index + 1, found)) {
-          writeFound(writer, EVENT.previous, found);
-        }
-        writer.close(mark);
-      }
-    }
-    found.bytes = EMPTY_BYTES; // it would keep a page of the store in memory
-  }
-
   /** The events in one response, or in several that are each below `bytesMax` or have a single event. All but the last say that more follow. */
-  private long(events: PinnedPairs, revision: Revision, { watchId, bytesMax }: { watchId: bigint; bytesMax: number }): LongAnswer {
+  private long(events: Events, revision: Revision, { watchId, bytesMax }: { watchId: bigint; bytesMax: number }): LongAnswer {
     const header = headerOf(this.server, revision);
     const lastHead = encode(WatchResponseSchema, { header, watchId });
     const head = encode(WatchResponseSchema, { header, watchId, fragment: true });
-    const isFull = ({ bytes }: Run, nextBytes: number): boolean => head.length + bytes + nextBytes >= bytesMax;
+    const shared = this.sharedOf(events);
     function* responses(): Writing {
-      const runs = yield* inRuns(() => events.slices(), LISTED_EVENTS, isFull);
+      const runs = yield* shared.runs(bytesMax - head.length);
       for (const run of runs) {
         yield* message([fixed(run === runs.at(-1) ? lastHead : head), run]);
       }
     }
-    return new LongAnswer(this.server, events, responses());
+    return new LongAnswer(this.server, shared.pin(), responses());
+  }
+
+  private sharedOf(events: Events): SharedEvents {
+    if (this.lastLong?.events.areSame(events) === true) {
+      return this.lastLong;
+    }
+    const shared = new SharedEvents(events, this.longCopies, () => {
+      this.lastLong = this.lastLong === shared ? undefined : this.lastLong;
+    });
+    this.lastLong = shared;
+    return shared;
   }
 
   /** A response without events. `revision` 0: it says nothing of the store. */

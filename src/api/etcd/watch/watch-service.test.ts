@@ -9,6 +9,7 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import { Client, type ClientDuplexStream, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
 import { present } from "../../../base/assert.js";
 import { SLOW } from "../../../base/testing/run-settings.js";
+import { HistoryWalk } from "../../../core/kv/versions/history.js";
 import { buffersWithin } from "../../../core/server/terms/memory.js";
 import { StoreError } from "../../../core/server/terms/store-error.js";
 import { WatchHub } from "../../../core/server/watch/watch-hub.js";
@@ -19,7 +20,12 @@ import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { NodeRandom } from "../../../main/adapters/node-random.js";
 import { type Event, Event_EventType } from "../../gen/etcd/data_pb.js";
-import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
+import {
+  WatchCreateRequest_FilterType as Filter,
+  WatchRequestSchema,
+  type WatchResponse,
+  WatchResponseSchema,
+} from "../../gen/etcd/rpc_pb.js";
 import { gather } from "../../rpc/long/outflows.js";
 import { anybody, handlersOf } from "../../testing/handlers.js";
 import { StreamGuard } from "../stream-guard.js";
@@ -400,6 +406,49 @@ for (const [name, keyOf] of [
     next.close();
   });
 }
+
+test(
+  "watchers of one large delete read it twice in all, whatever their ranges, and one that leaves takes nothing away",
+  SLOW,
+  async (t) => {
+    const world = new World();
+    const keys = Array.from({ length: 20_000 }, (_, i) => `k${String(i).padStart(5, "0")}`);
+    world.put(...keys.map((key) => `${key}=v`));
+    const responses = new WatchResponses(world, FRAGMENT_BYTES);
+    const [leaver, ...calls] = ["a", "a", "a", "b", "c"].map((key) => new Unread(world, responses).begin(key));
+    const inUse = world.store.inUse();
+    world.apply({ kind: "deleteRange", key: bytes("k"), rangeEnd: bytes("l") });
+    await world.handedOut();
+    leaver?.close();
+    world.apply({ kind: "compact", revision: world.store.revision });
+    world.store.maintain(1e9);
+    const steps = t.mock.method(HistoryWalk.prototype, "next");
+    for (const { events } of await Promise.all(calls.map((call) => call.read()))) {
+      deepEqual(
+        events.map(({ kv }) => text(kv?.key)),
+        keys,
+      );
+    }
+    equal(Math.round(steps.mock.callCount() / keys.length), 2, "once to measure, and once to encode");
+    deepEqual(world.store.inUse(), inUse);
+  },
+);
+
+test("watchers of a large revision that begin with the same event, but want other ones, each get their own", SLOW, async () => {
+  const world = new World();
+  const responses = new WatchResponses(world, FRAGMENT_BYTES);
+  const interests = [{}, { rangeEnd: bytes("y") }, { filters: [Filter.NODELETE] }, { prevKv: true }, {}];
+  world.put("w=old", "x=old");
+  const calls = interests.map((more) => new Unread(world, responses).begin("a", more));
+  const put = (key: string) => ({ kind: "put", key: bytes(key), value: bytes(LARGE.repeat(6)) }) as const;
+  world.apply({ kind: "txn", compares: [], success: [put("w"), { kind: "deleteRange", key: bytes("x") }, put("y")], failure: [] });
+  await world.handedOut();
+  const answers = await Promise.all(calls.map((call) => call.read()));
+  deepEqual(
+    answers.map(({ events }) => events.map(({ kv, prevKv }) => text(kv?.key) + text(prevKv?.value)).join()),
+    ["w,x,y", "w,x", "w,y", "wold,xold,y", "w,x,y"],
+  );
+});
 
 test("each watcher of a stream has one long response waiting at most, which a compaction does not take from it", async () => {
   const world = new World();

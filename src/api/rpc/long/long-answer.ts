@@ -42,8 +42,8 @@ type Begun = { readonly who: Who; readonly begunAt: number };
 /** Work that writes whole messages. It may end with a failure in place of a message that it has not begun. */
 type Answering = Writing | Writing<Failure | undefined>;
 
-/** What an answer is made from. */
-export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
+/** What an answer is made from. `onEnd` is called once, when it is over. */
+export type Pinned = { readonly pin: Pin; readonly memoryBytes: number; readonly onEnd?: () => void };
 
 /** How many answers of a server are open, and what their pieces may take. */
 const answersOf = perServer(() => ({ open: 0, piecesBytesMax: (): number => PIECES_BYTES_MAX }));
@@ -51,6 +51,11 @@ const answersOf = perServer(() => ({ open: 0, piecesBytesMax: (): number => PIEC
 /** Fits the answers of `server` to the memory that it may use. */
 export function fitLongAnswers(server: Clocked, memoryBytes: () => number): void {
   answersOf(server).piecesBytesMax = () => Math.min(PIECES_BYTES_MAX, memoryBytes() * PIECES_SHARE_MAX);
+}
+
+/** The memory that the pieces of all answers of `server` may take. */
+export function piecesBytesMax(server: Clocked): number {
+  return answersOf(server).piecesBytesMax();
 }
 
 export class LongAnswer implements Outflow {
@@ -125,6 +130,7 @@ export class LongAnswer implements Outflow {
     this.lateFailure = undefined;
     this.answers.open -= this.source === undefined ? 0 : 1;
     this.source?.pinned.pin.release();
+    this.source?.pinned.onEnd?.();
     this.source = undefined;
   }
 
@@ -142,8 +148,7 @@ export class LongAnswer implements Outflow {
     } else if (this.source !== undefined) {
       assert(this.sink !== undefined, "an outflow begins before it is pulled");
       const { writer } = piece;
-      const { open, piecesBytesMax } = this.answers;
-      const share = Math.floor(piecesBytesMax() / open);
+      const share = Math.floor(this.answers.piecesBytesMax() / this.answers.open);
       piece.begin(Math.min(this.pulledBytesMax, PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, share)));
       if (this.first !== undefined) {
         writer.copy(this.first);

@@ -127,15 +127,16 @@ class Items implements Part {
 /** Items that follow each other. */
 export type Run = { readonly count: number; readonly bytes: number };
 
-/**
- * Cuts the items of `slices` into runs, at least one. A run that has an item ends when `isFull` says so of the next item's bytes.
- * The parts must be written in their order.
- */
-export function* inRuns(
-  slices: () => Iterable<PairList>,
-  form: Form,
-  isFull: (run: Run, nextBytes: number) => boolean,
-): Writing<readonly Part[]> {
+/** Whether a run that has an item ends before the next one. */
+type IsFull = (run: Run, nextBytes: number) => boolean;
+
+/** Cuts the items of `slices` into runs, at least one. The parts must be written in their order. */
+export function* inRuns(slices: () => Iterable<PairList>, form: Form, isFull: IsFull): Writing<readonly Part[]> {
+  return partsOfRuns(yield* measureRuns(slices, form, isFull), slices, form);
+}
+
+/** The first half of `inRuns`. */
+export function* measureRuns(slices: () => Iterable<PairList>, form: Form, isFull: IsFull): Writing<readonly Run[]> {
   let run = { count: 0, bytes: 0 };
   const runs = [run];
   yield* measureItems(slices(), form, (bytes) => {
@@ -146,6 +147,11 @@ export function* inRuns(
     run.count++;
     run.bytes += bytes;
   });
+  return runs;
+}
+
+/** The second half of `inRuns`. */
+export function partsOfRuns(runs: readonly Run[], slices: () => Iterable<PairList>, form: Form): readonly Part[] {
   const lists = slices()[Symbol.iterator]();
   let list: PairList | undefined;
   let from = 0;

@@ -56,6 +56,16 @@ export class Events implements EventsWanted {
     return this.readsMax * READ_UNITS + this.count * ENCODE_UNITS + this.pairBytes / UNIT_BYTES;
   }
 
+  /** Whether `other` is sure to have the same events. It does, whatever its interest, if both have all of one stretch of the history. */
+  areSame(other: Events): boolean {
+    const isSameStretch = this.reader === other.reader && this.positionFrom === other.positionFrom && this.count === other.count;
+    return this === other || (isSameStretch && this.hasAll && other.hasAll && this.withPrevious === other.withPrevious);
+  }
+
+  private get hasAll(): boolean {
+    return this.count === this.positionLast + 1 - this.positionFrom;
+  }
+
   wants(event: HistoryReader): boolean {
     return wants(this.interest, event);
   }
