@@ -8,7 +8,7 @@ import { CLOSED } from "../api/rpc/access.js";
 import { startUsers, type Users } from "../api/rpc/auth/users.js";
 import { trafficOf } from "../api/rpc/traffic/traffic.js";
 import { clientServices, paxosServices, type ServicesOptions } from "../api/services.js";
-import { probedStatus } from "../api/synod/admin-service.js";
+import { scrapedStatus } from "../api/synod/admin-service.js";
 import { splitAddress } from "../base/address.js";
 import type { Build } from "../base/levels.js";
 import { MICROS_A_MILLI } from "../base/time.js";
@@ -35,7 +35,7 @@ import { clientCheckHeaders, refusingLaxStart } from "./client-checks.js";
 import type { Disk } from "./directory/disk.js";
 import { foundedFileWarnings, obeyFoundedFile, writeFoundedFile } from "./founded-file.js";
 import { Gateway, type GatewayOptions } from "./http/gateway.js";
-import { metricsPage, SCRAPE_PROBE_MS } from "./http/metrics/metrics-page.js";
+import { metricsPage } from "./http/metrics/metrics-page.js";
 import { pagesOf } from "./http/pages.js";
 import { clientListeners, exposureOf } from "./listeners.js";
 import { WEB_FOLDER } from "./package.js";
@@ -268,8 +268,9 @@ function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users 
   const exchange = refusingLaxStart(exchangeHandler(network), config, server, log);
   const peers = { exchange, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const forClients = clientServices(services);
-  const metrics = metricsPage(async () => ({
-    probed: await probedStatus(server, { ...services, isBreakable: services.trial !== null }, { withinMs: SCRAPE_PROBE_MS, isRoot: false }),
+  const probed = scrapedStatus(server, { ...services, isBreakable: services.trial !== null });
+  const metrics = metricsPage(() => ({
+    probed: probed(),
     status: server.status(),
     counts: server.counts(),
     calls: forClients.counts,

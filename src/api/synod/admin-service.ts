@@ -38,27 +38,43 @@ export function statusService(server: Pick<Server, "status" | "probe">, facts: P
   return [
     cold(Admin.method.status, { access: "reader", needs: "own-log" }, ({ probe }, { responder, stream, who }) => {
       const isRoot = countsAsRoot(who);
-      if (!probe) {
-        return responseOf(server.status(), facts, isRoot);
+      const status = server.status();
+      if (!probe || !isWorthProbing(status)) {
+        return responseOf(status, facts, isRoot);
       }
       const withinMs = Math.min(PROBE_MS, PROBE_SHARE * (responder.deadlineMs(stream) ?? Number.POSITIVE_INFINITY));
-      return probedStatus(server, facts, { withinMs, isRoot });
+      return server.probe(withinMs).then((stuck) => ({ ...responseOf(server.status(), facts, isRoot), stuck: stuck ?? "" }));
     }),
   ];
 }
 
-/** The status after a voter has tried whether it takes writes. */
-export async function probedStatus(
-  server: Pick<Server, "status" | "probe">,
-  facts: ProcessFacts,
-  { withinMs, isRoot }: { readonly withinMs: number; readonly isRoot: boolean },
-): Promise<StatusResponse> {
-  const status = server.status();
-  if (status.blocked !== null || status.replica.role === "observer") {
-    return responseOf(status, facts, isRoot);
-  }
-  const stuck = await server.probe(withinMs);
-  return { ...responseOf(server.status(), facts, isRoot), stuck: stuck ?? "" };
+/**
+ * The status for a scrape of the metrics, which must not wait, least of all at a server that is stuck. Each call starts a probe unless one
+ * runs, and tells the outcome of the last that has ended.
+ */
+export function scrapedStatus(server: Pick<Server, "status" | "probe">, facts: ProcessFacts): () => StatusResponse {
+  let stuck = "";
+  let isProbing = false;
+  return () => {
+    const status = server.status();
+    if (!isWorthProbing(status)) {
+      stuck = "";
+      return responseOf(status, facts, false);
+    }
+    if (!isProbing) {
+      isProbing = true;
+      void server.probe(PROBE_MS).then((reason) => {
+        stuck = reason ?? "";
+        isProbing = false;
+      });
+    }
+    return { ...responseOf(status, facts, false), stuck };
+  };
+}
+
+/** Only a voter tries whether it takes writes, and only if it knows no reason why not. */
+function isWorthProbing({ blocked, replica }: ServerStatus): boolean {
+  return blocked === null && replica.role !== "observer";
 }
 
 /** While users are off, only the secret counts. */

@@ -8,15 +8,11 @@ import type { Facts } from "./facts.js";
 
 const CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-/** How long a scrape tries whether the server takes writes. Prometheus gives up after 10 s by default. Milliseconds. */
-export const SCRAPE_PROBE_MS = 2000;
-
-export function metricsPage(read: () => Promise<Facts>): Page {
-  return { like: Maintenance.method.status, show: (request) => void show(request, read) };
+export function metricsPage(read: () => Facts): Page {
+  return { like: Maintenance.method.status, show: (request) => show(request, exposition(read())) };
 }
 
-async function show({ response }: HttpRequest, read: () => Promise<Facts>): Promise<void> {
-  const text = exposition(await read());
+function show({ response }: HttpRequest, text: string): void {
   response.writeHead(OK, { "content-type": CONTENT_TYPE, "content-length": Buffer.byteLength(text) });
   response.end(text);
 }
