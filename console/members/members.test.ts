@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { create, toJson } from "@bufbuild/protobuf";
 import { Admin, type StatusResponse, StatusResponseSchema } from "../../src/api/gen/admin_pb.js";
-import { answer, type Init, row, silent } from "../../src/tools/common/operator/testing/answers.js";
+import { answer, type Init, row, silent } from "../../src/api/operator/testing/answers.js";
 import { CallError, CODE } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { Members } from "./members.js";

@@ -5,10 +5,10 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Admin } from "../../src/api/gen/admin_pb.js";
 import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
+import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/api/operator/gather.js";
+import { type Health, judge } from "../../src/api/operator/health.js";
+import { membersOf } from "../../src/api/operator/members.js";
 import { parseAddress } from "../../src/base/address.js";
-import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/tools/common/operator/gather.js";
-import { type Health, judge } from "../../src/tools/common/operator/health.js";
-import { membersOf } from "../../src/tools/common/operator/members.js";
 import { CallError, CODE, hasServerCode, needsLogin, refusalOf } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { type CallOptions, callAt } from "./http-call.js";

@@ -3,7 +3,7 @@
  * still, cross = no answer, square = runs, but tells no status.
  */
 import type { JSX } from "preact";
-import type { Refusal, ServerRow } from "../../src/tools/common/operator/gather.js";
+import type { Refusal, ServerRow } from "../../src/api/operator/gather.js";
 
 export type Part = "coordinates" | "votes" | "no vote" | "cut off" | "paused" | "no answer" | Refusal;
 

@@ -3,13 +3,13 @@ import { deepEqual, doesNotMatch, equal, match, notDeepEqual } from "node:assert
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { differingSettings } from "../api/operator/differences.js";
+import type { ServerRow } from "../api/operator/gather.js";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../api/operator/join-command.js";
+import { row } from "../api/operator/testing/answers.js";
 import { present } from "../base/assert.js";
 import type { ServerConfig } from "../core/server/terms/config.js";
 import { camelCase, type Environment } from "../terminal/flags.js";
-import { differingSettings } from "../tools/common/operator/differences.js";
-import type { ServerRow } from "../tools/common/operator/gather.js";
-import { joinCommand, joinNeeds, withAllRestrictions } from "../tools/common/operator/join-command.js";
-import { row } from "../tools/common/operator/testing/answers.js";
 import { planUp } from "../tools/up/plan.js";
 import { accessSettings } from "./access-settings.js";
 import { flagOf, SETTINGS, type Setting } from "./settings/settings.js";

@@ -1,5 +1,6 @@
 /** `synod backup` and `synod restore`: save a running store to a file, verify such a file, and start a new cluster from it. */
 import { resolve } from "node:path";
+import { clientAddressBeside } from "../api/operator/join-command.js";
 import { counted } from "../base/quantities.js";
 import { AdminClient } from "../main/client-entry/admin-client.js";
 import type { BackupFacts } from "../main/files/last-resort.js";
@@ -12,7 +13,6 @@ import { progressLine } from "../terminal/output/progress.js";
 import { interruption } from "../terminal/signals.js";
 import { operatorOptions } from "./common/connect/client-options.js";
 import { inputPath, reading, told, warn } from "./common/file-work.js";
-import { clientAddressBeside } from "./common/operator/join-command.js";
 import { target } from "./recover.js";
 
 /** Scripts look for the word "verified", so only one of these has it. */

@@ -1,10 +1,10 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
 
+import { levelIn, upgradeTarget } from "../api/operator/levels.js";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../base/levels.js";
 import { EXIT, refusal } from "../terminal/errors.js";
 import { type Flags, textFlag } from "../terminal/flags.js";
 import { operatorOptions } from "./common/connect/client-options.js";
-import { levelIn, upgradeTarget } from "./common/operator/levels.js";
 import { Operator } from "./member/operator.js";
 
 /** How long to wait until the voters have the new level on disk. Milliseconds. */

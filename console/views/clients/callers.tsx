@@ -1,7 +1,7 @@
 /** Who loads the cluster: the rates of each caller, summed over the servers. A server without counts is named. */
 import type { JSX } from "preact";
 import { Clients } from "../../../src/api/gen/clients_pb.js";
-import { GAP, isQuiet, type Rates, type Reading, rateText, readingOf, sumOf } from "../../../src/tools/common/operator/traffic.js";
+import { GAP, isQuiet, type Rates, type Reading, rateText, readingOf, sumOf } from "../../../src/api/operator/traffic.js";
 import { useCluster, useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
 import { sizeText } from "../../parts/format.js";

@@ -1,6 +1,6 @@
 /** The servers as a table, one row beside each line of the diagram. */
 import type { JSX } from "preact";
-import type { ServerRow } from "../../../src/tools/common/operator/gather.js";
+import type { ServerRow } from "../../../src/api/operator/gather.js";
 import { useCluster } from "../../members/context.js";
 import { countText } from "../../parts/format.js";
 import { coordinatorOf, partOf, ServerGlyph } from "../../parts/server-glyph.js";

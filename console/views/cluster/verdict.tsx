@@ -1,7 +1,7 @@
 /** The first sentences of the page: what is wrong, what clients notice, what to do, and whether it is urgent. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
-import { explain } from "../../../src/tools/common/operator/verdict.js";
+import { explain } from "../../../src/api/operator/verdict.js";
 import type { Cluster } from "../../members/members.js";
 import { countText, timeOfDay } from "../../parts/format.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";

@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { isLocal, joinCommand, joinNeeds } from "../../../src/tools/common/operator/join-command.js";
-import { promotesByItself } from "../../../src/tools/common/operator/members.js";
+import { isLocal, joinCommand, joinNeeds } from "../../../src/api/operator/join-command.js";
+import { promotesByItself } from "../../../src/api/operator/members.js";
 
 export function Addition({ view }: { readonly view: StatusResponse }): JSX.Element {
   const [copied, setCopied] = useState("");

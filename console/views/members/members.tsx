@@ -4,9 +4,9 @@
  */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { newest } from "../../../src/tools/common/operator/diagnosis.js";
-import { withAllRestrictions } from "../../../src/tools/common/operator/join-command.js";
-import { configurationLine, membersOf } from "../../../src/tools/common/operator/members.js";
+import { newest } from "../../../src/api/operator/diagnosis.js";
+import { withAllRestrictions } from "../../../src/api/operator/join-command.js";
+import { configurationLine, membersOf } from "../../../src/api/operator/members.js";
 import { useCluster } from "../../members/context.js";
 import { NeedsRoot, ReadOnly } from "../../parts/read-only.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { removalLines } from "../../../src/tools/common/operator/removal.js";
+import { removalLines } from "../../../src/api/operator/removal.js";
 
 type Props = {
   readonly view: StatusResponse;

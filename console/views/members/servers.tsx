@@ -1,8 +1,8 @@
 /** The members as a table, with what can be done to each. */
 import type { JSX } from "preact";
 import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import type { ServerRow } from "../../../src/tools/common/operator/gather.js";
-import { memberNote, membersOf, tieBreakOf } from "../../../src/tools/common/operator/members.js";
+import type { ServerRow } from "../../../src/api/operator/gather.js";
+import { memberNote, membersOf, tieBreakOf } from "../../../src/api/operator/members.js";
 import { sizeText, spanText } from "../../parts/format.js";
 import { partOf, ServerGlyph } from "../../parts/server-glyph.js";
 import type { Changes } from "./use-changes.js";

@@ -1,7 +1,8 @@
 /** What `synod status` gets from a server with a test's configuration, as far as it follows from the settings. */
+
+import type { ServerRow } from "../../api/operator/gather.js";
+import { row } from "../../api/operator/testing/answers.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
-import type { ServerRow } from "../../tools/common/operator/gather.js";
-import { row } from "../../tools/common/operator/testing/answers.js";
 import { accessSettings, clusterSettings } from "../access-settings.js";
 
 /** The servers have the ids from 1 on, and the endpoints from `10.0.0.1:8000` on. */

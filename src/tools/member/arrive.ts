@@ -4,12 +4,12 @@
  */
 
 import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../../api/operator/join-command.js";
+import { membersOf, newestAt } from "../../api/operator/members.js";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import { StoreError } from "../../client/error.js";
 import { badInput, refusal } from "../../terminal/errors.js";
-import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
-import { membersOf, newestAt } from "../common/operator/members.js";
 import type { Operator } from "./operator.js";
 
 export type Arrival = {

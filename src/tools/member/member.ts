@@ -4,6 +4,8 @@
  */
 
 import type { StatusResponse } from "../../api/gen/admin_pb.js";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../../api/operator/join-command.js";
+import { describeMember, membersOf, newestAt } from "../../api/operator/members.js";
 import { StoreError } from "../../client/error.js";
 import type { MemberChange } from "../../main/client-entry/admin-client.js";
 import { asTyped } from "../../terminal/as-typed.js";
@@ -11,8 +13,6 @@ import { badInput, CliError, EXIT } from "../../terminal/errors.js";
 import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.js";
 import { painter } from "../../terminal/output/table.js";
 import { operatorOptions, statusOptions } from "../common/connect/client-options.js";
-import { joinCommand, joinNeeds, withAllRestrictions } from "../common/operator/join-command.js";
-import { describeMember, membersOf, newestAt } from "../common/operator/members.js";
 import { arrive, newAddress } from "./arrive.js";
 import { etcdIdOf, findMember, idOf, isIdentity, isNobody, noMember } from "./names.js";
 import { Operator } from "./operator.js";

@@ -5,10 +5,10 @@
 
 import { memberIdOf } from "../../api/etcd/header.js";
 import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
+import { describeMember, membersOf } from "../../api/operator/members.js";
 import { canonicalOf, parseAddress } from "../../base/address.js";
 import { clusterId as clusterIdOf, replicaId as replicaIdOf } from "../../paxos/terms/ids.js";
 import { badInput, type CliError } from "../../terminal/errors.js";
-import { describeMember, membersOf } from "../common/operator/members.js";
 
 const REPLICA_ID = /^[0-9]{1,15}$/;
 

@@ -1,9 +1,9 @@
 /** Renders members and changes as a table, comma-separated lines or JSON. It must never ask a server. */
 
 import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
+import { levelIn } from "../../api/operator/levels.js";
+import { configurationLine, memberNote, membersOf } from "../../api/operator/members.js";
 import { type Paint, renderTable } from "../../terminal/output/table.js";
-import { levelIn } from "../common/operator/levels.js";
-import { configurationLine, memberNote, membersOf } from "../common/operator/members.js";
 
 export type MembersFormat = "table" | "simple" | "json";
 

@@ -1,5 +1,7 @@
 /** `synod status`: one row for each server that can be found. The exit status is 5 unless the cluster is healthy. */
 
+import { gatherStatus, probing, runs, type ServerRow } from "../../api/operator/gather.js";
+import { judge } from "../../api/operator/health.js";
 import { causeCodesOf } from "../../client/calls/call-error.js";
 import { StoreError } from "../../client/error.js";
 import { asTyped } from "../../terminal/as-typed.js";
@@ -9,8 +11,6 @@ import { painter } from "../../terminal/output/table.js";
 import { statusOptions } from "../common/connect/client-options.js";
 import { StatusClient } from "../common/connect/status-client.js";
 import { toCliError } from "../common/connect/synod-failures.js";
-import { gatherStatus, probing, runs, type ServerRow } from "../common/operator/gather.js";
-import { judge } from "../common/operator/health.js";
 import { renderStatus } from "./view.js";
 
 /** Prints the table. Resolves to 0 only if the cluster is healthy. */

@@ -1,8 +1,8 @@
 /** Tests how the rows of `synod status` look in each format. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge } from "../common/operator/health.js";
-import { paxos, row, silent } from "../common/operator/testing/answers.js";
+import { judge } from "../../api/operator/health.js";
+import { paxos, row, silent } from "../../api/operator/testing/answers.js";
 import { renderStatus, type StatusView } from "./view.js";
 
 const PLAIN: StatusView = { format: "table", columns: undefined, paint: (text) => text };

@@ -4,12 +4,12 @@
  */
 
 import type { StatusResponse } from "../../api/gen/admin_pb.js";
+import type { ServerRow } from "../../api/operator/gather.js";
+import type { Health } from "../../api/operator/health.js";
+import { explain, type Verdict } from "../../api/operator/verdict.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { asTyped } from "../../terminal/as-typed.js";
 import { type Paint, renderTable, width } from "../../terminal/output/table.js";
-import type { ServerRow } from "../common/operator/gather.js";
-import type { Health } from "../common/operator/health.js";
-import { explain, type Verdict } from "../common/operator/verdict.js";
 
 export type StatusView = {
   readonly format: "table" | "simple" | "json";

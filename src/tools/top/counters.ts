@@ -2,6 +2,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { Admin } from "../../api/gen/admin_pb.js";
 import { Clients } from "../../api/gen/clients_pb.js";
+import { gatherStatus, type ServerRow } from "../../api/operator/gather.js";
+import { GAP, type RateTable, type Reading, readingOf } from "../../api/operator/traffic.js";
 import { isHandshakeRefused } from "../../client/calls/call-error.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { REFUSED_MS } from "../../client/calls/servers.js";
@@ -9,8 +11,6 @@ import { hasCode, messageOf } from "../../client/checks.js";
 import { methodOf } from "../../main/client-entry/admin-client.js";
 import { CliError, EXIT } from "../../terminal/errors.js";
 import { isServerAway } from "../common/connect/refusals.js";
-import { gatherStatus, type ServerRow } from "../common/operator/gather.js";
-import { GAP, type RateTable, type Reading, readingOf } from "../common/operator/traffic.js";
 import type { Sample, Source } from "./source.js";
 
 export const TRAFFIC = methodOf(Clients.method.traffic);

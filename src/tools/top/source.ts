@@ -1,4 +1,4 @@
-import type { RateTable } from "../common/operator/traffic.js";
+import type { RateTable } from "../../api/operator/traffic.js";
 
 /** The load since the sample before. */
 export type Sample = {

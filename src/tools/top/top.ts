@@ -1,5 +1,6 @@
 /** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
 import { setTimeout as pause } from "node:timers/promises";
+import { GAP, ORDERS } from "../../api/operator/traffic.js";
 import { Caller } from "../../client/calls/caller.js";
 import { hasCode } from "../../client/checks.js";
 import { NEVER, within } from "../../client/waiting.js";
@@ -8,7 +9,6 @@ import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from 
 import { print } from "../../terminal/output/print.js";
 import { interruption } from "../../terminal/signals.js";
 import { clientOptions } from "../common/connect/client-options.js";
-import { GAP, ORDERS } from "../common/operator/traffic.js";
 import { Counters, STATUS, TRAFFIC } from "./counters.js";
 import { depthOf, wantsJson } from "./flags.js";
 import { Screen, terminalSize } from "./screen.js";

@@ -3,7 +3,7 @@ import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { TrafficResponseSchema } from "../../api/gen/clients_pb.js";
-import { GAP, noRates, type RateRow, type RateTable, readingOf, sumOf } from "../common/operator/traffic.js";
+import { GAP, noRates, type RateRow, type RateTable, readingOf, sumOf } from "../../api/operator/traffic.js";
 import { usageTable } from "./du.js";
 import { sampleJson, sampleLines, type View } from "./view.js";
 

@@ -1,9 +1,9 @@
 /** A sample of `synod top` as a table or as JSON. It must never show a zero for what is not known, nor let a name act on the terminal. */
 
+import { isQuiet, type Order, type RateRow, type Rates, ROWS_MAX, rateText, sumOf } from "../../api/operator/traffic.js";
 import { formatBytes } from "../../base/quantities.js";
 import { renderTextTable } from "../../terminal/output/table.js";
 import { printable, textOf } from "../../terminal/output/text.js";
-import { isQuiet, type Order, type RateRow, type Rates, ROWS_MAX, rateText, sumOf } from "../common/operator/traffic.js";
 import type { Sample, Source } from "./source.js";
 
 export type View = Pick<Source, "kind" | "notes"> & { readonly by: "prefix" | "caller"; readonly order: Order };

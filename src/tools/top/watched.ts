@@ -1,5 +1,6 @@
 /** Samples from a watch of all keys that the user may read. It needs only etcd's API, and sees only the writes that took effect. */
 
+import { noRates, type RateRow } from "../../api/operator/traffic.js";
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { folderLength } from "../../base/folders.js";
 import type { Caller } from "../../client/calls/caller.js";
@@ -7,7 +8,6 @@ import { hasCode, messageOf } from "../../client/checks.js";
 import { Watches } from "../../client/watch/watches.js";
 import { KV } from "../../client/wire/etcd.js";
 import { idOf, prefixSpan, type Span } from "../../client/wire/keys.js";
-import { noRates, type RateRow } from "../common/operator/traffic.js";
 import { narrowedText } from "../keys/browse.js";
 import { withinRights } from "../keys/readable.js";
 import type { Sample, Source } from "./source.js";

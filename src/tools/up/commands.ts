@@ -1,5 +1,7 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
+import { type Asker, gatherStatus, probing, type ServerRow } from "../../api/operator/gather.js";
+import { judge } from "../../api/operator/health.js";
 import { hasServerCode } from "../../client/calls/call-error.js";
 import { hasCode } from "../../client/checks.js";
 import { insist } from "../../client/waiting.js";
@@ -8,8 +10,6 @@ import { type CliError, refusal } from "../../terminal/errors.js";
 import type { Painted } from "../../terminal/output/print.js";
 import { painter } from "../../terminal/output/table.js";
 import { isServerAway } from "../common/connect/refusals.js";
-import { type Asker, gatherStatus, probing, type ServerRow } from "../common/operator/gather.js";
-import { judge } from "../common/operator/health.js";
 import type { ReplCommand } from "../prompt/interpreter.js";
 import { renderStatus } from "../status/view.js";
 import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.js";

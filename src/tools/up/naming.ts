@@ -2,8 +2,9 @@
  * The names of a server at the prompt of `synod up`. Its number is that of its directory and its ports. Its id, which STATUS shows, is the
  * same until it joins anew, as after `synod recover`.
  */
+
+import type { ServerRow } from "../../api/operator/gather.js";
 import { badInput } from "../../terminal/errors.js";
-import type { ServerRow } from "../common/operator/gather.js";
 import type { UpPlan } from "./plan.js";
 
 /** The number of the server that `text` names: by its number, an address, its id, or as the coordinator. Throws `CliError`. */

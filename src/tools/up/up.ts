@@ -3,6 +3,7 @@
  * It must never leave a server running when it ends, and never remove data.
  */
 
+import { judge } from "../../api/operator/health.js";
 import { counted } from "../../base/quantities.js";
 import { AdminClient, type AdminOptions } from "../../main/client-entry/admin-client.js";
 import { browserNeeds, webAddress } from "../../main/web-address.js";
@@ -14,7 +15,6 @@ import { harmless } from "../../terminal/output/text.js";
 import { HAS_TERMINAL } from "../../terminal/signals.js";
 import { readLine } from "../../terminal/stdin.js";
 import { dataDirFlag } from "../common/connect/local-cluster.js";
-import { judge } from "../common/operator/health.js";
 import { Interpreter } from "../prompt/interpreter.js";
 import { runPiped } from "../prompt/piped.js";
 import { Prompt } from "../prompt/prompt.js";

@@ -5,9 +5,9 @@ import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
+import { differingSettings } from "../../../src/api/operator/differences.js";
 import { resolve } from "../../../src/main/settings/sources/testing/resolve.js";
 import { rowsOf } from "../../../src/main/testing/settings-row.js";
-import { differingSettings } from "../../../src/tools/common/operator/differences.js";
 import { ROOT, runProgram, synod } from "../../support/processes.js";
 import { ALERTS, ARCHIVE_ALERTS, CHART, DEPLOY, missing, output } from "./tools.js";
 

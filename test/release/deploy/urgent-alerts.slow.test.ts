@@ -4,13 +4,13 @@
  */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { diagnose } from "../../../src/api/operator/diagnosis.js";
+import { laxAccess } from "../../../src/api/operator/differences.js";
+import type { ServerRow } from "../../../src/api/operator/gather.js";
+import { type Init, paxos, refusing, row, silent } from "../../../src/api/operator/testing/answers.js";
+import { explain, type Problem } from "../../../src/api/operator/verdict.js";
 import { textOf } from "../../../src/main/http/metrics/exposition.js";
 import { verdictMetrics } from "../../../src/main/http/metrics/verdict-metrics.js";
-import { diagnose } from "../../../src/tools/common/operator/diagnosis.js";
-import { laxAccess } from "../../../src/tools/common/operator/differences.js";
-import type { ServerRow } from "../../../src/tools/common/operator/gather.js";
-import { type Init, paxos, refusing, row, silent } from "../../../src/tools/common/operator/testing/answers.js";
-import { explain, type Problem } from "../../../src/tools/common/operator/verdict.js";
 import { withCluster } from "../../support/cluster.js";
 import { askHttp } from "../../support/http-ask.js";
 import { synod } from "../../support/processes.js";

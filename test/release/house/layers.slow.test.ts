@@ -69,7 +69,7 @@ for (const [layer, forbidden] of [
   ["terminal", "client/error"],
   ["main", "client/error"],
   ["main/client-entry", "tools/common/confirm"],
-  ["tools/common/operator", "tools/common/confirm"],
+  ["api/operator", "core/server/server"],
   ["tools/common/linearizability", "paxos/replica"],
   ["tools", "../sim/run"],
   ["../console", "client/index"],

@@ -1,8 +1,9 @@
 /** Counts the false advice of Synod's logs, `synod status` and the console, on a day on which no link is bad for more than a moment. */
+
+import { gatherStatus, runs } from "../../../src/api/operator/gather.js";
+import { judge } from "../../../src/api/operator/health.js";
+import { explain } from "../../../src/api/operator/verdict.js";
 import { StatusClient } from "../../../src/tools/common/connect/status-client.js";
-import { gatherStatus, runs } from "../../../src/tools/common/operator/gather.js";
-import { judge } from "../../../src/tools/common/operator/health.js";
-import { explain } from "../../../src/tools/common/operator/verdict.js";
 import type { ServerProcess } from "../../support/server-process.js";
 import { pause } from "../../support/wait.js";
 

@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { runs } from "../../../../src/api/operator/gather.js";
 import { present } from "../../../../src/base/assert.js";
-import { runs } from "../../../../src/tools/common/operator/gather.js";
 import { useCluster, useMembers } from "../../../members/context.js";
 import { usePoll } from "../../../members/poll.js";
 import { duration, timeOfDay } from "../../../parts/format.js";

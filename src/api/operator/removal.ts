@@ -1,6 +1,7 @@
 /** Describes the consequences of removing a member. The coordinator decides whether the removal is allowed. */
-import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
-import { canShrink } from "../../../base/shrinking.js";
+
+import { canShrink } from "../../base/shrinking.js";
+import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { isQuorumIn, promotesByItself, spareOf } from "./members.js";
 
 /** Sentences, the most important first. `view`: what the coordinator said. */

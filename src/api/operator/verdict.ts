@@ -3,8 +3,8 @@
  * It must never ask a server, nor advise what can lose writes: a forced recovery is mentioned separately.
  */
 
-import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
-import { unreachable } from "../../../base/assert.js";
+import { unreachable } from "../../base/assert.js";
+import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { type Diagnosis, diagnose, isConnecting, obstacleAt, straysOf, strayText, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText, laxAccess } from "./differences.js";
 import { isStarting, type Refusal, type ServerRow } from "./gather.js";

@@ -2,7 +2,7 @@
  * The verdict of `synod status` as far as one server can give it, for its metrics. Each server judges itself, and the coordinator also the
  * members that it misses, so the worst verdict of all servers is that of `synod status`. It must never ask a server.
  */
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
+import type { StatusResponse } from "../gen/admin_pb.js";
 import { diagnose, obstacleAt } from "./diagnosis.js";
 import { demandsOf } from "./differences.js";
 import { membersKnown, type ServerRow } from "./gather.js";

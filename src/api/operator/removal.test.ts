@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { type StatusResponse, StatusResponseSchema } from "../../../api/gen/admin_pb.js";
+import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
 import { removalLines } from "./removal.js";
 import { answer, type Init, paxos } from "./testing/answers.js";
 

@@ -3,10 +3,10 @@
  * It must never take silence for an answer: a server that does not answer is a row too.
  */
 
-import type { Member, StatusResponse } from "../../../api/gen/admin_pb.js";
-import { parseAddress } from "../../../base/address.js";
-import { CONNECTING, CONNECTING_MS } from "../../../base/connecting.js";
-import { messageOf } from "../../../base/errors.js";
+import { parseAddress } from "../../base/address.js";
+import { CONNECTING, CONNECTING_MS } from "../../base/connecting.js";
+import { messageOf } from "../../base/errors.js";
+import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { listedElsewhere, newestOf } from "./members.js";
 
 /** One server, answered or not. */

@@ -1,8 +1,8 @@
 /** The command that starts a further server of a cluster. It must hold for the cluster as it is now: addresses of servers that answer. */
 
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { isLoopback, splitAddress } from "../../../base/address.js";
-import { shellWord } from "../../../base/shell-word.js";
+import { isLoopback, splitAddress } from "../../base/address.js";
+import { shellWord } from "../../base/shell-word.js";
+import type { StatusResponse } from "../gen/admin_pb.js";
 import { differIn } from "./differences.js";
 import { membersOf } from "./members.js";
 

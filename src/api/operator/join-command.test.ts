@@ -2,7 +2,7 @@
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { type StatusResponse, StatusResponseSchema } from "../../../api/gen/admin_pb.js";
+import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
 import { differingSettings } from "./differences.js";
 import { joinCommand, withAllRestrictions } from "./join-command.js";
 

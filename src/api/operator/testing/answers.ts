@@ -1,6 +1,6 @@
 /** Status answers of servers, for tests: all is well unless a test says otherwise. */
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { StatusResponseSchema } from "../../../../api/gen/admin_pb.js";
+import { StatusResponseSchema } from "../../gen/admin_pb.js";
 import type { Refusal, ServerRow } from "../gather.js";
 
 export type Init = MessageInitShape<typeof StatusResponseSchema>;

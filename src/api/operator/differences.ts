@@ -1,5 +1,5 @@
 /** Compares the servers' answers: their clusters, their data, and the settings that must be equal. It must never ask a server. */
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
+import type { StatusResponse } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
 
 /** Stand for a value that is not told, such as a path, and for the default. */

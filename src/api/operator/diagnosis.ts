@@ -3,9 +3,9 @@
  * people. It must never ask a server.
  */
 
-import type { Member, StatusResponse, Voter } from "../../../api/gen/admin_pb.js";
-import { CONNECTING } from "../../../base/connecting.js";
-import { canShrink } from "../../../base/shrinking.js";
+import { CONNECTING } from "../../base/connecting.js";
+import { canShrink } from "../../base/shrinking.js";
+import type { Member, StatusResponse, Voter } from "../gen/admin_pb.js";
 import { clustersOf, dataDifferences } from "./differences.js";
 import { isStarting, runs, type ServerRow } from "./gather.js";
 import { isQuorumIn, listedElsewhere, membersOf, promotesByItself, spareOf } from "./members.js";

@@ -1,7 +1,7 @@
 /** Describes how far an upgrade has come, in the same words for command line and web page. It must never ask a server. */
 
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { LEVEL_MIN, rulesOf } from "../../../base/levels.js";
+import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
+import type { StatusResponse } from "../gen/admin_pb.js";
 import { membersOf } from "./members.js";
 
 /** The newest level of the releases that know only flat data directories. */

@@ -1,7 +1,7 @@
 /** Words the diagnosis of a cluster as one sentence plus notes, for `synod status`. It must never ask a server. */
 
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { unreachable } from "../../../base/assert.js";
+import { unreachable } from "../../base/assert.js";
+import type { StatusResponse } from "../gen/admin_pb.js";
 import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State, straysOf, strayText } from "./diagnosis.js";
 import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
 import type { ServerRow } from "./gather.js";

@@ -3,8 +3,8 @@
  * such a server is named.
  */
 
-import type { TrafficCounts, TrafficResponse } from "../../../api/gen/clients_pb.js";
-import { byteString } from "../../../base/bytes.js";
+import { byteString } from "../../base/bytes.js";
+import type { TrafficCounts, TrafficResponse } from "../gen/clients_pb.js";
 
 const FIELDS = ["writes", "reads", "otherCalls", "refused", "bytesIn", "bytesOut"] as const;
 const MICROS_A_SECOND = 1_000_000;
@@ -98,5 +98,5 @@ function by(order: Order): (a: RateRow, b: RateRow) => number {
 
 /** `0`, `0.2`, `12,345`: a rate above zero never reads as 0. */
 export function rateText(rate: number): string {
-  return rate > 0 && rate < 1 ? Math.max(rate, 0.1).toFixed(1) : Math.round(rate).toLocaleString("en");
+  return rate > 0 && rate < 1 ? Math.max(rate, 0.1).toFixed(1) : String(Math.round(rate)).replace(/\B(?=(\d{3})+$)/g, ",");
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { MemberSchema } from "../../../api/gen/admin_pb.js";
+import type { MemberSchema } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
 import { judge } from "./health.js";
 import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";

@@ -1,7 +1,7 @@
 /** Tests the verdict for each kind of trouble, without servers. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { CONNECTING } from "../../../base/connecting.js";
+import { CONNECTING } from "../../base/connecting.js";
 import type { ServerRow } from "./gather.js";
 import { judge } from "./health.js";
 import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";
