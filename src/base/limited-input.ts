@@ -10,8 +10,12 @@ const MIB = 1024 * 1024;
 export const INPUT_BYTES_MAX = {
   /** Settings, secrets, passwords, keys for tokens, and credentials. It is two hundred times etcd's sample file. */
   settings: MIB,
-  /** Certificates, their keys and revocation lists: seventy times a system's bundle, or half a million revoked certificates. */
+  /** The certificates and keys of a command or client: seventy times a system's bundle. */
   certificates: 16 * MIB,
+  /** Those of a server: four times a system's bundle. This and the next must fit into 256 MiB beside a full store, also at a reload. */
+  serverCertificates: MIB,
+  /** Revocation lists: about 200,000 entries. */
+  revocations: 8 * MIB,
   /** A thousand lines of the prompt, with long values. */
   promptHistory: 64 * MIB,
   /** The largest request that a server can be set to take. */

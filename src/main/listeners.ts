@@ -39,7 +39,7 @@ function lackOfGateway({ gateway, clientListen, plainListen, clientCertificate }
 function admitsGateway(files: CertificateFiles): boolean {
   try {
     const { ca, revoked } = readCertificates(files, CLIENT_SETTINGS);
-    const [own, ...issuers] = certificatesIn(readSecretText(files.gatewayCert ?? files.cert, "certificates"));
+    const [own, ...issuers] = certificatesIn(readSecretText(files.gatewayCert ?? files.cert, "serverCertificates"));
     const trust = { anchors: certificatesIn(ca), use: "clientAuth", revoked } as const;
     return (files.names ?? files.hosts) === undefined && own !== undefined && hasChain([own, ...issuers], trust);
   } catch {

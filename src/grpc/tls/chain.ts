@@ -19,7 +19,7 @@ export type Chain = readonly [X509Certificate, ...X509Certificate[]];
 export type Trust = {
   readonly anchors: readonly X509Certificate[];
   readonly use: keyof typeof USES;
-  readonly revoked: Revoked | undefined;
+  readonly revoked: Pick<Revoked, "has"> | undefined;
 };
 
 /** Extended key usages, in DER. They are read here because `keyUsage` of a certificate means something else in Deno. */

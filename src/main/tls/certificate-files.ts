@@ -5,7 +5,9 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
+import { asUtf8 } from "../../base/encoding.js";
 import { messageOf } from "../../base/errors.js";
+import { InputTooLarge } from "../../base/limited-input.js";
 import { pemProblem } from "../../base/pem.js";
 import type { CertificateFiles } from "../../core/server/terms/config.js";
 import { StorageFailure } from "../../core/storage/storage-failure.js";
@@ -64,7 +66,7 @@ export function readCertificates(files: CertificateFiles, names: Names, inUse?: 
   const own = { cert: cert.text, key: key.text };
   // OpenSSL has further checks, such as the length of the key.
   cert.attempt(() => createSecureContext({ ...own, ca: ca?.text }), "Make a new certificate.");
-  const revoked = files.crl === undefined ? undefined : read("crl", files.crl).revoked();
+  const revoked = files.crl === undefined ? undefined : new TlsFile(names.crl, files.crl).revoked();
   const dialling = files.dialling && readCertificates({ ...files.dialling, ca: null }, DIALLING_SETTINGS, inUse?.dialling);
   const others = [...anchors.slice(-1).map((one) => datesOf(names.ca, one)), ...(dialling?.dates ?? [])];
   return { own, dates: [dates, ...others], ca: ca?.text, authorities, revoked, dialling };
@@ -91,20 +93,51 @@ function datesOf(setting: string, { validFrom, validTo }: X509Certificate): Date
   return { setting, validFrom, validTo };
 }
 
-/** The text of one file, with errors that name the file and its setting. */
-class PemFile {
+/** One file, with errors that name the file and its setting. */
+class TlsFile {
   readonly path: string;
-  readonly text: string;
   private readonly setting: string;
 
   constructor(setting: string, path: string) {
     this.setting = setting;
     this.path = path;
-    this.text = this.attempt(
-      () => readSecretText(path, "certificates"),
-      `Give this user the right to read it, or name another file with ${setting}.`,
+  }
+
+  /** A revocation list may be in DER form too. It may be large, so it is read once, and becomes text only if it is text. */
+  revoked(): Revoked {
+    const bytes = this.read(() => readInput(this.path, "revocations"));
+    return this.attempt(
+      () => (DER_START.test(bytes.toString("hex", 0, 2)) ? revokedInDer(bytes) : revokedInPem(new TextDecoder().decode(asUtf8(bytes)))),
+      "Give revocation lists in PEM or DER form.",
     );
   }
+
+  protected read<T>(work: () => T): T {
+    try {
+      return work();
+    } catch (error) {
+      const other = error instanceof InputTooLarge ? "Name a smaller" : "Give this user the right to read it, or name another";
+      throw this.unusable(messageOf(error), `${other} file with ${this.setting}.`);
+    }
+  }
+
+  attempt<T>(work: () => T, remedy: string): T {
+    try {
+      return work();
+    } catch (error) {
+      const reason = messageOf(error);
+      throw this.unusable(reason.replace(/^error:[0-9A-F]+:(DECODER|PEM|asn1).*/, "it is damaged or cut short"), remedy);
+    }
+  }
+
+  unusable(reason: string, remedy: string): StorageFailure {
+    const name = `${this.setting} (etcd's ${ETCD_FILE_FLAGS[this.setting]})`;
+    return new StorageFailure("foreign", `this file cannot be used as ${name}: ${reason}`, { path: this.path, remedy });
+  }
+}
+
+class PemFile extends TlsFile {
+  readonly text = this.read(() => readSecretText(this.path, "serverCertificates"));
 
   /** Throws unless the file has at least one. */
   certificates(): readonly X509Certificate[] {
@@ -123,27 +156,5 @@ class PemFile {
       throw this.unusable(problem, remedy);
     }
     return this.attempt(() => createPrivateKey(this.text), remedy);
-  }
-
-  /** A revocation list may be in DER form too. */
-  revoked(): Revoked {
-    return this.attempt(() => {
-      const bytes = readInput(this.path, "certificates");
-      return DER_START.test(bytes.toString("hex", 0, 2)) ? revokedInDer(bytes) : revokedInPem(this.text);
-    }, "Give revocation lists in PEM or DER form.");
-  }
-
-  attempt<T>(work: () => T, remedy: string): T {
-    try {
-      return work();
-    } catch (error) {
-      const reason = messageOf(error);
-      throw this.unusable(reason.replace(/^error:[0-9A-F]+:(DECODER|PEM|asn1).*/, "it is damaged or cut short"), remedy);
-    }
-  }
-
-  unusable(reason: string, remedy: string): StorageFailure {
-    const name = `${this.setting} (etcd's ${ETCD_FILE_FLAGS[this.setting]})`;
-    return new StorageFailure("foreign", `this file cannot be used as ${name}: ${reason}`, { path: this.path, remedy });
   }
 }

@@ -252,8 +252,8 @@ export class Credentials {
       for (const one of port === "client" ? [ports.client, ports.metrics] : [ports.paxos]) {
         one?.end((caller) => isDistrusted(caller, certificates), TRUST_GONE);
       }
-      const isAnyRevoked = [...(revoked ?? [])].some((id) => before.revoked?.has(id) !== true);
-      if (port === "paxos" && (isAnyRevoked || !before.authorities.every((authority) => authorities.includes(authority)))) {
+      const isAnyRevoked = (): boolean => revoked?.addsTo(before.revoked) === true;
+      if (port === "paxos" && (isAnyRevoked() || !before.authorities.every((authority) => authorities.includes(authority)))) {
         this.peers.renew();
       }
     };

@@ -4,7 +4,7 @@
  */
 import "@abraham/reflection";
 import assert from "node:assert/strict";
-import { KeyObject, webcrypto } from "node:crypto";
+import { KeyObject, webcrypto, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
@@ -20,7 +20,7 @@ import type { Caller } from "../../grpc/terms/caller.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Security } from "../../grpc/tls/client.js";
 import { SUITES } from "../../grpc/tls/policy.js";
-import { revokedInDer } from "../../grpc/tls/revocation.js";
+import { idOf, revokedInDer } from "../../grpc/tls/revocation.js";
 import { parseSecrets, type Secret } from "../../grpc/tls/secret.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import type { RawValue } from "../settings/raw-settings.js";
@@ -287,6 +287,26 @@ test("a list that is cut short is refused wherever it ends, and a changed byte g
     }
   }
   assert.throws(() => revokedInDer(Buffer.from(new x509.X509Certificate(bob.cert).rawData)), /not a whole/);
+});
+
+test("a list names exactly its serial numbers, however they are padded, and adds to another only with a new one", async () => {
+  const listed = async (...serials: readonly string[]) =>
+    revokedInDer(await listOf(issuing, ...serials.map((serial) => ({ ...bob, serial }))));
+  const serials = ["01", "7f", "0080", "0100", "00ff00", "010000", "0102030405", `7f${"ee".repeat(19)}`];
+  const ids = await Promise.all(
+    serials.map(async (serial) => idOf(new X509Certificate((await make("one", { by: issuing, serial })).cert))),
+  );
+  for (const left of serials) {
+    const list = await listed(...serials.filter((serial) => serial !== left));
+    assert.deepEqual(
+      serials.filter((_, at) => !list.has(ids[at] ?? "")),
+      [left],
+    );
+    assert.deepEqual([list.addsTo(await listed(...serials)), (await listed(left)).addsTo(list)], [false, true]);
+  }
+  const list = await listOf(issuing, { ...bob, serial: "112233" });
+  const padded = Buffer.from(list.toString("hex").replace("0203112233", "0203000080"), "hex");
+  assert.equal(revokedInDer(padded).has(ids[serials.indexOf("0080")] ?? ""), true);
 });
 
 test("allowed hosts are compared with the alternative names, never with the common name", async (t) => {

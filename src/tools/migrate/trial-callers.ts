@@ -59,8 +59,7 @@ async function tryPort({ who, urls, files }: Port, trial: Trial): Promise<readon
     return secure.filter((_, at) => answers[at]);
   };
   // A file may have several lists, of which etcd may read only one.
-  const revoked = [...(readCertificates(files, CLIENT_SETTINGS).revoked ?? [])].map((id) => id.split(" "));
-  const serials = [...new Map(revoked.map(([issuer, serial = ""]) => [issuer, BigInt(serial)])).values()].filter((serial) => serial > 0n);
+  const serials = readCertificates(files, CLIENT_SETTINGS).revoked?.samples.filter((serial) => serial > 0n) ?? [];
   const outsiders: ReadonlyArray<readonly [string, Traits | null]> = [
     ["without a certificate", null],
     ...(files.names ? [["whose common name is not allowed", { name: UNLISTED }] as const] : []),

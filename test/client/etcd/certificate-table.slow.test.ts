@@ -12,7 +12,7 @@ import { type ConnectionOptions, connect, createServer as createTlsServer, type 
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { certificatesIn, hasChain } from "../../../src/grpc/tls/chain.js";
 import { openSocket } from "../../../src/grpc/tls/client.js";
-import { idOf, type Revoked } from "../../../src/grpc/tls/revocation.js";
+import { idOf } from "../../../src/grpc/tls/revocation.js";
 import { TlsServer } from "../../../src/grpc/tls/server.js";
 import { sign } from "../../../src/main/tls/x509.js";
 import { PATIENCE_MS } from "../../support/wait.js";
@@ -71,7 +71,7 @@ for (const { title, shown, synod, asServer } of ROWS) {
 
 test("hasChain refuses an unusual key, an extension that it cannot read, and a CA that is revoked or damaged", async () => {
   const by = await ca("root");
-  const passes = (pem: string, anchor = by.pem, revoked?: Revoked): boolean =>
+  const passes = (pem: string, anchor = by.pem, revoked?: ReadonlySet<string>): boolean =>
     hasChain([new X509Certificate(pem)], { anchors: certificatesIn(anchor), use: "clientAuth", revoked });
   const onCurve = (namedCurve: string): Promise<string> => {
     const authority = { cert: by.pem, key: KeyObject.from(by.keys.privateKey) };

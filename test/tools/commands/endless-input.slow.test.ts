@@ -36,8 +36,8 @@ const IN_FULL: Readonly<Record<string, string>> = {
   "synod server --config-file /dev/zero": "1 MiB",
   [`${SERVER} --root-password-file /dev/zero`]: "1 MiB",
   [`${SERVER} --jwt-method HS256 --jwt-key /dev/zero`]: "1 MiB",
-  [`${SERVER} --cert /dev/zero --key /dev/zero`]: "16 MiB",
-  [`${SERVER} ${CERTIFICATE} --client-ca synod-certs/client-ca.crt --client-crl /dev/zero`]: "16 MiB",
+  [`${SERVER} --cert /dev/zero --key /dev/zero`]: "1 MiB",
+  [`${SERVER} ${CERTIFICATE} --client-ca synod-certs/client-ca.crt --client-crl /dev/zero`]: "8 MiB",
 };
 
 test("a file of another kind, with a million errors, is refused within a small heap", { skip: ONLY_IN_FULL }, async () => {
