@@ -53,11 +53,15 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return joined;
 }
 
+/** Arguments of one call, which lie on the stack. A string that grows by single characters would take 32 bytes for each. */
+const ARGUMENTS_MAX = 4096;
+
 /** A string with one code unit for each byte. Unlike an array, it can be the key of a Map, and is one small object for the collector. */
 export function byteString(bytes: Uint8Array): string {
   let text = "";
-  for (const byte of bytes) {
-    text += String.fromCharCode(byte);
+  for (let from = 0; from < bytes.length; from += ARGUMENTS_MAX) {
+    const piece = bytes.length > ARGUMENTS_MAX ? bytes.subarray(from, from + ARGUMENTS_MAX) : bytes;
+    text += String.fromCharCode.apply(null, piece as unknown as number[]);
   }
   return text;
 }
@@ -249,7 +253,7 @@ export class ByteWriter {
 
   private grow(needed: number): void {
     const { length } = this;
-    const larger = uncleared(Math.max(needed, (this.end - this.from) * 2));
+    const larger = uncleared(Math.max(needed + (needed >>> 6), (this.end - this.from) * 2)); // short fields often follow a long one
     larger.set(this.buffer.subarray(this.from, this.at));
     this.buffer = larger;
     this.from = 0;

@@ -3,10 +3,11 @@
  * a value, a password or a token. Lines that cannot be written are counted, and the next line that can tells how many.
  */
 import { toBase64 } from "../../../base/base64.js";
-import { utf8Decode } from "../../../base/utf8.js";
+import { isUtf8 } from "../../../base/native.js";
 import type { Clock, TimerHandle } from "../../../core/ports/clock.js";
 import type { Logger } from "../../../core/server/terms/logger.js";
 import type { Caller } from "../../../grpc/terms/caller.js";
+import { LENIENT } from "../messages.js";
 import { Allowance } from "./allowance.js";
 
 /** Lines wait for a slow disk up to this many characters. Refusals, which anybody can cause, get only half of that. */
@@ -180,13 +181,18 @@ function written(entry: Fields): Record<string, unknown> {
     } else if (typeof value !== "string" && !(value instanceof Uint8Array)) {
       fields[name] = value.map(written);
     } else if (value.length > 0) {
-      const text = typeof value === "string" ? value : utf8Decode(value);
+      const text = typeof value === "string" ? value : startOfText(value);
       const part = (text ?? value).slice(0, FIELD_LENGTH_MAX);
       fields[text === undefined ? `${name}_base64` : name] = typeof part === "string" ? part : toBase64(part);
       fields[`${name}_cut`] = part.length < (text ?? value).length || undefined;
     }
   }
   return fields;
+}
+
+/** More than FIELD_LENGTH_MAX characters of a long key, without a copy of the rest. Undefined if it is no UTF-8. */
+function startOfText(bytes: Uint8Array): string | undefined {
+  return isUtf8(bytes) ? LENIENT.decode(bytes.subarray(0, 4 * (FIELD_LENGTH_MAX + 1))) : undefined;
 }
 
 function escaped(character: string): string {

@@ -139,9 +139,14 @@ export function encodeCommand(command: Command, allocate: (length: number) => Ui
   if (command.kind === "put" && isPlainPut(command)) {
     return encodePlainPut(command.key, command.value, allocate);
   }
-  const written = writeCommand(scratch.rewind(), command).finish();
+  return takeScratch(writeCommand(scratch.rewind(), command).finish(), allocate);
+}
+
+/** A command that has outgrown the scratch array has one of its own, and needs no copy. */
+function takeScratch(written: Uint8Array, allocate: (length: number) => Uint8Array): Uint8Array {
   if (written.length > SCRATCH_BYTES) {
     scratch = new ByteWriter(SCRATCH_BYTES);
+    return written;
   }
   const encoded = allocate(written.length);
   encoded.set(written);
@@ -211,12 +216,16 @@ function writeCommand(writer: ByteWriter, command: Command): ByteWriter {
 
 /** As `encodeCommand`, with a signature. */
 export function encodeSigned(signature: Signature, command: Command, allocate: (length: number) => Uint8Array = newArray): Uint8Array {
+  if (command.kind !== "put" || !isPlainPut(command)) {
+    const writer = scratch.rewind().u8(SIGNATURE_TAG).u32(signature.caller).u32(signature.passwordStamp);
+    return takeScratch(writeCommand(writer, command).finish(), allocate);
+  }
   let signed: Uint8Array = EMPTY_BYTES;
   const behindSignature = (length: number): Uint8Array => {
     signed = allocate(SIGNATURE_BYTES + length);
     return signed.subarray(SIGNATURE_BYTES);
   };
-  encodeCommand(command, behindSignature);
+  encodePlainPut(command.key, command.value, behindSignature);
   signed[0] = SIGNATURE_TAG;
   for (let i = 0; i < 4; i++) {
     signed[1 + i] = signature.caller >>> (8 * i);

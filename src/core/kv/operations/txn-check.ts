@@ -169,13 +169,20 @@ class BranchWrites {
     const names = this.deletes.length > 0 ? [...this.puts.keys()].sort() : [];
     const counts = names.map((name) => this.puts.get(name) ?? 0);
     return this.deletes.some(({ key, rangeEnd }, i) => {
-      const from = byteString(key);
-      const end = rangeEnd === undefined ? `${from}\0` : isOpenEnd(rangeEnd) ? from : byteString(rangeEnd);
-      return counts.slice(countBelow(names, from), countBelow(names, end)).some((count) => count > i);
+      const from = partitionPoint(names, (name) => compareName(name, key) < 0);
+      const isBefore = (name: string): boolean => (rangeEnd === undefined ? compareName(name, key) <= 0 : compareName(name, rangeEnd) < 0);
+      const end = rangeEnd !== undefined && isOpenEnd(rangeEnd) ? from : partitionPoint(names, isBefore);
+      return counts.slice(from, end).some((count) => count > i);
     });
   }
 }
 
-function countBelow(sorted: readonly string[], name: string): number {
-  return partitionPoint(sorted, (other) => other < name);
+/** `compareBytes` for a key as a string. A delete is looked at on each level, so it must not be copied for that. */
+function compareName(name: string, key: Uint8Array): number {
+  const length = Math.min(name.length, key.length);
+  let at = 0;
+  while (at < length && name.charCodeAt(at) === key[at]) {
+    at++;
+  }
+  return at < length ? name.charCodeAt(at) - (key[at] as number) : name.length - key.length;
 }

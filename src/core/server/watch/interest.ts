@@ -1,4 +1,5 @@
 /** The events that a watcher wants, and whether a given one is among them. Knows no revisions. */
+import { byteString } from "../../../base/bytes.js";
 import type { HistoryReader } from "../../kv/kv-store.js";
 import { isOpenEnd } from "../../kv/model.js";
 
@@ -35,16 +36,5 @@ function compareKey({ bytes, keyFrom, keyLength }: HistoryReader, other: Uint8Ar
 /** A string that is unique to this interest. Keys are encoded with one code unit per byte. */
 export function nameOf({ key, rangeEnd, puts, deletes, withPrevious }: Interest): string {
   const kind = [key.length, rangeEnd !== undefined, puts, deletes, withPrevious].join();
-  return `${kind} ${textOf(key)}${rangeEnd === undefined ? "" : textOf(rangeEnd)}`;
-}
-
-/** More arguments than this may be too many for one call. */
-const ARGUMENTS_MAX = 4096;
-
-function textOf(bytes: Uint8Array): string {
-  let text = "";
-  for (let from = 0; from < bytes.length; from += ARGUMENTS_MAX) {
-    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(from, from + ARGUMENTS_MAX)); // a spread would iterate, far slower
-  }
-  return text;
+  return `${kind} ${byteString(key)}${rangeEnd === undefined ? "" : byteString(rangeEnd)}`;
 }

@@ -17,6 +17,9 @@ import type { Watcher } from "./watcher.js";
 const HASH_START = 0x811c9dc5 | 0;
 const HASH_PRIME = 0x01000193;
 
+/** A range is filed under at most this much of its prefix, because the index has a counter for each length. */
+const PREFIX_BYTES_MAX = 4096;
+
 /** The cost of an event and of each candidate topic, in units of about a microsecond. */
 const EVENT_UNITS = 0.3;
 const TOPIC_UNITS = 0.1;
@@ -153,7 +156,7 @@ export class TopicIndex {
   }
 
   private placeOf({ key, rangeEnd }: Interest): { readonly files: Files; readonly hash: number; readonly length: number } {
-    const length = rangeEnd === undefined ? key.length : sharedLength(key, rangeEnd);
+    const length = rangeEnd === undefined ? key.length : Math.min(sharedLength(key, rangeEnd), PREFIX_BYTES_MAX);
     let hash = HASH_START;
     for (let i = 0; i < length; i++) {
       hash = Math.imul(hash ^ (key[i] as number), HASH_PRIME);
