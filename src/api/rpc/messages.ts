@@ -2,6 +2,7 @@
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { configureTextEncoding, getTextEncoding } from "@bufbuild/protobuf/wire";
 import { MalformedBytes } from "../../base/bytes.js";
+import { checkBounds } from "./request-bounds.js";
 
 declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string };
 
@@ -20,14 +21,15 @@ export function fromBytes<Desc extends DescMessage>(schema: Desc, message: Uint8
   const usual = getTextEncoding();
   configureTextEncoding(EXACT_TEXT);
   try {
-    return fromBinary(schema, message);
+    return fromBinary(schema, message, { readUnknownFields: false });
   } finally {
     configureTextEncoding(usual);
   }
 }
 
-/** Byte fields are views into `message`. Throws MalformedBytes. */
+/** Reads a request. Byte fields are views into `message`. Throws MalformedBytes, or a Refusal. */
 export function decode<Desc extends DescMessage>(schema: Desc, message: Uint8Array): MessageShape<Desc> {
+  checkBounds(schema, message);
   try {
     return fromBytes(schema, message);
   } catch {
@@ -38,7 +40,7 @@ export function decode<Desc extends DescMessage>(schema: Desc, message: Uint8Arr
 /** Like `decode`, but returns `other` for invalid bytes. Byte fields are copies. */
 export function decodeOr<Desc extends DescMessage, Other>(schema: Desc, message: Uint8Array, other: Other): MessageShape<Desc> | Other {
   try {
-    return fromBytes(schema, new Uint8Array(message));
+    return decode(schema, new Uint8Array(message));
   } catch {
     return other;
   }

@@ -28,7 +28,7 @@ test("a body may be compressed with gzip, and is bounded by what it unpacks to",
 
 test("the error about a bad value does not quote all of it", async (t) => {
   const { port } = await serve(t);
-  const { status, text } = await ask(port, RANGE, { body: `{"limit":"${"x".repeat(1_000_000)}"}` });
+  const { status, text } = await ask(port, RANGE, { body: `{"limit":"${"x".repeat(30_000)}"}` });
   equal(status, 400);
   match(text, /RangeRequest.limit/);
   equal(text.length < 2000, true);

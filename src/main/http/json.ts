@@ -1,5 +1,7 @@
 /** Reads requests in the JSON of etcd's gateway, where 64 bits are strings or numbers, and bytes are base64. No number may lose a digit. */
-import { type DescMessage, fromJson, type JsonObject, type JsonValue, ScalarType, toBinary } from "@bufbuild/protobuf";
+import { type DescMessage, fromJson, type JsonObject, type JsonValue, ScalarType } from "@bufbuild/protobuf";
+import { checkName } from "../../api/rpc/request-bounds.js";
+import { nestedBytes } from "./nested-bytes.js";
 
 /**
  * Matches whole strings (so that their content is not misread), numbers, brackets and commas.
@@ -27,7 +29,7 @@ export function bytesOfEachJson(schema: DescMessage, text: string): readonly Uin
 
 function messageOf(schema: DescMessage, text: string): Uint8Array {
   const json: JsonValue = text.trim() === "" ? {} : JSON.parse(text);
-  return toBinary(schema, fromJson(schema, knownPart(schema, json)));
+  return nestedBytes(schema, fromJson(schema, knownPart(schema, json), { recursionLimit: DEPTH_MAX }));
 }
 
 /** Cuts `text` after each outermost bracket, and quotes its long numbers. Throws as soon as it has seen too many tokens or levels. */
@@ -70,6 +72,9 @@ function knownPart(schema: DescMessage, json: JsonValue): JsonValue {
       const { message, scalar } = field;
       const part = (one: JsonValue): JsonValue => {
         const isBase64 = scalar === ScalarType.BYTES && typeof one === "string";
+        if (typeof one === "string" && !isBase64) {
+          checkName(name, one.length); // also digits: reading a million takes half a second
+        }
         return isBase64 ? base64Digits(one, name) : message === undefined ? one : knownPart(message, one);
       };
       known[name] = Array.isArray(value) ? value.map(part) : part(value);
@@ -79,7 +84,7 @@ function knownPart(schema: DescMessage, json: JsonValue): JsonValue {
 }
 
 /**
- * Base64 without its line ends and padding. protobuf-es skips spaces, reads on after padding, and takes the length from the last two
+ * Base64 without its padding. protobuf-es skips spaces, reads on after padding, and takes the length from the last two
  * characters, so that a line end or one `=` too many would cost a byte.
  */
 function base64Digits(text: string, name: string): string {
@@ -90,5 +95,5 @@ function base64Digits(text: string, name: string): string {
   if (/[^=\r\n]/.test(text.slice(end))) {
     throw new Error(`${name} goes on after its padding, so it is not base64`);
   }
-  return text.slice(0, end).replace(/[\r\n]+/g, "");
+  return text.slice(0, end);
 }

@@ -13,13 +13,14 @@ import { pairsIn } from "../../rpc/long/forms.js";
 import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, items, message as longMessage } from "../../rpc/long/parts.js";
 import { decode, encode } from "../../rpc/messages.js";
+import { checkName } from "../../rpc/request-bounds.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";
 import type { Failure } from "../../rpc/terms/failure.js";
 import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { inSteps, LocalClient } from "../local-client.js";
 import type { StreamGuard } from "../stream-guard.js";
-import { applied, type Holder, LockQueue, lockDoor, lockRefusal, type Place, type Seen } from "./lock-queue.js";
+import { applied, type Holder, KEY_SUFFIX_BYTES_MAX, LockQueue, lockDoor, lockRefusal, type Place, type Seen } from "./lock-queue.js";
 import { type LockOptions, leaseOrNew } from "./lock-service.js";
 
 type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
@@ -82,6 +83,7 @@ function asLeader(client: LocalClient, leader: LeaderKey | undefined, operation:
   if (leader === undefined) {
     throw lockRefusal('"leader" field must be provided');
   }
+  checkName("leader.key", leader.key.length - KEY_SUFFIX_BYTES_MAX);
   const compares = [{ key: leader.key, target: "create", result: "equal", operand: leader.rev } as const];
   return applied(client, { kind: "txn", compares, success: [operation(leader)], failure: [] });
 }

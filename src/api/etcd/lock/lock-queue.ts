@@ -7,13 +7,12 @@ import { assert } from "../../../base/assert.js";
 import { concatBytes } from "../../../base/bytes.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import { checkRange } from "../../../core/kv/auth/rights.js";
-import { errorText } from "../../../core/kv/error.js";
-import { KEY_BYTES_MAX } from "../../../core/kv/limits.js";
 import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } from "../../../core/kv/model.js";
 import type { Command } from "../../../core/kv/operations/command.js";
 import type { Reply } from "../../../core/kv/operations/reply.js";
 import { StoreError } from "../../../core/server/terms/store-error.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import { checkName } from "../../rpc/request-bounds.js";
 import type { RpcOptions } from "../../rpc/rpc.js";
 import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
 import type { LocalClient } from "../local-client.js";
@@ -26,6 +25,8 @@ export type Holder = { readonly pair: Pair | undefined; readonly revision: Revis
 export type Seen = { readonly key: Uint8Array | undefined; readonly revision: Revision };
 
 const STILL_QUEUED = new StoreError("unavailable", "unknown", "The call failed, but its key may stay in the queue until its lease ends.");
+/** What a contender's key adds to the name: a slash, and a lease in hexadecimal with its sign. */
+export const KEY_SUFFIX_BYTES_MAX = 18;
 const CHANGES = { puts: true, deletes: true, withPrevious: false };
 const DELETES = { ...CHANGES, puts: false };
 
@@ -56,9 +57,7 @@ export class LockQueue {
 
   /** Copies `name`. */
   constructor(client: LocalClient, name: Uint8Array) {
-    if (name.length > KEY_BYTES_MAX) {
-      throw lockRefusal(errorText("key-too-large"));
-    }
+    checkName("name", name.length);
     const prefix = concatBytes([name, utf8Encode("/")]);
     this.name = prefix.subarray(0, -1);
     this.client = client;

@@ -10,6 +10,7 @@ import type { Server } from "../../../core/server/server.js";
 import type { StoreError } from "../../../core/server/terms/store-error.js";
 import { Keyspace } from "../../gen/keyspace_pb.js";
 import { numberOf } from "../../rpc/messages.js";
+import { checkName } from "../../rpc/request-bounds.js";
 import { cold, type Rpc } from "../../rpc/rpc.js";
 import { Refusal } from "../../rpc/terms/etcd-errors.js";
 import { ofStoreError } from "../../rpc/terms/synod-errors.js";
@@ -72,15 +73,19 @@ export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rp
       const page = new UsagePage(prefix, depth, { store: server.store, readable, from, limit: 0, withDeleted: false });
       gather(page, reader, ({ entries, next }) => reader.reply({ entries, next, mayBeOld }));
     }),
-    make(Keyspace.method.findKeys, ({ text, from, limit, deleted }, reader) => {
-      const { store } = server;
-      const { mayBeOld, readable } = reader;
-      const revision = BigInt(store.revision);
-      const page = new SearchPage(text, { store, readable, from, limit, withDeleted: deleted });
-      gather(page, reader, ({ entries, next, searched }) =>
-        reader.reply({ revision, entries, next, searched: BigInt(searched), mayBeOld }),
-      );
-    }),
+    make(
+      Keyspace.method.findKeys,
+      ({ text, from, limit, deleted }, reader) => {
+        const { store } = server;
+        const { mayBeOld, readable } = reader;
+        const revision = BigInt(store.revision);
+        const page = new SearchPage(text, { store, readable, from, limit, withDeleted: deleted });
+        gather(page, reader, ({ entries, next, searched }) =>
+          reader.reply({ revision, entries, next, searched: BigInt(searched), mayBeOld }),
+        );
+      },
+      ({ text }) => checkName("text", text.length),
+    ),
     make(Keyspace.method.history, ({ key, before, limit }, reader) => {
       const { store } = server;
       const versions = readVersions(store, times, { key, before: numberOf(before), limit });
@@ -91,17 +96,19 @@ export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rp
   ];
 }
 
-/** Declares a call that waits for its turn to read. */
+/** Declares a call that waits for its turn to read. `check` may throw a Refusal before that. */
 function reading(server: KeyspaceOptions["server"]) {
   return <In extends DescMessage, Out extends DescMessage>(
     method: DescMethodUnary<In, Out>,
     serve: (request: MessageShape<In>, reader: Reader<MessageInitShape<Out>>) => void,
+    check?: (request: MessageShape<In>) => void,
   ): Rpc =>
     cold(
       method,
       { access: "reader", needs: "data" },
       (request, { responder, stream, who }) =>
         new Promise<MessageInitShape<Out>>((resolve, reject) => {
+          check?.(request);
           const isOpen = (): boolean => responder.isOpen(stream);
           const answer = (mayBeOld: boolean) => (): void => {
             const { readable } = who;
