@@ -5,7 +5,7 @@ import { messageOf } from "../../../src/base/errors.js";
 import { VERSION_OVERHEAD_BYTES } from "../../../src/core/kv/limits.js";
 import { ApiClient } from "../api-client.js";
 import { grpcMessage } from "../byte-stream.js";
-import { type Cluster, withCluster } from "../cluster.js";
+import { type Cluster, type ClusterOptions, withCluster } from "../cluster.js";
 import { fill, type Shape } from "../fill.js";
 import { openCall, openSession } from "../http2-call.js";
 import { takePeakBytes, withMemoryLimit } from "../memory-limit.js";
@@ -30,7 +30,10 @@ export const DELETES = {
 export type DeleteKind = keyof typeof DELETES;
 
 /** `program` is the `bin/synod` of another build. */
-export type StageOptions = { readonly mib: number; readonly servers: number; readonly program?: string | undefined };
+export type StageOptions = { readonly mib: number; readonly servers: number; readonly program?: string | undefined } & Pick<
+  ClusterOptions,
+  "observer"
+>;
 
 export class Stage {
   readonly cluster: Cluster;
@@ -164,16 +167,19 @@ export class Stage {
 }
 
 /** Runs `body` with servers that are each in a cgroup of their own. */
-export function withStage({ mib, servers, program }: StageOptions, body: (stage: Stage) => Promise<void>): Promise<void> {
+export function withStage({ mib, servers, program, observer = {} }: StageOptions, body: (stage: Stage) => Promise<void>): Promise<void> {
   return withMemoryLimit({ bytes: mib * MIB, servers }, (limited) => {
     const commandOf = ([node = "", own = "", ...rest]: readonly string[], index: number) => limited([node, program ?? own, ...rest], index);
-    return withCluster({ size: servers, settings: { quorum: "majority", request_timeout_ms: WAIT_MS }, commandOf }, async (cluster) => {
-      const stage = new Stage(cluster, mib * MIB);
-      try {
-        await body(stage);
-      } finally {
-        stage.isClosed = true;
-      }
-    });
+    return withCluster(
+      { size: servers, settings: { quorum: "majority", request_timeout_ms: WAIT_MS }, commandOf, observer },
+      async (cluster) => {
+        const stage = new Stage(cluster, mib * MIB);
+        try {
+          await body(stage);
+        } finally {
+          stage.isClosed = true;
+        }
+      },
+    );
   });
 }
