@@ -50,7 +50,8 @@ export function withTarget(port: "client" | "paxos", work: (measure: Measure) =>
     await cluster.awaitVoters([0]);
     const nobody = new Visitor(server.clientAddress);
     await addUser(nobody, "root");
-    await nobody.call(KV.method.put, { key: new Uint8Array(1_500_000).fill(1) }); // the buffers of the log and the index grow once
+    // Code is loaded once, and the buffers of the log and the index grow once.
+    await nobody.json(KV.method.put, { key: new Uint8Array(1_500_000).fill(1) }, "/v3/kv/put");
     await nobody.call(Auth.method.authEnable, {});
     const address = port === "client" ? server.clientAddress : server.paxosAddress;
     const security = { kind: "secret", secrets: [secretOf(Buffer.from(SECRET, "hex"))] } as const;
