@@ -104,8 +104,8 @@ export class MemoryMonitor {
         : `${this.holds(leases)} Revoke leases, or ${REMEDY}.`;
     }
     const room = Math.max(0, this.dataBytesMax - store.footprintBytes);
-    if (command.kind === "auth" && room === 0 && addsItem(store.auth, command.change)) {
-      return `${this.holds(`${formatBytes(this.dataBytesMax)} of data, users and roles`)} Delete some of them, or ${REMEDY}.`;
+    if (command.kind === "auth") {
+      return addsItem(store.auth, command.change) ? this.lackForUsers(room) : null;
     }
     const isPut = command.kind === "put" || command.kind === "txn";
     const fits = isPut ? growth <= room || growthOf(command, store) <= room : !isLease || LEASE_OVERHEAD_BYTES <= room;
@@ -113,6 +113,15 @@ export class MemoryMonitor {
       return null;
     }
     return `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)}${this.ofUsers} Delete keys, or ${REMEDY}.`;
+  }
+
+  private lackForUsers(room: number): string | null {
+    if (room === 0) {
+      return `${this.holds(`${formatBytes(this.dataBytesMax)} of data, users and roles`)} Delete some of them, or ${REMEDY}.`;
+    }
+    const { footprintBytes, liveBytes } = this.options.applier.store;
+    const fitsHeap = footprintBytes - liveBytes < dataBytesWithin(this.forHeap(this.bytes));
+    return fitsHeap ? null : "This server holds no more users and roles, by the memory that it started with. Delete some, or restart it.";
   }
 
   /** A sentence for those who wonder where the room went; empty while users and roles take little of it. */
