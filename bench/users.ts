@@ -1,6 +1,7 @@
 /**
  * `npm run bench -- users`: what users cost. First the rates of puts and gets with users on and off, in turns. Then a storm of logins at the
  * coordinator, beside a client that writes steadily. `--write` puts the result into bench/results/; `--smoke` only shows that it runs.
+ * `--compare` takes a folder with another build, and measures the rates of both with users on.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -47,11 +48,10 @@ async function logInAsApp(servers: Servers): Promise<void> {
   await servers.logIn("app", PASSWORD);
 }
 
-async function measureRates(system: System, pace: Pace): Promise<string> {
-  const sides = [
-    { ...system, name: "users on", prepare: logInAsApp },
-    { ...system, name: "users off" },
-  ];
+/** Against the same system without users, or against `other` with them. */
+async function measureRates(system: System, pace: Pace, other?: System): Promise<string> {
+  const against = other === undefined ? { ...system, name: "off" } : { ...other, name: other.version, prepare: logInAsApp };
+  const sides = [{ ...system, name: "users on", prepare: logInAsApp }, against];
   const contest = new Contest(pace);
   const lines: string[][] = [];
   try {
@@ -66,7 +66,7 @@ async function measureRates(system: System, pace: Pace): Promise<string> {
   } finally {
     await contest.close();
   }
-  const table = tableOf(["load", "users on, /s", "off, /s", "on / off", "range", "coordinator µs"], lines);
+  const table = tableOf(["load", "users on, /s", `${against.name}, /s`, `on / ${against.name}`, "range", "coordinator µs"], lines);
   return [table, ...contest.repeated].join("\n\n");
 }
 
@@ -119,15 +119,15 @@ async function measureStorm(servers: Servers, logins: number): Promise<string> {
   }
 }
 
-const options = { write: { type: "boolean" }, smoke: { type: "boolean" } } as const;
-const { write, smoke } = flagsOf(() => parseArgs({ options }).values, "npm run bench -- users [--write | --smoke]");
+const options = { write: { type: "boolean" }, smoke: { type: "boolean" }, compare: { type: "string" } } as const;
+const { write, smoke, compare } = flagsOf(() => parseArgs({ options }).values, "npm run bench -- users [--write | --smoke | --compare FOLDER]");
 const system = synodAt(ROOT);
 const pace = smoke ? SMOKE : PACE;
-const rates = await measureRates(system, pace);
+const rates = await measureRates(system, pace, compare === undefined ? undefined : synodAt(compare));
 const servers = await start(system, 3);
 const storm = await measureStorm(servers, smoke ? 10 : LOGINS).finally(() => servers.close());
 const text = `Synod ${system.version}, three servers, medians of ${pace.rounds} rounds. ${MACHINE_TEXT}\n\n${rates}\n\n${storm}`;
 console.log(text);
-if (write && !smoke) {
+if (write && !smoke && compare === undefined) {
   writeResult("users.md", text);
 }
