@@ -120,7 +120,10 @@ async function measureStorm(servers: Servers, logins: number): Promise<string> {
 }
 
 const options = { write: { type: "boolean" }, smoke: { type: "boolean" }, compare: { type: "string" } } as const;
-const { write, smoke, compare } = flagsOf(() => parseArgs({ options }).values, "npm run bench -- users [--write | --smoke | --compare FOLDER]");
+const { write, smoke, compare } = flagsOf(
+  () => parseArgs({ options }).values,
+  "npm run bench -- users [--write | --smoke | --compare FOLDER]",
+);
 const system = synodAt(ROOT);
 const pace = smoke ? SMOKE : PACE;
 const rates = await measureRates(system, pace, compare === undefined ? undefined : synodAt(compare));

@@ -103,8 +103,12 @@ const DATA: Record<string, (stage: Stage, root: Visitor) => Promise<unknown>> = 
 };
 const APPS = 8;
 
-for (const mib of [256, 512]) {
-  for (const [data, fillData] of Object.entries(DATA)) {
+// At 512 MiB, rights reach the limit of the state machine.
+for (const [mib, kinds] of [
+  [256, /./],
+  [512, /rights|leases/],
+] as const) {
+  for (const [data, fillData] of Object.entries(DATA).filter(([kind]) => kinds.test(kind))) {
     test(`${mib} MiB full of ${data} also hold all tokens, sessions and watchers`, { skip }, (t) =>
       withStage({ mib, servers: 1, observer }, async (stage) => {
         const { visitor: root, logIn, as } = loginsAt(stage.writerAddress);
