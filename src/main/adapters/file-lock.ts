@@ -10,6 +10,7 @@ import { codeOf, messageOf } from "../../base/errors.js";
 
 /** NFS locks a file exclusively only if it is open for writing. */
 const FLAGS = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW;
+const READ_ONLY = constants.O_RDONLY | constants.O_NOFOLLOW;
 const MODE = 0o600;
 /** Of macOS; Node does not name it. */
 const O_EXLOCK = 0x20;
@@ -24,7 +25,7 @@ export type FileLock = { readonly file: FileHandle; readonly lack: string | null
 export async function lockFile(path: string): Promise<FileLock | null> {
   let lock: FileLock | null = null;
   try {
-    lock = await (process.platform === "darwin" ? openLocked(path) : openAndLock(path));
+    lock = await tryLock(path, FLAGS);
     if (lock === null || (lock.lack !== null && taken.has(path))) {
       taken.add(path);
       await lock?.file.close();
@@ -46,17 +47,28 @@ export async function lockFile(path: string): Promise<FileLock | null> {
   return null;
 }
 
-async function openLocked(path: string): Promise<FileLock | null> {
+/** Whether another process has the lock. It writes nothing, so it also works on a read-only mount. False if that cannot be found out. */
+export async function isLocked(path: string): Promise<boolean> {
+  const lock = await tryLock(path, READ_ONLY).catch(() => undefined);
+  await lock?.file.close();
+  return lock === null;
+}
+
+function tryLock(path: string, flags: number): Promise<FileLock | null> {
+  return process.platform === "darwin" ? openLocked(path, flags) : openAndLock(path, flags);
+}
+
+async function openLocked(path: string, flags: number): Promise<FileLock | null> {
   try {
-    return { file: await open(path, FLAGS | O_EXLOCK | constants.O_NONBLOCK, MODE), lack: null };
+    return { file: await open(path, flags | O_EXLOCK | constants.O_NONBLOCK, MODE), lack: null };
   } catch (error) {
-    return codeOf(error) === "EAGAIN" ? null : { file: await open(path, FLAGS, MODE), lack: messageOf(error) };
+    return codeOf(error) === "EAGAIN" ? null : { file: await open(path, flags, MODE), lack: messageOf(error) };
   }
 }
 
-async function openAndLock(path: string): Promise<FileLock | null> {
-  const file = await open(path, FLAGS, MODE);
-  const { status, complaint } = await runFlock(file.fd).catch((error: unknown) => ({
+async function openAndLock(path: string, flags: number): Promise<FileLock | null> {
+  const file = await open(path, flags, MODE);
+  const { status, complaint } = await runFlock(file.fd, flags === READ_ONLY).catch((error: unknown) => ({
     status: -1,
     complaint: codeOf(error) === "ENOENT" ? "the program flock is not installed" : `flock cannot be run: ${messageOf(error)}`,
   }));
@@ -68,11 +80,14 @@ async function openAndLock(path: string): Promise<FileLock | null> {
   return { file, lack: status === 0 ? null : complaint || `flock ended with ${status}` };
 }
 
-function runFlock(descriptor: number): Promise<{ readonly status: number | null; readonly complaint: string }> {
+function runFlock(descriptor: number, isShared: boolean): Promise<{ readonly status: number | null; readonly complaint: string }> {
   return new Promise((resolve, reject) => {
     const { spawn } = process.getBuiltinModule("node:child_process");
     // Other variables could make the loader or the locale complain, and a taken lock would pass for a missing one.
-    const child = spawn("flock", ["-n", "3"], { stdio: ["ignore", "ignore", "pipe", descriptor], env: { PATH: process.env["PATH"] } });
+    const child = spawn("flock", [isShared ? "-sn" : "-n", "3"], {
+      stdio: ["ignore", "ignore", "pipe", descriptor],
+      env: { PATH: process.env["PATH"] },
+    });
     let complaint = "";
     child.stderr?.on("data", (text) => {
       complaint += text;

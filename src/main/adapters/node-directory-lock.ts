@@ -16,7 +16,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { codeOf, isUnreadable } from "../../base/errors.js";
 import type { DirectoryLock } from "../../core/ports/file.js";
-import { type FileLock, lockFile } from "./file-lock.js";
+import { type FileLock, isLocked, lockFile } from "./file-lock.js";
 
 /** Every release ignores the names that begin with "lock.". */
 const LOCK_FILE = "lock.file";
@@ -56,7 +56,7 @@ async function take(directory: string, socketDirectory: string): Promise<Directo
   const fileLock = await lockFile(join(directory, LOCK_FILE)).catch(async (error: unknown) => {
     // A read-only mount may show a directory that is in use through another.
     const others = await otherSockets(socketDirectory, name).catch(() => undefined);
-    return others?.alive === undefined ? Promise.reject(error) : null;
+    return others?.alive !== undefined || (await isLocked(join(directory, LOCK_FILE))) ? null : Promise.reject(error);
   });
   if (fileLock === null) {
     throw inUse(directory, (await otherSockets(socketDirectory, name)).alive);

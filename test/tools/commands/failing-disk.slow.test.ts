@@ -106,5 +106,10 @@ await networkTest(import.meta.url, "a read-only mount is salvaged, unless it sho
   await desk.shows("etcdctl get last", /^last\nvalue\n$/);
   await desk.run("mount --bind -o ro saved disk");
   match(await desk.fails("synod recover --salvage --from disk --to other --address $P1 --yes"), /is in use by process \d+/);
+  // A server without Unix sockets, or on another machine, shows only by its file lock.
+  await desk.run("cp -a copy locked; umount disk; mount --bind -o ro locked disk");
+  const recover = "synod recover --salvage --from disk --to other --address $P1 --yes";
+  match(await desk.fails(`flock locked/lock.file ${recover}`), /is in use by another process/);
+  match(await desk.run(recover), /is read without a lock.*Made /s);
   await desk.run("umount disk");
 });
