@@ -3,6 +3,7 @@
 import { hasServerCode } from "../../client/calls/call-error.js";
 import { hasCode } from "../../client/checks.js";
 import { Lease } from "../../client/wire/etcd.js";
+import { LEASE_CALLS_MAX } from "../common/follow/cluster.js";
 import { inGroups } from "../common/in-groups.js";
 import { hexId } from "../compare/inventory.js";
 import type { Change } from "./change.js";
@@ -14,7 +15,6 @@ import { LATER_REMEDIES, stop } from "./stops.js";
 const GONE_TTL_SECONDS = 60;
 /** A snapshot has the remaining time only of leases from this length on. */
 const LONG_TTL_SECONDS = 300;
-const CALLS_AT_ONCE = 256;
 const RENEW_CHECK_MS = 100;
 /** A frozen server must not hold up a renewal for longer than a short lease lives. */
 const RENEW_TIMEOUT_MS = 2000;
@@ -26,7 +26,7 @@ type Held = { readonly id: bigint; readonly ttl: number; renewedAt: number };
 
 /** The leases of a store, with those that have run out behind a fence. */
 export async function readLeases(side: Side): Promise<LeaseTimes> {
-  const times = await inGroups(await listLeases(side), CALLS_AT_ONCE, async (id) => [id, await ttlOf(side, id)] as const);
+  const times = await inGroups(await listLeases(side), LEASE_CALLS_MAX, async (id) => [id, await ttlOf(side, id)] as const);
   return new Map(times.filter(([, ttl]) => ttl > 0));
 }
 
@@ -48,7 +48,7 @@ export class Leases {
         this.held.delete(id);
       }
     }
-    await inGroups([...ids], CALLS_AT_ONCE, (id) => this.takeOver(id));
+    await inGroups([...ids], LEASE_CALLS_MAX, (id) => this.takeOver(id));
   }
 
   /** Renews each lease after a third of its time, the most urgent first. */
@@ -57,8 +57,8 @@ export class Leases {
       const [now, all] = [this.mirror.clock.steadyMs(), [...this.held.values()]];
       this.mirror.status.shortestLeaseSeconds = all.reduce<number | undefined>((min, { ttl }) => Math.min(min ?? ttl, ttl), undefined);
       const due = all.filter((lease) => endOf(lease, 1 / 3) <= now).sort((a, b) => endOf(a) - endOf(b));
-      await Promise.all(due.slice(0, CALLS_AT_ONCE).map((lease) => this.renew(lease)));
-      await pause(due.length > CALLS_AT_ONCE ? 0 : RENEW_CHECK_MS, this.mirror);
+      await Promise.all(due.slice(0, LEASE_CALLS_MAX).map((lease) => this.renew(lease)));
+      await pause(due.length > LEASE_CALLS_MAX ? 0 : RENEW_CHECK_MS, this.mirror);
     }
   }
 
@@ -66,7 +66,7 @@ export class Leases {
   async renewAll(): Promise<void> {
     await inGroups(
       [...this.held.values()].sort((a, b) => b.ttl - a.ttl),
-      CALLS_AT_ONCE,
+      LEASE_CALLS_MAX,
       (lease) => this.renew(lease),
     );
     this.throwIfLapsed();
@@ -89,7 +89,7 @@ export class Leases {
   /** Grants the leases that these revisions are the first to name. */
   async provideFor(changes: readonly Change[]): Promise<void> {
     const ids = new Set(changes.flatMap(({ puts }) => puts.map(({ lease }) => lease).filter((id) => id !== 0n && !this.held.has(id))));
-    await inGroups([...ids], CALLS_AT_ONCE, async (id) => this.grant(id, (await ttlOf(this.mirror.source, id)) || GONE_TTL_SECONDS));
+    await inGroups([...ids], LEASE_CALLS_MAX, async (id) => this.grant(id, (await ttlOf(this.mirror.source, id)) || GONE_TTL_SECONDS));
   }
 
   /** The target lacks one of the leases of this revision. */
@@ -106,7 +106,7 @@ export class Leases {
     await this.adopt();
     const differing = (): bigint[] =>
       [...new Set([...wanted.keys(), ...this.held.keys()])].filter((id) => wanted.get(id) !== this.held.get(id)?.ttl);
-    await inGroups(differing(), CALLS_AT_ONCE, async (id) => {
+    await inGroups(differing(), LEASE_CALLS_MAX, async (id) => {
       const ttl = wanted.get(id);
       if (this.held.has(id)) {
         if ((await target.read(Lease.timeToLive, { id, keys: true })).keys.length > 0) {

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { Caller } from "../../../src/client/calls/caller.js";
 import { connect } from "../../../src/client/index.js";
 import { Lease } from "../../../src/client/wire/etcd.js";
+import { etcdCluster } from "../../../src/tools/common/follow/etcd-cluster.js";
 import { takeInventory } from "../../../src/tools/compare/inventory.js";
 import { LACKS_ETCD } from "../../support/etcd.js";
 import { runProgram, SYNODCTL } from "../../support/processes.js";
@@ -77,10 +78,16 @@ async function asksForFewLeasesAtOnce(endpoint: string): Promise<void> {
   await using caller = new Caller([endpoint], { timeoutMs: PATIENCE_MS });
   await Promise.all(Array.from({ length: 50 }, (_, at) => caller.writeOnce(Lease.grant, { id: BigInt(at + 1), ttl: 600 })));
   let [open, openMax] = [0, 0];
-  const read: Caller["read"] = (...call) => {
+  const read = caller.read.bind(caller);
+  caller.read = (...call) => {
     openMax = Math.max(openMax, ++open);
-    return caller.read(...call).finally(() => open--);
+    return read(...call).finally(() => open--);
   };
-  const { leases } = await takeInventory({ read }, "", 1);
+  const { leases } = await takeInventory(caller, "", 1);
   deepEqual([Object.keys(leases).length, openMax], [50, 16]);
+
+  // The archiver asks for each lease as it meets it.
+  const { ttlOf } = etcdCluster(caller);
+  const times = await Promise.all(Array.from({ length: 300 }, (_, at) => ttlOf(BigInt(at + 1))));
+  deepEqual([times.filter((seconds) => seconds === 600).length, openMax], [50, 256]);
 }

@@ -13,6 +13,12 @@ export type RevisionSlice = {
   readonly isLast: boolean;
 };
 
+/**
+ * The calls about leases that a mirror or an archiver has open at once. A member of etcd forwards each to its leader over a connection of
+ * its own. With fewer, they would fall behind on a long link.
+ */
+export const LEASE_CALLS_MAX = 256;
+
 export type SourceCluster = {
   /** A server that has a quorum. `signal` ends only the search. */
   find(signal: AbortSignal): Promise<Source>;

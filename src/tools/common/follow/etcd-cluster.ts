@@ -4,13 +4,24 @@ import type { Caller } from "../../../client/calls/caller.js";
 import type { Connection } from "../../../client/calls/connection.js";
 import { readStream, readUndecoded, type StreamOptions } from "../../../client/calls/read-stream.js";
 import { NEEDS_LEADER } from "../../../client/calls/session.js";
+import { Turnstile } from "../../../client/calls/turnstile.js";
 import { hasCode } from "../../../client/checks.js";
 import { StoreError } from "../../../client/error.js";
+import { NEVER } from "../../../client/waiting.js";
 import { header, KeyValue, KV, Lease } from "../../../client/wire/etcd.js";
 import { FIRST_KEY } from "../../../client/wire/keys.js";
 import { type Decoded, decode, type Init, message, method } from "../../../client/wire/protobuf.js";
 import { Authentication } from "../wire.js";
-import { Compacted, type Position, type RevisionSlice, type Source, type SourceCluster, UNKNOWN_USERS, usersVersion } from "./cluster.js";
+import {
+  Compacted,
+  LEASE_CALLS_MAX,
+  type Position,
+  type RevisionSlice,
+  type Source,
+  type SourceCluster,
+  UNKNOWN_USERS,
+  usersVersion,
+} from "./cluster.js";
 import { ResponseSlicer } from "./response-slices.js";
 
 /** Its events stay encoded. With `fragment`, a server splits a large response into several messages. */
@@ -34,12 +45,16 @@ const SILENCE_MS = 60_000;
 type WatchSlice = Decoded<typeof WATCH.response> & { readonly endsRevision: boolean };
 
 export function etcdCluster(caller: Caller): SourceCluster {
+  const leaseCalls = new Turnstile(LEASE_CALLS_MAX);
   return {
     async find(signal) {
       await caller.read(KV.range, { key: FIRST_KEY, countOnly: true }, { signal });
       return new EtcdSource(caller);
     },
-    ttlOf: async (id) => (await caller.read(Lease.timeToLive, { id })).grantedTtl || undefined,
+    async ttlOf(id) {
+      const ask = () => caller.read(Lease.timeToLive, { id });
+      return (await leaseCalls.run(ask, { endsAt: NEVER }, caller.settings.timeoutMs)).grantedTtl || undefined;
+    },
   };
 }
 
