@@ -48,7 +48,7 @@ function countOf(schema: DescMessage, reader: FieldReader): number {
 function countOfField({ name, message, scalar, number, fieldKind }: DescField, reader: FieldReader): number {
   const isNumber = message === undefined && scalar !== ScalarType.STRING && scalar !== ScalarType.BYTES;
   if (isNumber && fieldKind === "list" && reader.tag === bytesTag(number)) {
-    return 1 + reader.bytes().length;
+    return 1 + countOfPacked(reader.bytes());
   }
   if (reader.tag !== (isNumber ? numberTag(number) : bytesTag(number))) {
     throw new MalformedBytes(`field ${number} has a wrong wire type`);
@@ -58,4 +58,12 @@ function countOfField({ name, message, scalar, number, fieldKind }: DescField, r
   }
   scalar === ScalarType.STRING ? checkName(name, reader.bytes().length) : reader.skip();
   return 1;
+}
+
+/** An upper bound. The library reads a number that is cut short on into the next field, and would find fields inside that one. */
+function countOfPacked(numbers: Uint8Array): number {
+  if ((numbers.at(-1) ?? 0) >= 0x80) {
+    throw new MalformedBytes("a list whose last number does not end");
+  }
+  return numbers.length;
 }
