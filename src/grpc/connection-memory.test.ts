@@ -16,7 +16,7 @@ function checked(connections: readonly Figures[]) {
   });
   const memory = new ConnectionMemory({ ...DEFAULT_LIMITS, heldBytesMax: 16 * MIB }, () => holders.filter((_, i) => !ended.includes(i)));
   memory.check();
-  return { ended, share: (memory.shareBytes - FREE_BYTES) / MIB, hasSpare: memory.hasSpare() };
+  return { ended, share: (memory.shareBytes - FREE_BYTES) / MIB, hasSpare: memory.hasSpare(0) };
 }
 
 test("memory is tight once answers, made or expected, take a quarter of what requests leave", () => {

@@ -61,12 +61,12 @@ export class ConnectionMemory {
     }
   };
 
-  /** Whether answers have room for a message that must be in memory as a whole. */
-  readonly hasSpare = (): boolean => {
-    if (this.spareBytes <= 0) {
+  /** Whether answers have room beyond `bytes`, for a message that must be in memory as a whole. */
+  readonly hasSpare = (bytes: number): boolean => {
+    if (this.spareBytes <= bytes) {
       this.count();
     }
-    return this.spareBytes > 0;
+    return this.spareBytes > bytes;
   };
 
   /** Once a second. */

@@ -46,7 +46,7 @@ export type Newcomer = {
   /** See `SessionPort.shareBytes`. */
   readonly shareBytes: () => number;
   /** See `ConnectionMemory`. */
-  readonly hasSpare: () => boolean;
+  readonly hasSpare: (bytes: number) => boolean;
 };
 
 export class GrpcServer {

@@ -24,7 +24,7 @@ export class HttpConnection implements Conversation {
   /** The memory of the last long answer. */
   private flowBytes = (): number => 0;
   readonly isTight: () => boolean;
-  readonly hasSpare: () => boolean;
+  readonly hasSpare: (bytes: number) => boolean;
   private readonly socket: Socket;
   private readonly grew: (bytes: number) => void;
   private readonly onLimit: GrpcServices["onLimit"];

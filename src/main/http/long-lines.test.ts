@@ -2,7 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
-import { LongLines, STREAM_FRAMING } from "./long-lines.js";
+import { LongLines, STREAM_FRAMING, UNARY_FRAMING } from "./long-lines.js";
 
 /** Streams that have each printed the first slice of a message, while memory is tight. */
 function begun(count: number, hasSpare: boolean, bytes = 20_000) {
@@ -55,4 +55,27 @@ test("after 10 s without room, messages are split", async () => {
   deepEqual([rooms(), state.woken.size], [[true, true], 2]);
   streams[1]?.write(Buffer.from("]"), true);
   deepEqual(state.written, ['{"result":[0', '{"result":[1', "]}"]);
+});
+
+test("a unary answer is gathered only if it fits the room that is left, and is split after a second", async () => {
+  const clock = new TestClock();
+  const server = { clock };
+  const connection = { isTight: () => true, hasSpare: (bytes: number) => bytes < 1_000_000, answered: () => {} };
+  const written: number[] = [];
+  const begin = (messageBytes: number): LongLines => {
+    const out = { hasRoom: true, write: () => void written.push(messageBytes) };
+    const lines = new LongLines({ server, out, connection, framing: UNARY_FRAMING }, () => lines.hasRoom());
+    lines.write(Buffer.alloc(20_000), false, messageBytes);
+    return lines;
+  };
+  const short = begin(100_000);
+  deepEqual([short.hasRoom(), written], [true, []]);
+  short.close();
+  deepEqual(begin(3_000_000).hasRoom(), false);
+  for (let ms = 0; ms < 1000; ms += 10) {
+    deepEqual(written, []);
+    clock.advance(10);
+    await null;
+  }
+  deepEqual(written, [3_000_000]);
 });

@@ -16,13 +16,35 @@ import { type Gatherer, wholeLinesOf } from "./whole-lines.js";
 
 /** While memory is tight, a longer message is split. */
 const WHOLE_BYTES_MAX = 4 * 1024 * 1024;
+/** The bytes of JSON for each byte of protobuf, in a list of short pairs. */
+const TEXT_GROWTH = 4;
 
-/** The text around each message, and the length from which a message is split however much memory there is. */
-export type Framing = { readonly start: Uint8Array; readonly end: Uint8Array; readonly wholeBytesMax: number };
+export type Framing = {
+  /** The text around each message. */
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+  /** A longer message is split however much memory there is. */
+  readonly wholeBytesMax: number;
+  /** While memory is tight, a message waits until answers have room for this much of its text, but at most for `waitMsMax`. */
+  readonly reservedBytesMax: number;
+  readonly waitMsMax: number;
+};
 
-export const STREAM_FRAMING: Framing = { start: RESULT_START, end: RESULT_END, wholeBytesMax: Number.POSITIVE_INFINITY };
-/** Large lists are common, and one of them must not make memory tight for everybody. */
-export const UNARY_FRAMING: Framing = { start: EMPTY_BYTES, end: EMPTY_BYTES, wholeBytesMax: WHOLE_BYTES_MAX };
+export const STREAM_FRAMING: Framing = {
+  start: RESULT_START,
+  end: RESULT_END,
+  wholeBytesMax: Number.POSITIVE_INFINITY,
+  reservedBytesMax: 0,
+  waitMsMax: 10_000,
+};
+/** Large lists are common, and few clients need them whole. So they must not use up the room of answers, nor wait until calls time out. */
+export const UNARY_FRAMING: Framing = {
+  start: EMPTY_BYTES,
+  end: EMPTY_BYTES,
+  wholeBytesMax: WHOLE_BYTES_MAX,
+  reservedBytesMax: WHOLE_BYTES_MAX,
+  waitMsMax: 1000,
+};
 
 type Out = { readonly hasRoom: boolean; write(text: Buffer, endsMessage: boolean): void };
 type Memory = Pick<Carrier, "isTight" | "hasSpare" | "answered">;
@@ -76,6 +98,7 @@ export class LongLines {
   private readonly gatherer: Gatherer | undefined;
   /** The text of the current message that is not written yet. */
   private gathered: Uint8Array[];
+  private reservedBytes = 0;
 
   /** `goOn` is called when there may be room. */
   constructor({ server, out, connection: memory, framing }: Way, goOn: () => void) {
@@ -84,7 +107,8 @@ export class LongLines {
     this.memory = memory;
     this.framing = framing;
     this.gathered = [framing.start];
-    this.gatherer = memory.hasSpare && { hasSpare: memory.hasSpare, goOn };
+    const { hasSpare } = memory;
+    this.gatherer = hasSpare && { waitMsMax: framing.waitMsMax, hasSpare: () => hasSpare(this.reservedBytes), goOn };
   }
 
   /** Whether the next slice may be printed. A message that has begun waits only for memory, because others may wait for it. */
@@ -103,6 +127,7 @@ export class LongLines {
   write(text: Buffer, endsMessage: boolean, messageBytes = 0): void {
     this.gathered.push(text);
     this.heldBytes += text.length;
+    this.reservedBytes = Math.min(this.framing.reservedBytesMax, TEXT_GROWTH * messageBytes);
     this.memory.answered(text.length);
     const isTooLong = Math.max(this.heldBytes, messageBytes) > this.framing.wholeBytesMax;
     if (endsMessage || this.isSplit || isTooLong) {

@@ -7,11 +7,9 @@ import type { Clock, TimerHandle } from "../../core/ports/clock.js";
 
 /** Memory that readers release is not reported, so the first in line asks for it. */
 const POLL_MS = 10;
-/** A message that has waited for so many polls is split instead: slow clients must not stop the others. */
-const POLLS_MAX = 1000;
 
-/** A message that is being gathered. */
-export type Gatherer = { readonly hasSpare: () => boolean; readonly goOn: () => void };
+/** A message that is being gathered. After `waitMsMax` it is split instead: slow clients must not stop the others. */
+export type Gatherer = { readonly waitMsMax: number; readonly hasSpare: () => boolean; readonly goOn: () => void };
 
 class WholeLines {
   private readonly clock: Clock;
@@ -28,7 +26,7 @@ class WholeLines {
 
   /** What a message does while memory is tight. After "wait", its `goOn` is called. After any answer, it must `leave` at its end. */
   turnOf(gatherer: Gatherer): "gather" | "wait" | "split" {
-    const lastPoll = this.gatherers.get(gatherer) ?? this.polls + POLLS_MAX;
+    const lastPoll = this.gatherers.get(gatherer) ?? this.polls + gatherer.waitMsMax / POLL_MS;
     this.gatherers.set(gatherer, lastPoll);
     if (this.chosen === undefined && this.timer === undefined) {
       this.choose();
@@ -60,10 +58,9 @@ class WholeLines {
   private poll(): void {
     this.polls++;
     for (const [{ goOn }, lastPoll] of this.gatherers) {
-      if (lastPoll > this.polls) {
-        break;
+      if (lastPoll <= this.polls) {
+        queueMicrotask(goOn);
       }
-      queueMicrotask(goOn);
     }
     this.choose();
   }
