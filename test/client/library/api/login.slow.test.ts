@@ -80,15 +80,14 @@ testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
     deepEqual(await atOnce(20, async (index) => (await db.entry(`busy/${index}`))?.version), written);
   });
 
-  await t.test("a user who is deleted and added again writes on, and closes its client", async () => {
-    const idle = patient(servers.endpoints, { tls: { ca }, login: { user: "app", password } });
-    await idle.put("app/idle", "");
+  await t.test("a user who is deleted and added again writes on, each write once", async () => {
+    await using own = patient(servers.endpoints, { tls: { ca }, login: { user: "app", password } });
+    await own.put("app/before", ""); // the session of `db` is from before there were users
     await servers.ask(0, "auth/user/delete", { name: "app" });
     await servers.ask(0, "auth/user/add", { name: "app", password: "pass:word" });
     await servers.ask(0, "auth/user/grant", { user: "app", role: "app" });
-    await atOnce(20, (index) => db.put(`returned/${index}`, ""));
+    await atOnce(20, (index) => own.put(`app/returned/${index}`, ""));
     deepEqual(await atOnce(20, async (index) => (await db.entry(`returned/${index}`))?.version), Array(20).fill(1));
-    await idle.close();
   });
 
   await t.test("after a login that has failed over, a write leaves the server that refused its token", async () => {
