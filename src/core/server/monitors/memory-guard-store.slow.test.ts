@@ -2,7 +2,7 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { KvStore } from "../../kv/kv-store.js";
-import { FIRST_KEY, OPEN_END } from "../../kv/model.js";
+import { FIRST_KEY, leaseId, OPEN_END } from "../../kv/model.js";
 import { Store } from "../../kv/store.js";
 import { bytes, put, run } from "../../kv/testing/kit.js";
 import { MemoryGuard } from "./memory-guard.js";
@@ -66,4 +66,17 @@ test("MemoryGuard counts a replaced state that is pinned only while the new one 
   pin.release();
   guard.review(true);
   equal(guard.heldBytes, applier.store.memoryBytes);
+});
+
+test("MemoryGuard ends the reader of a replaced state whose leases take the memory", () => {
+  const { applier, guard } = guarded(64 * MIB);
+  const old = applier.store;
+  for (let id = 1n; id <= 50_000n; id++) {
+    run(old, { kind: "grantLease", lease: leaseId(id), ttlSeconds: 60 });
+  }
+  pinAll(old);
+  guard.onReplacing();
+  applier.store = Store.empty();
+  ok(guard.review(true));
+  equal(old.pins.length, 0);
 });

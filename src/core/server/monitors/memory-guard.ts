@@ -5,6 +5,7 @@
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import type { KvStore } from "../../kv/kv-store.js";
+import { LEASE_OVERHEAD_BYTES } from "../../kv/limits.js";
 import type { Pin, PinReader } from "../../kv/model.js";
 import type { Clock } from "../../ports/clock.js";
 import type { MemoryLimit } from "../../ports/memory-limit.js";
@@ -49,7 +50,7 @@ export class MemoryGuard {
   }
 
   get heldBytes(): number {
-    return this.replaced.reduce((sum, store) => sum + store.memoryBytes, this.options.applier.store.memoryBytes);
+    return this.replaced.reduce((sum, store) => sum + store.memoryBytes + tableBytesOf(store), this.options.applier.store.memoryBytes);
   }
 
   /** Whether `review` has anything to decide. */
@@ -129,6 +130,11 @@ export class MemoryGuard {
   private get marks(): Marks {
     return marksWithin(this.limitBytes, this.options.applier.store);
   }
+}
+
+/** What a state has on the heap beside `memoryBytes`. The plan has room for that only once, so a replaced state must count it. */
+function tableBytesOf({ leases, auth, clientSessions }: KvStore): number {
+  return leases.size * LEASE_OVERHEAD_BYTES + auth.tokenBytes + clientSessions.overheadBytes + clientSessions.replyBytes;
 }
 
 function isRead(store: KvStore): boolean {
