@@ -71,7 +71,7 @@ test("MemoryGuard counts a replaced state that is pinned only while the new one 
 test("MemoryGuard ends the reader of a replaced state whose leases take the memory", () => {
   const { applier, guard } = guarded(64 * MIB);
   const old = applier.store;
-  for (let id = 1n; id <= 50_000n; id++) {
+  for (let id = 1n; id <= 80_000n; id++) {
     run(old, { kind: "grantLease", lease: leaseId(id), ttlSeconds: 60 });
   }
   pinAll(old);
