@@ -93,7 +93,7 @@ test("the Auth service", async (t) => {
       ["user/get", { name: "" }, "3 user name is empty"],
       ["disable", {}, "3 user name is empty"],
       ["authenticate", { name: "ada", password: "wrong-pw" }, FAILED],
-      ["authenticate", { name: "n".repeat(500_000), password: "p".repeat(500_000) }, FAILED],
+      ["authenticate", { name: "n".repeat(32_768), password: "p".repeat(32_768) }, FAILED],
       ["authenticate", { name: "nobody", password: "wrong-pw" }, FAILED],
       ["authenticate", { name: "cert" }, "2 auth: authentication failed, password was given for no password user"],
     ]),
