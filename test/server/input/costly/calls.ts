@@ -31,6 +31,9 @@ const FEW = [
 ];
 const CHOSEN = sized({ short: FEW, full: [/./] });
 
+export const OF_KEYS = /^\/etcdserverpb\.(KV|Watch)\//;
+export const OF_ETCD = /^\/(etcdserverpb|v3)/;
+
 type Case = Omit<Ask, "body"> & { readonly name: string; readonly bodyOf: () => Buffer };
 
 function casesOf(rpc: Rpc): Case[] {
@@ -65,34 +68,37 @@ function casesOf(rpc: Rpc): Case[] {
 const skip = process.platform === "win32" && "the probe needs a socket in a folder";
 const calls = await declaredCalls();
 
-for (const port of ["client", "paxos"] as const) {
-  for (const rpc of calls[port]) {
-    const cases = casesOf(rpc).filter(({ name }) => CHOSEN.some((chosen) => chosen.test(name)));
-    if (cases.length === 0) {
-      continue;
+/** Declares a test for each call whose path `isWanted`. Together they take ten minutes, so they are spread over several files. */
+export function testCalls(isWanted: (path: string) => boolean): void {
+  for (const port of ["client", "paxos"] as const) {
+    for (const rpc of calls[port].filter(({ path }) => isWanted(path))) {
+      const cases = casesOf(rpc).filter(({ name }) => CHOSEN.some((chosen) => chosen.test(name)));
+      if (cases.length === 0) {
+        continue;
+      }
+      test(`${rpc.path}: ${cases.length} costly requests`, { skip }, (t) =>
+        withTarget(port, async (measure) => {
+          const costs: { factor: number; cpuMs: number; line: string }[] = [];
+          for (const { name, bodyOf, ...ask } of cases) {
+            const body = bodyOf();
+            ok(body.length > 0.9 * REQUEST_BYTES, `${name} has only ${body.length} bytes`);
+            const { bytes, cpuMs, answer } = await measure({ ...ask, body }).catch((cause) => Promise.reject(new Error(name, { cause })));
+            const factor = bytes / body.length;
+            costs.push({
+              factor,
+              cpuMs,
+              line: `${name}: ${factor.toFixed(1)} times its size, ${Math.round(cpuMs)} ms, ${JSON.stringify(answer)}`,
+            });
+          }
+          for (const worst of ["factor", "cpuMs"] as const) {
+            t.diagnostic(costs.reduce((a, b) => (b[worst] > a[worst] ? b : a)).line);
+          }
+          deepEqual(
+            costs.filter(({ factor, cpuMs }) => factor > FACTOR_MAX || cpuMs > CPU_MS_MAX).map(({ line }) => line),
+            [],
+          );
+        }),
+      );
     }
-    test(`${rpc.path}: ${cases.length} costly requests`, { skip }, (t) =>
-      withTarget(port, async (measure) => {
-        const costs: { factor: number; cpuMs: number; line: string }[] = [];
-        for (const { name, bodyOf, ...ask } of cases) {
-          const body = bodyOf();
-          ok(body.length > 0.9 * REQUEST_BYTES, `${name} has only ${body.length} bytes`);
-          const { bytes, cpuMs, answer } = await measure({ ...ask, body }).catch((cause) => Promise.reject(new Error(name, { cause })));
-          const factor = bytes / body.length;
-          costs.push({
-            factor,
-            cpuMs,
-            line: `${name}: ${factor.toFixed(1)} times its size, ${Math.round(cpuMs)} ms, ${JSON.stringify(answer)}`,
-          });
-        }
-        for (const worst of ["factor", "cpuMs"] as const) {
-          t.diagnostic(costs.reduce((a, b) => (b[worst] > a[worst] ? b : a)).line);
-        }
-        deepEqual(
-          costs.filter(({ factor, cpuMs }) => factor > FACTOR_MAX || cpuMs > CPU_MS_MAX).map(({ line }) => line),
-          [],
-        );
-      }),
-    );
   }
 }

@@ -1,0 +1,3 @@
+import { OF_ETCD, OF_KEYS, testCalls } from "./calls.js";
+
+testCalls((path) => OF_ETCD.test(path) && !OF_KEYS.test(path));
