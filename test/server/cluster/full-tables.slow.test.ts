@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { Auth, KV, Lease, Watch, type WatchResponse } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.js";
 import { messageOf } from "../../../src/base/errors.js";
+import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.js";
 import { TOKENS_MAX } from "../../../src/core/kv/auth/model.js";
 import { SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../../../src/core/kv/limits.js";
 import { pathOf } from "../../../src/grpc/terms/path.js";
@@ -15,6 +16,8 @@ import { SECRET } from "../../support/processes.js";
 import { until } from "../../support/wait.js";
 import { bytes } from "../rights/people.js";
 import { Visitor } from "../rights/visitor.js";
+
+process.env["TMPDIR"] = DISK_TMPDIR; // files in memory would count against the limit
 
 /** The password "secret" at bcrypt's lowest cost. */
 const PASSWORD = { hashedPassword: btoa("$2b$04$u8sfb82cZ7KzhuOhrkMTEe3cxQhZrLxA7JeTkLDgP9TfHpsnoOSp6") };
