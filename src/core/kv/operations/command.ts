@@ -132,6 +132,7 @@ function isPlainPut(put: PutRequest): boolean {
 
 /** Commands are written here, and copied once their size is known. */
 const SCRATCH_BYTES = 256 * 1024;
+const SCRATCH_KEPT_BYTES_MAX = 2 * 1024 * 1024;
 let scratch = new ByteWriter(SCRATCH_BYTES);
 
 /** The command as bytes for a BatchBuilder, in what `allocate` gives for its length. */
@@ -142,9 +143,9 @@ export function encodeCommand(command: Command, allocate: (length: number) => Ui
   return takeScratch(writeCommand(scratch.rewind(), command).finish(), allocate);
 }
 
-/** A command that has outgrown the scratch array has one of its own, and needs no copy. */
+/** The scratch array stays as large as it has grown, unless a command is larger than any by default. Such a one keeps it. */
 function takeScratch(written: Uint8Array, allocate: (length: number) => Uint8Array): Uint8Array {
-  if (written.length > SCRATCH_BYTES) {
+  if (written.length > SCRATCH_KEPT_BYTES_MAX) {
     scratch = new ByteWriter(SCRATCH_BYTES);
     return written;
   }
