@@ -27,7 +27,7 @@ const FEW = [
   /Authenticate, .*: \(unknown numbers/,
   /MemberAdd, gRPC, root: peerURLs \(repeated empty/,
   /Watch.Watch, gRPC, root: .*\((packed|all texts long)/,
-  /Txn, (gRPC|JSON), root: success.request_txn \(nested 127 times around a long request_delete/,
+  /Txn, (gRPC|JSON), root: success.request_txn \(nested 127 times around a long request_put/,
 ];
 const CHOSEN = sized({ short: FEW, full: [/./] });
 

@@ -27,6 +27,8 @@ const NODE_FLAGS = [
   "--expose-gc",
   `--import=${new URL("probe.js", import.meta.url)}`,
 ];
+/** A snapshot that the server takes by itself is no cost of the request beside it. */
+const SETTINGS = { bcrypt_cost: 4, snapshot_every_bytes: 2 ** 40 };
 /** A stream may have nothing to say, and a lock may be taken. A server that still works on the request then answers the probe later. */
 const SILENCE_MS = 200;
 const waitMsOf = ({ kind, path }: Rpc): number => (kind === "streaming" || /\/(Lock|Campaign)$/.test(path) ? SILENCE_MS : 30_000);
@@ -43,7 +45,7 @@ export function withTarget(port: "client" | "paxos", work: (measure: Measure) =>
     ...NODE_FLAGS,
     ...rest,
   ];
-  return withCluster({ size: 1, starts: false, settings: { bcrypt_cost: 4 }, commandOf }, async (cluster) => {
+  return withCluster({ size: 1, starts: false, settings: SETTINGS, commandOf }, async (cluster) => {
     [probe, audit] = [join(cluster.folder, "probe"), join(cluster.folder, "audit")];
     const server = cluster.server(0);
     server.start();
@@ -51,7 +53,12 @@ export function withTarget(port: "client" | "paxos", work: (measure: Measure) =>
     const nobody = new Visitor(server.clientAddress);
     await addUser(nobody, "root");
     // Code is loaded once, and the buffers of the log and the index grow once.
-    await nobody.json(KV.method.put, { key: new Uint8Array(1_500_000).fill(1) }, "/v3/kv/put");
+    const key = new Uint8Array(1_570_000).fill(1);
+    await nobody.json(KV.method.put, { key }, "/v3/kv/put");
+    // The store must be empty again, or a snapshot's cost would be that of its answer.
+    await nobody.call(KV.method.deleteRange, { key });
+    const { header } = await nobody.call(KV.method.put, { key: key.subarray(0, 1) });
+    await nobody.call(KV.method.compact, { revision: header?.revision ?? 0n });
     await nobody.call(Auth.method.authEnable, {});
     const address = port === "client" ? server.clientAddress : server.paxosAddress;
     const security = { kind: "secret", secrets: [secretOf(Buffer.from(SECRET, "hex"))] } as const;
