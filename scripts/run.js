@@ -44,7 +44,6 @@ const PROGRAMS = {
     samples: ["dist/test/release/make-samples.js", "record the data that a commit writes"],
     torn: ["dist/test/release/make-torn-sample.js", "record files of 0.2.0 with a wrong state hash"],
     archive: ["dist/test/release/make-archive-sample.js", "record the archive that a commit writes"],
-    surface: ["dist/test/release/surface/main.js", "record the names that must keep working"],
   },
 };
 

@@ -16,7 +16,7 @@ const SLOW_AND_SHARED = /^src\/(core\/server|api)\//;
 /** A file that changes its process, ends it, or has hooks or mocks for every test in it, runs alone. */
 const NEEDS_OWN_PROCESS = /\bprocess\.(env\b[^\n;]*\] = |env, |chdir|exit|on\b|once\b|argv)|^(before|beforeEach|afterEach)\(|^mock\./m;
 /** These start real servers, and run after the tests that only compute. */
-const WITH_SERVERS = /^(test\/(?!release\/(house|package|surface)\/)|src\/(tools\/(?!archive)|main\/(?!adapters)).*\.slow\.)/;
+const WITH_SERVERS = /^(test\/(?!release\/(house|package)\/)|src\/(tools\/(?!archive)|main\/(?!adapters)).*\.slow\.)/;
 
 /** The tests that `.ci/run` repeats with other versions, by the flag that chooses them. */
 export const GROUPS = {

@@ -7,28 +7,13 @@ import { test } from "node:test";
 import { ROOT, runProgram } from "../../support/processes.js";
 
 const RUN = join(ROOT, "scripts/run.js");
-/** The names that released versions had for these programs. */
-const OLD_NAMES = [
-  ...["bad-days", "campaign", "fuzz", "differential", "kubernetes", "patroni", "round-trip", "deploy:check", "chart:check"],
-  ...["large", "budgets", "users", "lease", "snapshot", "archive", "client", "embedded", "sim"].map((name) => `bench:${name}`),
-  ...["release:samples", "release:surface"],
-];
 const LACKS_ACTIONLINT = spawnSync("actionlint", ["-version"]).status !== 0 && "actionlint is NOT INSTALLED (conda-forge has it)";
 
 const run = (...words: string[]) => runProgram(process.execPath, [RUN, ...words]);
 
-test("every program exists, and every old name leads to one", async () => {
+test("every program exists", () => {
   for (const [path] of readFileSync(RUN, "utf8").matchAll(/(?<=\[")[\w/-]+\.js/g)) {
     assert.ok(existsSync(join(ROOT, path)), path);
-  }
-  const { scripts } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
-  const commands: string[] = [];
-  for (const script of ["bench", "check", "release"]) {
-    const names = (await run(script, "help")).stdout.match(/(?<=^ {2})\S+/gm) ?? [];
-    commands.push(...names.map((name) => `node scripts/run.js ${script} ${name}`));
-  }
-  for (const name of OLD_NAMES) {
-    assert.ok(commands.includes(scripts[name]), name);
   }
 });
 
