@@ -21,9 +21,9 @@ const FOR_BROWSERS = {
   jsx: "automatic",
   jsxImportSource: "preact",
 };
-/** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
-const MODULES = { index: "src/main/embedded/index.ts", client: "src/main/client-entry/index.ts" };
 const CLIENT = "src/client/index.ts";
+/** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
+const MODULES = { index: "src/main/embedded/index.ts", client: CLIENT };
 const LOADER = "src/tools/programs/loader.ts";
 const LIBRARIES = "src/tools/archive/bucket/libraries.ts";
 const CLIENT_DIST = "packages/client/dist";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Caller } from "../../src/client/calls/caller.js";
 import { StoreClient } from "../../src/client/client.js";
-import { AdminClient } from "../../src/main/client-entry/admin-client.js";
+import { AdminClient } from "../../src/tools/common/admin-client.js";
 import { waitForAgreement } from "../../src/tools/up/agreement.js";
 import { Cluster } from "../../src/tools/up/cluster.js";
 import { planUp, type UpPlan } from "../../src/tools/up/plan.js";

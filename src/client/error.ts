@@ -29,10 +29,6 @@ export type StoreErrorCode =
   | "unsupported"
   /** Synod only: the answer to a repeated write is gone. */
   | "session-expired"
-  /** Only from the deprecated `SynodClient`, in place of `too-large`, `no-space` and `busy`. */
-  | "resource-exhausted"
-  /** Only from the deprecated `SynodClient`, in place of `unsupported`. */
-  | "unimplemented"
   | "internal";
 
 /** `not-applied`: it had no effect and never will. `unknown`: a write that may have been applied, or may be applied later. */

@@ -2,7 +2,6 @@
 import { resolve } from "node:path";
 import { clientAddressBeside } from "../api/operator/join-command.js";
 import { counted } from "../base/quantities.js";
-import { AdminClient } from "../main/client-entry/admin-client.js";
 import type { BackupFacts } from "../main/files/last-resort.js";
 import { quoteText } from "../main/settings/sources/text-format.js";
 import { asTyped } from "../terminal/as-typed.js";
@@ -11,6 +10,7 @@ import { type Flags, isSet } from "../terminal/flags.js";
 import { type Pipe, pipeFor } from "../terminal/output/pipe.js";
 import { progressLine } from "../terminal/output/progress.js";
 import { interruption } from "../terminal/signals.js";
+import { AdminClient } from "./common/admin-client.js";
 import { operatorOptions } from "./common/connect/client-options.js";
 import { inputPath, reading, told, warn } from "./common/file-work.js";
 import { target } from "./recover.js";

@@ -1,10 +1,10 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
-import { AdminClient } from "../main/client-entry/admin-client.js";
 import { MISDIRECTED, NOT_FOUND } from "../main/http/answers.js";
 import { browserNeeds, webAddress } from "../main/web-address.js";
 import { badInput, CliError, EXIT, refusal } from "../terminal/errors.js";
 import type { Flags } from "../terminal/flags.js";
+import { AdminClient } from "./common/admin-client.js";
 import { clientOptions } from "./common/connect/client-options.js";
 
 /** The address alone goes to stdout, so that other commands can take it. */

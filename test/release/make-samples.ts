@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { methodOf } from "../../src/main/client-entry/admin-client.js";
+import { methodOf } from "../../src/tools/common/admin-client.js";
 import { freePorts } from "../support/processes.js";
 import { buildOf, RELEASES } from "../support/release.js";
 import { type OldBuild, OldCluster, populate } from "./old-cluster.js";

@@ -8,7 +8,7 @@ import { Caller } from "../../src/client/calls/caller.js";
 import { hasCode } from "../../src/client/checks.js";
 import { KV, Lease } from "../../src/client/wire/etcd.js";
 import { LEASE_TIMING } from "../../src/core/kv/leases/beats.js";
-import { methodOf } from "../../src/main/client-entry/admin-client.js";
+import { methodOf } from "../../src/tools/common/admin-client.js";
 import { ending, runProgram, spawnProgram } from "../support/processes.js";
 import { textFormat } from "../support/server-process.js";
 import { until } from "../support/wait.js";

@@ -12,9 +12,9 @@ import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
 import { Caller } from "../../src/client/calls/caller.js";
 import { KV, Lease } from "../../src/client/wire/etcd.js";
 import { LEASE_TIMING } from "../../src/core/kv/leases/beats.js";
-import { methodOf } from "../../src/main/client-entry/admin-client.js";
 import { startServer } from "../../src/main/embedded/index.js";
 import type { ServerOptions } from "../../src/main/embedded/types.js";
+import { methodOf } from "../../src/tools/common/admin-client.js";
 import { freePorts, synod } from "../support/processes.js";
 import { RELEASES } from "../support/release.js";
 import {

@@ -9,9 +9,9 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
 import { type Client, type ConnectOptions, connect } from "../../src/client/index.js";
-import { AdminClient, type AdminOptions } from "../../src/main/client-entry/admin-client.js";
-import { SynodClient, type SynodClientOptions } from "../../src/main/client-entry/synod-client.js";
+import { AdminClient, type AdminOptions } from "../../src/tools/common/admin-client.js";
 import { Load, type LoadOptions } from "./load.js";
+import { NativeClient, type NativeOptions } from "./native-client.js";
 import { freePorts, SECRET } from "./processes.js";
 import { ServerProcess, type Settings } from "./server-process.js";
 import { serverTimeouts } from "./timeouts.js";
@@ -129,8 +129,8 @@ export class Cluster {
   }
 
   /** A client of Synod's own service KeyValueStore. */
-  nativeClient(options: Partial<SynodClientOptions> = {}): SynodClient {
-    return this.own(new SynodClient({ endpoints: this.endpoints, timeoutMs: CLIENT_TIMEOUT_MS, ...options }));
+  nativeClient(options: Partial<NativeOptions> = {}): NativeClient {
+    return this.own(new NativeClient({ endpoints: this.endpoints, timeoutMs: CLIENT_TIMEOUT_MS, ...options }));
   }
 
   /** A client of the Admin service, with the tests' secret. */

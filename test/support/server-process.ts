@@ -2,7 +2,7 @@
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
-import type { AdminClient } from "../../src/main/client-entry/admin-client.js";
+import type { AdminClient } from "../../src/tools/common/admin-client.js";
 import { type Elsewhere, type Ending, ending, startSynod } from "./processes.js";
 import { within } from "./wait.js";
 

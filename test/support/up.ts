@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Caller } from "../../src/client/calls/caller.js";
 import { StoreError } from "../../src/client/error.js";
-import { AdminClient, methodOf } from "../../src/main/client-entry/admin-client.js";
+import { AdminClient, methodOf } from "../../src/tools/common/admin-client.js";
 import { ending, freePorts, SECRET, spawnSynod } from "./processes.js";
 import { serverTimeouts } from "./timeouts.js";
 import { until, within } from "./wait.js";

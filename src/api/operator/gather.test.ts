@@ -4,7 +4,7 @@ import { after, test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
 import { FakeFailure, freePort, startFakeServer } from "../../client/testing/fake-server.js";
-import { AdminClient } from "../../main/client-entry/admin-client.js";
+import { AdminClient } from "../../tools/common/admin-client.js";
 import { StatusResponseSchema } from "../gen/admin_pb.js";
 import { gatherStatus } from "./gather.js";
 import { judge } from "./health.js";

@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { StatusResponse } from "../../api/gen/admin_pb.js";
 import { StartWait } from "../../client/calls/start-wait.js";
 import { StoreError } from "../../client/error.js";
-import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../../main/client-entry/admin-client.js";
+import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../common/admin-client.js";
 import type { OperatorOptions } from "../common/connect/client-options.js";
 import { StatusClient } from "../common/connect/status-client.js";
 

@@ -11,11 +11,11 @@ import { dataBytesWithin, historyBytesWithin } from "../../core/server/terms/mem
 import { readDirectory } from "../../core/storage/directory/read-directory.js";
 import { freeMemoryBytes } from "../../grpc/machine-memory.js";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
-import { AdminClient } from "../../main/client-entry/admin-client.js";
 import { restoreAsFounder } from "../../main/files/last-resort.js";
 import { reasonOf, refusal } from "../../terminal/errors.js";
 import { warn } from "../../terminal/output/print.js";
 import { progressLine } from "../../terminal/output/progress.js";
+import { AdminClient } from "../common/admin-client.js";
 import type { ConnectionOptions } from "../common/connect/options.js";
 import type { Difference } from "./differences.js";
 import type { Member } from "./member.js";

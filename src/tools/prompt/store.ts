@@ -1,7 +1,7 @@
 /** The client behind a prompt. */
 import { Caller } from "../../client/calls/caller.js";
 import { StoreClient } from "../../client/client.js";
-import type { AdminOptions } from "../../main/client-entry/admin-client.js";
+import type { AdminOptions } from "../common/admin-client.js";
 import { isCertificateRefused } from "../common/connect/refusals.js";
 
 /** How often an idle prompt looks whether the list of members is due. */

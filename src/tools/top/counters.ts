@@ -8,8 +8,8 @@ import { isHandshakeRefused } from "../../client/calls/call-error.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { REFUSED_MS } from "../../client/calls/servers.js";
 import { hasCode, messageOf } from "../../client/checks.js";
-import { methodOf } from "../../main/client-entry/admin-client.js";
 import { CliError, EXIT } from "../../terminal/errors.js";
+import { methodOf } from "../common/admin-client.js";
 import { isServerAway } from "../common/connect/refusals.js";
 import type { Sample, Source } from "./source.js";
 

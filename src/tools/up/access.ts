@@ -4,7 +4,6 @@
  */
 import { randomBytes } from "node:crypto";
 import { Caller } from "../../client/calls/caller.js";
-import type { AdminOptions } from "../../main/client-entry/admin-client.js";
 import { readVersion } from "../../main/package.js";
 import { rereadSecret } from "../../main/settings/operator-secret.js";
 import { openSecretFile, readSecretText, usualSecretFile } from "../../main/settings/secret-file.js";
@@ -13,6 +12,7 @@ import { checkFilesExist } from "../../main/settings/sources/named-files.js";
 import { loadSources } from "../../main/settings/sources/read-sources.js";
 import { asTyped, shellWord } from "../../terminal/as-typed.js";
 import { warn } from "../../terminal/output/print.js";
+import type { AdminOptions } from "../common/admin-client.js";
 import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.js";
 import { storageError } from "../common/storage-error.js";
 import { Authentication } from "../common/wire.js";

@@ -1,7 +1,7 @@
 /** Polls servers until they agree on a coordinator. It must never wait without a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
 import { gatherStatus, type ServerRow } from "../../api/operator/gather.js";
-import type { AdminClient } from "../../main/client-entry/admin-client.js";
+import type { AdminClient } from "../common/admin-client.js";
 
 const POLL_MS = 100;
 

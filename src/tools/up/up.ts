@@ -5,7 +5,6 @@
 
 import { judge } from "../../api/operator/health.js";
 import { counted } from "../../base/quantities.js";
-import { AdminClient, type AdminOptions } from "../../main/client-entry/admin-client.js";
 import { browserNeeds, webAddress } from "../../main/web-address.js";
 import { asTyped } from "../../terminal/as-typed.js";
 import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.js";
@@ -14,6 +13,7 @@ import { renderTable } from "../../terminal/output/table.js";
 import { harmless } from "../../terminal/output/text.js";
 import { HAS_TERMINAL } from "../../terminal/signals.js";
 import { readLine } from "../../terminal/stdin.js";
+import { AdminClient, type AdminOptions } from "../common/admin-client.js";
 import { dataDirFlag } from "../common/connect/local-cluster.js";
 import { Interpreter } from "../prompt/interpreter.js";
 import { runPiped } from "../prompt/piped.js";

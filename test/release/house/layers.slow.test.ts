@@ -68,7 +68,7 @@ for (const [layer, forbidden] of [
   ["client", "api/gen/etcd/rpc_pb"],
   ["terminal", "client/error"],
   ["main", "client/error"],
-  ["main/client-entry", "tools/common/confirm"],
+  ["main", "tools/common/confirm"],
   ["api/operator", "core/server/server"],
   ["tools/common/linearizability", "paxos/replica"],
   ["tools", "../sim/run"],

@@ -44,16 +44,6 @@ async function main(): Promise<void> {
 void main();
 `;
 
-/** The example in the README of the first release, as it was printed. */
-const FIRST_EXAMPLE = `import { SynodClient } from "synod/client";
-
-const client = new SynodClient({ endpoints: ["localhost:8000", "localhost:8001", "localhost:8002"] });
-await client.put("apple", "green");
-console.log(await client.get("apple"));
-const { swapped, current } = await client.compareAndSet("apple", "green", "red");
-await client.end();
-`;
-
 test("the package installs and works", async (t) => {
   if (!existsSync(join(ROOT, ".git"))) {
     return t.skip("this is not a git checkout: there is nothing to install from");
@@ -76,7 +66,7 @@ test("the package installs and works", async (t) => {
   });
   await t.test("it holds the product, its manual and its licences", { skip }, () => checkContents(project, tarball));
   await t.test("a server is embedded by import and by require", { skip }, () => embed(project));
-  await t.test("the manual's first programs run as printed against npm start", (sub) => runFirstPrograms(sub, checkout, project));
+  await t.test("the manual's first programs run as printed against npm start", (sub) => runFirstPrograms(sub, checkout));
   await t.test("synod sim runs in a checkout, and elsewhere says that it needs one", { skip }, () => {
     const words = ["sim", "--seed", "1", "--servers", "1", "--faults", "none", "--json"];
     assert.match(run(checkout, process.execPath, "bin/synod", ...words), /"seed":1\b/);
@@ -142,7 +132,7 @@ function embed(folder: string): void {
   }
 }
 
-async function runFirstPrograms(t: TestContext, checkout: string, project: string): Promise<void> {
+async function runFirstPrograms(t: TestContext, checkout: string): Promise<void> {
   for (const port of [8000, 9000].flatMap((first) => [0, 1, 2, 3, 4].map((offset) => first + offset))) {
     const probe = createServer();
     try {
@@ -162,12 +152,5 @@ async function runFirstPrograms(t: TestContext, checkout: string, project: strin
       writeFileSync(join(checkout, "app.mjs"), program);
       assert.match(run(checkout, process.execPath, "app.mjs"), prints);
     }
-    if (!existsSync(join(project, "node_modules/synod"))) {
-      return t.skip(NO_REGISTRY);
-    }
-    writeFileSync(join(project, "first.mts"), FIRST_EXAMPLE);
-    compile(project, "first.mts");
-    assert.equal(run(project, process.execPath, "first.mjs"), "green\n");
-    assert.equal(run(project, "node_modules/.bin/synod", "get", "apple", "--endpoints", "localhost:8000"), "apple\nred\n");
   });
 }

@@ -44,15 +44,14 @@ for (const name of ["synod", "synod/client", "synod-client"]) {
 `,
   "app.mjs": `
 import { connect } from "synod-client";
-import { SynodClient } from "synod/client";
+import { connect as connectBundled } from "synod/client";
 import { startServer } from "./server.mjs";
 
 const server = await startServer({ inMemory: true });
-const [db, old] = [connect(server.endpoint), new SynodClient({ endpoints: [server.endpoint] })];
+const [db, other] = [connect(server.endpoint), connectBundled(server.endpoint)];
 await db.put("city", "Paris");
-await old.status();
-console.log(await old.get("city"));
-await Promise.all([db.close(), old.end()]);
+console.log(await other.get("city"));
+await Promise.all([db.close(), other.close()]);
 await server.stop();
 `,
   "server.mjs": 'export * from "synod";',

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { StoreError } from "../../../src/client/error.js";
-import type { AdminClient } from "../../../src/main/client-entry/admin-client.js";
+import type { AdminClient } from "../../../src/tools/common/admin-client.js";
 import type { Cluster } from "../../support/cluster.js";
 import type { ServerProcess } from "../../support/server-process.js";
 import { pause, until } from "../../support/wait.js";

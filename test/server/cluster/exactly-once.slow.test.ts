@@ -8,8 +8,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Client, StoreError } from "../../../src/client/index.js";
-import type { SynodClient } from "../../../src/main/client-entry/synod-client.js";
 import { type Cluster, withCluster } from "../../support/cluster.js";
+import type { NativeClient } from "../../support/native-client.js";
 import { PipedPrompt } from "../../support/prompt.js";
 import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { pause, until } from "../../support/wait.js";
@@ -78,7 +78,7 @@ class Writers {
     await this.work;
   }
 
-  private async write(client: Client | SynodClient, at: number): Promise<void> {
+  private async write(client: Client | NativeClient, at: number): Promise<void> {
     for (let n = 0; !this.stopping; n++) {
       await client.put(`unique-${at}-${n}`, `${at}.${n}`);
       this.puts.set(`unique-${at}-${n}`, `${at}.${n}`);
@@ -92,9 +92,9 @@ class Writers {
   }
 }
 
-async function compareAndSet(client: Client | SynodClient, key: string, expected: string | undefined, value: string): Promise<boolean> {
+async function compareAndSet(client: Client | NativeClient, key: string, expected: string | undefined, value: string): Promise<boolean> {
   if ("compareAndSet" in client) {
-    return (await client.compareAndSet(key, expected, value)).swapped;
+    return client.compareAndSet(key, expected, value);
   }
   const done = await client.txn((step) => ({
     if: [expected === undefined ? step.absent(key) : step.has(key, expected)],
@@ -169,7 +169,7 @@ test("a request above max_request_bytes is refused by the server that is asked f
         const client = cluster.nativeClient({ endpoints, exactlyOnce });
         await assert.rejects(client.put("big", "v".repeat(bytes)), (error) => {
           assert.ok(error instanceof StoreError);
-          assert.deepEqual([error.code, error.outcome, error.endpoint], ["invalid-argument", "not-applied", endpoints[0]]);
+          assert.deepEqual([error.code, error.outcome, error.endpoint], ["too-large", "not-applied", endpoints[0]]);
           assert.match(
             error.message,
             /^\S+: The request has \d+ bytes, at most 65536 are allowed \(max_request_bytes\)\. Nothing was written\.$/,

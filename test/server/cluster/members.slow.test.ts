@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { AdminClient } from "../../../src/main/client-entry/admin-client.js";
+import { AdminClient } from "../../../src/tools/common/admin-client.js";
 import { type Cluster, withCluster } from "../../support/cluster.js";
 import { ending, freePorts, type RunResult, spawnSynod, startSynod, synod } from "../../support/processes.js";
 import { until } from "../../support/wait.js";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
 import { connect } from "../../../src/client/index.js";
-import { AdminClient } from "../../../src/main/client-entry/admin-client.js";
+import { AdminClient } from "../../../src/tools/common/admin-client.js";
 import { ending, freePorts, spawnSynod, synod } from "../../support/processes.js";
 import { until, within } from "../../support/wait.js";
 

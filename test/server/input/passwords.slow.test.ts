@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { connect, SynodClient } from "../../../src/main/client-entry/index.js";
+import { connect } from "../../../src/client/index.js";
 import { startServer } from "../../../src/main/embedded/index.js";
 import { resolveServerConfig } from "../../../src/main/settings/server-config.js";
 import { SETTINGS, variableOf } from "../../../src/main/settings/settings.js";
@@ -27,7 +27,6 @@ test("the libraries", async () => {
   for (const address of ADDRESSES) {
     assert.throws(() => connect(address), isDiscreet);
     assert.throws(() => connect("127.0.0.1:1", address as never), isDiscreet);
-    assert.throws(() => new SynodClient({ endpoints: [address] }), isDiscreet);
     await assert.rejects(startServer({ inMemory: true, join: [address] }), isDiscreet);
   }
   await using server = await startServer({ inMemory: true, rootPassword: "right", bcryptCost: 4 });

@@ -8,7 +8,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "../../../src/client/index.js";
-import { AdminClient } from "../../../src/main/client-entry/admin-client.js";
+import { AdminClient } from "../../../src/tools/common/admin-client.js";
 import { withCluster } from "../../support/cluster.js";
 import { ending, freePorts, startSynod, synod } from "../../support/processes.js";
 import { until } from "../../support/wait.js";

@@ -47,9 +47,8 @@ export function codeOf({ kind, limit }: KvError): ErrorCode {
   return kind === "too-many-leases" || (kind === "quota-exceeded" && limit === 0) ? "no-space" : kind;
 }
 
-/** Programs rely on SynodClient to repeat a write while the alarm NOSPACE is raised or memory is short. It does so for `overloaded`. */
 function ownFailure({ status, text, outcome }: Refused, code: ErrorCode): Failure {
-  return { status, text, trailers: trailersOf(outcome, code === "no-space" ? "overloaded" : code) };
+  return { status, text, trailers: trailersOf(outcome, code) };
 }
 
 export function ofStoreError({ code, outcome, message, obstacle }: StoreError): Failure {

@@ -3,10 +3,10 @@
  * It must never look for local servers if the user has named any, nor prefer a secret that it has found to a proof that it was given.
  */
 
-import type { AdminOptions } from "../../../main/client-entry/admin-client.js";
 import type { OperatorSecret } from "../../../main/settings/operator-secret.js";
 import { type Flags, textFlag, variable } from "../../../terminal/flags.js";
 import { warn } from "../../../terminal/output/print.js";
+import type { AdminOptions } from "../admin-client.js";
 import { readContexts } from "./contexts.js";
 import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, endpointsOfUp, findLocalServers } from "./local-cluster.js";
 import { type ConnectionOptions, connectionOptions, flagLookup, type Given, settingLookup } from "./options.js";

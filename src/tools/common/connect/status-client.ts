@@ -8,7 +8,7 @@ import type { Refusal } from "../../../api/operator/gather.js";
 import { failedBy, hasServerCode } from "../../../client/calls/call-error.js";
 import { StoreError } from "../../../client/error.js";
 import { REFUSED } from "../../../grpc/tls/reasons.js";
-import { AdminClient, type AdminOptions, bySpareSecret, isCallerRefused } from "../../../main/client-entry/admin-client.js";
+import { AdminClient, type AdminOptions, bySpareSecret, isCallerRefused } from "../admin-client.js";
 
 export class StatusClient {
   private readonly options: AdminOptions;

@@ -1,7 +1,7 @@
 /** The lookout on a machine where answers take long. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AdminClient } from "../../../main/client-entry/admin-client.js";
+import type { AdminClient } from "../../common/admin-client.js";
 import type { Cluster } from "../cluster.js";
 import { Lookout } from "./lookout.js";
 

@@ -1,7 +1,7 @@
 /** Polls all servers for the coordinator and the voters, for as long as that is needed. It waits for a slow server only to find the coordinator. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import type { AdminClient } from "../../../main/client-entry/admin-client.js";
+import type { AdminClient } from "../../common/admin-client.js";
 import type { Cluster } from "../cluster.js";
 
 const LOOK_EVERY_MS = 250;

@@ -14,7 +14,7 @@ import { explain } from "../../../../src/tools/common/connect/synod-failures.js"
 import { Authentication, Roles, Upkeep, Users } from "../../../../src/tools/common/wire.js";
 import { buildOf, LAST_RELEASE } from "../../../support/release.js";
 import { CHEAP_LOGINS, lacks, type Servers, withServers } from "../../../support/stores.js";
-import { PATIENCE_MS, until } from "../../../support/wait.js";
+import { PATIENCE_MS } from "../../../support/wait.js";
 
 const KIB = 1024;
 const OPTIONS = { ...CHEAP_LOGINS, settings: { ...CHEAP_LOGINS.settings, quota_bytes: 1024 * KIB } };
@@ -78,6 +78,14 @@ async function checkRefusals(t: TestContext, servers: Servers, sendsCodes: boole
   }
   await caller.writeOnce(Upkeep.alarm, { ...NOSPACE, action: RAISE });
   await check("the alarm NOSPACE", () => put(1), "no-space", /^delete keys and compact/);
+  if (isSynod && sendsCodes) {
+    await check(
+      "the alarm NOSPACE, in KeyValueStore",
+      () => servers.cluster.nativeClient().put("a", "1"),
+      "no-space",
+      /^delete keys and compact/,
+    );
+  }
   await caller.writeOnce(Upkeep.alarm, { ...NOSPACE, action: DISARM });
   await caller.writeOnce(Upkeep.alarm, { ...FENCE, action: RAISE });
   await check("the fence", put, "refused", isSynod ? /^$/ : /alarm list/);
@@ -101,17 +109,3 @@ test("the last release's refusals are classified by their texts", async (t) => {
     ? t.skip(lack)
     : withServers("Synod", { ...OPTIONS, program: [process.execPath, program, "server"] }, (servers) => checkRefusals(t, servers, false));
 });
-
-test("SynodClient repeats a write until the alarm NOSPACE is disarmed", () =>
-  withServers("Synod", {}, async ({ cluster }) => {
-    await using caller = new Caller(cluster.endpoints, { timeoutMs: PATIENCE_MS });
-    await caller.writeOnce(Upkeep.alarm, { ...NOSPACE, action: RAISE });
-    const native = cluster.nativeClient({ exactlyOnce: false, timeoutMs: PATIENCE_MS });
-    const refusedTwice = /^(?=.*"ResourceExhausted").*"PutPair".* ([2-9]|\d\d+)$/m;
-    const disarm = async (): Promise<void> => {
-      await until("a second attempt", async () => refusedTwice.exec(await (await fetch(`http://${caller.endpoint}/metrics`)).text()));
-      await caller.writeOnce(Upkeep.alarm, { ...NOSPACE, action: DISARM });
-    };
-    await Promise.all([native.put("a", "1"), disarm()]);
-    equal(await native.get("a"), "1");
-  }));

@@ -2,7 +2,7 @@
 const { once } = require("node:events");
 const { mkdtempSync, promises, readFileSync } = require("node:fs");
 const { startCluster, startServer } = require("synod");
-const { SynodClient } = require("synod/client");
+const bundled = require("synod/client");
 const { connect, json, StoreError } = require("synod-client");
 const WebSocket = require("ws");
 
@@ -77,12 +77,13 @@ test("JSON, a WebSocket, the metrics and the console", async () => {
   expect(await ask("/main.css")).toContain("color:");
 });
 
-test("the deprecated client, also after Jest has reset its modules", async () => {
+test("the client in synod/client, also after Jest has reset its modules", async () => {
   const { endpoint } = kept(await startServer({ inMemory: true }));
   jest.resetModules();
-  const client = new SynodClient({ endpoints: [endpoint], timeoutMs: 60_000 });
-  expect(await client.status()).toMatchObject({ clientAddress: endpoint });
-  await client.end();
+  const client = bundled.connect(endpoint, { timeoutMs: 60_000 });
+  await client.put("a", "b");
+  expect(await client.get("a")).toBe("b");
+  await client.close();
 });
 
 test("a promise of Node is not stored as a value", async () => {

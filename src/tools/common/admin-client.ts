@@ -20,7 +20,7 @@ import { checkWhole } from "../../client/checks.js";
 import { StoreError } from "../../client/error.js";
 import type { Method } from "../../client/wire/protobuf.js";
 import { pathOf } from "../../grpc/terms/path.js";
-import type { OperatorSecret } from "../settings/operator-secret.js";
+import type { OperatorSecret } from "../../main/settings/operator-secret.js";
 
 /** The servers of one cluster, and how to reach them. */
 export type AdminOptions = CallerOptions & {
@@ -72,7 +72,7 @@ export function bySpareSecret({ spareSecret, ...options }: AdminOptions): AdminO
 
 /** Connects when first used. Calls reject with a `StoreError`. All but `status` fall back on the spare secret. */
 export class AdminClient {
-  protected readonly caller: Caller;
+  private readonly caller: Caller;
   private readonly options: AdminOptions;
   private spare: AdminClient | undefined;
 
