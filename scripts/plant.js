@@ -14,10 +14,10 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const notes = join(root, "sim", "mutants");
 
 /** Checks must not share the planted bug, so these files import the checked layers unchanged. */
-const CHECKS = ["sim/checkers/", "sim/model/", "src/tools/common/linearizability/", "src/paxos/invariants/cluster.ts"];
+const CHECKS = ["sim/checkers/", "sim/model/", "src/tools/common/linearizability/", "src/paxos/testing/invariants/cluster.ts"];
 const CHECKED = ["src/paxos/", "src/core/kv/", "src/core/storage/", "src/core/server/", "src/core/offline/"];
 /** A check and its callers must agree what a violation is. */
-const SHARED = ["src/paxos/invariants/cluster.ts"];
+const SHARED = ["src/paxos/testing/invariants/cluster.ts"];
 const isWithin = (places, path) => places.some((place) => relative(root, path).startsWith(place));
 
 /** Production sources by path, tests apart. */
@@ -32,7 +32,7 @@ function readSources() {
       .filter((path) => path.endsWith(".ts") && !/\.test\.ts$|\btesting\b/.test(path))
       .map((path) => [path, readFileSync(path, "utf8")]),
   );
-  const moved = [...CHECKS, ...CHECKED].filter((place) => ![...sources.keys()].some((path) => isWithin([place], path)));
+  const moved = [...CHECKS, ...CHECKED].filter((place) => !existsSync(join(root, place)));
   if (moved.length > 0) {
     fail(`${moved.join(" and ")} moved: scripts/plant.js must know them, so that no planted bug gets into the checks`);
   }

@@ -1,12 +1,13 @@
 /** Names the protocol cases that a message, a step or a configuration entry shows, for coverage.ts. Pure. */
-import { governing, type History } from "../../src/paxos/invariants/cluster.js";
-import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
+
 import type { ReplicaState } from "../../src/paxos/replica.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";
 import { type Configuration, rosterEntry } from "../../src/paxos/terms/configuration.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Slot } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
+import { governing, type History } from "../../src/paxos/testing/invariants/cluster.js";
+import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.js";
 
 /** The membership changes between two configurations. */
 export function changesBetween(before: Configuration, after: Configuration): readonly string[] {

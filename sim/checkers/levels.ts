@@ -4,11 +4,11 @@
  */
 import { present } from "../../src/base/assert.js";
 import { utf8Decode } from "../../src/base/utf8.js";
-import type { History } from "../../src/paxos/invariants/cluster.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
+import type { History } from "../../src/paxos/testing/invariants/cluster.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { DIRECTORY, type Machine } from "../cluster/machine.js";
 import type { Inode } from "../disk/inode.js";

@@ -3,12 +3,12 @@
  * one that makes the new replica the only voter. The checks follow the specification, never the tool's code.
  */
 import type { Merged } from "../../src/core/offline/merge.js";
-import { type History, historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import { formatBallot } from "../../src/paxos/terms/ballot.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
+import { type History, historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.js";
 import { Violation } from "../observer.js";
 import { recoveredLog, type SyncedState } from "./recovery-claims.js";
 

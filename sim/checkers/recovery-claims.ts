@@ -6,11 +6,11 @@
  * - refuse only when it has to.
  */
 import type { Merged } from "../../src/core/offline/merge.js";
-import { chosenVotes, type History } from "../../src/paxos/invariants/cluster.js";
 import { type Ballot, compareBallots } from "../../src/paxos/terms/ballot.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";
 import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.js";
 import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
+import { chosenVotes, type History } from "../../src/paxos/testing/invariants/cluster.js";
 import { Violation } from "../observer.js";
 
 /** The state that a survivor had synced when it stopped. */

@@ -2,9 +2,10 @@
  * The true membership of a run: the voters, possible future voters, and intact disks. A disk may be lost only if the remaining intact ones
  * form a quorum of every configuration that may count (PROTOCOL §4.5).
  */
-import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
+
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
+import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.js";
 import type { ProtocolChecker } from "../checkers/paxos/protocol.js";
 import type { Policy } from "../scenario/scenario.js";
 import type { Machine } from "./machine.js";

@@ -3,11 +3,11 @@
  * test, which would take it for its own failure.
  */
 import { AssertionFailure } from "../../src/base/assert.js";
-import { InvariantViolation } from "../../src/paxos/invariants/cluster.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
+import { InvariantViolation } from "../../src/paxos/testing/invariants/cluster.js";
 import type { Engine } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 

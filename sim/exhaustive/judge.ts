@@ -3,12 +3,12 @@
  * PROTOCOL §7.1 themselves; this adds the promises of the policy `majority`, and of service. It must use no quorum rule of the program.
  */
 import { present } from "../../src/base/assert.js";
-import { governing } from "../../src/paxos/invariants/cluster.js";
 import { type Ballot, equalBallots } from "../../src/paxos/terms/ballot.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Effect } from "../../src/paxos/terms/effect.js";
 import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.js";
+import { governing } from "../../src/paxos/testing/invariants/cluster.js";
 import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
 import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
 import { checkCopies, checkElected, checkVotesKept } from "../checkers/paxos/majority.js";

@@ -4,9 +4,9 @@
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
+import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.js";
 import { checkNewLineage } from "../checkers/new-lineage.js";
 import { checkRecoveryClaims, checkRefusal } from "../checkers/recovery-claims.js";
 import { isWhole } from "../cluster/census.js";

@@ -5,8 +5,8 @@
 
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
+import { historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.js";
 import type { Operation } from "../../src/tools/common/linearizability/operation.js";
 import { levelIn } from "../checkers/levels.js";
 import { configurationBefore, logOfNewLineage, votersToBe } from "../checkers/new-lineage.js";

@@ -3,12 +3,12 @@ import { equal, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { ZERO_HASH } from "../../src/base/hash64.js";
 import type { Merged } from "../../src/core/offline/merge.js";
-import { checkApply, checkSynced, createHistory, type History, historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import { ballot } from "../../src/paxos/terms/ballot.js";
 import { type Batch, commandsBatch } from "../../src/paxos/terms/batch.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { address, clusterId, diskId, replicaId, slot } from "../../src/paxos/terms/ids.js";
 import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../src/paxos/terms/record.js";
+import { checkApply, checkSynced, createHistory, type History, historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.js";
 import { checkNewLineage } from "../checkers/new-lineage.js";
 import { checkRecoveryClaims, checkRefusal, type SyncedState } from "../checkers/recovery-claims.js";
 

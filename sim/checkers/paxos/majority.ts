@@ -2,10 +2,11 @@
  * What a server that runs with `quorum: majority` promises: it writes to more than half of the disks, counts no tie-break, and takes no
  * vote away. These checks count for themselves, and must use no quorum rule of the program.
  */
-import type { History } from "../../../src/paxos/invariants/cluster.js";
+
 import type { Batch } from "../../../src/paxos/terms/batch.js";
 import type { Configuration } from "../../../src/paxos/terms/configuration.js";
 import type { Address, ReplicaId, Slot } from "../../../src/paxos/terms/ids.js";
+import type { History } from "../../../src/paxos/testing/invariants/cluster.js";
 import { Violation } from "../../observer.js";
 
 /** A slot is decided, so its writes are about to be acknowledged. More than half of the voters must have synced it. */

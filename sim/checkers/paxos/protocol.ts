@@ -1,8 +1,17 @@
 /**
- * Checks the protocol's invariants over a whole run (PROTOCOL §7.1, sort S). It feeds src/paxos/invariants/cluster.ts with everything that
+ * Checks the protocol's invariants over a whole run (PROTOCOL §7.1, sort S). It feeds src/paxos/testing/invariants/cluster.ts with everything that
  * replicas write, send and decide, across restarts. It must never change a replica.
  */
 import { present } from "../../../src/base/assert.js";
+import type { ReplicaState } from "../../../src/paxos/replica.js";
+import { currentConfiguration, hasSkippedSnapshot, needsSnapshot } from "../../../src/paxos/safety/log.js";
+import { type Ballot, equalBallots } from "../../../src/paxos/terms/ballot.js";
+import type { Batch } from "../../../src/paxos/terms/batch.js";
+import { type Configuration, FOUNDING_EPOCH } from "../../../src/paxos/terms/configuration.js";
+import type { Effect, Event, PledgeSend } from "../../../src/paxos/terms/effect.js";
+import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
+import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/paxos/terms/message.js";
+import { applyRecord, copyDurable, type Durable, durableDecided, lastStored, type WalRecord } from "../../../src/paxos/terms/record.js";
 import {
   checkActivation,
   checkAlarms,
@@ -22,17 +31,8 @@ import {
   type History,
   noteStart,
   readFloor,
-} from "../../../src/paxos/invariants/cluster.js";
-import { isSameConfiguration, settledFault } from "../../../src/paxos/invariants/configuration.js";
-import type { ReplicaState } from "../../../src/paxos/replica.js";
-import { currentConfiguration, hasSkippedSnapshot, needsSnapshot } from "../../../src/paxos/safety/log.js";
-import { type Ballot, equalBallots } from "../../../src/paxos/terms/ballot.js";
-import type { Batch } from "../../../src/paxos/terms/batch.js";
-import { type Configuration, FOUNDING_EPOCH } from "../../../src/paxos/terms/configuration.js";
-import type { Effect, Event, PledgeSend } from "../../../src/paxos/terms/effect.js";
-import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
-import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/paxos/terms/message.js";
-import { applyRecord, copyDurable, type Durable, durableDecided, lastStored, type WalRecord } from "../../../src/paxos/terms/record.js";
+} from "../../../src/paxos/testing/invariants/cluster.js";
+import { isSameConfiguration, settledFault } from "../../../src/paxos/testing/invariants/configuration.js";
 import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
 import type { Tally } from "../../engine/tally.js";
 import { type Observer, Violation } from "../../observer.js";

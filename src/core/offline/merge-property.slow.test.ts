@@ -15,9 +15,9 @@ import { drain } from "../../../sim/testing/drain.js";
 import { Clients } from "../../../sim/workload/clients.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../../base/hash64.js";
 import { seedPrng } from "../../base/prng.js";
-import { type History, lastDecided } from "../../paxos/invariants/cluster.js";
 import { compareBallots } from "../../paxos/terms/ballot.js";
 import { durableDecided } from "../../paxos/terms/record.js";
+import { type History, lastDecided } from "../../paxos/testing/invariants/cluster.js";
 import { type Merged, mergeSurvivors, type Survivor } from "./merge.js";
 
 const SEEDS = 40;

@@ -8,7 +8,6 @@ import { ByteReader, ByteWriter, concatBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.js";
 import { readHash, writeHash } from "../codec/message-fields.js";
-import type { History } from "../invariants/cluster.js";
 import { foundersConfiguration } from "../membership/restored.js";
 import { createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.js";
 import type { Batch } from "../terms/batch.js";
@@ -16,6 +15,7 @@ import type { Effect, Event } from "../terms/effect.js";
 import { type Address, type DiskId, type Micros, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
 import type { Header, Message, SnapshotMeta } from "../terms/message.js";
 import { applyRecord, copyDurable, type Durable, emptyDurable } from "../terms/record.js";
+import type { History } from "./invariants/cluster.js";
 import { ServerChecks } from "./server-checks.js";
 
 export type PersistEffect = Extract<Effect, { kind: "persist" }>;

@@ -1,5 +1,15 @@
 /** Checks what one server of a transcript does against the history of the whole cluster: the invariants of PROTOCOL §7.1. */
 import { present } from "../../base/assert.js";
+import { settlingSlot } from "../membership/settling.js";
+import { type ReplicaState, step } from "../replica.js";
+import { currentConfiguration } from "../safety/log.js";
+import { peerOf } from "../safety/peers.js";
+import { type Ballot, equalBallots } from "../terms/ballot.js";
+import type { Batch } from "../terms/batch.js";
+import type { Effect, Event, PledgeSend } from "../terms/effect.js";
+import type { Address, Slot } from "../terms/ids.js";
+import type { PromiseReply, SnapshotMeta } from "../terms/message.js";
+import { type Durable, durableDecided, type WalRecord } from "../terms/record.js";
 import {
   checkActivation,
   checkAlarms,
@@ -18,17 +28,7 @@ import {
   historyAfterRecovery,
   noteRestoredFounding,
   noteStart,
-} from "../invariants/cluster.js";
-import { settlingSlot } from "../membership/settling.js";
-import { type ReplicaState, step } from "../replica.js";
-import { currentConfiguration } from "../safety/log.js";
-import { peerOf } from "../safety/peers.js";
-import { type Ballot, equalBallots } from "../terms/ballot.js";
-import type { Batch } from "../terms/batch.js";
-import type { Effect, Event, PledgeSend } from "../terms/effect.js";
-import type { Address, Slot } from "../terms/ids.js";
-import type { PromiseReply, SnapshotMeta } from "../terms/message.js";
-import { type Durable, durableDecided, type WalRecord } from "../terms/record.js";
+} from "./invariants/cluster.js";
 
 type Checked = {
   readonly address: Address;

@@ -5,12 +5,12 @@
 import { EventHeap } from "../../../sim/engine/event-heap.js";
 import { assert, present } from "../../base/assert.js";
 import { chainHash } from "../../base/hash64.js";
-import { checkRead, createHistory, readFloor } from "../invariants/cluster.js";
 import { headerOf, owesInform } from "../replica.js";
 import type { Effect, Event } from "../terms/effect.js";
 import { diskId } from "../terms/ids.js";
 import type { Header, Message } from "../terms/message.js";
 import { describeEffect, describeEvent, describeMessage, describePledge, type Naming } from "../views/describe.js";
+import { checkRead, createHistory, readFloor } from "./invariants/cluster.js";
 import { type ScriptedHooks, ScriptedServer } from "./scripted-server.js";
 import { addressOf, type Limits, nameOf, optionsOf } from "./transcript-servers.js";
 

@@ -6,12 +6,12 @@
 import { assert, present } from "../../base/assert.js";
 import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
 import { utf8Encode } from "../../base/utf8.js";
-import { checkSynced, createHistory } from "../invariants/cluster.js";
 import { blockedSentence, isActiveCoordinator, isNeeded, type ReplicaOptions, statusOf } from "../replica.js";
 import { commandsBatch } from "../terms/batch.js";
 import { type Configuration, genesisConfiguration } from "../terms/configuration.js";
 import { clusterId, diskId, replicaId } from "../terms/ids.js";
 import { applyRecord, type WalRecord } from "../terms/record.js";
+import { checkSynced, createHistory } from "./invariants/cluster.js";
 import { memoized } from "./memoized.js";
 import type { ScriptedDisk } from "./scripted-server.js";
 import { type Filter, type Flight, matches, TranscriptCluster } from "./transcript-cluster.js";
