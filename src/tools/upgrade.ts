@@ -1,7 +1,7 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
 
-import { levelIn, upgradeTarget } from "../api/operator/levels.js";
-import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../base/levels.js";
+import { upgradeTarget } from "../api/operator/levels.js";
+import { LEVEL_MAX } from "../base/levels.js";
 import { EXIT, refusal } from "../terminal/errors.js";
 import { type Flags, textFlag } from "../terminal/flags.js";
 import { operatorOptions } from "./common/connect/client-options.js";
@@ -10,13 +10,14 @@ import { Operator } from "./member/operator.js";
 /** How long to wait until the voters have the new level on disk. Milliseconds. */
 const SETTLE_MS = 30_000;
 
-export async function runUpgradeFinish(flags: Flags): Promise<number> {
+/** `ownVersion` is that of this command. */
+export async function runUpgradeFinish(flags: Flags, ownVersion: string): Promise<number> {
   using operator = new Operator(await operatorOptions(flags));
   const view = await operator.view();
   const answers = await operator.answers();
   // The servers may run another release than this command.
-  const target = upgradeTarget(answers) ?? { levelMax: LEVEL_MAX, version: rulesOf(LEVEL_MAX).release };
-  const old = answers.filter(({ levelMax }) => (levelMax || LEVEL_MIN) < target.levelMax);
+  const target = upgradeTarget(answers) ?? { levelMax: LEVEL_MAX, version: ownVersion };
+  const old = answers.filter(({ levelMax }) => levelMax < target.levelMax);
   if (old.length > 0) {
     // Such a server would not understand the request.
     const names = old.map(({ replicaId, paxosAddress, version }) => `Replica ${replicaId} (${paxosAddress}) runs Synod ${version}.`);
@@ -25,9 +26,9 @@ export async function runUpgradeFinish(flags: Flags): Promise<number> {
       `restarting each with Synod ${target.version} or later, one at a time`,
     );
   }
-  const slot = levelIn(view) >= target.levelMax ? 0 : await operator.change({ kind: "raiseLevel", level: target.levelMax });
+  const slot = view.level >= target.levelMax ? 0 : await operator.change({ kind: "raiseLevel", level: target.levelMax });
   const { isSettled, view: after } = await operator.settled(slot, SETTLE_MS);
-  const level = Math.max(levelIn(after), target.levelMax);
+  const level = Math.max(after.level, target.levelMax);
   const text =
     slot === 0 ? `the cluster is at level ${level} already` : `the cluster is at level ${level}; older releases can no longer be started`;
   const json = JSON.stringify({ result: "OK", level, slot, settled: isSettled });

@@ -11,16 +11,11 @@ const EVERY_MS = 1000;
 /** Older rates are not shown as those of now. */
 const AGE_MS_MAX = 3 * EVERY_MS;
 const SHOWN_MAX = 10;
-/** Releases that know no such level lack the call. A browser would not let the page see their refusal. */
-const LEVEL_WITH_COUNTS = 11;
 
 export function Callers(): JSX.Element {
   const members = useMembers();
   const servers = useCluster()?.rows ?? [];
   const news = useNews<Reading & { readonly atMs: number }>(EVERY_MS, async (endpoint, kept) => {
-    if (servers.some((row) => row.endpoint === endpoint && row.status !== undefined && row.status.levelMax < LEVEL_WITH_COUNTS)) {
-      return { gap: GAP.old, atMs: performance.now() };
-    }
     const reading = await members.askAt(endpoint, Clients.method.traffic, {}).then(
       (answer) => readingOf(answer, kept?.answer),
       () => ({ answer: kept?.answer, gap: GAP.silent }),

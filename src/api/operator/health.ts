@@ -5,7 +5,7 @@ import type { StatusResponse } from "../gen/admin_pb.js";
 import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State, straysOf, strayText } from "./diagnosis.js";
 import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
 import type { ServerRow } from "./gather.js";
-import { rollbackLines, upgradeLine } from "./levels.js";
+import { upgradeLine } from "./levels.js";
 import { configurationLine, describeMember, isOneDiskEnough, memberNote, membersOf, newestOf } from "./members.js";
 
 export type Health = {
@@ -24,7 +24,7 @@ export function judge(all: readonly ServerRow[]): Health {
   const diagnosis = diagnose(rows);
   const { state } = diagnosis;
   const answers = rows.flatMap((row) => row.status ?? []);
-  const levels = [...[upgradeLine(answers)].filter((line) => line !== null), ...rollbackLines(answers)];
+  const levels = [upgradeLine(answers)].filter((line) => line !== null);
   // What the others say of a server that is connecting is from before its start.
   const connecting = rows.flatMap((row) => (row.paxosAddress !== "" && isConnecting(row, rows) ? row.paxosAddress : []));
   return {

@@ -24,7 +24,6 @@ export type Reading = { readonly answer?: TrafficResponse | undefined; readonly 
 export const GAP = {
   first: "has only begun to answer",
   silent: "does not answer",
-  old: "runs a release that keeps no such counts",
   restarted: "has restarted",
   lapsed: "has begun to count anew",
 } as const;

@@ -54,9 +54,11 @@ export class Jwt implements TokenSigner {
   /** Undefined if the token is forged, has expired, lacks a claim, or was signed by another method. */
   async verify(token: string): Promise<Verified | undefined> {
     const claims: Record<string, unknown> = await this.decode(token).catch(() => ({}));
-    const { username: name, revision, exp } = claims;
+    const { username: name, revision, exp, synod_issuer: issuer } = claims;
     const isWhole = typeof name === "string" && typeof revision === "number" && typeof exp === "number";
-    return isWhole ? { name, revision, endsAtMs: exp * MILLIS_A_SECOND, issuer: issuerOf(claims) } : undefined;
+    return isWhole
+      ? { name, revision, endsAtMs: exp * MILLIS_A_SECOND, issuer: issuer === undefined ? undefined : String(issuer) }
+      : undefined;
   }
 
   private async decode(token: string): Promise<Record<string, unknown>> {
@@ -68,17 +70,6 @@ export class Jwt implements TokenSigner {
     this.last[lane] = result;
     return result;
   }
-}
-
-/**
- * Release 0.2.0 names only the cluster, at the start of the claim `synod`, and refuses other values there. With a claim of another name,
- * its servers and ours take each other's tokens during an upgrade.
- */
-function issuerOf({ synod_issuer: issuer, synod: older }: Record<string, unknown>): string | undefined {
-  if (issuer !== undefined) {
-    return String(issuer);
-  }
-  return older === undefined ? undefined : String(older).split(".")[0];
 }
 
 function parse(pem: Buffer, kind: "private key" | "public key"): KeyObject {

@@ -41,7 +41,7 @@ export const get = storeCommand({
   },
 });
 
-/** The last part has all but the pairs of the others. Servers of Synod 0.4 put no pairs into it. */
+/** The last part has all but the pairs of the others. */
 async function readInParts(caller: Caller, request: RangeRequest): Promise<RangeResponse> {
   const parts: RangeResponse[] = [];
   for await (const { rangeResponse } of streamFromAny(caller, rangeStream, request, { silenceMs: caller.settings.timeoutMs })) {

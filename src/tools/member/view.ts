@@ -1,7 +1,6 @@
 /** Renders members and changes as a table, comma-separated lines or JSON. It must never ask a server. */
 
 import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
-import { levelIn } from "../../api/operator/levels.js";
 import { configurationLine, memberNote, membersOf } from "../../api/operator/members.js";
 import { type Paint, renderTable } from "../../terminal/output/table.js";
 
@@ -16,8 +15,8 @@ export function renderMembers(view: StatusResponse, format: MembersFormat, paint
       slot: Number(configuration?.slot ?? 0n),
       tieBreak: Number(configuration?.tieBreak ?? 0n),
       settled: configuration?.settled ?? null,
-      level: levelIn(view),
-      quorum: view.quorum || "shrinking",
+      level: view.level,
+      quorum: view.quorum,
       blocked: view.blocked,
       members: membersOf(view).map(memberJson),
     })}\n`;

@@ -1,6 +1,5 @@
 /** Synod's part in a move. */
 import { existsSync, realpathSync } from "node:fs";
-import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
 import { canShrink, type QuorumSettings } from "../../base/shrinking.js";
 import type { KvStore } from "../../core/kv/kv-store.js";
@@ -109,13 +108,10 @@ function historyLoss(store: KvStore, { config, service }: Member): readonly Diff
   return exceeded.length === 0 ? [] : [{ name: "history", text }];
 }
 
-/** Throws unless the running cluster can be fenced, and needs a majority of its members for each write. */
+/** Throws unless the running cluster needs a majority of its members for each write. */
 export async function checkCanLeave(connection: ConnectionOptions): Promise<void> {
   const admin = new AdminClient(connection);
   const status = await admin.status().finally(() => admin.close());
-  if (!rulesOf(status.level || LEVEL_MIN).hasFence) {
-    throw refusal("this cluster cannot be fenced at its level", "synod upgrade finish\nonce all servers run this release");
-  }
   checkMajority(status, status.members.filter(({ kind }) => kind !== "other").length);
   const waiting = status.members.find(({ kind, electable }) => kind === "observer" && electable);
   if (waiting !== undefined) {

@@ -273,7 +273,7 @@ const upgrade: Group = {
       ...CHANGE,
       name: "finish",
       summary: "raise the cluster's level: new features work, and the earlier release can no longer be started",
-      run: async ({ flags }) => (await tools()).runUpgradeFinish(flags),
+      run: async ({ flags, program }) => (await tools()).runUpgradeFinish(flags, program.version()),
     },
   ],
 };

@@ -102,17 +102,6 @@ test("during an upgrade, a line names the level and the next step", () => {
   assert.equal(during(10, 10, 10), `${head} run synod upgrade finish`);
 });
 
-test("while 0.2.0 is a way back, a line names each server that needs another directory for it", () => {
-  const lines = (level: number): readonly string[] => {
-    const fields = { configuration: { epoch: 1n }, level, levelMax: 11, dataDir: "/d" };
-    return judge([row(1, fields), row(2, { ...fields, storeInMember: true })]).members.filter((line) => line.startsWith("to roll"));
-  };
-  assert.deepEqual(lines(10), ["to roll server 2 back to 0.2.0, give it --data-dir /d/member"]);
-  assert.deepEqual(lines(11), []);
-  const joining = row(0, { level: 0, dataDir: "/d", storeInMember: true });
-  assert.doesNotMatch(judge([row(1, { configuration: { epoch: 1n }, level: 10 }), joining]).members.join(), /to roll/);
-});
-
 test("among three releases, the upgrade leads to the newest", () => {
   const members = [9, 10, 11].map((levelMax, i) => ({ replicaId: BigInt(i + 1), kind: "voter", live: true, levelMax }));
   const rows = [10, 11].map((levelMax) => row(levelMax - 8, { configuration: { epoch: 1n }, members, level: 9, levelMax }));

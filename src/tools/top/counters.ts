@@ -14,7 +14,7 @@ import { isServerAway } from "../common/connect/refusals.js";
 import type { Sample, Source } from "./source.js";
 
 export const TRAFFIC = methodOf(Clients.method.traffic);
-export const STATUS = methodOf(Admin.method.status);
+const STATUS = methodOf(Admin.method.status);
 
 /** How long a sample waits for a server. */
 const PATIENCE_MS = 1000;
@@ -116,8 +116,5 @@ function isRefusal(error: unknown): boolean {
 }
 
 function gapOf(error: unknown): string {
-  if (hasCode(error, "unsupported")) {
-    return GAP.old;
-  }
   return isServerAway(error) ? GAP.silent : `gives no counts (${messageOf(error)})`;
 }

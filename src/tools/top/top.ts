@@ -1,6 +1,6 @@
 /** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
 import { setTimeout as pause } from "node:timers/promises";
-import { GAP, ORDERS } from "../../api/operator/traffic.js";
+import { ORDERS } from "../../api/operator/traffic.js";
 import { Caller } from "../../client/calls/caller.js";
 import { hasCode } from "../../client/checks.js";
 import { NEVER, within } from "../../client/waiting.js";
@@ -9,7 +9,7 @@ import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from 
 import { print } from "../../terminal/output/print.js";
 import { interruption } from "../../terminal/signals.js";
 import { clientOptions } from "../common/connect/client-options.js";
-import { Counters, STATUS, TRAFFIC } from "./counters.js";
+import { Counters, TRAFFIC } from "./counters.js";
 import { depthOf, wantsJson } from "./flags.js";
 import { Screen, terminalSize } from "./screen.js";
 import type { Source } from "./source.js";
@@ -76,14 +76,12 @@ async function openSource(caller: Caller, { by, depth, intervalMs }: Options, si
   if (hasCode(refusal, "permission-denied")) {
     return watch("only root may see the servers' counts", "synod top --by caller --user root\nor with --secret-file FILE");
   }
-  if (refusal !== undefined && (await failureOf(caller.read(STATUS, {}), "unsupported")) !== undefined) {
+  if (refusal !== undefined) {
     return watch("etcd does not count them", "synod top --by prefix");
   }
   // The first counts also fail if the probe had to wait for the servers to start.
-  const old = (await first.catch(() => counters.begin())).missing.find(({ reason }) => reason === GAP.old);
-  // A watch sees the writes at all servers.
-  const needsWatch = by === "prefix" && (old !== undefined || refusal !== undefined);
-  return needsWatch ? watch(`${old?.server ?? "a server"} ${GAP.old}`) : counters;
+  await first.catch(() => counters.begin());
+  return counters;
 }
 
 /** The error of `call` if it has one of the codes. Any other is thrown. */

@@ -5,9 +5,8 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { askHttp } from "../../support/http-ask.js";
 import { spawnSynod, synod } from "../../support/processes.js";
-import { buildOf } from "../../support/release.js";
 import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../../support/stores.js";
-import { pause, until, within } from "../../support/wait.js";
+import { pause, within } from "../../support/wait.js";
 
 type Row = Readonly<Record<string, string | number | null>>;
 type Sample = {
@@ -164,23 +163,5 @@ test("top asks every server, and names those whose counts it lacks", async (t) =
       await top.until("the restart", lacks("has restarted"));
       await top.until("all servers", ({ missing }) => missing.length === 0);
     });
-  });
-});
-
-test("a server of 0.2.0 is named, and its prefixes are watched", async (t) => {
-  const { program, lack } = await buildOf("63da72f3");
-  if (program === undefined) {
-    return t.skip(lack);
-  }
-  await withServers("Synod", { program: [process.execPath, program, "server"] }, async (servers) => {
-    const client = servers.cluster.client();
-    await until("a write", () => client.put("a/b", "v"));
-    await using _puts = repeat(() => client.put("a/b", "v"));
-    using callers = startTop(servers, "--by", "caller");
-    const { rows } = await callers.until("the server", ({ missing }) => missing[0]?.reason === "runs a release that keeps no such counts");
-    deepEqual(rows, []);
-    using prefixes = startTop(servers);
-    await prefixes.until("the writes", (sample) => sample.source === "watch" && has(sample, "prefix", "a/", "writes"));
-    deepEqual(await du(servers), ['{"prefix":"a/","keys":1,"bytes":4}']);
   });
 });

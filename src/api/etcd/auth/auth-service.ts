@@ -177,7 +177,7 @@ async function manage(options: AuthOptions, call: Call, wanted: Management, pass
     if (lack !== undefined) {
       throw new Refusal(lack);
     }
-    // Scripts disable what may be off already, and that needs no level that has users.
+    // Scripts disable what may be off already, and that needs no slot.
     const isNeedless = change.kind === "disable" && !server.store.auth.isEnabled;
     const reply = isNeedless ? undefined : await steps.submit(change, who.signer);
     users.audit.record({ ...entry, slot: reply?.slot, result: "ok" });

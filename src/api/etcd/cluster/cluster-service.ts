@@ -91,7 +91,7 @@ async function remove(call: Call, id: bigint) {
   return listing(call);
 }
 
-/** Tools also send an update to change only the scheme, or nothing, and that succeeds at every level. */
+/** Tools also send an update to change only the scheme, or nothing, and that succeeds. */
 async function update(call: Call, { ID, peerURLs }: MemberUpdateRequest) {
   const address = paxosAddressOf(peerURLs);
   const member = await find(call, ID);

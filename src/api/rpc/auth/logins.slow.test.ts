@@ -2,7 +2,6 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { decodeJwt, SignJWT } from "jose";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
@@ -199,19 +198,6 @@ test("a write that an enable overtakes has the rights of its certificate or secr
     outcomes,
     cases.map(([, , outcome]) => outcome),
   );
-});
-
-test("a JWT of release 0.2.0 holds in its own cluster, and ours lack the claim that such a server would refuse", async () => {
-  const key = Buffer.from("secret");
-  const jwt = await Jwt.open({ method: "HS256", privateKey: key, publicKey: null });
-  const { cluster, leader, at, who } = await started(jwt);
-  const { identity, store } = cluster.server(leader);
-  const older = (clusterId: unknown): Promise<string> =>
-    new SignJWT({ username: "ada", revision: store.auth.revision, exp: 4e9, synod: `${clusterId}.[object Object]` })
-      .setProtectedHeader({ alg: "HS256" })
-      .sign(key);
-  deepEqual([await who(leader, await older(identity?.clusterId)), await who(leader, await older(1))], ["ada by jwt", INVALID]);
-  equal("synod" in decodeJwt(await jwt.sign({ name: "ada", revision: 1, endsAtMs: 4e12, issuer: at(leader).issuer })), false);
 });
 
 test("a JWT ends with its time, its user's password, its user, and its cluster", async (t) => {

@@ -4,7 +4,6 @@
  */
 
 import { toBase64Url } from "../../../base/base64.js";
-import { rulesOf } from "../../../base/levels.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { NOBODY, STRANGER } from "../../../core/kv/auth/model.js";
 import type { Crypto, TokenSigner } from "../../../core/ports/crypto.js";
@@ -99,8 +98,8 @@ export class Logins {
   /** A new simple token: its digest for the log, and its text once the slot of the login is known. */
   drawToken(): { readonly digest: string; readonly textAt: (slot: number) => string } {
     const random = toBase64Url(this.options.random.bytes(RANDOM_BYTES));
-    const mark = rulesOf(this.options.server.replicaStatus().level).marksTokens ? "s" : "";
-    return { digest: this.digestOf(random), textAt: (slot) => `${random}.${mark}${slot}` };
+    // etcd takes a bare number for an index of its log, and waits for that index: after a move to etcd, the client would hang.
+    return { digest: this.digestOf(random), textAt: (slot) => `${random}.s${slot}` };
   }
 
   /** For an open stream: its token counts as used until the result is called. */
@@ -174,7 +173,7 @@ export class Logins {
     }
     const { name, revision, endsAtMs, issuer, fingerprint } = claims;
     const failure = revision > server.store.auth.revision || !server.store.auth.isEnabled ? await this.catchUp() : undefined;
-    const isForeign = issuer !== undefined && issuer !== this.issuer && issuer !== `${server.identity?.clusterId}`;
+    const isForeign = issuer !== undefined && issuer !== this.issuer;
     // It would outlast new passwords. Those who sign JWTs themselves may choose such a revision, as with etcd.
     const isAhead = fingerprint !== undefined && revision > server.store.auth.revision;
     if (failure !== undefined || isForeign || isAhead) {

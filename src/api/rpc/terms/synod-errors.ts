@@ -9,7 +9,6 @@ import type { Failure } from "./failure.js";
 
 /** A quota of 0 in a refusal stands for this. */
 const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was written. `synod alarm disarm` ends it.";
-/** `synod fence` of 0.4.0 relies on the first four words. */
 const FENCED = "The store is fenced: an operator has stopped all writes until `synod fence --lift`. Nothing was written.";
 
 /** Names an error to programs, whatever its text. Clients rely on these names. */

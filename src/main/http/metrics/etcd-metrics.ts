@@ -6,7 +6,6 @@
 import { memberIdOf } from "../../../api/etcd/header.js";
 import { alarmsOf, ETCD_VERSION } from "../../../api/etcd/maintenance/maintenance-service.js";
 import { AlarmType } from "../../../api/gen/etcd/rpc_pb.js";
-import { lowestLevel } from "../../../base/levels.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { callMetrics } from "./call-metrics.js";
 import type { Facts, PeerTraffic } from "./facts.js";
@@ -33,9 +32,8 @@ export function etcdMetrics(facts: Facts): readonly Family[] {
 
 function identity({ status: { replica } }: Facts): readonly Family[] {
   const labelled = (name: string, labels: Labels): Family => gauge(name, "Always 1; the label has the value.", [{ labels, value: 1 }]);
-  const keepsAge = replica.level >= (lowestLevel(({ hasBeats }) => hasBeats) ?? 0);
   const features = Object.entries(FEATURES).flatMap(([stage, names]) =>
-    names.map((name) => ({ labels: { name, stage }, value: Number(keepsAge && name.startsWith("LeaseCheckpoint")) })),
+    names.map((name) => ({ labels: { name, stage }, value: Number(name.startsWith("LeaseCheckpoint")) })),
   );
   return [
     labelled("etcd_server_version", { server_version: ETCD_VERSION }),

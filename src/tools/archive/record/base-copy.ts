@@ -88,7 +88,7 @@ async function checkFormat(start: Uint8Array): Promise<void> {
   if (!(await isBolt(async (position, length) => start.subarray(position, position + length)))) {
     throw new CliError("this cluster's snapshots are not in etcd's format, which Synod has from level 10 on", {
       exitCode: EXIT.serverError,
-      hint: "synod upgrade\nonce all servers run this release",
+      hint: "synod upgrade finish\nonce all servers run this release",
     });
   }
 }
