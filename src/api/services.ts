@@ -67,8 +67,6 @@ export type ServicesOptions = {
   readonly fragmentBytesMax?: number | undefined;
   /** How often the newest revision is noted. Only simulations of many days set it. */
   readonly noteEveryMs?: number | undefined;
-  /** Whether the store is in the folder `member` of the data directory. */
-  readonly isInMember?: boolean | undefined;
 };
 
 /**
@@ -145,7 +143,6 @@ export function clientRpcs({
   call,
   trial,
   proofs,
-  isInMember,
   fragmentBytesMax,
   noteEveryMs,
 }: ServicesOptions): readonly Rpc[] {
@@ -159,7 +156,7 @@ export function clientRpcs({
     raw(method.deletePair, { access: "writer", needs: "caught-up" }, del),
     raw(method.compareAndSet, { access: "writer", needs: "caught-up" }, compareAndSet),
     ...sessionService(server, random),
-    ...statusService(server, { memoryBytes, isBreakable: trial !== null, isInMember, proofs }),
+    ...statusService(server, { memoryBytes, isBreakable: trial !== null, proofs }),
     ...memberService({ server, call, waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),

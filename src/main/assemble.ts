@@ -243,7 +243,7 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
 }
 
 function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users & UserParts): AllPorts {
-  const { disk, config, credentials, supervisor, log } = parts;
+  const { config, credentials, supervisor, log } = parts;
   const services = {
     server,
     config,
@@ -252,7 +252,6 @@ function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users 
     memoryBytes: () => process.memoryUsage.rss(),
     call: peerCaller(network, credentials),
     trial: supervisor?.call ?? null,
-    isInMember: disk.isInMember,
     proofs: {
       secretFingerprints: () => credentials.secrets.map(({ fingerprint }) => fingerprint),
       access: (isRoot: boolean) => accessSettings(config, isRoot),

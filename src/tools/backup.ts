@@ -63,9 +63,8 @@ async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
     onWritten(written);
     return pipe.write(piece);
   };
-  const { index: slot, bytes, warnings } = await told(saveBackup(write, client.backup()));
+  const { index: slot, bytes } = await told(saveBackup(write, client.backup()));
   process.stderr.write(`${pipe.name}: the state of slot ${slot}, ${bytes} bytes.\n`);
-  warn(warnings);
 }
 
 /** Resolves to the exit status. */

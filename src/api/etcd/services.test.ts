@@ -8,7 +8,6 @@ import { create, createFileRegistry, fromBinary, type MessageInitShape, toBinary
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
-import { LEVEL_MAX } from "../../base/levels.js";
 import { Store } from "../../core/kv/store.js";
 import { addUser, manage } from "../../core/kv/testing/users.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
@@ -181,50 +180,21 @@ test("a member that has none of the data yet gives no snapshot", async (t) => {
   equal(await answer, GRPC_STATUS.UNAVAILABLE);
 });
 
-test("a snapshot has Synod's format at level 9, so that a rollback can restore it, and etcd's from 10 on", async (t) => {
+/** How the call of another host for a snapshot ends, under etcd's flags. */
+async function endOfRemoteSnapshot(store: Store): Promise<string> {
   const cluster = new TestCluster(1);
   await cluster.start(0);
   const server = cluster.server(0);
   await cluster.until(() => server.coordinator !== null);
   const status = server.replicaStatus();
-  for (const [level, at, mark] of [
-    [9, 0, "5359534e"],
-    [10, 16, "edda0ced"],
-  ] as const) {
-    const atLevel = {
-      identity: server.identity,
-      knowledge: server.knowledge,
-      store: server.store,
-      replicaStatus: () => ({ ...status, level }),
-      nowMicros: () => server.nowMicros(),
-    };
-    const services = handlersOf(snapshotService({ server: atLevel, config, backups: new BackupStreams(server) }));
-    const { call, next } = await open(t, services, "/etcdserverpb.Maintenance/Snapshot");
-    call.send(new Uint8Array(0));
-    const answer = next();
-    while ((await Promise.race([answer, setImmediate()])) === undefined) {
-      await cluster.run(1);
-    }
-    const { blob } = fromBinary(wire.SnapshotResponseSchema, (await answer) as Uint8Array);
-    equal(Buffer.from(blob).toString("hex", at, at + 4), mark);
-  }
-});
-
-/** How the call of another host for a snapshot ends, under etcd's flags. */
-async function endOfRemoteSnapshot(level: number, store: Store): Promise<string> {
-  const cluster = new TestCluster(1);
-  await cluster.start(0);
-  const server = cluster.server(0);
-  await cluster.until(() => server.coordinator !== null);
-  const status = { ...server.replicaStatus(), level };
-  const atLevel = {
+  const withStore = {
     identity: server.identity,
     knowledge: server.knowledge,
     store,
     replicaStatus: () => status,
     nowMicros: () => server.nowMicros(),
   };
-  const options = { server: atLevel, config: { ...config, adminFrom: "certificate" as const }, backups: new BackupStreams(server) };
+  const options = { server: withStore, config: { ...config, adminFrom: "certificate" as const }, backups: new BackupStreams(server) };
   let ending = "";
   const stream = {
     caller: callerOf({ remoteAddress: "10.0.0.7", remotePort: 1 }),
@@ -243,14 +213,10 @@ async function endOfRemoteSnapshot(level: number, store: Store): Promise<string>
   return ending;
 }
 
-test("at level 9 a snapshot holds the secrets of sessions, so etcd's flags do not open it to other hosts", async () => {
-  match(await endOfRemoteSnapshot(9, Store.empty()), /^7 .*secrets of its sessions.*--secret-file/);
-});
-
 test("a snapshot with password hashes is closed to other hosts, also while users are off", async () => {
   const store = Store.empty();
   manage(store, addUser("ann"));
-  match(await endOfRemoteSnapshot(LEVEL_MAX, store), /^7 .*password hashes/);
+  match(await endOfRemoteSnapshot(store), /^7 .*password hashes/);
 });
 
 test("health: of the process without a service, of what it can do with one", async (t) => {

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file admin.proto.
  */
 export const file_admin: GenFile = /*@__PURE__*/
-  fileDesc("CgthZG1pbi5wcm90bxIFc3lub2QiHgoNU3RhdHVzUmVxdWVzdBINCgVwcm9iZRgBIAEoCCKHCAoOU3RhdHVzUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoCRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIVCg1wYXhvc19hZGRyZXNzGAMgASgJEhIKCnJlcGxpY2FfaWQYBCABKAQSEgoKY2x1c3Rlcl9pZBgFIAEoCRIMCgRyb2xlGAYgASgJEg4KBmJhbGxvdBgHIAEoCRITCgtjb29yZGluYXRvchgIIAEoCRIUCgxkZWNpZGVkX3Nsb3QYCSABKAQSFAoMYXBwbGllZF9zbG90GAogASgEEgsKA2xhZxgLIAEoBBIMCgRsaXZlGAwgAygJEhwKBnZvdGVycxgNIAMoCzIMLnN5bm9kLlZvdGVyEhAKCHJldmlzaW9uGA4gASgEEhoKEmNvbXBhY3RlZF9yZXZpc2lvbhgPIAEoBBIMCgRrZXlzGBAgASgEEhIKCmRhdGFfYnl0ZXMYESABKAQSEwoLcXVvdGFfYnl0ZXMYEiABKAQSDAoEZnVsbBghIAEoCBIOCgZmZW5jZWQYKSABKAgSEgoKZGlza19ieXRlcxgTIAEoBBIUCgxtZW1vcnlfYnl0ZXMYFCABKAQSEQoJdXB0aW1lX21zGBUgASgEEhAKCGRhdGFfZGlyGBYgASgJEg8KB2Jsb2NrZWQYFyABKAkSEAoId2FybmluZ3MYGCADKAkSFQoNc25hcHNob3Rfc2xvdBgZIAEoBBISCgpzdGF0ZV9oYXNoGBogASgJEh4KB21lbWJlcnMYGyADKAsyDS5zeW5vZC5NZW1iZXISDAoEYm9vdBgcIAEoBBIRCglmYWlsX3JhdGUYHSABKAESKwoNY29uZmlndXJhdGlvbhgeIAEoCzIULnN5bm9kLkNvbmZpZ3VyYXRpb24SFwoPcmVtb3ZlX2FmdGVyX21zGB8gASgEEhEKCWJyZWFrYWJsZRggIAEoCBIOCgZxdW9ydW0YIiABKAkSEgoKZGl2ZXJnZW5jZRgjIAEoCRINCgVsZXZlbBgkIAEoDRIRCglsZXZlbF9tYXgYJSABKA0SGwoTc2VjcmV0X2ZpbmdlcnByaW50cxgmIAMoCRIRCgl0b2tlbl9rZXkYJyABKAkSFwoPc3RvcmVfaW5fbWVtYmVyGCggASgIEhIKBXN0dWNrGCogASgJSACIAQESMQoGYWNjZXNzGCsgAygLMiEuc3lub2QuU3RhdHVzUmVzcG9uc2UuQWNjZXNzRW50cnkSGAoQY2x1c3Rlcl9zZXR0aW5ncxgsIAMoCRISCgptaW5fdm90ZXJzGC0gASgNGi0KC0FjY2Vzc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCAoGX3N0dWNrInQKDUNvbmZpZ3VyYXRpb24SDQoFZXBvY2gYASABKAQSDAoEc2xvdBgCIAEoBBIRCgl0aWVfYnJlYWsYAyABKAQSFAoHc2V0dGxlZBgEIAEoCEgAiAEBEhEKCXVuc2V0dGxlZBgFIAMoBEIKCghfc2V0dGxlZCJACgVWb3RlchISCgpyZXBsaWNhX2lkGAEgASgEEhUKDXBheG9zX2FkZHJlc3MYAiABKAkSDAoEbGl2ZRgDIAEoCCKcAgoGTWVtYmVyEhIKCnJlcGxpY2FfaWQYASABKAQSFQoNcGF4b3NfYWRkcmVzcxgCIAEoCRIWCg5jbGllbnRfYWRkcmVzcxgDIAEoCRIMCgRraW5kGAQgASgJEhEKCWVsZWN0YWJsZRgFIAEoCBIMCgRsaXZlGAYgASgIEhAKA2xhZxgHIAEoBEgAiAEBEgwKBGRpc2sYCCABKAkSDAoEbmFtZRgJIAEoCRIPCgd2ZXJzaW9uGAogASgJEhEKCWxldmVsX21heBgLIAEoDRIcChRjb29yZGluYXRvcl9wcmlvcml0eRgMIAEoDRIPCgdhYnNlbmNlGA0gASgJEhcKD2Fuc3dlcmVkX2xhdGVseRgOIAEoCEIGCgRfbGFnIisKBlRhcmdldBISCgpjbHVzdGVyX2lkGAEgASgJEg0KBWVwb2NoGAIgASgEIrYBChRDaGFuZ2VNZW1iZXJzUmVxdWVzdBIRCgdwcm9tb3RlGAEgASgESAASEAoGcmVtb3ZlGAIgASgESAASGAoObW92ZV90aWVfYnJlYWsYAyABKARIABIVCgtyYWlzZV9sZXZlbBgFIAEoBEgAEg4KBG1vdmUYBiABKARIABIdCgZ0YXJnZXQYBCABKAsyDS5zeW5vZC5UYXJnZXQSDwoHYWRkcmVzcxgHIAEoCUIICgZjaGFuZ2UiJQoVQ2hhbmdlTWVtYmVyc1Jlc3BvbnNlEgwKBHNsb3QYASABKAQiQwoPSGFuZG92ZXJSZXF1ZXN0EhEKCXN1Y2Nlc3NvchgBIAEoCRIdCgZ0YXJnZXQYAiABKAsyDS5zeW5vZC5UYXJnZXQiJwoQSGFuZG92ZXJSZXNwb25zZRITCgtjb29yZGluYXRvchgBIAEoCSJSCg1CYWNrdXBSZXF1ZXN0Eg8KB3dhaXRfbXMYASABKAQSHQoGdGFyZ2V0GAIgASgLMg0uc3lub2QuVGFyZ2V0EhEKCWxldmVsX21heBgDIAEoDSKjAQoKQmFja3VwUGFydBIhCgRoZWFkGAEgASgLMhEuc3lub2QuQmFja3VwSGVhZEgAEg8KBWNodW5rGAIgASgMSAASHwoDZW5kGAMgASgLMhAuc3lub2QuQmFja3VwRW5kSAASDgoEZmlsZRgEIAEoDEgAEigKCGZpbGVfZW5kGAUgASgLMhQuc3lub2QuQmFja3VwRmlsZUVuZEgAQgYKBHBhcnQiLQoNQmFja3VwRmlsZUVuZBIMCgRzbG90GAEgASgEEg4KBnNoYTI1NhgCIAEoDCKLAQoKQmFja3VwSGVhZBISCgpjbHVzdGVyX2lkGAEgASgJEg8KB2xpbmVhZ2UYAiABKAQSDAoEc2xvdBgDIAEoBBIQCghyZXZpc2lvbhgEIAEoBBINCgVjaGFpbhgFIAEoCRISCgpzdGF0ZV9oYXNoGAYgASgJEhUKDWNvbmZpZ3VyYXRpb24YByABKAwiOAoJQmFja3VwRW5kEg4KBmNodW5rcxgBIAEoBBINCgVieXRlcxgCIAEoBBIMCgRoYXNoGAMgASgJMvwBCgVBZG1pbhI1CgZTdGF0dXMSFC5zeW5vZC5TdGF0dXNSZXF1ZXN0GhUuc3lub2QuU3RhdHVzUmVzcG9uc2USSgoNQ2hhbmdlTWVtYmVycxIbLnN5bm9kLkNoYW5nZU1lbWJlcnNSZXF1ZXN0Ghwuc3lub2QuQ2hhbmdlTWVtYmVyc1Jlc3BvbnNlEjsKCEhhbmRvdmVyEhYuc3lub2QuSGFuZG92ZXJSZXF1ZXN0Ghcuc3lub2QuSGFuZG92ZXJSZXNwb25zZRIzCgZCYWNrdXASFC5zeW5vZC5CYWNrdXBSZXF1ZXN0GhEuc3lub2QuQmFja3VwUGFydDABYgZwcm90bzM");
+  fileDesc("CgthZG1pbi5wcm90bxIFc3lub2QiHgoNU3RhdHVzUmVxdWVzdBINCgVwcm9iZRgBIAEoCCL0BwoOU3RhdHVzUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoCRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIVCg1wYXhvc19hZGRyZXNzGAMgASgJEhIKCnJlcGxpY2FfaWQYBCABKAQSEgoKY2x1c3Rlcl9pZBgFIAEoCRIMCgRyb2xlGAYgASgJEg4KBmJhbGxvdBgHIAEoCRITCgtjb29yZGluYXRvchgIIAEoCRIUCgxkZWNpZGVkX3Nsb3QYCSABKAQSFAoMYXBwbGllZF9zbG90GAogASgEEgsKA2xhZxgLIAEoBBIMCgRsaXZlGAwgAygJEhwKBnZvdGVycxgNIAMoCzIMLnN5bm9kLlZvdGVyEhAKCHJldmlzaW9uGA4gASgEEhoKEmNvbXBhY3RlZF9yZXZpc2lvbhgPIAEoBBIMCgRrZXlzGBAgASgEEhIKCmRhdGFfYnl0ZXMYESABKAQSEwoLcXVvdGFfYnl0ZXMYEiABKAQSDAoEZnVsbBghIAEoCBIOCgZmZW5jZWQYKSABKAgSEgoKZGlza19ieXRlcxgTIAEoBBIUCgxtZW1vcnlfYnl0ZXMYFCABKAQSEQoJdXB0aW1lX21zGBUgASgEEhAKCGRhdGFfZGlyGBYgASgJEg8KB2Jsb2NrZWQYFyABKAkSEAoId2FybmluZ3MYGCADKAkSFQoNc25hcHNob3Rfc2xvdBgZIAEoBBISCgpzdGF0ZV9oYXNoGBogASgJEh4KB21lbWJlcnMYGyADKAsyDS5zeW5vZC5NZW1iZXISDAoEYm9vdBgcIAEoBBIRCglmYWlsX3JhdGUYHSABKAESKwoNY29uZmlndXJhdGlvbhgeIAEoCzIULnN5bm9kLkNvbmZpZ3VyYXRpb24SFwoPcmVtb3ZlX2FmdGVyX21zGB8gASgEEhEKCWJyZWFrYWJsZRggIAEoCBIOCgZxdW9ydW0YIiABKAkSEgoKZGl2ZXJnZW5jZRgjIAEoCRINCgVsZXZlbBgkIAEoDRIRCglsZXZlbF9tYXgYJSABKA0SGwoTc2VjcmV0X2ZpbmdlcnByaW50cxgmIAMoCRIRCgl0b2tlbl9rZXkYJyABKAkSEgoFc3R1Y2sYKiABKAlIAIgBARIxCgZhY2Nlc3MYKyADKAsyIS5zeW5vZC5TdGF0dXNSZXNwb25zZS5BY2Nlc3NFbnRyeRIYChBjbHVzdGVyX3NldHRpbmdzGCwgAygJEhIKCm1pbl92b3RlcnMYLSABKA0aLQoLQWNjZXNzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIICgZfc3R1Y2tKBAgoECkidAoNQ29uZmlndXJhdGlvbhINCgVlcG9jaBgBIAEoBBIMCgRzbG90GAIgASgEEhEKCXRpZV9icmVhaxgDIAEoBBIUCgdzZXR0bGVkGAQgASgISACIAQESEQoJdW5zZXR0bGVkGAUgAygEQgoKCF9zZXR0bGVkIkAKBVZvdGVyEhIKCnJlcGxpY2FfaWQYASABKAQSFQoNcGF4b3NfYWRkcmVzcxgCIAEoCRIMCgRsaXZlGAMgASgIIpwCCgZNZW1iZXISEgoKcmVwbGljYV9pZBgBIAEoBBIVCg1wYXhvc19hZGRyZXNzGAIgASgJEhYKDmNsaWVudF9hZGRyZXNzGAMgASgJEgwKBGtpbmQYBCABKAkSEQoJZWxlY3RhYmxlGAUgASgIEgwKBGxpdmUYBiABKAgSEAoDbGFnGAcgASgESACIAQESDAoEZGlzaxgIIAEoCRIMCgRuYW1lGAkgASgJEg8KB3ZlcnNpb24YCiABKAkSEQoJbGV2ZWxfbWF4GAsgASgNEhwKFGNvb3JkaW5hdG9yX3ByaW9yaXR5GAwgASgNEg8KB2Fic2VuY2UYDSABKAkSFwoPYW5zd2VyZWRfbGF0ZWx5GA4gASgIQgYKBF9sYWciKwoGVGFyZ2V0EhIKCmNsdXN0ZXJfaWQYASABKAkSDQoFZXBvY2gYAiABKAQitgEKFENoYW5nZU1lbWJlcnNSZXF1ZXN0EhEKB3Byb21vdGUYASABKARIABIQCgZyZW1vdmUYAiABKARIABIYCg5tb3ZlX3RpZV9icmVhaxgDIAEoBEgAEhUKC3JhaXNlX2xldmVsGAUgASgESAASDgoEbW92ZRgGIAEoBEgAEh0KBnRhcmdldBgEIAEoCzINLnN5bm9kLlRhcmdldBIPCgdhZGRyZXNzGAcgASgJQggKBmNoYW5nZSIlChVDaGFuZ2VNZW1iZXJzUmVzcG9uc2USDAoEc2xvdBgBIAEoBCJDCg9IYW5kb3ZlclJlcXVlc3QSEQoJc3VjY2Vzc29yGAEgASgJEh0KBnRhcmdldBgCIAEoCzINLnN5bm9kLlRhcmdldCInChBIYW5kb3ZlclJlc3BvbnNlEhMKC2Nvb3JkaW5hdG9yGAEgASgJIlIKDUJhY2t1cFJlcXVlc3QSDwoHd2FpdF9tcxgBIAEoBBIdCgZ0YXJnZXQYAiABKAsyDS5zeW5vZC5UYXJnZXQSEQoJbGV2ZWxfbWF4GAMgASgNIlQKCkJhY2t1cFBhcnQSDgoEZmlsZRgEIAEoDEgAEigKCGZpbGVfZW5kGAUgASgLMhQuc3lub2QuQmFja3VwRmlsZUVuZEgAQgYKBHBhcnRKBAgBEAQiLQoNQmFja3VwRmlsZUVuZBIMCgRzbG90GAEgASgEEg4KBnNoYTI1NhgCIAEoDDL8AQoFQWRtaW4SNQoGU3RhdHVzEhQuc3lub2QuU3RhdHVzUmVxdWVzdBoVLnN5bm9kLlN0YXR1c1Jlc3BvbnNlEkoKDUNoYW5nZU1lbWJlcnMSGy5zeW5vZC5DaGFuZ2VNZW1iZXJzUmVxdWVzdBocLnN5bm9kLkNoYW5nZU1lbWJlcnNSZXNwb25zZRI7CghIYW5kb3ZlchIWLnN5bm9kLkhhbmRvdmVyUmVxdWVzdBoXLnN5bm9kLkhhbmRvdmVyUmVzcG9uc2USMwoGQmFja3VwEhQuc3lub2QuQmFja3VwUmVxdWVzdBoRLnN5bm9kLkJhY2t1cFBhcnQwAWIGcHJvdG8z");
 
 /**
  * @generated from message synod.StatusRequest
@@ -250,7 +250,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
   breakable: boolean;
 
   /**
-   * This server's quorum policy: "majority" or "shrinking". Empty from a server of version 0.1, which has only "shrinking".
+   * This server's quorum policy: "majority" or "shrinking".
    *
    * @generated from field: string quorum = 34;
    */
@@ -264,7 +264,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
   divergence: string;
 
   /**
-   * The cluster's level as this server knows it, and the newest that its build knows. 0 from a server of version 0.1, which knows only 9.
+   * The cluster's level as this server knows it, and the newest that its build knows.
    *
    * @generated from field: uint32 level = 36;
    */
@@ -288,13 +288,6 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
    * @generated from field: string token_key = 39;
    */
   tokenKey: string;
-
-  /**
-   * Whether the store is in the folder `member` of data_dir, where releases up to 0.2.0 do not look for it.
-   *
-   * @generated from field: bool store_in_member = 40;
-   */
-  storeInMember: boolean;
 
   /**
    * Why this voter takes no write although a quorum answers it; empty if it does. Absent if it has not tried: without `probe`, while it
@@ -688,8 +681,7 @@ export type BackupRequest = Message<"synod.BackupRequest"> & {
   target?: Target | undefined;
 
   /**
-   * The newest level whose format the caller can write. A cluster above it sends a finished file: `file` parts, then `file_end`.
-   * 0, as from versions 0.1 and 0.2: the head states the lowest level that holds the data.
+   * Set it to 1 for servers up to 0.8.0, which otherwise send other parts than those below. Later ones ignore it.
    *
    * @generated from field: uint32 level_max = 3;
    */
@@ -712,29 +704,7 @@ export type BackupPart = Message<"synod.BackupPart"> & {
    */
   part: {
     /**
-     * @generated from field: synod.BackupHead head = 1;
-     */
-    value: BackupHead;
-    case: "head";
-  } | {
-    /**
-     * The chunks of a snapshot, in order; at most 1 MiB each.
-     *
-     * @generated from field: bytes chunk = 2;
-     */
-    value: Uint8Array;
-    case: "chunk";
-  } | {
-    /**
-     * The last part: without it the stream broke.
-     *
-     * @generated from field: synod.BackupEnd end = 3;
-     */
-    value: BackupEnd;
-    case: "end";
-  } | {
-    /**
-     * The next bytes of a finished file.
+     * The next bytes of the backup file.
      *
      * @generated from field: bytes file = 4;
      */
@@ -742,7 +712,7 @@ export type BackupPart = Message<"synod.BackupPart"> & {
     case: "file";
   } | {
     /**
-     * The last part after those.
+     * The last part: without it the stream broke.
      *
      * @generated from field: synod.BackupFileEnd file_end = 5;
      */
@@ -783,90 +753,6 @@ export type BackupFileEnd = Message<"synod.BackupFileEnd"> & {
  */
 export const BackupFileEndSchema: GenMessage<BackupFileEnd> = /*@__PURE__*/
   messageDesc(file_admin, 12);
-
-/**
- * @generated from message synod.BackupHead
- */
-export type BackupHead = Message<"synod.BackupHead"> & {
-  /**
-   * The cluster's id, as in Status, and the number of its lineage.
-   *
-   * @generated from field: string cluster_id = 1;
-   */
-  clusterId: string;
-
-  /**
-   * @generated from field: uint64 lineage = 2;
-   */
-  lineage: bigint;
-
-  /**
-   * The state is that after `slot`, at `revision`.
-   *
-   * @generated from field: uint64 slot = 3;
-   */
-  slot: bigint;
-
-  /**
-   * @generated from field: uint64 revision = 4;
-   */
-  revision: bigint;
-
-  /**
-   * Hashes of 16 hex digits: of the log up to the slot, and of the state.
-   *
-   * @generated from field: string chain = 5;
-   */
-  chain: string;
-
-  /**
-   * @generated from field: string state_hash = 6;
-   */
-  stateHash: string;
-
-  /**
-   * The members at that slot, as the log encodes them.
-   *
-   * @generated from field: bytes configuration = 7;
-   */
-  configuration: Uint8Array;
-};
-
-/**
- * Describes the message synod.BackupHead.
- * Use `create(BackupHeadSchema)` to create a new message.
- */
-export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
-  messageDesc(file_admin, 13);
-
-/**
- * @generated from message synod.BackupEnd
- */
-export type BackupEnd = Message<"synod.BackupEnd"> & {
-  /**
-   * How many chunks came, the bytes in them, and the hash over all of them in order.
-   *
-   * @generated from field: uint64 chunks = 1;
-   */
-  chunks: bigint;
-
-  /**
-   * @generated from field: uint64 bytes = 2;
-   */
-  bytes: bigint;
-
-  /**
-   * @generated from field: string hash = 3;
-   */
-  hash: string;
-};
-
-/**
- * Describes the message synod.BackupEnd.
- * Use `create(BackupEndSchema)` to create a new message.
- */
-export const BackupEndSchema: GenMessage<BackupEnd> = /*@__PURE__*/
-  messageDesc(file_admin, 14);
 
 /**
  * @generated from service synod.Admin

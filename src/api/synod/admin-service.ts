@@ -14,11 +14,10 @@ import { Admin, type StatusResponse, StatusResponseSchema } from "../gen/admin_p
 import { cold, type Rpc } from "../rpc/rpc.js";
 import type { Who } from "../rpc/who.js";
 
-/** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`, `isInMember`: see StatusResponse. */
+/** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`: see StatusResponse. */
 export type ProcessFacts = {
   readonly memoryBytes: () => number;
   readonly isBreakable: boolean;
-  readonly isInMember?: boolean | undefined;
   readonly proofs?: Proofs | undefined;
 };
 
@@ -82,7 +81,7 @@ function countsAsRoot(who: Who): boolean {
   return who.identity.proof === "secret" || (who.id !== NOBODY && who.lack(checkRoot) === undefined);
 }
 
-function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember, proofs }: ProcessFacts, isRoot: boolean): StatusResponse {
+function responseOf(status: ServerStatus, { memoryBytes, isBreakable, proofs }: ProcessFacts, isRoot: boolean): StatusResponse {
   const { replica, store } = status;
   const founded = replica.role !== "founding";
   return create(StatusResponseSchema, {
@@ -110,7 +109,6 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
     memoryBytes: BigInt(memoryBytes()),
     uptimeMs: BigInt(status.uptimeMs),
     dataDir: status.dataDir,
-    storeInMember: isInMember === true,
     blocked: status.blocked ?? "",
     warnings: [...status.warnings, ...(proofs?.warnings(isRoot) ?? [])],
     secretFingerprints: [...(proofs?.secretFingerprints() ?? [])],

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { ZERO_HASH } from "../../base/hash64.js";
+import { utf8Encode } from "../../base/utf8.js";
 import { revision } from "../../core/kv/model.js";
 import type { ReadWaiter } from "../../core/server/requests/reads.js";
 import { StoreError } from "../../core/server/terms/store-error.js";
@@ -19,7 +20,7 @@ import { address, clusterId, diskId, formatClusterId, slot } from "../../paxos/t
 import { BackupPartSchema, BackupRequestSchema, type TargetSchema } from "../gen/admin_pb.js";
 import { type BackupServer, BackupStreams } from "../rpc/long/backup-streams.js";
 import { handlersOf } from "../testing/handlers.js";
-import { backupService } from "./backup-service.js";
+import { type BackupSource, backupService } from "./backup-service.js";
 
 const STALL_MS = 150;
 /** Longer than any backup here takes. */
@@ -70,17 +71,14 @@ class FakeServer implements BackupServer {
     assert.fail("a backup of synod.Admin asks a quorum");
   }
 
-  openBackup(): ReturnType<BackupServer["openBackup"]> {
+  openBackup(): BackupSource {
     this.opened++;
     let turns = 0;
     const fake = this;
     return {
       base: { index: slot(7), chain: ZERO_HASH, stateHash: ZERO_HASH, configuration: CONFIGURATION },
       revision: revision(9),
-      clusterId: CLUSTER,
-      levelMin: 9,
       pin: { reader: undefined, release: () => {} },
-      lineage: { number: 2, random: 3n },
       get done() {
         return turns === 2 * fake.chunks;
       },
@@ -90,11 +88,10 @@ class FakeServer implements BackupServer {
           return undefined;
         }
         fake.handedOut++;
-        return Uint8Array.of(turns / 2);
+        return utf8Encode(`chunk ${turns / 2}`);
       },
-      end: () => ({ chunks: fake.chunks, bytes: fake.chunks, hash: ZERO_HASH }),
-      fileHead: () => assert.fail(),
-      fileEnd: () => assert.fail(),
+      fileHead: () => utf8Encode("head"),
+      fileEnd: () => utf8Encode("tail"),
       close: () => {
         fake.closed++;
       },
@@ -141,7 +138,7 @@ class FakeStream implements ServerStream {
     }
     this.room--;
     const { part } = fromBinary(BackupPartSchema, message);
-    this.parts.push(part.case === "chunk" ? `chunk ${part.value[0]}` : `${part.case}`);
+    this.parts.push(part.case === "file" ? Buffer.from(part.value).toString() : `${part.case}`);
     return true;
   }
 
@@ -188,7 +185,7 @@ function pass(ms: number): void {
   }
 }
 
-test("a head, the chunks in order, an end; nothing is opened before the read is answered", () => {
+test("the file in order, then its checksum; nothing is opened before the read is answered", () => {
   const server = new FakeServer(3);
   const stream = new FakeStream();
   handlerOf(server)(stream);
@@ -197,7 +194,7 @@ test("a head, the chunks in order, an end; nothing is opened before the read is 
   assert.equal(server.reads[0]?.deadline, 1_000_000);
   server.reads[0]?.answer();
   pass(MANY_MS);
-  assert.deepEqual(stream.parts, ["head", "chunk 1", "chunk 2", "chunk 3", "end"]);
+  assert.deepEqual(stream.parts, ["head", "chunk 1", "chunk 2", "chunk 3", "tail", "fileEnd"]);
   assert.deepEqual([stream.status, server.closed], [GRPC_STATUS.OK, 1]);
 });
 
@@ -264,14 +261,14 @@ for (const next of ["the client reads on", "memory runs short", "another backup 
 
 test("the end waits for room as well, and is said once", () => {
   const server = new FakeServer(1);
-  const stream = new FakeStream(2);
+  const stream = new FakeStream(3);
   handlerOf(server)(stream);
   server.reads[0]?.answer();
   pass(STALL_MS / 2);
-  assert.deepEqual([stream.parts, stream.status], [["head", "chunk 1"], null]);
+  assert.deepEqual([stream.parts, stream.status], [["head", "chunk 1", "tail"], null]);
   stream.take(1);
   pass(MANY_MS);
-  assert.deepEqual([stream.parts, stream.status], [["head", "chunk 1", "end"], GRPC_STATUS.OK]);
+  assert.deepEqual([stream.parts, stream.status], [["head", "chunk 1", "tail", "fileEnd"], GRPC_STATUS.OK]);
 });
 
 test("one at a time; a client that goes away, or a read that fails, makes room for the next", () => {

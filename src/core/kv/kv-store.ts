@@ -86,8 +86,6 @@ export interface ReadView {
   readonly slot: number;
   readonly revision: Revision;
   readonly stateHash: Hash64;
-  /** The lowest level whose releases can read the chunks. */
-  readonly levelMin: number;
   /** Works for about `units` microseconds. Returns a chunk of at most SNAPSHOT_CHUNK_BYTES if one is full; the next call overwrites it. */
   next(units: number): Uint8Array | undefined;
   /** The last chunk was handed out. */
@@ -339,11 +337,8 @@ export interface KvStore {
   stats(): KvStats;
   /** Counts of keys, transactions and leases since this store was opened. Differs between replicas. */
   readonly done: Readonly<Record<"puts" | "deletes" | "txns" | "leasesGranted" | "leasesEnded", number>>;
-  /**
-   * A consistent view of the applied state that streams while writes go on. Not while a batch is under way.
-   * Without beats, releases before level 11 can read it, and all its leases have their full time.
-   */
-  openReadView(withBeats?: boolean): ReadView;
+  /** A consistent view of the applied state that streams while writes go on. Not while a batch is under way. */
+  openReadView(): ReadView;
   /** Not while a batch is under way. */
   openHistoryImage(): HistoryImage;
 }

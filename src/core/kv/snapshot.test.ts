@@ -18,6 +18,8 @@ import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run, runIn } from "
 /** The part of a header on leases, in a store without any: two small numbers and one of 64 bits. */
 const LEASE_FIELDS_BYTES = 10;
 const QUOTA_FIELDS_BYTES = 2;
+/** What the header holds on users, alarms, beats and the fence, in a store without them. */
+const LATER_FIELDS_BYTES = 6;
 
 function churn(store: KvStore, seed: number, count: number): void {
   const prng = seedPrng(seed);
@@ -156,7 +158,7 @@ test("a snapshot of format 1, from before sessions had secrets", () => {
   const older = Buffer.from(chunk);
   older[11] = 1;
   const headerEnd = older.indexOf(store.stateHash()) + store.stateHash().length;
-  const session = headerEnd + LEASE_FIELDS_BYTES + QUOTA_FIELDS_BYTES; // its record: tag, number, the secret's length
+  const session = headerEnd + LEASE_FIELDS_BYTES + QUOTA_FIELDS_BYTES + LATER_FIELDS_BYTES; // its record: tag, number, the secret's length
   assert.deepEqual([...older.subarray(session, session + 3)], [RECORD_TAG.session, 1, 0]);
   const restored = restoreFrom([
     Buffer.concat([older.subarray(0, headerEnd), older.subarray(session, session + 2), older.subarray(session + 3)]),

@@ -372,7 +372,7 @@ export class Store implements KvStore {
     this.mvcc.fitTo(memoryBytes);
   }
 
-  stateHash(withBeats = true): Hash64 {
+  stateHash(): Hash64 {
     assert(!this.busy, "the state between the slices of a batch has no hash");
     const { mvcc, sessions, hasher } = this;
     const { quota, auth } = this.context;
@@ -387,7 +387,7 @@ export class Store implements KvStore {
       hasher.word(high).word(low).number(count).number(leases.takeOvers);
       hasher.word(Number(BigInt.asUintN(32, leases.office))).word(Number(BigInt.asUintN(32, leases.office >> 32n)));
     }
-    if (withBeats && leases.beats > 0) {
+    if (leases.beats > 0) {
       hasher.number(leases.beats).word(leases.stamps.high).word(leases.stamps.low);
     }
     if (!quota.countsHistory) {
@@ -430,10 +430,10 @@ export class Store implements KvStore {
     return this.mvcc.done;
   }
 
-  openReadView(withBeats = true): ReadView {
+  openReadView(): ReadView {
     assert(!this.busy, "a view is of the state between batches");
     const { mvcc, sessions, quota, auth } = this.context;
-    return new SnapshotView({ mvcc, sessions, slot: this.applied, quota, auth, withBeats, stateHash: this.stateHash(withBeats) });
+    return new SnapshotView({ mvcc, sessions, slot: this.applied, quota, auth, stateHash: this.stateHash() });
   }
 
   openHistoryImage(): HistoryImage {

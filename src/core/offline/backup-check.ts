@@ -18,12 +18,12 @@ export type CheckOptions = Pick<OpenOptions, "onProgress"> & { readonly memoryBy
 /** A server may run on this machine, and must not be starved by a second copy of its state. */
 const SHARE_OF_FREE_MEMORY = 1 / 2;
 
-export const NEWER = "The backup has a newer format, and was not loaded. To verify or restore it, use the version of the servers.";
+const NEWER = "The backup has a newer format, and was not loaded. To verify or restore it, use the version of the servers.";
 
 /** Rejects with a StorageFailure. A file that does not load is kept under another name: it may be the only copy. */
 export async function checkSaved(fileSystem: FileSystem, path: string, saved: Saved, options: CheckOptions): Promise<Checked> {
   try {
-    const obstacle = saved.isNewer === true ? NEWER : await aboutBackup(path, () => obstacleTo(fileSystem, path, saved, options));
+    const obstacle = await aboutBackup(path, () => obstacleTo(fileSystem, path, saved, options));
     if (obstacle !== null) {
       return { depth: "checksums", warnings: [obstacle] };
     }
@@ -51,7 +51,7 @@ async function obstacleTo(fileSystem: FileSystem, path: string, saved: Saved, { 
       break;
     }
   } catch (error) {
-    if (error instanceof SnapshotNewer) {
+    if (error instanceof SnapshotNewer || (error instanceof StorageFailure && error.kind === "newer-format")) {
       return NEWER;
     }
     throw error;

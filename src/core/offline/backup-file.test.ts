@@ -4,10 +4,13 @@
  */
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { chainHash, hashBytes, ZERO_HASH } from "../../base/hash64.js";
+import { crc32c } from "../../base/crc32c.js";
+import { hashBytes } from "../../base/hash64.js";
+import { LEVEL_MAX } from "../../base/levels.js";
 import { SLOW } from "../../base/testing/run-settings.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { atLevel, levelOf } from "../../paxos/terms/configuration.js";
@@ -18,18 +21,19 @@ import { NO_SESSION } from "../kv/model.js";
 import { BatchBuilder } from "../kv/operations/batch.js";
 import { encodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
-import { DEAF } from "../kv/testing/kit.js";
+import { chunksOf, DEAF } from "../kv/testing/kit.js";
 import { idOf, manage, permit, storeWith } from "../kv/testing/users.js";
 import type { FileSystem } from "../ports/file.js";
 import { loadStore } from "../server/lifecycle/load-store.js";
 import { takeOrigin } from "../server/lifecycle/origin.js";
 import { applyEntries } from "../server/start/replay.js";
 import { writeAt } from "../storage/directory/layout.js";
-import { hashChunk } from "../storage/snapshots/snapshot-file.js";
+import { FORMAT_VERSION } from "../storage/limits.js";
+import { encodeEnd, encodeHead, hashChunks, placeOf, SNAPSHOT_HEAD_BYTES } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
 import { checkSaved } from "./backup-check.js";
 import { openBackup, restoreBackup } from "./backup-file.js";
-import { type BackupParts, streamBackup } from "./backup-stream.js";
+import { type BackupPart, streamBackup } from "./backup-stream.js";
 import { restoreFounder } from "./restored-founder.js";
 
 const FILE = "/backups/b";
@@ -45,34 +49,37 @@ function store(keys: number): Store {
   return made;
 }
 
-/** The parts that a server would send. */
-function partsOf(of: KvStore, configuration = CONFIGURATION): readonly BackupParts[] {
+/** The parts that a server would send. `change` may alter a chunk before its checksums are taken. */
+function partsOf(of: KvStore, configuration = CONFIGURATION, change = (_chunk: Uint8Array): void => {}): readonly BackupPart[] {
   const view = of.openReadView();
   const base = { index: slot(view.slot), chain: hashBytes(utf8Encode("chain")), stateHash: view.stateHash, configuration };
-  const chunks: Uint8Array[] = [];
-  while (!view.done) {
-    const chunk = view.next(100_000)?.slice();
-    if (chunk !== undefined) {
-      chunks.push(chunk);
-    }
-  }
-  const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-  const hash = chunks.reduce((sum, chunk) => chainHash(sum, hashChunk(chunk)), ZERO_HASH);
+  const chunks = chunksOf(view);
+  let bytes = 0;
+  const places = chunks.map((chunk) => {
+    change(chunk);
+    bytes += chunk.length;
+    return placeOf(chunk, SNAPSHOT_HEAD_BYTES + bytes - chunk.length);
+  });
+  const meta = { ...base, chunks: chunks.length, bytes, hash: hashChunks(places.map(({ hash }) => hash)) };
+  return partsOfFile([encodeHead(), ...chunks, encodeEnd({ meta, chunks: places }, SNAPSHOT_HEAD_BYTES + bytes)], view.slot);
+}
+
+function partsOfFile(pieces: readonly Uint8Array[], index: number): readonly BackupPart[] {
+  const sha256 = createHash("sha256").update(Buffer.concat(pieces)).digest();
   return [
-    { kind: "head", base },
-    ...chunks.map((chunk): BackupParts => ({ kind: "chunk", bytes: chunk })),
-    { kind: "end", chunks: chunks.length, bytes, hash },
+    ...pieces.map((value) => ({ part: { case: "file", value } }) as const),
+    { part: { case: "fileEnd", value: { slot: BigInt(index), sha256 } } },
   ];
 }
 
-async function* streamOf(parts: readonly BackupParts[], failure?: Error): AsyncGenerator<BackupParts> {
+async function* streamOf(parts: readonly BackupPart[], failure?: Error): AsyncGenerator<BackupPart> {
   yield* parts;
   if (failure !== undefined) {
     throw failure;
   }
 }
 
-async function writeBackup(fileSystem: FileSystem, path: string, parts: AsyncIterable<BackupParts>) {
+async function writeBackup(fileSystem: FileSystem, path: string, parts: AsyncIterable<BackupPart>) {
   const file = await fileSystem.open(path, { mode: "create", durable: false });
   return await streamBackup(async (bytes) => writeAt(file, await file.size(), bytes), parts).finally(() => file.close());
 }
@@ -97,8 +104,8 @@ test("a backup is read back, and starts a cluster with the same state at a later
     const { fileSystem } = tools(disk);
     const written = await writeBackup(fileSystem, FILE, streamOf(partsOf(of)));
     assert.equal(written.index, keys);
-    const { meta, store: opened } = await openBackup(fileSystem, FILE);
-    assert.deepEqual([meta, opened.stats().keys, opened.revision], [written, keys, keys + 1]);
+    const { meta, bytes, store: opened } = await openBackup(fileSystem, FILE);
+    assert.deepEqual([meta?.index, bytes, opened.stats().keys, opened.revision], [keys, written.bytes, keys, keys + 1]);
 
     const restored = await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
     const { storage } = await openWorld(disk, 1, { directory: "/new" });
@@ -118,18 +125,22 @@ test("a backup is read back, and starts a cluster with the same state at a later
   }
 });
 
-test("a restored cluster has the level of its backup, and its directory the format of that level", async () => {
-  for (const [level, format] of [
-    [9, 7],
-    [10, 8],
+test("a restore makes the newest level, and a directory of its format, whatever the level of the backup", async () => {
+  for (const [level, keys] of [
+    [9, 0],
+    [9, 3],
+    [10, 3],
+    [12, 3],
   ] as const) {
-    const disk = newDisk();
-    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store(3), atLevel(CONFIGURATION, level))));
-    await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
-    const file = await disk.fileSystem().open("/new/synod-format", { mode: "read", durable: false });
-    assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${format}\n`);
-    const { storage } = await openWorld(disk, 1, { directory: "/new" });
-    assert.equal(levelOf(storage.durable.trimmedConfiguration ?? CONFIGURATION), level);
+    for (const restore of [restoreBackup, restoreFounder]) {
+      const disk = newDisk();
+      await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store(keys), atLevel(CONFIGURATION, level))));
+      await restore({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS, founders: [ADDRESS] });
+      const file = await disk.fileSystem().open("/new/synod-format", { mode: "read", durable: false });
+      assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${FORMAT_VERSION}\n`);
+      const { storage } = await openWorld(disk, 1, { directory: "/new" });
+      assert.equal(levelOf(storage.durable.trimmedConfiguration ?? CONFIGURATION), LEVEL_MAX);
+    }
   }
 });
 
@@ -202,17 +213,15 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
 });
 
 test("a stream that is not whole gives no file that opens", async () => {
-  const parts = partsOf(store(3));
-  const [head, chunk, end] = parts as [BackupParts, BackupParts, BackupParts];
-  assert.ok(end.kind === "end");
-  const broken: ReadonlyArray<readonly [AsyncIterable<BackupParts>, RegExp]> = [
+  const [head, chunk, tail, end] = partsOf(store(3)) as [BackupPart, BackupPart, BackupPart, BackupPart];
+  const broken: ReadonlyArray<readonly [AsyncIterable<BackupPart>, RegExp]> = [
     [streamOf([]), /ended before the backup was complete/],
-    [streamOf([head, chunk]), /ended before the backup was complete/],
-    [streamOf([head, chunk], new Error("connection lost")), /connection lost/],
-    [streamOf([chunk, end]), /a part that does not belong here/],
-    [streamOf([head, head]), /a part that does not belong here/],
-    [streamOf([head, end]), /was corrupted in transit/],
-    [streamOf([head, chunk, { ...end, hash: hashBytes(Uint8Array.of(1)) }]), /was corrupted in transit/],
+    [streamOf([head, chunk, tail]), /ended before the backup was complete/],
+    [streamOf([head, chunk, tail], new Error("connection lost")), /connection lost/],
+    [streamOf([head, chunk, tail, { part: { case: undefined } }, end]), /a part that this version does not know/],
+    [streamOf([end]), /was corrupted in transit/],
+    [streamOf([head, tail, end]), /was corrupted in transit/],
+    [streamOf([chunk, head, tail, end]), /was corrupted in transit/],
   ];
   for (const [stream, expected] of broken) {
     const disk = newDisk();
@@ -252,7 +261,7 @@ test("a restore on every member ends all tokens, also without a bump", async () 
 });
 
 test("a saved backup is verified only by loading it; one that does not load loses its name", async () => {
-  const save = async (parts: readonly BackupParts[], memoryBytesFree: number) => {
+  const save = async (parts: readonly BackupPart[], memoryBytesFree: number) => {
     const { fileSystem } = tools(newDisk());
     const saved = await writeBackup(fileSystem, FILE, streamOf(parts));
     const outcome = await checkSaved(fileSystem, FILE, saved, { memoryBytesFree }).then(
@@ -262,13 +271,15 @@ test("a saved backup is verified only by loading it; one that does not load lose
     return `${await fileSystem.list("/backups")}: ${outcome}`;
   };
   /** The parts of a server that changes one byte of its state before it takes the checksums. */
-  const changed = (text: string, offset: number): readonly BackupParts[] => {
-    const [head, chunk] = partsOf(store(3));
-    assert.ok(head !== undefined && chunk?.kind === "chunk");
-    const { bytes } = chunk;
-    bytes[Buffer.from(bytes).indexOf(text) + offset] = 100;
-    return [head, chunk, { kind: "end", chunks: 1, bytes: bytes.length, hash: chainHash(ZERO_HASH, hashChunk(bytes)) }];
-  };
+  const changed = (text: string, offset: number): readonly BackupPart[] =>
+    partsOf(store(3), CONFIGURATION, (chunk) => {
+      chunk[Buffer.from(chunk).indexOf(text) + offset] = 100;
+    });
+  /** A file whose tail names a later format. */
+  const newer = Buffer.concat(partsOf(store(3)).flatMap(({ part }) => (part.case === "file" ? [part.value] : [])));
+  newer.writeUInt32LE(FORMAT_VERSION + 100, newer.length - 12);
+  newer.writeUInt32LE(crc32c(newer, newer.length - 32, newer.length - 8), newer.length - 8);
+  assert.match(await save(partsOfFile([newer], 3), 2 ** 30), /^b: checksums: The backup has a newer format/);
   assert.equal(await save(partsOf(store(3)), 2 ** 30), "b: verified");
   assert.match(await save(partsOf(store(3)), 2 ** 20), /^b: checksums: The backup was not loaded: .* half of the free memory/);
   assert.match(await save(changed("synod-kv", 8), 2 ** 30), /^b: checksums: The backup has a newer format/);

@@ -254,8 +254,8 @@ export class Server {
   }
 
   /** Opens the current state for streaming. If called from `ReadWaiter.answer`, it includes every write acknowledged before that read. */
-  openBackup(withBeats = true): Backup {
-    return new Backup(this.store, this.parts.replica, withBeats);
+  openBackup(): Backup {
+    return new Backup(this.store, this.parts.replica);
   }
 
   // --- the cluster --------------------------------------------------------------------------------------------------

@@ -177,7 +177,7 @@ test("a backup holds the first hash of root's password only while that is the pa
     while (!backup.done) {
       parts.push(backup.next(1e9) ?? new Uint8Array());
     }
-    const file = Buffer.concat([...parts, backup.fileEnd(1)]);
+    const file = Buffer.concat([...parts, backup.fileEnd()]);
     return ["first", "second"].map((hash) => file.includes(hash));
   };
   deepEqual(hashesInBackup(), [true, false]);

@@ -28,8 +28,6 @@ export type Disk = {
   readonly memoryLimit: MemoryLimit;
   /** The Paxos address of the server that wrote it; null if it holds no data yet. */
   readonly owner: string | null;
-  /** Whether the store is in the folder `member`. */
-  readonly isInMember?: boolean;
   /** Sets the listener for a failure of the disk, and calls it at once if the disk has failed already. */
   onFailure(listener: (failure: StorageFailure) => void): void;
 };
@@ -50,7 +48,7 @@ export async function openDisk(config: ServerConfig, fileSystem: FileSystem, onP
       () => [],
       (error: Error) => [`etcd could start on ${dataDir} with an empty store: ${error.message}.`],
     );
-    return withWarnings({ ...disk, isInMember: store !== dataDir }, [...notes, ...unguarded]);
+    return withWarnings(disk, [...notes, ...unguarded]);
   } catch (error) {
     throw failureOf(error, dataDir, "open the data directory");
   }

@@ -2,19 +2,14 @@
 import { lstatSync } from "node:fs";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
-import type { BackupPart } from "../../api/gen/admin_pb.js";
-import { ByteReader } from "../../base/bytes.js";
 import { codeOf, isError } from "../../base/errors.js";
-import { hash64 } from "../../base/hash64.js";
-import { type Checked, type CheckOptions, checkSaved, NEWER } from "../../core/offline/backup-check.js";
-import { BackupBroken, type BackupParts, type Saved, streamBackup } from "../../core/offline/backup-stream.js";
+import { type Checked, type CheckOptions, checkSaved } from "../../core/offline/backup-check.js";
+import { type BackupPart, type Saved, streamBackup } from "../../core/offline/backup-stream.js";
 import type { File } from "../../core/ports/file.js";
 import { writeAt } from "../../core/storage/directory/layout.js";
 import { SNAPSHOT_SYNC_BYTES } from "../../core/storage/limits.js";
 import { failureOf, isForbidden, StorageFailure } from "../../core/storage/storage-failure.js";
 import { freeMemoryBytes } from "../../grpc/machine-memory.js";
-import { readConfiguration } from "../../paxos/terms/configuration.js";
-import { slot as slotOf } from "../../paxos/terms/ids.js";
 import { writeWhole } from "../../terminal/output/whole-file.js";
 import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
 
@@ -29,14 +24,13 @@ export async function saveBackup(
   watching: CommandFilesOptions & Partial<CheckOptions> = {},
 ): Promise<Saved & Checked> {
   if (typeof to !== "string") {
-    const saved = await streamBackup(to, understood(parts));
-    return { ...saved, depth: "checksums", warnings: saved.isNewer === true ? [NEWER] : [] };
+    return { ...(await streamBackup(to, parts)), depth: "checksums", warnings: [] };
   }
   const files = new CommandFiles(watching);
   let result: (Saved & Checked) | undefined;
   const write = async (draft: string): Promise<void> => {
     const file = await files.open(draft, { mode: "create", durable: false });
-    const saved = await fill(file, to, understood(parts)).finally(() => file.close());
+    const saved = await fill(file, to, parts).finally(() => file.close());
     result = { ...saved, ...(await checkSaved(files, draft, saved, { memoryBytesFree: freeMemoryBytes(), ...watching })) };
   };
   try {
@@ -51,7 +45,7 @@ export async function saveBackup(
 }
 
 /** Syncs in steps, because a server's log may share the disk. Then reads all back. */
-async function fill(file: File, path: string, parts: AsyncIterable<BackupParts>): Promise<Saved> {
+async function fill(file: File, path: string, parts: AsyncIterable<BackupPart>): Promise<Saved> {
   let [size, synced, written, read] = [0, 0, 0, 0];
   const append = async (bytes: Uint8Array): Promise<void> => {
     await writeAt(file, size, bytes);
@@ -81,36 +75,4 @@ function unwritable(cause: Error, path: string): StorageFailure {
   }
   const remedy = isClosed ? "Check the path, and whether this user may use it." : "Check the path.";
   return new StorageFailure("foreign", finding, { path: dirname(path), remedy, cause });
-}
-
-async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<BackupParts> {
-  for await (const { part } of parts) {
-    switch (part.case) {
-      case "head": {
-        const { slot, chain, stateHash, configuration } = part.value;
-        const base = {
-          index: slotOf(Number(slot)),
-          chain: hash64(chain),
-          stateHash: hash64(stateHash),
-          configuration: readConfiguration(new ByteReader(configuration)),
-        };
-        yield { kind: "head", base };
-        break;
-      }
-      case "chunk":
-        yield { kind: "chunk", bytes: part.value };
-        break;
-      case "end":
-        yield { kind: "end", chunks: Number(part.value.chunks), bytes: Number(part.value.bytes), hash: hash64(part.value.hash) };
-        break;
-      case "file":
-        yield { kind: "file", bytes: part.value };
-        break;
-      case "fileEnd":
-        yield { kind: "fileEnd", index: Number(part.value.slot), sha256: part.value.sha256 };
-        break;
-      default:
-        throw new BackupBroken("The server sent a part that this version does not know.");
-    }
-  }
 }

@@ -10,7 +10,6 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { Admin, type BackupPart, type StatusResponse, type TargetSchema } from "../../api/gen/admin_pb.js";
-import { LEVEL_MAX } from "../../base/levels.js";
 import type { RequestOptions } from "../../client/api.js";
 import { hasServerCode, isHandshakeRefused } from "../../client/calls/call-error.js";
 import { Caller } from "../../client/calls/caller.js";
@@ -114,11 +113,11 @@ export class AdminClient {
     return coordinator;
   }
 
-  /** The whole store as of one slot, after every acknowledged write: a head, chunks, an end. `timeoutMs` is for each part. */
-  async *backup(options: OperatorRequestOptions = {}, levelMax = LEVEL_MAX): AsyncGenerator<BackupPart, void> {
+  /** The whole store as of one slot, after every acknowledged write: a file in parts, and its checksum. `timeoutMs` is for each part. */
+  async *backup(options: OperatorRequestOptions = {}): AsyncGenerator<BackupPart, void> {
     const waitMs = options.timeoutMs ?? this.caller.settings.timeoutMs;
     const { first, rest } = await this.operate(options, async (caller, target) => {
-      const request = { waitMs: BigInt(Math.ceil(waitMs)), target, levelMax };
+      const request = { waitMs: BigInt(Math.ceil(waitMs)), target, levelMax: 1 };
       const parts = streamFromAny(caller, methodOf(Admin.method.backup), request, { ...options, silenceMs: waitMs + ANSWER_MS });
       return { first: await parts.next(), rest: parts };
     });

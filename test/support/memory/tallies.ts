@@ -116,20 +116,20 @@ export function snapshotFileInJson(): Tally {
   };
 }
 
-/** Expects Synod's backup, whose last part states the bytes of its chunks. */
+/** Expects Synod's backup, whose last part states the checksum of the others. */
 export function backupParts(): Tally {
-  let bytes = 0;
-  let statedBytes: number | undefined;
+  const checksum = createHash("sha256");
+  let lack: string | undefined = "the end of a backup";
   return {
     take(message) {
       const { part } = fromBinary(BackupPartSchema, message);
-      if (part.case === "chunk") {
-        bytes += part.value.length;
-      } else if (part.case === "end") {
-        statedBytes = Number(part.value.bytes);
+      if (part.case === "file") {
+        checksum.update(part.value);
+      } else if (part.case === "fileEnd") {
+        lack = checksum.digest().equals(part.value.sha256) ? undefined : "a backup that matches its checksum";
       }
       return undefined;
     },
-    lack: () => (bytes === statedBytes ? undefined : `${bytes} bytes of a backup that states ${statedBytes ?? "no end"}`),
+    lack: () => lack,
   };
 }

@@ -1,10 +1,6 @@
-/**
- * Snapshot of etcd's Maintenance service. Its blobs add up to a file and its SHA-256. From level 10 on the file has etcd's format.
- * Before that it has Synod's, which the release that the cluster may be rolled back to can restore.
- */
+/** Snapshot of etcd's Maintenance service. Its blobs add up to a file in etcd's format, and its SHA-256. */
 
 import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { rulesOf } from "../../../base/levels.js";
 import { sha256 } from "../../../base/native.js";
 import { exportStore } from "../../../core/etcd-file/export.js";
 import type { HistoryImage } from "../../../core/kv/kv-store.js";
@@ -15,7 +11,7 @@ import { Maintenance, SnapshotResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.js";
 import { deadlineOf } from "../../rpc/calls.js";
 import { type CallOptions, serverStream } from "../../rpc/handlers.js";
-import { type BackupSource, type BackupStreams, chunksOf, type Messages, type OpenBackup } from "../../rpc/long/backup-streams.js";
+import type { BackupStreams, Messages, OpenBackup } from "../../rpc/long/backup-streams.js";
 import { encode } from "../../rpc/messages.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";
 import { ofStoreError } from "../../rpc/terms/etcd-errors.js";
@@ -24,8 +20,6 @@ import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { ETCD_VERSION } from "./maintenance-service.js";
 
-/** etcd's clients refuse a file unless its size without the checksum is a multiple of this. */
-const SECTOR_BYTES = 512;
 /** While the file is measured, an empty blob after this many slices tells the client that the server is alive. */
 const SILENT_STEPS_MAX = 64;
 
@@ -44,9 +38,6 @@ export function snapshotService(
 ): readonly Rpc[] {
   const { server, config, backups } = options;
   const open = (): OpenBackup => {
-    if (!rulesOf(server.replicaStatus().level).hasEtcdSnapshots) {
-      return backups.open((backup) => responsesOf(inSynodFormat(backup), backup.revision, server));
-    }
     const view = server.store.openHistoryImage();
     return { view, messages: responsesOf(inEtcdFormat(view), view.revision, server) };
   };
@@ -65,21 +56,14 @@ export function snapshotService(
 
 /** Judges by the state that is about to be copied: a user may have been added since the call passed the gate. */
 function refusalOf(who: Who, server: SnapshotBackend, adminFrom: AdminFrom): Failure | undefined {
-  const secrets = server.store.auth.isEnabled ? undefined : secretsIn(server);
-  const refusal = secrets === undefined ? undefined : refusalOfSecrets(secrets, who.caller, adminFrom);
+  const { isEnabled, users } = server.store.auth;
+  const hasOpenSecrets = !isEnabled && users.size > 0;
+  const refusal = hasOpenSecrets ? refusalOfSecrets("the password hashes of its users", who.caller, adminFrom) : undefined;
   if (refusal === undefined) {
     return who.check();
   }
   who.record(refusal.message);
   return { status: refusal.status, text: refusal.message, trailers: refusal.trailers };
-}
-
-/** What a snapshot holds that no other call shows. */
-function secretsIn(server: SnapshotBackend): string | undefined {
-  if (!rulesOf(server.replicaStatus().level).hasEtcdSnapshots) {
-    return "the secrets of its sessions, until `synod upgrade finish`";
-  }
-  return server.store.auth.users.size > 0 ? "the password hashes of its users" : undefined;
 }
 
 /** `bytesLeft` is what follows of the file; undefined if that is not known yet. */
@@ -100,12 +84,6 @@ function* responsesOf(blobs: Blobs, revision: Revision, server: SnapshotBackend)
     yield blob && encode(SnapshotResponseSchema, { ...fields, blob: blob.bytes, remainingBytes: BigInt(left) });
   }
   yield encode(SnapshotResponseSchema, { ...fields, blob: checksum.digest() });
-}
-
-function* inSynodFormat(backup: BackupSource): Blobs {
-  yield { bytes: backup.fileHead() };
-  yield* chunksOf(backup, (bytes) => ({ bytes }));
-  yield { bytes: backup.fileEnd(SECTOR_BYTES), bytesLeft: 0 };
 }
 
 function* inEtcdFormat(image: HistoryImage): Blobs {

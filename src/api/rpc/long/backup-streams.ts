@@ -4,7 +4,6 @@
  * is ended once it is in the way of another or of writes. Any other is ended only as the last resort of a server that is short of memory.
  */
 
-import { LONG_SLICE_UNITS } from "../../../base/slices.js";
 import type { KvStore } from "../../../core/kv/kv-store.js";
 import type { TimerHandle } from "../../../core/ports/clock.js";
 import type { ReadWaiter } from "../../../core/server/requests/reads.js";
@@ -29,12 +28,9 @@ const STALL_POLL_MS = 1000;
 const STALLED = "The backup was aborted: its client stopped reading";
 const ABORTED = "The backup was aborted.";
 
-/** The public part of a Backup. */
-export type BackupSource = Pick<Backup, keyof Backup>;
 /** The part of a server that backups use. */
 export type BackupServer = Pick<Server, "read" | "readStale" | "clock" | "nowMicros"> & {
   readonly store: Pick<KvStore, "busy">;
-  openBackup(withBeats: boolean): BackupSource;
   expectGarbage?(): void;
   readonly isShortOfMemory?: boolean;
 };
@@ -53,14 +49,6 @@ export type BackupOrder = Wait & {
   readonly ofFailure: (error: StoreError) => ApiError & { readonly trailers?: Metadata };
 };
 
-/** The chunks of a backup, each in a message. */
-export function* chunksOf<T>(backup: BackupSource, messageOf: (chunk: Uint8Array) => T): Generator<T | undefined, void> {
-  while (!backup.done) {
-    const chunk = backup.next(LONG_SLICE_UNITS);
-    yield chunk && messageOf(chunk);
-  }
-}
-
 /** The backups of one server. */
 export class BackupStreams {
   readonly server: BackupServer;
@@ -72,12 +60,6 @@ export class BackupStreams {
   constructor(server: BackupServer, stallMs: number = STALL_MS) {
     this.server = server;
     this.stallMs = stallMs;
-  }
-
-  /** The state in Synod's format. */
-  open(messagesOf: (backup: BackupSource) => Messages, withBeats = true): OpenBackup {
-    const view = this.server.openBackup(withBeats);
-    return { view, messages: messagesOf(view) };
   }
 
   /** Sends a backup on `stream` and ends it. */

@@ -1,5 +1,5 @@
 /** Beats and the ages of leases in the state machine: what changes them, and that hashes and snapshots hold them. */
-import { deepEqual, equal, notEqual, throws } from "node:assert/strict";
+import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { present } from "../../../base/assert.js";
 import { MalformedBytes } from "../../../base/bytes.js";
@@ -47,14 +47,6 @@ test("a snapshot has the ages of its moment, whatever happens while it is writte
   const view = store.openReadView();
   after([renew(1n), beat(4), renew(1n), { kind: "revokeLease", lease: leaseId(2n) }], store);
   const copy = restoreFrom(chunksOf(view));
-  deepEqual([agesOf(copy), copy.leases.beats, copy.stateHash(), view.levelMin], [[3, 2], 3, view.stateHash, LEVEL]);
+  deepEqual([agesOf(copy), copy.leases.beats, copy.stateHash()], [[3, 2], 3, view.stateHash]);
   equal(restoreFrom(chunksOf(store.openReadView())).stateHash(), store.stateHash());
-});
-
-test("a snapshot for an older release leaves the beats out", () => {
-  const store = after([grant(1n), beat(1), grant(2n), beat(2)]);
-  const view = store.openReadView(false);
-  const copy = restoreFrom(chunksOf(view));
-  deepEqual([agesOf(copy), copy.stateHash(), view.levelMin], [[0, 0], view.stateHash, 9]);
-  notEqual(copy.stateHash(), store.stateHash());
 });

@@ -39,7 +39,7 @@ test("each write is refused and changes nothing until the lift, also after a sna
     { kind: "endLease", lease, grantSlot: 1, takeOvers: 1 },
   ];
   for (const write of writes) {
-    for (const store of [fenced(), ...[true, false].map((withBeats) => restoreFrom(chunksOf(fenced().openReadView(withBeats))))]) {
+    for (const store of [fenced(), restoreFrom(chunksOf(fenced().openReadView()))]) {
       const hash = store.stateHash();
       deepEqual([outcomeOf(store, write), store.stateHash()], ["fenced", hash], write.kind);
       run(store, LIFT, LEVEL);
@@ -65,7 +65,7 @@ test("a change of NOSPACE leaves the fence, and a new cluster's jump of revision
   equal(put(store, "b", "").kind, "put");
 });
 
-test("the command and its snapshot need level 12", () => {
-  deepEqual([levelOfCommand(RAISE), fenced().openReadView().levelMin], [LEVEL, LEVEL]);
+test("the command needs level 12", () => {
+  equal(levelOfCommand(RAISE), LEVEL);
   throws(() => run(Store.empty(), RAISE, LEVEL - 1), /at level 11/);
 });

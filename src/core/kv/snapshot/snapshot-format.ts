@@ -16,13 +16,13 @@ export const SECRETS_VERSION = 2;
 export const LEASES_VERSION = 3;
 /** The first version whose quota may count only live bytes. */
 export const LIVE_QUOTA_VERSION = 4;
-/** The first version with users. A state that never had any is written in the version before, which level 9 reads. */
+/** The first version with users. */
 export const USERS_VERSION = 5;
-/** The first version with alarms. It is written only while one is raised. */
+/** The first version with alarms. */
 export const ALARMS_VERSION = 6;
-/** The first version with beats and the ages of leases. It is written only once there was a beat. */
+/** The first version with beats and the ages of leases. */
 export const BEATS_VERSION = 7;
-/** The first version with the fence. It is written only while that stands. */
+/** The first version with the fence. */
 export const FENCE_VERSION = 8;
 
 /** First byte of a chunk. */

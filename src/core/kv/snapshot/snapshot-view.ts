@@ -6,7 +6,6 @@
 import { assert } from "../../../base/assert.js";
 import { ByteWriter } from "../../../base/bytes.js";
 import type { Hash64 } from "../../../base/hash64.js";
-import { LEVEL_MAX, lowestLevel } from "../../../base/levels.js";
 import type { AuthTable } from "../auth/auth-table.js";
 import { type AuthItem, writeItem } from "../auth/codec.js";
 import { IndexCursor } from "../index/index-cursor.js";
@@ -21,14 +20,11 @@ import type { Mvcc } from "../versions/mvcc.js";
 import { NumberTable } from "../versions/number-table.js";
 import { NO_ROW, type Row, TOMBSTONE } from "../versions/versions.js";
 import {
-  ALARMS_VERSION,
-  BEATS_VERSION,
   CHUNK_KIND,
   EVENTS_PER_RECORD,
-  FENCE_VERSION,
   RECORD_TAG,
   SNAPSHOT_MAGIC,
-  USERS_VERSION,
+  SNAPSHOT_VERSION,
   VERSION_FIELDS_BYTES,
   VERSION_FLAG,
 } from "./snapshot-format.js";
@@ -40,7 +36,6 @@ export type ViewSource = {
   readonly slot: number;
   readonly quota: Quota;
   readonly auth: AuthTable;
-  readonly withBeats: boolean;
   readonly stateHash: Hash64;
 };
 
@@ -77,7 +72,6 @@ export class SnapshotView implements ReadView {
   private readonly eventEnd: number;
   private readonly image: SessionImage;
   private readonly leases: LeaseImage;
-  readonly levelMin: number;
   private readonly hasUsers: boolean;
   private readonly hasBeats: boolean;
   private readonly authItems: Iterable<AuthItem>;
@@ -101,17 +95,7 @@ export class SnapshotView implements ReadView {
     this.image = sessions.openImage();
     this.leases = mvcc.leases.openImage();
     this.hasUsers = !source.auth.isUnused;
-    const hasAlarms = source.quota.alarms.length > 0;
-    this.hasBeats = source.withBeats && this.leases.beats > 0;
-    const { hasUsers, hasBeats } = this;
-    this.levelMin =
-      lowestLevel(
-        (rules) =>
-          (rules.hasUsers || !hasUsers) &&
-          (rules.hasAlarms || !hasAlarms) &&
-          (rules.hasBeats || !hasBeats) &&
-          (rules.hasFence || !source.quota.isFenced),
-      ) ?? LEVEL_MAX;
+    this.hasBeats = this.leases.beats > 0;
     this.authItems = source.auth.items();
     this.pin = mvcc.pin(mvcc.compactedRevision);
     this.writer.u8(CHUNK_KIND.records);
@@ -149,31 +133,19 @@ export class SnapshotView implements ReadView {
 
   private writeHeader(): void {
     const { mvcc, sessions, slot, quota, auth, stateHash } = this.source;
-    const usual = this.hasUsers ? USERS_VERSION : USERS_VERSION - 1;
-    const unfenced = this.hasBeats ? BEATS_VERSION : quota.alarms.length > 0 ? ALARMS_VERSION : usual;
-    const version = quota.isFenced ? FENCE_VERSION : unfenced;
-    this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(version);
+    this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(SNAPSHOT_VERSION);
     this.writer.varint(slot).varint(mvcc.visibleRevision).varint(mvcc.compactedRevision);
     this.writer.varint(quota.bytes).varint(sessions.nextId);
     this.writer.varint(this.image.ids.length).varint(mvcc.retained.count).varint(mvcc.retained.bytes);
     this.writer.varint(this.eventEnd - this.eventFrom).text(stateHash);
     this.writer.varint(this.leases.size).varint(mvcc.leases.takeOvers).big64(mvcc.leases.office);
     this.writer.u8(quota.countsHistory ? 1 : 0).varint(quota.wantedBytes);
-    if (version >= USERS_VERSION) {
-      this.writer.boolean(auth.isEnabled).varint(auth.revision).varint(auth.nextUser);
+    this.writer.boolean(auth.isEnabled).varint(auth.revision).varint(auth.nextUser);
+    this.writer.u8(quota.alarms.length);
+    for (const member of quota.alarms) {
+      this.writer.big64(member);
     }
-    if (version >= ALARMS_VERSION) {
-      this.writer.u8(quota.alarms.length);
-      for (const member of quota.alarms) {
-        this.writer.big64(member);
-      }
-    }
-    if (version >= BEATS_VERSION) {
-      this.writer.varint(this.hasBeats ? this.leases.beats : 0);
-    }
-    if (version >= FENCE_VERSION) {
-      this.writer.boolean(quota.isFenced);
-    }
+    this.writer.varint(this.leases.beats).boolean(quota.isFenced);
   }
 
   private *run(): Chunks {

@@ -9,7 +9,7 @@ import { BatchBuilder } from "../operations/batch.js";
 import { type Command, encodeCommand } from "../operations/command.js";
 import { Store } from "../store.js";
 import { bytes, chunksOf, DEAF } from "../testing/kit.js";
-import { SnapshotFailure, SnapshotTorn } from "./snapshot-format.js";
+import { SNAPSHOT_MAGIC, SnapshotFailure, SnapshotTorn } from "./snapshot-format.js";
 import { TornSessions } from "./torn-sessions.js";
 
 function batch(session: number, seq: number, firstUnacked: number, command: Command): Uint8Array {
@@ -41,8 +41,14 @@ function load(restore: Restore, chunks: readonly Uint8Array[]): KvStore {
   return restore.finish();
 }
 
+/** The header as 0.2.0 wrote it, in version 4: without its last six bytes, on users, alarms, beats and the fence. */
+function inVersion4([header = EMPTY_BYTES, ...rest]: readonly Uint8Array[]): readonly Uint8Array[] {
+  const versionAt = Buffer.from(header).indexOf(SNAPSHOT_MAGIC) + SNAPSHOT_MAGIC.length;
+  return [header.slice(0, -6).with(versionAt, 4), ...rest];
+}
+
 const original = apply(Store.empty(), BEFORE);
-const sound = chunksOf(original.openReadView());
+const sound = inVersion4(chunksOf(original.openReadView()));
 const later = chunksOf(apply(original, AFTER).openReadView());
 const spliced = sound.map((chunk, i) => (i === 1 || i === 2 ? (later[i] as Uint8Array) : chunk));
 
