@@ -6,7 +6,8 @@
 import { MalformedBytes } from "../../base/bytes.js";
 import { codeOf, isError } from "../../base/errors.js";
 import type { Hash64 } from "../../base/hash64.js";
-import { atLevel, type Configuration, genesisConfiguration, levelOf } from "../../paxos/terms/configuration.js";
+import { LEVEL_MAX } from "../../base/levels.js";
+import { atLevel, type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.js";
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { isBolt } from "../etcd-file/bolt-reader.js";
@@ -31,8 +32,6 @@ export type OpenedBackup = Marks & {
   readonly store: KvStore;
   /** The store's state hash. It is the same wherever this file is opened. */
   readonly hash: Hash64;
-  /** The level of a cluster that begins with it. */
-  readonly level: number;
   /** Null for a file of etcd's. */
   readonly meta: SnapshotMeta | null;
   /** The size of the file. */
@@ -45,9 +44,6 @@ export type OpenedBackup = Marks & {
 const REMEDY_BACKUP = "Use another backup; a damaged one cannot be restored.";
 const REMEDY_PATH = "Check the path.";
 const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
-
-/** The level of a cluster that begins with a file of etcd's: the first with users, or with beats if leases have used up some time. */
-const importLevel = ({ leases }: KvStore): number => (leases.beats > 0 ? 11 : 10);
 
 /** Texts for the error codes that mean a wrong path rather than a bad disk. */
 const NO_FILE: Readonly<Record<string, string>> = {
@@ -64,7 +60,7 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
       const bytes = await file.size();
       if (await isBolt((position, length) => file.read(position, length))) {
         const { store, ...found } = await openEtcdSnapshot(file, options);
-        return { kind: "etcd", store, hash: store.stateHash(), level: importLevel(store), meta: null, bytes, ...found };
+        return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, ...found };
       }
       const meta = await readMeta(file, path);
       const torn = new TornSessions();
@@ -78,7 +74,6 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
         kind: "synod",
         store,
         hash,
-        level: levelOf(meta.configuration),
         meta,
         bytes,
         isVerified,
@@ -178,7 +173,7 @@ export async function restoreBackup(
   await createDirectory({ ...options, directory: to }, async (disk) => {
     const isEmpty = store.appliedSlot === SLOT_ZERO; // the backup of a store without writes needs no snapshot, only its origin
     const origin = isEmpty ? backup.meta?.configuration.origin : undefined;
-    const first = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), backup.level);
+    const first = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), LEVEL_MAX);
     const configuration = { ...first, ...(origin && { origin }) };
     return recordsOfNewLife({
       clusterId: id,

@@ -35,14 +35,14 @@ async function restore(bytes: Uint8Array, options: OpenOptions = {}): Promise<st
   disk.inode("/saved/db").write(0, bytes, true);
   const tools = { fileSystem, clock: new TestClock(), random: seededRandom(1), segmentBytes: SMALL_SEGMENT };
   try {
-    const { store, level, warnings } = await restoreBackup({
+    const { store, warnings } = await restoreBackup({
       ...tools,
       ...options,
       path: "/saved/db",
       to: "/new",
       address: address("a:1"),
     });
-    assert.deepEqual([store.stats().keys, level], [2, 10]);
+    assert.equal(store.stats().keys, 2);
     return `taken. ${warnings.join(" ")}`;
   } catch (error) {
     assert.throws(() => disk.directoryOf("/new"), "nothing is made of it");

@@ -3,6 +3,7 @@
  * never on this machine: the founders compare its fingerprint.
  */
 import type { Hash64 } from "../../base/hash64.js";
+import { LEVEL_MAX } from "../../base/levels.js";
 import { foundersConfiguration, jumpingFingerprint } from "../../paxos/membership/restored.js";
 import { type Address, slot } from "../../paxos/terms/ids.js";
 import type { KvStore } from "../kv/kv-store.js";
@@ -50,7 +51,7 @@ const FENCED = "The snapshot was taken under a write fence, so its revisions and
 export async function restoreFounder(options: FounderOptions): Promise<RestoredFounder> {
   const { fileSystem, path, to, bump = 0 } = options;
   await refuseOccupied(fileSystem, to);
-  const { store, meta, level, isFenced, isBumped, warnings } = await openToRestore(fileSystem, path, options);
+  const { store, meta, isFenced, isBumped, warnings } = await openToRestore(fileSystem, path, options);
   if (bump > 0 && store.revision + bump > CLOCK_REVISION_MAX) {
     const remedy = `Bump it by at most ${Math.max(0, CLOCK_REVISION_MAX - store.revision)}.`;
     throw new StorageFailure("foreign", `its revision ${store.revision} cannot move forward by ${bump}`, { path, remedy });
@@ -60,7 +61,7 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
   const jumps = !isChosen && !isFenced;
   // Also without a bump, so that even an empty store has a slot for its snapshot.
   for (const entry of firstEntries(store, bump)) {
-    applyEntries(store, [entry], [level]);
+    applyEntries(store, [entry], [LEVEL_MAX]);
   }
   const state = { index: slot(store.appliedSlot), stateHash: store.stateHash() };
   const chain = restoredChain(state, store.revision, jumps);

@@ -4,7 +4,7 @@
  */
 import { present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
-import { ORIGIN_LEVEL } from "../../base/levels.js";
+import { LEVEL_MAX } from "../../base/levels.js";
 import { configurationBatch } from "../terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH, genesisConfiguration } from "../terms/configuration.js";
 import { type Address, type DiskId, SLOT_ZERO, slotAfter, UNASSIGNED } from "../terms/ids.js";
@@ -28,7 +28,7 @@ export function foundersConfiguration(list: readonly Address[], own: Address, di
     roster.find(({ address }) => address === own),
     "the founders include this server",
   );
-  return { ...first, roster, voters: [replica], tieBreak: replica, level: ORIGIN_LEVEL };
+  return { ...first, roster, voters: [replica], tieBreak: replica, level: LEVEL_MAX };
 }
 
 /** The fingerprint of a restored founder's state; undefined for an empty disk, and for a member's. */
