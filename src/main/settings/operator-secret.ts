@@ -28,7 +28,7 @@ export function openOperatorSecret(flags: Flags, environment: Environment): Oper
   }
   const named = flag ?? variable(environment, "SYNOD_SECRET_FILE");
   const where = flag === undefined ? "SYNOD_SECRET_FILE" : "--secret-file";
-  const path = named === undefined ? usualSecretFile() : readPath(named, where, warn);
+  const path = named === undefined ? usualSecretFile() : readPath(named, where);
   const shown = named === undefined ? `'${path}'` : `'${named}' (${where})`;
   let hasWarned = false;
   const admit = (content: string): string => {

@@ -28,7 +28,7 @@ export async function runCerts(flags: Flags): Promise<number> {
   if (days > DAYS_MAX) {
     throw badArgument(`--days is ${days}; expected at most ${DAYS_MAX}`, `--days ${DAYS_USUAL}`);
   }
-  const directory = readPath(textFlag(flags, "dir") ?? usualDirectory(), "--dir", (text) => process.stderr.write(`Warning: ${text}\n`));
+  const directory = readPath(textFlag(flags, "dir") ?? usualDirectory(), "--dir");
   const folder = new Folder(directory, new Date(Date.now() + days * DAY_MS));
   const isFirst = [SERVER_CA, CLIENT_CA].every((stem) => folder.read(`${stem}.crt`) === undefined);
   const named = listFlag(flags, "server").map(hostsOf);

@@ -54,8 +54,7 @@ export function readMember(request: Request): Member {
   const { flags, serverFlags, from, to, remembers } = request;
   const typed: Start = { flags: serverFlags, variables: variablesOf(process.env), workingDir: process.cwd() };
   const named = textFlag(flags, "dataDir");
-  const dataDir =
-    named === undefined ? readAs(from, withSettings(typed, from)).config.dataDir : resolve(readPath(named, "--data-dir", warn));
+  const dataDir = named === undefined ? readAs(from, withSettings(typed, from)).config.dataDir : resolve(readPath(named, "--data-dir"));
   const place = new Folders(dataDir, undefined);
   const server = serverWith([place.database, ...namesIn(place.store).map((name) => join(place.store, name))]);
   const running = server && readRunning(server, place, request);

@@ -38,7 +38,7 @@ import type { Peer, Roster, Task } from "./task.js";
 
 /** The directories of --from. */
 export function othersOf({ flags }: Member): readonly string[] {
-  return [flags["from"] ?? []].flat().map((path) => resolve(readPath(String(path), "--from", warn)));
+  return [flags["from"] ?? []].flat().map((path) => resolve(readPath(String(path), "--from")));
 }
 
 /** `step` is `check` or `copy`. */

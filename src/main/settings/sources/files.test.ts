@@ -1,4 +1,4 @@
-/** Files of settings as people and editors write them, and the stores that version 0.1.0 made where it misread one. */
+/** Files of settings as people and editors write them. */
 import { deepEqual, equal, match, throws } from "node:assert/strict";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -89,12 +89,11 @@ for (const [file, expected] of OWN_YAML) {
   });
 }
 
-test("doubtful files that started a server still do, with a warning", () => {
+test("doubtful files start a server, with a warning", () => {
   for (const [input, name, warning] of [
     [() => etcd("name: a\nname: b"), "b", /^f 2: name is given twice/],
     [() => own('{"name":"a",\n"name":"b"}'), "b", /^f 2: name is given twice/],
     [() => etcd("name: a\n---\nname: b"), "a", /^f 3: a second YAML document/],
-    [() => etcd("name: a: b"), "a: b", /^f 1: this is not valid YAML.*read line by line/],
     [() => own(latin1("name:'caf\xe9'")), "caf\ufffd", /^name \(f 1:6\) is not UTF-8/],
   ] as const) {
     const config = configOf(input());
@@ -110,30 +109,28 @@ test("~ is the home directory", () => {
   equal(configOf(own("data_dir:'~data'")).dataDir, "~data");
 });
 
-const MISREAD: ReadonlyArray<readonly [input: typeof etcd, file: string | Uint8Array, store: string]> = [
-  [etcd, "data-dir: ann's # Ann's disk\n", "ann's # Ann's disk"],
-  [etcd, "name: a\n---\nname: b\n", "b.etcd"],
-  [etcd, "name: a\ndata-dir: Null\n", "Null"],
-  [etcd, "# c\rdata-dir: d\r", "default.etcd"],
-  [etcd, latin1("data-dir: caf\xe9\n"), "caf\ufffd"],
-  [own, latin1("data_dir:'caf\xe9'"), "caf\ufffd"],
-  [own, "# c\rdata_dir:'d'\r", "synod-data/127.0.0.1_9000"],
-  [own, "data_dir:'~/data'", "~/data"],
+const AMBIGUOUS: ReadonlyArray<readonly [input: typeof etcd, file: string | Uint8Array, store: string, message: RegExp]> = [
+  [etcd, "data-dir: ann's # Ann's disk\n", "ann's # Ann's disk", /^f 1: .* holds a store.*\| data-dir: "ann's # Ann's disk"$/],
+  [etcd, "name: a\ndata-dir: Null\n", "Null", /^f 2: 'Null' holds a store.*\| data-dir: "Null"$/],
+  [etcd, "name: NULL\n", "NULL.etcd", /^f 1: 'NULL.etcd' holds a store/],
+  [etcd, latin1("data-dir: caf\xe9\n"), "caf\ufffd", /UTF-8/],
+  [own, "data_dir:'~/data'", "~/data", /means '.*home\/data', but '.*\/~\/data' exists/],
+  [own, "secret_file:'~/secret'", "~/secret", /means '.*home\/secret', but '.*\/~\/secret' exists/],
 ];
-for (const [input, file, store] of MISREAD) {
-  test(`a store at the misread path of ${JSON.stringify(file.toString())} stays in use, with a warning`, () => {
-    saved(join(store, "log"), "");
-    const { dataDir, warnings } = configOf(input(file));
-    equal(dataDir, store);
-    match(warnings.join(), /exists: .*move/);
+for (const [input, file, store, message] of AMBIGUOUS) {
+  test(`${JSON.stringify(file.toString())} is refused beside a store at its literal text`, () => {
+    saved(join(store, "synod-format"), "");
+    match(refusal(input(file)), message);
   });
 }
 
-test("so does a secret, but not an empty directory", () => {
-  mkdirSync("Null");
-  equal(configOf(etcd("data-dir: Null")).dataDir, "default.etcd");
-  saved("~/secret", "");
-  equal(configOf(own("secret_file:'~/secret'")).secretFile, join(process.cwd(), "~/secret"));
+test("a line that names its store is taken, and an empty directory does not count", () => {
+  saved("d/synod-format", "");
+  saved("Null/synod-format", "");
+  mkdirSync("~/data", { recursive: true });
+  for (const [file, dataDir] of Object.entries({ d: "d", "d # mine": "d", '"Null"': "Null", "~/data": join(home, "data") })) {
+    equal(configOf(etcd(`data-dir: ${file}\n`)).dataDir, dataDir);
+  }
 });
 
 const deep = (levels: number): string => `{"name":${"[".repeat(levels)}${"]".repeat(levels)}}`;
@@ -141,6 +138,8 @@ const REFUSED: ReadonlyArray<readonly [input: typeof etcd, file: string | Uint8A
   [etcd, "name: a\n---\nclient-cert-auth: true\n", /^f 3: a second YAML document/],
   [etcd, latin1("data-dir: caf\xe9\n"), /\(f 1: data-dir\) is not UTF-8/],
   [own, latin1("\ndata_dir:'caf\xe9'"), /\(f 2:10\) is not UTF-8/],
+  [etcd, "name: a: b", /^f 1: this is not valid YAML/],
+  [etcd, "client-transport-security:\n\tclient-cert-auth: true\n", /^f 2: this is not valid YAML/],
   [etcd, "name: a\n  data-dir: d\n", /^f 1: this is not valid YAML/],
   [etcd, "quota-backend-bytes: much", /\| quota-backend-bytes: 2147483648$/],
   [etcd, "client-transport-security:\n  client-cert-auth: maybe", /\| client-cert-auth: true$/],

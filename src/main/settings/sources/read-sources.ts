@@ -3,16 +3,14 @@
 import { present } from "../../../base/assert.js";
 import { type Environment, type Flags, textFlag, variable } from "../../../terminal/flags.js";
 import { decodeText } from "../../../terminal/input/decode.js";
-import { isInUse, readPath } from "../../../terminal/input/path.js";
+import { readPath } from "../../../terminal/input/path.js";
 import { strayAt } from "../../../terminal/output/text.js";
 import { checkLayers, emptyError } from "../closing.js";
 import { openFilesMax } from "../open-files.js";
 import { merge, type RawSettings, type RawValue } from "../raw-settings.js";
 import { SECRET_VARIABLE } from "../secret-file.js";
-import { showSettings } from "../server-config.js";
 import { settingNamed } from "../settings.js";
 import type { Discovery } from "./etcd/discovery.js";
-import { readFormerFile } from "./etcd/former-yaml.js";
 import type { Given, Value } from "./etcd/given.js";
 import { etcdTranslator } from "./etcd/translate.js";
 import { readConfigFile } from "./files.js";
@@ -39,16 +37,7 @@ export type Sources = {
 };
 
 type Warn = (sentence: string) => void;
-type Input = { readonly text: string | undefined; readonly flags: Flags; readonly environment: Environment };
 type YamlReaders = { readonly own: YamlReader; readonly etcd: (text: string, path: string, warn: Warn) => Given };
-/** A way from the bytes of files to their settings. */
-type Reading = { readonly decode: (bytes: Buffer, path: string) => string; readonly yaml: YamlReaders | undefined };
-
-/** How version 0.1.0 read files. */
-const FORMER: Reading = {
-  decode: (bytes) => bytes.toString(),
-  yaml: { own: (text, name) => fromText(text, "file", name), etcd: readFormerFile },
-};
 
 /** The sources of this process. Only a file of settings makes it load the YAML library. */
 export async function loadSources(text: string | undefined, flags: Flags): Promise<Sources> {
@@ -57,37 +46,13 @@ export async function loadSources(text: string | undefined, flags: Flags): Promi
   return readSources(text, flags, process.env, hasFile ? (await import("./yaml.js")).YAML_READERS : undefined);
 }
 
-/**
- * Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where a file cannot be read.
- * A server that has its store where version 0.1.0 misread its file keeps that reading: with the right one it would start empty.
- */
-export function readSources(text: string | undefined, flags: Flags, environment: Environment, yaml?: YamlReaders): Sources {
-  const files = new Map<string, Buffer>(); // each is read once, because it may be a pipe
-  const read = (reading: Reading): Sources => gather({ text, flags, environment }, reading, files);
-  const now = attempt(() => read({ decode: decodeText, yaml }));
-  const former = files.size === 0 ? now : attempt(() => read(FORMER));
-  const [store, dataDir] = former === now ? [] : [former, now].map(dataDirOf);
-  if (!(former instanceof Error) && store !== undefined && store !== dataDir && isInUse(store)) {
-    const change = now instanceof Error ? now.message : dataDir === undefined ? "a value is refused" : `the data directory is '${dataDir}'`;
-    const kept = `${[...files.keys()].join(" and ")} is read as version 0.1.0 misread it, because '${store}' exists`;
-    return { ...former, warnings: [...former.warnings, `${kept}: correct the file, or move the store. Read as written, ${change}`] };
-  }
-  if (now instanceof Error) {
-    throw now;
-  }
-  return now;
-}
-
-function gather({ text, flags, environment }: Input, reading: Reading, files: Map<string, Buffer>): Sources {
+/** Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where a file cannot be read. */
+export function readSources(text: string | undefined, flags: Flags, environment: Environment, readers?: YamlReaders): Sources {
   const fromVariables = fromEnvironment(environment);
   const warnings = new Set(fromVariables.warnings);
   const warn: Warn = (sentence) => void warnings.add(sentence);
-  const textAt = (path: string, where: string): string => {
-    const bytes = files.get(path) ?? readConfigFile(readPath(path, where, warn), where);
-    files.set(path, bytes);
-    return reading.decode(bytes, path);
-  };
-  const yaml = (): YamlReaders => present(reading.yaml, "a file of settings needs the YAML readers");
+  const textAt = (path: string, where: string): string => decodeText(readConfigFile(readPath(path, where), where), path);
+  const yaml = (): YamlReaders => present(readers, "a file of settings needs the YAML readers");
   const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromVariables.settings];
   const flag = textFlag(flags, "config");
   const path = flag ?? environment["SYNOD_CONFIG"];
@@ -130,7 +95,7 @@ function withPaths(settings: RawSettings, warn: Warn): RawSettings {
   const read = (name: string, raw: RawValue): RawValue => {
     const { value, origin } = raw;
     if (typeof value === "string" && settingNamed(name)?.kind === "path") {
-      return { ...raw, value: readPath(value, origin.where, warn) };
+      return { ...raw, value: readPath(value, origin.where) };
     }
     if (typeof value === "string" && strayAt(value) >= 0) {
       warn(`${name} (${origin.where}) is not UTF-8; U+FFFD replaces its other bytes`);
@@ -139,18 +104,4 @@ function withPaths(settings: RawSettings, warn: Warn): RawSettings {
     return raw;
   };
   return new Map(Array.from(settings, ([name, values]) => [name, values.map((raw) => read(name, raw))]));
-}
-
-/** Undefined if the settings are refused. */
-function dataDirOf(sources: Sources | Error): string | undefined {
-  const shown = sources instanceof Error ? [] : attempt(() => showSettings({ ...sources, workingDir: process.cwd() }));
-  return shown instanceof Error ? undefined : shown.find(({ setting }) => setting.name === "data_dir")?.value?.toString();
-}
-
-function attempt<T>(work: () => T): T | Error {
-  try {
-    return work();
-  } catch (error) {
-    return error instanceof Error ? error : new Error(String(error));
-  }
 }

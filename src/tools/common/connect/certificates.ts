@@ -6,7 +6,6 @@ import { decodeText } from "../../../terminal/input/decode.js";
 import { readInput } from "../../../terminal/input/file.js";
 import { readPath } from "../../../terminal/input/path.js";
 import { isRereadable } from "../../../terminal/input/rereadable.js";
-import { warn } from "../../../terminal/output/print.js";
 import type { Given, Lookup } from "./lookup.js";
 
 type Certificates = Pick<TlsOptions, "ca" | "cert" | "key">;
@@ -29,7 +28,7 @@ function openPem({ text, where }: Given): () => string {
       throw badArgument(`the file '${text}' (${where}) cannot be read: ${reasonOf(error)}`, "a file in PEM form that this user may read");
     }
   };
-  const path = attempt(() => readPath(text, where, warn));
+  const path = attempt(() => readPath(text, where));
   const read = (): string => attempt(() => decodeText(readInput(path, "certificates"), "the file"));
   const first = read();
   const reread = (): string => {

@@ -9,7 +9,6 @@ import { CliError, EXIT, refusal, renderError } from "../../../terminal/errors.j
 import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "../../../terminal/flags.js";
 import { startedWith } from "../../../terminal/inheritance.js";
 import { readPath } from "../../../terminal/input/path.js";
-import { warn } from "../../../terminal/output/print.js";
 import { guardStdout, writeStdout } from "../../../terminal/output/stdout.js";
 import { closeLostTerminals, ignoreStraySignals } from "../../../terminal/signals.js";
 import { systemAuthorities } from "../connect/system-authorities.js";
@@ -76,7 +75,7 @@ async function run(program: Program, words: readonly string[]): Promise<number> 
 /** Reads the arguments that name a file or directory as `readPath` does. */
 function withPaths(terms: Terms, args: readonly string[]): readonly string[] {
   const names = Object.keys(terms);
-  return args.map((text, at) => (/^.(file|dir|url)/.test(names[at] ?? names.at(-1) ?? "") ? readPath(text, "an argument", warn) : text));
+  return args.map((text, at) => (/^.(file|dir|url)/.test(names[at] ?? names.at(-1) ?? "") ? readPath(text, "an argument") : text));
 }
 
 /** The flags that name a file or directory, as `readPath` reads them. */
@@ -85,7 +84,7 @@ function pathFlags(terms: Terms, flags: Flags): Flags {
   return Object.fromEntries(
     given.map(({ name }) => {
       const value = flags[camelCase(name)];
-      const read = (text: unknown): string => readPath(String(text), `--${name}`, warn);
+      const read = (text: unknown): string => readPath(String(text), `--${name}`);
       return [camelCase(name), Array.isArray(value) ? value.map(read) : read(value)];
     }),
   );

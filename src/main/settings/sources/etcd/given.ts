@@ -119,11 +119,6 @@ function ruleOfUnknown(key: string, name: string): Rule {
   return { kind: "ignored", reason: guess === undefined ? reason : `${reason} (did you mean ${guess}?)` };
 }
 
-/** Whether all keys of a file are etcd's. */
-export function isAllKnown(file: Given): boolean {
-  return [...file.keys()].every((name) => FLAG_NAMED.has(name));
-}
-
 /** etcd reads YAML 1.1, where `no` is false and `1_000`, `1e3` and `01750` are the same number. Names and paths stay as written. */
 function typedText(text: string, { name, isSwitch }: EtcdFlag): string {
   if (isSwitch) {

@@ -1,7 +1,7 @@
 /** Reads a --config-file as etcd reads it. Import this file dynamically, since it loads the YAML library. */
+import { existsSync } from "node:fs";
 import { readYaml, type YamlEntry, YamlError } from "../../../../terminal/input/yaml.js";
 import { SettingError } from "../../raw-settings.js";
-import { readFormerFile } from "./former-yaml.js";
 import { etcdFile, type FileEntry, type Given, SECURITY_WORD } from "./given.js";
 
 export const NULL = /^(~|null|Null|NULL)$/;
@@ -18,24 +18,32 @@ export function readEtcdFile(text: string, path: string, warn: (sentence: string
       }
       warn(problem);
     }
+    for (const entry of entries.filter(({ keys }) => /^(name|data-dir)$/.test(keys.join()))) {
+      refuseLiteralStore(entry, text, path);
+    }
     // By custom, keys that begin with x- only hold anchors.
     return etcdFile(entries.filter(({ keys }) => !keys[0]?.startsWith("x-")).map(fileEntry), path, warn);
   } catch (error) {
     if (!(error instanceof YamlError)) {
       throw error;
     }
-    return lineByLine(text, path, `${path} ${error.line}: ${error.message}`, warn);
+    throw new SettingError(
+      `${path} ${error.line}: ${error.message}`,
+      "key: 'value' on each line; a file in Synod's own format goes to --config",
+    );
   }
 }
 
-/** Version 0.1.0 started from some files that are not valid YAML, such as those with a tab or uneven indentation. */
-function lineByLine(text: string, path: string, problem: string, warn: (sentence: string) => void): Given {
-  try {
-    const given = readFormerFile(text, path, warn);
-    warn(`${problem}; the file is read line by line, but etcd would refuse it`);
-    return given;
-  } catch {
-    throw new SettingError(problem, "key: 'value' on each line; a file in Synod's own format goes to --config");
+/** Throws `SettingError` if a store is named after the whole rest of the entry's line, such as `Null`, or a value and its comment. */
+function refuseLiteralStore({ line, value }: YamlEntry, text: string, path: string): void {
+  const [, key, literal = ""] = /^(name|data-dir): +(.*\S)/.exec(text.split("\n")[line - 1] ?? "") ?? [];
+  const isLiteral = "text" in value && value.text === literal && !NULL.test(literal);
+  const store = key === "name" ? `${literal}.etcd` : literal;
+  if (key !== undefined && !isLiteral && existsSync(`${store}/synod-format`)) {
+    throw new SettingError(
+      `${path} ${line}: '${store}' holds a store, but as YAML this line means another`,
+      `${key}: ${JSON.stringify(literal)}`,
+    );
   }
 }
 
