@@ -12,7 +12,7 @@ const AWAITS: ReadonlyArray<readonly [Message["kind"], Test]> = [
   ["promise", ({ candidate }) => candidate !== null],
   ["accepted", isProposing],
   ["nack", (state) => state.candidate !== null || isProposing(state)],
-  ["pong", ({ reads, election, isStopping }) => reads.rounds.length > 0 || election.preVote !== null || isStopping],
+  ["pong", ({ reads, election, stoppingSince }) => reads.rounds.length > 0 || election.preVote !== null || stoppingSince !== null],
   ["readIndexReply", ({ reads }) => [...reads.local.values()].some(({ index, askedOf }) => index === null && askedOf !== null)],
   ["catchUpReply", ({ catchUp }) => catchUp.asked !== null],
   ["snapshotOffer", ({ catchUp }) => catchUp.asked !== null || catchUp.receiving !== null],

@@ -75,7 +75,7 @@ export function depart(cluster: TranscriptCluster, judge: Judge, run: (command: 
   for (const name of names) {
     const { state } = cluster.server(name);
     const members = membersWithQuorum(runningIn(cluster));
-    const heirs = members.filter((other) => other !== state && isElectable(other) && !other.isStopping);
+    const heirs = members.filter((other) => other !== state && isElectable(other) && other.stoppingSince === null);
     if (departed.delete(name)) {
       run(`start ${name}`);
       demandService(cluster, judge, run);

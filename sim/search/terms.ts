@@ -104,7 +104,7 @@ export class Terms {
 
   /** Most servers that are down come back. Clean stops may follow, with restarts shortly before the later ones. */
   heal(): void {
-    this.run(...this.names().flatMap((name) => (this.schedule.stateOf(name)?.isStopping ? [`crash ${name}`] : [])));
+    this.run(...this.names().flatMap((name) => (this.schedule.stateOf(name)?.stoppingSince != null ? [`crash ${name}`] : [])));
     const down = this.names().filter((name) => this.schedule.stateOf(name) === null);
     this.run("pass", ...this.some(down, 0.8).map((name) => `start ${name}`));
     this.run(...this.some(this.names(), 0.1).map((name) => `crash ${name}`), "serve");

@@ -39,7 +39,6 @@ export function withdraw(state: ReplicaState, out: Outbox, forMs = Number.POSITI
 
 /** A Ping follows the announcement, to learn which voters go on (membership/stopping.ts). */
 export function announceStop(state: ReplicaState, out: Outbox): void {
-  state.isStopping = true;
   state.stoppingSince = state.now;
   withdraw(state, out);
   if (votes(state) && policyOf(state) !== "majority") {
@@ -88,9 +87,9 @@ function announce(state: ReplicaState, out: Outbox): void {
   const warning = priorityWarning(state);
   if (warning !== null) {
     notice(state, out, "warn", "priority", warning);
-  } else if (ownPriority(state) > 0 || (state.isStopping && hasPriorities(state))) {
+  } else if (ownPriority(state) > 0 || (state.stoppingSince !== null && hasPriorities(state))) {
     const [to, priority] = [peersAtLevel(state), claimedPriority(state)];
-    const isPaused = priority === 0 ? state.isStopping : now < preference.pausedUntil;
+    const isPaused = priority === 0 ? state.stoppingSince !== null : now < preference.pausedUntil;
     send(state, out, to, { kind: "priority", boot: state.durable.boot, priority, isPaused });
   }
 }

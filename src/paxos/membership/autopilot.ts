@@ -57,7 +57,7 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
   }
   if (policyOf(state) === "majority") {
     readmitOne(state, out);
-  } else if (state.isStopping) {
+  } else if (state.stoppingSince !== null) {
     // It may have been elected after its stop began, or have had no successor until now.
     if (!changeVotersForStop(state, out) && isNeeded(state) && hasSuccessor(state)) {
       beginHandover(state, out, { successor: null, asked: false });

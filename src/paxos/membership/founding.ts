@@ -18,7 +18,7 @@ import { kinshipOf } from "../terms/kinship.js";
 import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
 import { isNamed, notice, type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
-import { listDifference, peerWarnings, sorted } from "../views/explain.js";
+import { listDifference, onlyJoins, peerWarnings, sorted } from "../views/explain.js";
 import { HELLO_MS, isCalledWithOtherSecret, SILENT_MS } from "./hello-timing.js";
 import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
@@ -229,7 +229,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     if (hello == null || !isNew || listDifference(state, hello) !== null) {
       return;
     }
-    if (hello.highestRound > 0 || hello.restored !== restored || members.some(({ diskId }) => diskId === hello.diskId)) {
+    if (onlyJoins({ replica: UNASSIGNED, hello }) || hello.restored !== restored || members.some(({ diskId }) => diskId === hello.diskId)) {
       return; // `peerWarnings` names the difference
     }
     members.push({ address: listed, diskId: hello.diskId });

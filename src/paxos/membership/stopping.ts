@@ -23,13 +23,13 @@ type Census = Readonly<Record<"staying" | "stopping" | "lost", readonly ReplicaI
 
 /** Whether the voters that go on need this stopping one, to become a quorum or to learn that they are one. */
 export function isNeeded(state: ReplicaState): boolean {
-  const staying = state.isStopping ? censusOf(state)?.staying.filter((voter) => isConfirmed(state, voter)) : undefined;
+  const staying = state.stoppingSince !== null ? censusOf(state)?.staying.filter((voter) => isConfirmed(state, voter)) : undefined;
   return staying !== undefined && (hasOpenChange(state) || !staying.some((voter) => canGoOn(state, voter, staying)));
 }
 
 /** Whether this stop leaves observers running without any voter. */
 export function strandsObservers(state: ReplicaState): boolean {
-  return state.isStopping && standingsOf(state)?.staying.length === 0 && runningObservers(state).length > 0;
+  return state.stoppingSince !== null && standingsOf(state)?.staying.length === 0 && runningObservers(state).length > 0;
 }
 
 /** The voters of a change that is under way may need us, even if the present ones do not. */
@@ -58,15 +58,15 @@ function isConfirmed(state: ReplicaState, voter: ReplicaId): boolean {
   );
 }
 
-function hasAnsweredStop({ isStopping, stopPingSeq }: ReplicaState, peer: Peer): boolean {
-  return isStopping && peer.pongSeq >= stopPingSeq;
+function hasAnsweredStop({ stoppingSince, stopPingSeq }: ReplicaState, peer: Peer): boolean {
+  return stoppingSince !== null && peer.pongSeq >= stopPingSeq;
 }
 
 type StopChange = Extract<MembershipChange, { kind: "promote" | "suspend" | "moveTieBreak" }>;
 
 /** At a coordinator: the next change by which the voters that go on become a quorum. Null if none is due. */
 export function changeForStop(state: ReplicaState): StopChange | null {
-  const newest = Math.max(state.stoppingSince, ...otherVoters(state).map(({ stoppingSince }) => stoppingSince ?? NEVER));
+  const newest = Math.max(...[state, ...otherVoters(state)].map(({ stoppingSince }) => stoppingSince ?? NEVER));
   const census = newest === NEVER || state.now - newest < micros(TOGETHER_MS) ? null : censusOf(state);
   if (census === null || isEnough(state, census.staying)) {
     return null;
@@ -80,7 +80,7 @@ export function changeForStop(state: ReplicaState): StopChange | null {
     const lost = canShrink(state.options, currentConfiguration(state).voters.length) ? census.lost[0] : undefined;
     return lost === undefined ? { kind: "promote", replica: heir.replica } : { kind: "suspend", replica: lost };
   }
-  if (state.isStopping) {
+  if (state.stoppingSince !== null) {
     return null; // each change gives its proposer the tie-break, so the rest is left to a voter that goes on
   }
   // A stopping voter may have exited unnoticed, so the one that was heard last keeps its vote the longest.
@@ -133,7 +133,7 @@ function standingsOf(state: ReplicaState): Census | null {
 function standingOf(state: ReplicaState, voter: ReplicaId): keyof Census {
   const peer = peerOf(state, voter);
   const isSilent = peer !== undefined && !isHeard(state, peer);
-  const isStopping = voter === state.durable.replica ? state.isStopping : peer?.stoppingSince != null;
+  const isStopping = (voter === state.durable.replica ? state : peer)?.stoppingSince != null;
   // A voter is only cut off from us if another that goes on hears it (PROTOCOL §4.1).
   const isWitness = (other: Peer): boolean => other.stoppingSince === null && isLive(state, other) && other.hears.includes(voter);
   // One that falls silent during our stop may only pause, and is worth the rest of the wait.

@@ -350,10 +350,8 @@ export type ReplicaState = {
   /** How long a sync takes lately: candidates on slow disks are given time for theirs. */
   syncTime: Micros;
   spaceLow: boolean;
-  /** This server has announced a clean stop (membership/stopping.ts). */
-  isStopping: boolean;
-  /** When it announced that; NEVER before. */
-  stoppingSince: Micros;
+  /** When this server announced a clean stop (membership/stopping.ts); null if it has not. */
+  stoppingSince: Micros | null;
   /** The Ping that followed that announcement. */
   stopPingSeq: number;
   /** The last refusal of a caller that is not known. */
@@ -559,8 +557,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     unsyncedBytes: 0,
     syncTime: 0,
     spaceLow: false,
-    isStopping: false,
-    stoppingSince: NEVER,
+    stoppingSince: null,
     stopPingSeq: 0,
     refusal: null,
     isEager: false,

@@ -49,7 +49,7 @@ function diskDifference(state: ReplicaState, { address, replica, hello }: Peer):
 }
 
 /** Whether the peer is a new server that was told that its cluster exists. */
-export function onlyJoins({ replica, hello }: Peer): boolean {
+export function onlyJoins({ replica, hello }: Pick<Peer, "replica" | "hello">): boolean {
   return replica === UNASSIGNED && hello !== null && hello.highestRound > 0;
 }
 

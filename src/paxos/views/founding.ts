@@ -10,6 +10,10 @@ import type { ReplicaState } from "../terms/state.js";
 import { hasJustStarted, peersNow, refusalOf, remedyText, seemsDown } from "./absence.js";
 import { differencesOf, onlyJoins } from "./explain.js";
 
+/** For an empty server that only joins: what it does, and the way on. */
+export const AWAITS_DATA = "It waits for a member that has the data.";
+export const IF_NO_DATA = "If none is left, restore a backup.";
+
 const OTHER_SECRET =
   "This server's disk is empty, and a server with another secret calls it, so it founds no cluster. If it was a member and has lost " +
   "its secret too, replace its secret with a member's: it then joins them. If the caller is meant to join this server, give it this " +
@@ -19,8 +23,8 @@ const OTHER_SECRET =
 export function foundingSentence(state: ReplicaState, awaited: readonly Address[]): string {
   const isEarly = hasJustStarted(state);
   if (!hasIdentity(state) && state.options.onlyJoins === true) {
-    const wait = "This server's disk is empty, and its founded_file says that its cluster exists. It waits for a member that has the data.";
-    const wayOn = "If none is left, restore a backup. To found a new, empty cluster, delete that file and restart, on every founder.";
+    const wait = `This server's disk is empty, and its founded_file says that its cluster exists. ${AWAITS_DATA}`;
+    const wayOn = `${IF_NO_DATA} To found a new, empty cluster, delete that file and restart, on every founder.`;
     return isEarly ? wait : `${wait} ${wayOn}`;
   }
   if (awaited.length === 0 && isCalledWithOtherSecret(state)) {

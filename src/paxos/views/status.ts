@@ -44,7 +44,7 @@ import {
   SKIPPED_SNAPSHOT,
   turnedAwayText,
 } from "./explain.js";
-import { claimedText, foundingSentence } from "./founding.js";
+import { AWAITS_DATA, claimedText, foundingSentence, IF_NO_DATA } from "./founding.js";
 import { quorumDisks, riskSentence } from "./risk.js";
 
 /** A server that this one knows: a member of the roster, or a non-member (`kind` other). An unknown label is empty. */
@@ -351,7 +351,7 @@ function unansweredJoinSentence(state: ReplicaState): string {
     return CONNECTING;
   }
   const waiting = `This server joins a cluster, and no member of it has answered yet: ${join.join(", ")}. ${remedy}`.trim();
-  return onlyJoins === true ? `${waiting} It waits for a member that has the data. If none is left, restore a backup.` : waiting;
+  return onlyJoins === true ? `${waiting} ${AWAITS_DATA} ${IF_NO_DATA}` : waiting;
 }
 
 /** A voter that answers holds another log, and too few others are there to tell which is right (PROTOCOL §6). */
