@@ -25,7 +25,7 @@ export class CallPace {
   private readonly port: Pick<SessionPort, "defer" | "grew" | "shareBytes">;
   private readonly connection: PacedConnection;
   private readonly waiting = new Map<number, { readonly request: Uint8Array; readonly answers: number }>();
-  /** The unanswered calls above stream `oldUpTo`. Older ones do not count: they may wait for a lock that a later call releases. */
+  /** The unanswered calls above stream `oldUpTo`. Older ones do not count: they may wait long for something else than memory, such as a quorum. */
   private young = 0;
   private oldUpTo = 0;
   private newest = 0;

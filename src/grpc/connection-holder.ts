@@ -12,13 +12,14 @@ export interface Holding {
   shed?(bytes: number): void;
 }
 
-export class ConnectionHolder implements Holder {
+export class ConnectionHolder<Connection extends Holding = Holding> implements Holder {
   /** Its weight until its protocol is known, in bytes. */
   entryBytes = 0;
+  /** Undefined until its protocol is known. `socket` is the connection as it is read and written. */
+  state: { readonly socket: Socket; readonly connection: Connection } | undefined;
   stalledChecks = 0;
   readonly end: Holder["end"];
   private readonly wire: Socket;
-  private protocol: { readonly socket: Socket; readonly holding: Holding } | undefined;
   private takenBytes = 0;
 
   /** `wire` is the socket as it came in. */
@@ -28,30 +29,25 @@ export class ConnectionHolder implements Holder {
   }
 
   get held(): number {
-    return this.protocol === undefined ? this.entryBytes : this.protocol.holding.held + this.protocol.socket.writableLength;
+    return this.state === undefined ? this.entryBytes : this.state.connection.held + this.state.socket.writableLength;
   }
 
   get unsent(): number {
-    return this.protocol === undefined ? 0 : (this.protocol.holding.unsent ?? 0) + this.protocol.socket.writableLength;
+    return this.state === undefined ? 0 : (this.state.connection.unsent ?? 0) + this.state.socket.writableLength;
   }
 
   get expected(): number {
-    return this.protocol?.holding.expected ?? 0;
-  }
-
-  /** `socket` is the connection as it is read and written. */
-  attach(socket: Socket, holding: Holding): void {
-    this.protocol = { socket, holding };
+    return this.state?.connection.expected ?? 0;
   }
 
   shed(bytes: number): void {
-    this.protocol?.holding.shed?.(bytes);
+    this.state?.connection.shed?.(bytes);
   }
 
   /** Once a second. */
   check(): void {
-    const { socket, holding } = this.protocol ?? {};
-    const waits = this.unsent > FREE_BYTES && (holding?.awaitsClient === true || (socket?.writableLength ?? 0) > 0);
+    const { socket, connection } = this.state ?? {};
+    const waits = this.unsent > FREE_BYTES && (connection?.awaitsClient === true || (socket?.writableLength ?? 0) > 0);
     const takenBytes = waits ? takenBytesOf(this.wire) : 0;
     this.stalledChecks = waits && takenBytes === this.takenBytes ? this.stalledChecks + 1 : 0;
     this.takenBytes = takenBytes;

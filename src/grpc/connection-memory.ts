@@ -89,7 +89,7 @@ export class ConnectionMemory {
     let sharers = 1; // the next one too
     for (const { held, unsent, expected } of this.holders()) {
       requests += held - unsent;
-      charged += held - Math.min(unsent, FREE_BYTES);
+      charged += chargeOf(held, unsent);
       if (unsent + expected > FREE_BYTES) {
         answers += unsent + expected - FREE_BYTES;
         sharers++;
@@ -137,5 +137,9 @@ function shedUntil(holder: Holder, bytesMax: number): number {
 }
 
 function weightOf(holder: Holder): Weight {
-  return { holder, bytes: holder.held - Math.min(holder.unsent, FREE_BYTES) };
+  return { holder, bytes: chargeOf(holder.held, holder.unsent) };
+}
+
+function chargeOf(held: number, unsent: number): number {
+  return held - Math.min(unsent, FREE_BYTES);
 }

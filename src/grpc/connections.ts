@@ -68,9 +68,7 @@ type Entry = {
   readonly origin: string;
   /** When it came as a guest; undefined in a regular place. */
   readonly guestSince: number | undefined;
-  readonly holder: ConnectionHolder;
-  /** Undefined until its protocol is known. */
-  state: { readonly socket: Socket; readonly connection: Conversation } | undefined;
+  readonly holder: ConnectionHolder<Conversation>;
   /** Its newest call at the last check. */
   call: number;
   /** Monotonic milliseconds. */
@@ -98,8 +96,8 @@ export class Connections {
 
   /** The sockets as they came in, with their conversations where these have begun. */
   *all(): Iterable<readonly [socket: Socket, connection: Conversation | undefined]> {
-    for (const [socket, { state }] of this.entries) {
-      yield [socket, state?.connection];
+    for (const [socket, { holder }] of this.entries) {
+      yield [socket, holder.state?.connection];
     }
   }
 
@@ -124,8 +122,8 @@ export class Connections {
       }
       this.addGuest(socket);
     }
-    const holder = new ConnectionHolder(socket, (why) => this.end(socket, entry, ERROR.ENHANCE_YOUR_CALM, why));
-    const entry: Entry = { origin, guestSince, holder, state: undefined, call: 0, idleSince: now };
+    const holder = new ConnectionHolder<Conversation>(socket, (why) => this.end(socket, entry, ERROR.ENHANCE_YOUR_CALM, why));
+    const entry: Entry = { origin, guestSince, holder, call: 0, idleSince: now };
     this.entries.set(socket, entry);
     return guestSince === undefined ? "regular" : "guest";
   }
@@ -160,8 +158,7 @@ export class Connections {
   attach(wire: Socket, socket: Socket, connection: Conversation): void {
     const entry = this.entries.get(wire);
     if (entry !== undefined) {
-      entry.state = { socket, connection };
-      entry.holder.attach(socket, connection);
+      entry.holder.state = { socket, connection };
     }
     if (this.flooders.has(originOf(wire))) {
       connection.distrust();
@@ -183,16 +180,16 @@ export class Connections {
     for (const [socket, entry] of this.entries) {
       this.noteCalls(entry, now);
       entry.holder.check();
-      entry.state?.connection.check?.();
+      entry.holder.state?.connection.check?.();
       const late = idleMsMax === 0 || this.isPeer(entry) ? -1 : now - entry.idleSince - idleMsMax;
-      if (entry.state?.connection.keepAlive?.tick(CHECK_INTERVAL_MS) === false) {
+      if (entry.holder.state?.connection.keepAlive?.tick(CHECK_INTERVAL_MS) === false) {
         this.end(socket, entry, ERROR.NO_ERROR, "no answer to a keep-alive ping");
       } else if (late >= GOODBYE_MS) {
         this.end(socket, entry, ERROR.NO_ERROR, IDLE);
       } else if (late >= 0) {
-        entry.state?.connection.drain(IDLE); // a call that is under way to us is still taken
+        entry.holder.state?.connection.drain(IDLE); // a call that is under way to us is still taken
       } else if (now - (entry.guestSince ?? now) >= GUEST_MS) {
-        entry.state?.connection.drain(FULL);
+        entry.holder.state?.connection.drain(FULL);
       }
     }
     for (const [origin, at] of this.flooders) {
@@ -212,14 +209,14 @@ export class Connections {
   }
 
   private noteCalls(entry: Entry, now: number): void {
-    const connection = entry.state?.connection;
+    const connection = entry.holder.state?.connection;
     if (connection !== undefined && (connection.busy || connection.lastCall !== entry.call)) {
       entry.call = connection.lastCall;
       entry.idleSince = now;
     }
   }
 
-  private isPeer({ state }: Entry): boolean {
+  private isPeer({ holder: { state } }: Entry): boolean {
     return state !== undefined && this.options.isPeer(state.connection.caller);
   }
 
@@ -268,7 +265,7 @@ export class Connections {
   }
 
   /** Says goodbye and closes at once: its place and its memory are needed now. */
-  private end(socket: Socket, { state }: Entry, code: number, text: string): void {
+  private end(socket: Socket, { holder: { state } }: Entry, code: number, text: string): void {
     this.delete(socket);
     if (text !== IDLE) {
       this.options.onLimit(callerOf(socket).address, `Its connection was ended: ${text}.`);
@@ -284,7 +281,7 @@ export class Connections {
 
 type Placed = readonly [Socket, Entry];
 
-const isBusy = ({ state }: Entry): boolean => state?.connection.busy === true;
+const isBusy = ({ holder }: Entry): boolean => holder.state?.connection.busy === true;
 
 function countByOrigin(placed: readonly Placed[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();

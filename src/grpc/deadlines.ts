@@ -2,10 +2,18 @@
  * The deadlines of one connection's calls, with one timer. `nearest` never lies after the earliest deadline, but may lie before it: calls
  * usually end long before their deadlines, so an occasional walk is cheaper than keeping it exact.
  */
+
 import { assert } from "../base/assert.js";
+import { parseTimeout } from "./timeout.js";
 
 /** A longer timeout counts as no deadline. This is about 24 days, the limit of the runtime's timers. */
 export const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+
+/** The milliseconds that an HTTP request allows by its header Grpc-Timeout. A malformed one sets no deadline. */
+export function httpTimeoutMs(header: unknown): number | undefined {
+  const timeoutMs = typeof header === "string" ? parseTimeout(header) : undefined;
+  return timeoutMs !== undefined && timeoutMs <= TIMEOUT_MS_MAX ? timeoutMs : undefined;
+}
 
 /** Times are milliseconds of the owner's monotonic clock. */
 export class Deadlines {

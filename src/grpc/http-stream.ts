@@ -5,7 +5,7 @@
 
 import { EMPTY_BYTES } from "../base/bytes.js";
 import { type CallPace, HTTP_ANSWERS } from "./call-pace.js";
-import { TIMEOUT_MS_MAX } from "./deadlines.js";
+import { httpTimeoutMs } from "./deadlines.js";
 import { Gzipped } from "./gzipped.js";
 import type { HttpFlows } from "./http-flows.js";
 import { ERROR } from "./http2/frames.js";
@@ -20,7 +20,6 @@ import type { Caller } from "./terms/caller.js";
 import { fieldOf } from "./terms/metadata.js";
 import type { GrpcServices } from "./terms/service.js";
 import { GRPC_STATUS } from "./terms/status.js";
-import { parseTimeout } from "./timeout.js";
 
 /** The memory charged for a request besides headers and body, and for its handler's objects. */
 const REQUEST_BYTES = 1024;
@@ -194,8 +193,8 @@ export class HttpStream {
   }
 
   private awaitRoom(): void {
-    const timeoutMs = parseTimeout(fieldOf(this.head.fields, "grpc-timeout") ?? "");
-    if (timeoutMs !== undefined && timeoutMs <= TIMEOUT_MS_MAX) {
+    const timeoutMs = httpTimeoutMs(fieldOf(this.head.fields, "grpc-timeout"));
+    if (timeoutMs !== undefined) {
       this.host.deadlines.set(this.stream, this.host.now() + timeoutMs);
     }
   }

@@ -43,7 +43,7 @@ export interface RequestHead {
   readonly fields: HeaderFields;
   readonly counts: MethodCounts;
   /** The metadata among the fields, once somebody has asked for it. */
-  metadata?: Metadata;
+  metadata?: Metadata | undefined;
 }
 
 /** The request's metadata. */
@@ -123,19 +123,7 @@ export function readRequest(
   const isGzip = seen.encoding === "gzip";
   const counts = services.counts?.of(path) ?? UNCOUNTED;
   const isUrgent = services.urgent?.has(path) === true;
-  return {
-    unary,
-    streaming,
-    isHttp: false,
-    refusal: undefined,
-    malformed: undefined,
-    timeoutMs,
-    contentLength,
-    isGzip,
-    isUrgent,
-    fields,
-    counts,
-  };
+  return served({ unary, streaming, contentLength, isGzip, isUrgent, counts }, fields, timeoutMs, undefined);
 }
 
 /** The head of `fields`, if they are those of `earlier` but for the value of a valid deadline. */
@@ -152,24 +140,28 @@ export function withTimeout(earlier: RequestHead, fields: HeaderFields): Request
     }
   }
   const timeoutMs = parseTimeout(timeout);
-  const { unary, streaming, contentLength, isGzip, isUrgent, counts } = earlier;
-  const metadata = requestMetadata(earlier);
-  return timeoutMs === undefined
-    ? undefined
-    : {
-        unary,
-        streaming,
-        isHttp: false,
-        refusal: undefined,
-        malformed: undefined,
-        timeoutMs,
-        contentLength,
-        isGzip,
-        isUrgent,
-        fields,
-        counts,
-        metadata,
-      };
+  return timeoutMs === undefined ? undefined : served(earlier, fields, timeoutMs, requestMetadata(earlier));
+}
+
+type Route = Pick<RequestHead, "unary" | "streaming" | "contentLength" | "isGzip" | "isUrgent" | "counts">;
+
+/** The head of a call that has a handler. One literal gives all such heads one shape, which a spread would not. */
+function served(route: Route, fields: HeaderFields, timeoutMs: number | undefined, metadata: Metadata | undefined): RequestHead {
+  const { unary, streaming, contentLength, isGzip, isUrgent, counts } = route;
+  return {
+    unary,
+    streaming,
+    isHttp: false,
+    refusal: undefined,
+    malformed: undefined,
+    timeoutMs,
+    contentLength,
+    isGzip,
+    isUrgent,
+    fields,
+    counts,
+    metadata,
+  };
 }
 
 /** Why the trailers of a request are malformed, or undefined. */

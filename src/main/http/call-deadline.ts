@@ -1,7 +1,6 @@
 /** The deadline that a call by JSON asks for with the header Grpc-Timeout. */
-import { TIMEOUT_MS_MAX } from "../../grpc/deadlines.js";
+import { httpTimeoutMs } from "../../grpc/deadlines.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { parseTimeout } from "../../grpc/timeout.js";
 import { failure } from "./answers.js";
 import type { HttpRequest } from "./request.js";
 
@@ -12,9 +11,8 @@ export const NO_DEADLINE = (): number | undefined => undefined;
 
 /** Calls `onLate` at the deadline, unless the response has closed. Returns a function for the milliseconds that remain. */
 export function watchDeadline({ headers, response }: HttpRequest, onLate: () => void): typeof NO_DEADLINE {
-  const header = headers["grpc-timeout"];
-  const timeoutMs = typeof header === "string" ? parseTimeout(header) : undefined;
-  if (timeoutMs === undefined || timeoutMs > TIMEOUT_MS_MAX) {
+  const timeoutMs = httpTimeoutMs(headers["grpc-timeout"]);
+  if (timeoutMs === undefined) {
     return NO_DEADLINE;
   }
   const at = performance.now() + timeoutMs;
