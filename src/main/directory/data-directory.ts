@@ -6,7 +6,7 @@
 import { codeOf } from "../../base/errors.js";
 import type { FileSystem } from "../../core/ports/file.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
-import { writeAt } from "../../core/storage/directory/layout.js";
+import { BALLAST_FILE, END_NOTE_FILE, writeAt } from "../../core/storage/directory/layout.js";
 import { failureOfPlace, StorageFailure, unlessDamaged } from "../../core/storage/storage-failure.js";
 
 export const MEMBER = "member";
@@ -19,7 +19,7 @@ export const SWITCHING = "member.switching";
 /** In the folder `member` that `synod migrate` makes for etcd. It tells those files from a restore that is meant for Synod. */
 export const MOVED_TO_ETCD = "moved-to-etcd";
 /** Names that appear only beside a store, and after it. */
-const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|ballast|log-end|force-new-cluster\.used|before-force-\d+)$/;
+const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|force-new-cluster\.used|before-force-\d+)$/;
 const SIGN_OF_STORE = /^(synod-(format|unfinished)|wal-\d{8,}\.log|snapshot-\d{16}\.snap|forced\.(built|cleared))$/;
 const GUARD_TEXT =
   "This is a data directory of Synod. This file keeps etcd from starting on it with an empty store.\n" +
@@ -45,7 +45,7 @@ export function holdsStore(names: readonly string[] | null | undefined): boolean
 
 /** Whether a name in a flat directory belongs to its store, beside `member`. */
 export function isOfFlatStore(name: string): boolean {
-  return SIGN_OF_STORE.test(name) || SIGN_OF_FORMER_STORE.test(name);
+  return SIGN_OF_STORE.test(name) || isSignOfFormerStore(name);
 }
 
 /** The folder of the store's files. `layout` counts only for a new directory. */
@@ -115,7 +115,7 @@ async function remainsIn(fileSystem: FileSystem, dataDir: string, folder = ""): 
   const inside = (name: string) => namesIn(fileSystem, `${dataDir}/${folder}${name}`);
   const [names, member, snap, wal] = [await inside("."), await inside(MEMBER), await inside("snap"), await inside("wal")];
   const guards = [member === null && MEMBER, snap === null && "snap", folder !== "" && !snap && wal?.length === 0 && "wal"];
-  return (names ?? []).filter((name) => guards.includes(name) || SIGN_OF_FORMER_STORE.test(name)).map((name) => folder + name);
+  return (names ?? []).filter((name) => guards.includes(name) || isSignOfFormerStore(name)).map((name) => folder + name);
 }
 
 /** Guards a store in `member`. k3s and RKE2 take the folder `wal` as the sign that a server has started before. */
@@ -146,4 +146,8 @@ async function makeGuard(fileSystem: FileSystem, directory: string, name: string
     await writeAt(file, 0, Buffer.from(GUARD_TEXT)).finally(() => file.close());
     await fileSystem.syncDirectory(directory);
   }
+}
+
+function isSignOfFormerStore(name: string): boolean {
+  return name === BALLAST_FILE || name === END_NOTE_FILE || SIGN_OF_FORMER_STORE.test(name);
 }

@@ -5,7 +5,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import type { FileSystem } from "../../core/ports/file.js";
 import { whileHeld } from "../../core/storage/directory/held-directory.js";
-import { listContent, removeIfThere } from "../../core/storage/directory/layout.js";
+import { FORMAT_FILE, isOurs, listContent, removeIfThere } from "../../core/storage/directory/layout.js";
 import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { address } from "../../paxos/terms/ids.js";
 import { NodeClock } from "../adapters/node-clock.js";
@@ -19,8 +19,6 @@ const BUILDING = "forced.building";
 export const BUILT = "forced.built";
 const CLEARED = "forced.cleared";
 export const OLD = "before-force";
-/** Other files, such as certificates, stay where they are. */
-const STORE_FILE = /^(synod-format(\.tmp)?|ballast|log-end|wal-\d+\.log|snapshot-(\d+\.snap|\w+\.tmp))$/;
 
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string, bump = 0): Promise<string> {
@@ -80,7 +78,8 @@ export async function finishForcing(fileSystem: FileSystem, directory: string): 
       const coming = await held.list(`${directory}/${BUILT}`);
       // In order, so that etcd's `snap` never stays behind without its `wal`.
       for (const name of (await listContent(held, directory)).toSorted()) {
-        if (STORE_FILE.test(name) || (name !== OLD && coming.includes(name))) {
+        // Other files, such as certificates, stay where they are.
+        if (name === FORMAT_FILE || isOurs(name) || (name !== OLD && coming.includes(name))) {
           await held.rename(`${directory}/${name}`, `${directory}/${BUILT}/${OLD}/${name}`);
         }
       }

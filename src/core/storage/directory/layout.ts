@@ -183,7 +183,8 @@ async function readSmall(fileSystem: FileSystem, path: string): Promise<Uint8Arr
   });
 }
 
-function isOurs(name: string): boolean {
+/** Whether a store makes a file of this name beside its format file. */
+export function isOurs(name: string): boolean {
   return [...TEMPORARIES, BALLAST_FILE, END_NOTE_FILE].includes(name) || SEGMENT_NAME.test(name) || SNAPSHOT_NAME.test(name);
 }
 
