@@ -6,6 +6,7 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { SHORT_SLICE_UNITS } from "../../base/slices.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
+import type { Keys } from "../../core/kv/auth/rights.js";
 import type { Found, HistoryEvent, RangeRequest, RangeResult } from "../../core/kv/model.js";
 import type { Command } from "../../core/kv/operations/command.js";
 import type { Reply } from "../../core/kv/operations/reply.js";
@@ -24,7 +25,7 @@ import { type ColdOptions, cold, type Rpc } from "../rpc/rpc.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/terms/etcd-errors.js";
 import type { Failure } from "../rpc/terms/failure.js";
 import { turnsOf } from "../rpc/turns.js";
-import type { Keys, Right, Who } from "../rpc/who.js";
+import type { Right, Who } from "../rpc/who.js";
 
 const CANCELLED = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 

@@ -6,7 +6,7 @@
 import type { LogCode } from "../../base/log-codes.js";
 import { formatBytes } from "../../base/quantities.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import type { RangeEnd } from "../../core/kv/model.js";
+import type { Keys } from "../../core/kv/auth/rights.js";
 import { decodeCommand } from "../../core/kv/operations/command.js";
 import type { Clock } from "../../core/ports/clock.js";
 import { LimitedLog } from "../../core/server/monitors/limited-log.js";
@@ -18,8 +18,6 @@ import { firstRangeOf } from "./audit/writes.js";
 /** Longer keys are cut. */
 const KEY_BYTES_MAX = 256;
 const PRINTABLE = { from: 0x20, end: 0x7f } as const;
-
-type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
 
 /** What a call asked for: the keys of a read, or the encoded command of a write. */
 export type Asked = Keys | Uint8Array | undefined;

@@ -8,9 +8,8 @@ import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Auth } from "../../core/kv/auth/auth-table.js";
 import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../core/kv/auth/model.js";
 import type { Ranges } from "../../core/kv/auth/ranges.js";
-import { checkRange, checkUser, readableBy } from "../../core/kv/auth/rights.js";
+import { checkRange, checkUser, type Keys, readableBy } from "../../core/kv/auth/rights.js";
 import { type KvError, kvError } from "../../core/kv/error.js";
-import type { RangeEnd } from "../../core/kv/model.js";
 import type { Command } from "../../core/kv/operations/command.js";
 import type { WriteNumber, WriteWaiter } from "../../core/server/requests/write.js";
 import type { Server } from "../../core/server/server.js";
@@ -60,7 +59,6 @@ export type MethodContext = {
 
 /** One of the checks of `kv/auth/rights.ts`. */
 export type Right = (auth: Auth, id: UserId) => KvError | undefined;
-export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
 
 export class Who {
   readonly caller: Caller;

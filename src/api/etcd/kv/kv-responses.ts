@@ -118,18 +118,16 @@ function firstListOf(result: OperationResult): PairList | undefined {
 
 /** Whether a result has copies of all its pairs. */
 function isCopied(result: OperationResult): boolean {
-  if (result.kind === "txn") {
-    return result.results.every(isCopied);
+  switch (result.kind) {
+    case "txn":
+      return result.results.every(isCopied);
+    case "range":
+      return result.list === undefined || result.list.length === result.pairs.length;
+    case "deleteRange":
+      return result.list === undefined || result.list.length === result.previous.length;
+    case "put":
+      return result.list === undefined || result.list.length === (result.previous === undefined ? 0 : 1);
   }
-  const copies =
-    result.kind === "range"
-      ? result.pairs.length
-      : result.kind === "deleteRange"
-        ? result.previous.length
-        : result.previous === undefined
-          ? 0
-          : 1;
-  return result.list === undefined || result.list.length === copies;
 }
 
 /** The memory that the parts of a result hold. */

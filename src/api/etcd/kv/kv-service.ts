@@ -4,7 +4,7 @@
  */
 
 import { FieldReader } from "../../../base/field-reader.js";
-import { checkCommand } from "../../../core/kv/auth/rights.js";
+import { checkCommand, type Keys } from "../../../core/kv/auth/rights.js";
 import { isKvError, type KvError, kvError } from "../../../core/kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
 import { newFound, type RangeRequest, type TxnRequest } from "../../../core/kv/model.js";
@@ -29,7 +29,7 @@ import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
 import { ofKvError, ofStoreError, Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
-import type { Keys, Who } from "../../rpc/who.js";
+import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest, type Writable } from "./kv-requests.js";
 import { answerOf, answerOfPinned, encodeGet } from "./kv-responses.js";

@@ -1,4 +1,5 @@
 /** Ranges as long answers: whole, or as a stream of parts. */
+import type { Keys } from "../../../core/kv/auth/rights.js";
 import type { PinnedRange } from "../../../core/kv/kv-store.js";
 import type { Server } from "../../../core/server/server.js";
 import type { Call } from "../../rpc/calls.js";
@@ -6,7 +7,6 @@ import { pairsIn } from "../../rpc/long/forms.js";
 import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, inRuns, items, message, nested, type Run } from "../../rpc/long/parts.js";
 import type { Writing } from "../../rpc/long/piece.js";
-import type { Keys } from "../../rpc/who.js";
 import { encodeResult, encodeShortRange } from "./kv-responses.js";
 
 /** The fields `kvs` of a RangeResponse, and `range_response` of a RangeStreamResponse. */

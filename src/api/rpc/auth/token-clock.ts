@@ -5,7 +5,7 @@
  */
 
 import { MICROS_A_MILLI } from "../../../base/time.js";
-import { DIGESTS_A_COMMAND, SERVER } from "../../../core/kv/auth/model.js";
+import { digestsByCommand, SERVER } from "../../../core/kv/auth/model.js";
 import type { Server } from "../../../core/server/server.js";
 import { LIMITS } from "../../../core/server/terms/config.js";
 
@@ -77,8 +77,7 @@ export class TokenClock {
 
   private submit(kind: "renewTokens" | "endTokens", all: readonly string[]): void {
     const { server } = this.options;
-    for (let from = 0; from < all.length; from += DIGESTS_A_COMMAND) {
-      const digests = all.slice(from, from + DIGESTS_A_COMMAND);
+    for (const digests of digestsByCommand(all)) {
       const done = (): void => void this.commandsOut--;
       const fail = (): void => {
         done();

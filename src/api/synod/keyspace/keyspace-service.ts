@@ -5,6 +5,7 @@
 
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { ALL_KEYS, type Ranges } from "../../../core/kv/auth/ranges.js";
+import type { Keys } from "../../../core/kv/auth/rights.js";
 import type { ReadWaiter } from "../../../core/server/requests/reads.js";
 import type { Server } from "../../../core/server/server.js";
 import type { StoreError } from "../../../core/server/terms/store-error.js";
@@ -15,7 +16,6 @@ import { cold, type Rpc } from "../../rpc/rpc.js";
 import { Refusal } from "../../rpc/terms/etcd-errors.js";
 import { ofStoreError } from "../../rpc/terms/synod-errors.js";
 import { turnsOf } from "../../rpc/turns.js";
-import type { Keys } from "../../rpc/who.js";
 import type { KeyPage } from "./key-pages.js";
 import { PrefixPage } from "./prefix-page.js";
 import type { RevisionTimes } from "./revision-times.js";

@@ -19,19 +19,18 @@ import {
   type Token,
   type User,
 } from "./model.js";
-import { ALL_KEYS, type RoleRanges, rangesOfRole } from "./ranges.js";
+import { type RoleRanges, rangesOfRole } from "./ranges.js";
 
 /** The memory that a user, a role, a granted role or a permission may take beyond what it counts in `sum`, merged ranges included. */
 const ITEM_HEAP_BYTES = 448;
 /** The memory of a token, and as much for the set of a user who has any. */
 const TOKEN_BYTES = 192;
 
-const ROOT_RANGES: RoleRanges = { read: ALL_KEYS, write: ALL_KEYS };
 const NO_RANGES: RoleRanges = { read: [], write: [] };
 const ONLY_ROOT: readonly string[] = [ROOT];
 
 /** The users as all but the state machine see them. */
-export type Auth = Readonly<Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "users" | "roles" | "tokens">> &
+export type Auth = Readonly<Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "users" | "roles" | "tokens" | "memoryBytes">> &
   Pick<AuthTable, "listener" | "userOf" | "rolesOf" | "rangesOf" | "tokenBytes" | "surplusTokens">;
 
 export class AuthTable {
@@ -106,11 +105,8 @@ export class AuthTable {
     return caller === STRANGER ? [] : undefined;
   }
 
-  /** The keys that the role with this name opens. */
+  /** The keys that the permissions of the role with this name open. `rights.ts` lets root pass without them. */
   rangesOf(name: string): RoleRanges {
-    if (name === ROOT) {
-      return ROOT_RANGES;
-    }
     const role = this.rolesByName.get(name);
     if (role === undefined) {
       return NO_RANGES;

@@ -79,4 +79,10 @@ export const TOKENS_MAX = 262_144;
 /** A user keeps this many whatever the others have, so that its clients do not end each other's tokens for ever. */
 export const TOKENS_A_USER_MIN = 16;
 /** The tokens that one command ends or renews. That keeps it at 44 KB, and its work at a few milliseconds. */
-export const DIGESTS_A_COMMAND = 1000;
+const DIGESTS_A_COMMAND = 1000;
+
+/** The digests of tokens, cut into those of single commands. */
+export function digestsByCommand(all: readonly string[]): ReadonlyArray<readonly string[]> {
+  const length = Math.ceil(all.length / DIGESTS_A_COMMAND);
+  return Array.from({ length }, (_, at) => all.slice(at * DIGESTS_A_COMMAND, (at + 1) * DIGESTS_A_COMMAND));
+}

@@ -17,7 +17,8 @@ import type { Auth } from "./auth-table.js";
 import { type Access, type Caller, FIRST_USER, NOBODY, ROOT, SERVER, STRANGER } from "./model.js";
 import { ALL_KEYS, covers, coverTogether, mergeRanges, type Ranges } from "./ranges.js";
 
-type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
+/** One key, or a range. */
+export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
 
 const DENIED = kvError("permission-denied");
 const NO_NAME = kvError("user-empty");

@@ -217,8 +217,8 @@ function writeCommand(writer: ByteWriter, command: Command): ByteWriter {
 
 /** As `encodeCommand`, with a signature. */
 export function encodeSigned(signature: Signature, command: Command, allocate: (length: number) => Uint8Array = newArray): Uint8Array {
+  const writer = scratch.rewind().u8(SIGNATURE_TAG).u32(signature.caller).u32(signature.passwordStamp);
   if (command.kind !== "put" || !isPlainPut(command)) {
-    const writer = scratch.rewind().u8(SIGNATURE_TAG).u32(signature.caller).u32(signature.passwordStamp);
     return takeScratch(writeCommand(writer, command).finish(), allocate);
   }
   let signed: Uint8Array = EMPTY_BYTES;
@@ -227,11 +227,7 @@ export function encodeSigned(signature: Signature, command: Command, allocate: (
     return signed.subarray(SIGNATURE_BYTES);
   };
   encodePlainPut(command.key, command.value, behindSignature);
-  signed[0] = SIGNATURE_TAG;
-  for (let i = 0; i < 4; i++) {
-    signed[1 + i] = signature.caller >>> (8 * i);
-    signed[5 + i] = signature.passwordStamp >>> (8 * i);
-  }
+  signed.set(writer.finish());
   return signed;
 }
 

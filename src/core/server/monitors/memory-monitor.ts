@@ -119,15 +119,13 @@ export class MemoryMonitor {
     if (room === 0) {
       return `${this.holds(`${formatBytes(this.dataBytesMax)} of data, users and roles`)} Delete some of them, or ${REMEDY}.`;
     }
-    const { footprintBytes, liveBytes } = this.options.applier.store;
-    const fitsHeap = footprintBytes - liveBytes < dataBytesWithin(this.forHeap(this.bytes));
+    const fitsHeap = this.options.applier.store.auth.memoryBytes < dataBytesWithin(this.forHeap(this.bytes));
     return fitsHeap ? null : "This server holds no more users and roles, by the memory that it started with. Delete some, or restart it.";
   }
 
   /** A sentence for those who wonder where the room went; empty while users and roles take little of it. */
   private get ofUsers(): string {
-    const { footprintBytes, liveBytes } = this.options.applier.store;
-    const bytes = footprintBytes - liveBytes;
+    const bytes = this.options.applier.store.auth.memoryBytes;
     return bytes < this.dataBytesMax * USERS_SHARE_TOLD ? "" : ` Users and roles take ${formatBytes(bytes)} of it.`;
   }
 
@@ -190,7 +188,7 @@ export class MemoryMonitor {
     const { historyMaxBytes, isSet } = config;
     const maxMemoryBytes = this.ownBytes;
     const { liveBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
-    const usersBytes = applier.store.footprintBytes - liveBytes;
+    const usersBytes = applier.store.auth.memoryBytes;
     const dataBytesMax = dataBytesWithin(maxMemoryBytes);
     const holds = this.holds(`${formatBytes(dataBytesMax)} of data`, "this server", maxMemoryBytes);
     const quota = isSet.quotaBytes ? config.quotaBytes : quotaCountsHistory ? 0 : quotaBytes;

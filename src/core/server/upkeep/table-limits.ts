@@ -4,7 +4,7 @@
  */
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
-import { type Caller, DIGESTS_A_COMMAND, NOBODY, SERVER } from "../../kv/auth/model.js";
+import { type Caller, digestsByCommand, NOBODY, SERVER } from "../../kv/auth/model.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { Session } from "../../kv/sessions/session.js";
@@ -53,8 +53,8 @@ export class TableLimits {
   }
 
   private endTokens(all: readonly string[]): void {
-    for (let from = 0; from < all.length; from += DIGESTS_A_COMMAND) {
-      this.last = this.options.propose({ kind: "auth", change: { kind: "endTokens", digests: all.slice(from, from + DIGESTS_A_COMMAND) } });
+    for (const digests of digestsByCommand(all)) {
+      this.last = this.options.propose({ kind: "auth", change: { kind: "endTokens", digests } });
     }
   }
 
