@@ -2,6 +2,7 @@
  * Reads files up to a limit. A wrong path may name a backup, a device or a pipe that never ends, so whatever a user can name is
  * read here. It must never hold much more than the limit.
  */
+import { concatBytes } from "./bytes.js";
 import { formatBytes } from "./quantities.js";
 
 const MIB = 1024 * 1024;
@@ -57,7 +58,7 @@ export function readWithin(files: SyncFiles, file: string | number, bytesMax: nu
     for (let room = new Uint8Array(size + PIECE_BYTES); ; ) {
       const count = files.readSync(descriptor, room);
       if (count === 0) {
-        return joined(pieces, bytes);
+        return pieces.length === 1 ? (pieces[0] as Uint8Array) : concatBytes(pieces); // a file comes whole, and is not copied
       }
       bytes += count;
       checkSize(bytes, bytesMax);
@@ -76,18 +77,4 @@ export function checkSize(bytes: number, bytesMax: number): void {
   if (bytes > bytesMax) {
     throw new InputTooLarge(bytesMax);
   }
-}
-
-function joined(pieces: readonly Uint8Array[], bytes: number): Uint8Array {
-  const [first] = pieces;
-  if (first?.length === bytes) {
-    return first;
-  }
-  const whole = new Uint8Array(bytes);
-  let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
-  }
-  return whole;
 }

@@ -14,6 +14,8 @@ import { UNSHARE, whyNoNamespaces } from "./cut-network.js";
 
 /** Tells the run below `unshare` which of its file's tests it is for. */
 const INSIDE = "TEST_OWN_NETWORK";
+/** Whether this is such a run, in which the other tests of its file must not be registered. */
+export const IS_IN_OWN_NETWORK = process.env[INSIDE] !== undefined;
 
 /** The time limit, and perhaps another reason to skip the test. */
 type Limits = number | { readonly timeout: number; readonly skip: string | false };

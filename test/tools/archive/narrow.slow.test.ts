@@ -10,7 +10,7 @@ import { ApiClient } from "../../support/api-client.js";
 import { ArchiverProcess } from "../../support/archiver.js";
 import { fill } from "../../support/fill.js";
 import { Garage, LACKS_GARAGE } from "../../support/garage.js";
-import { networkTest, shapedLoopback } from "../../support/own-network.js";
+import { IS_IN_OWN_NETWORK, networkTest, shapedLoopback } from "../../support/own-network.js";
 import { synod } from "../../support/processes.js";
 import { KINDS, lacks, type Servers, withServers } from "../../support/stores.js";
 import { until } from "../../support/wait.js";
@@ -115,7 +115,7 @@ for (const kind of KINDS) {
   });
 }
 
-if (process.env["TEST_OWN_NETWORK"] === undefined) {
+if (!IS_IN_OWN_NETWORK) {
   test("keys that are revoked end the archiver, so that its service can start it with new ones", { skip: LACKS_GARAGE }, async (t) => {
     const garage = await Garage.start();
     t.after(() => garage.stop());

@@ -58,7 +58,8 @@ export async function resolvePoint(archive: ArchiveReader, wanted: Wanted): Prom
   const earlierReads = parts.map(
     ({ last, timeMs: partMs, header: { completeMs = 0 } }): Mark => [last, completeMs < partMs ? completeMs : 0],
   );
-  const reads = upToPlace(place.reads).length > 0 ? upToPlace(place.reads) : upToPlace(earlierReads);
+  const ownReads = upToPlace(place.reads);
+  const reads = ownReads.length > 0 ? ownReads : upToPlace(earlierReads);
   return {
     ...{ timeline, revision: place.revision, clusterId: timeline.clusterId, askedMs: timeMs },
     writtenMs: await arrivalOf(archive, place),
