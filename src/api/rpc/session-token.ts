@@ -45,9 +45,6 @@ export class SessionTokens {
   }
 
   decode(token: Uint8Array): SessionId | TokenProblem {
-    if (token.length === SECRET_FROM) {
-      return "foreign"; // given before sessions had secrets
-    }
     if (token.length !== SESSION_TOKEN_BYTES) {
       return "malformed";
     }

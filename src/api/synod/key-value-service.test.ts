@@ -221,7 +221,6 @@ test("a number in bad order is refused before anything is written, with what is 
       /^9 SESSION_EXPIRED: The session does not/,
     ],
     ["a server's own", { session: token(2, { secret: new Uint8Array(8) }), seq: 1n }, /^9 SESSION_EXPIRED: The session does not/],
-    ["one from before there were secrets", { session: session.subarray(0, 16), seq: 1n }, /^9 SESSION_EXPIRED: The session does not/],
     ["one that is not applied here yet", { session: token(3), seq: 1n }, /^14 This server has not heard of the session yet: ask again/],
   ];
   for (const [name, more, expected] of table) {

@@ -21,16 +21,16 @@ type Meaning = { readonly code?: StoreErrorCode; readonly text?: RegExp };
 
 /**
  * The servers' codes that a client acts on. Without `code`, the status gives the client's code.
- * `text` recognizes an error that comes without the trailer, as from etcd and from older releases of Synod. The first match counts.
+ * `text` recognizes an error that comes without the trailer, as from etcd or through a proxy. The first match counts.
  */
 const SERVER_CODES = {
   "session-expired": { code: "session-expired", text: /^SESSION_EXPIRED\b/ },
   compacted: { code: "compacted", text: /required revision has been compacted/ },
-  fenced: { code: "refused", text: /The store is fenced/ },
+  fenced: { code: "refused" },
   corrupt: { code: "refused", text: /etcdserver: corrupt cluster/ },
   "lease-not-found": { code: "lost", text: /requested lease not found/ },
-  "disk-full": { code: "no-space", text: /No write can be stored/ },
-  "quota-exceeded": { code: "no-space", text: /The store is full/ },
+  "disk-full": { code: "no-space" },
+  "quota-exceeded": { code: "no-space" },
   "no-space": { code: "no-space", text: /database space exceeded/ },
   "too-many-operations": { code: "too-large", text: /too many operations/ },
   "too-large": { code: "too-large", text: /(is|would be) too large|larger than max|is above the limit|max_request_bytes|fewer keys at a/ },
@@ -42,7 +42,7 @@ const SERVER_CODES = {
   learner: { code: "unavailable", text: /not supported for learner/ },
   unavailable: { code: "unavailable", text: /raft proposal dropped|not a primary lessor/ },
   timeout: { code: "timeout", text: /context deadline exceeded/ },
-  starting: { text: /This server (is starting|reads its|replays its)/ },
+  starting: { text: /This server is starting/ },
   "key-not-provided": { text: /key is not provided/ },
   "key-not-found": { text: /key not found/ },
   "duplicate-key": { text: /duplicate key given/ },
@@ -61,9 +61,8 @@ const SERVER_CODES = {
   "certificate-refused": { text: /^Your certificate / },
   "access-refused": { text: /--(cacert|cert|secret-file)\b/ },
   "old-level": { text: /synod upgrade finish/ },
-  // No server sends these two codes. Their texts name the call that a server lacks.
+  // No server sends this code. Its text names the call that a server lacks.
   "no-range-stream": { text: /RangeStream/ },
-  "no-users": { text: /etcdserverpb\.Auth/ },
 } satisfies Record<string, Meaning>;
 
 export type ServerCode = keyof typeof SERVER_CODES;
@@ -144,8 +143,7 @@ export function messageWithDoubt({ message, outcome }: StoreError): string {
 /** If the server states a code, its text is not read, even if the code is unknown here. */
 function meaningOf(statusMessage: string, trailers: Metadata = []): readonly [ServerCode, Meaning] | undefined {
   const stated = metadataGet(trailers, CODE_TRAILER);
-  const words = `${statusMessage} ${metadataGet(trailers, DETAIL_TRAILER) ?? ""}`;
-  return MEANINGS.find(([name, { text }]) => (stated === undefined ? text?.test(words) : name === stated));
+  return MEANINGS.find(([name, { text }]) => (stated === undefined ? text?.test(statusMessage) : name === stated));
 }
 
 function codeOf({ ending, status, statusMessage, trailers }: CallStatus): StoreErrorCode {

@@ -283,12 +283,12 @@ test("a server's doubt about the registration is none about the write, which was
   const server = await fake({
     sessions: new FakeSessions(),
     beforeRegister: () => {
-      throw new FakeFailure(status.UNAVAILABLE, "No write can be stored. The write may still be applied.", "unknown");
+      throw new FakeFailure(status.UNAVAILABLE, "There is no quorum. The write may still be applied.", "unknown");
     },
   });
   const { code, outcome, message } = await failure(client([server.endpoint]).put("a", "1"));
-  deepEqual([code, outcome, puts(server)], ["no-space", "not-applied", []]);
-  equal(message, `${server.endpoint}: No write can be stored. Nothing was written.`);
+  deepEqual([code, outcome, puts(server)], ["unavailable", "not-applied", []]);
+  equal(message, `${server.endpoint}: There is no quorum. Nothing was written.`);
 });
 
 test("a write whose token is refused gets a new number, unless it is in doubt", async () => {

@@ -39,8 +39,8 @@ test("a command waits for a server whose code says that it starts, and reads the
     return new StartWait({ ...FOR_EVER, failsFast: true }).run(failing(error));
   };
   equal(await run("This server loads its snapshot of slot 7.", ["synod-code", "starting"]), "done");
-  equal(await run("This server reads its log."), "done");
-  await rejects(run("This server reads its log.", ["synod-code", "of-a-later-release"]), { code: "unavailable" });
+  equal(await run("This server is starting."), "done");
+  await rejects(run("This server is starting.", ["synod-code", "of-a-later-release"]), { code: "unavailable" });
 });
 
 test("its limit, a call's timeout, a signal and close each end it", async () => {

@@ -105,7 +105,7 @@ function flawOfServer(
     return chain;
   }
   const [certificate] = chain;
-  // Unlike Go, Node takes the common name if there is no other host name. Released clients and servers rely on that.
+  // Unlike Go, Node takes the common name if there is no other host name.
   const isNamed = (host: string): boolean =>
     namesHost(certificate, host) ||
     (hostNamesOf(certificate).length === 0 && tls().checkServerIdentity(host, certificate.toLegacyObject()) === undefined);
@@ -119,8 +119,8 @@ function flawOfServer(
 }
 
 /**
- * TLS 1.2 is preferred: there the server tells which secrets it knows, and version 0.1.0 has no other. If it is refused, the next
- * connections use TLS 1.3, and try one secret after the other. Only the failure of the last is a refusal.
+ * TLS 1.2 is preferred: there the server tells which secrets it knows. If it is refused, the next connections use TLS 1.3, and try one
+ * secret after the other. Only the failure of the last is a refusal.
  */
 function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolicy): Socket {
   const indexes = SECRET_INDEXES.get(secrets) ?? new Map<string, number>();

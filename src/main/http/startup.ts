@@ -10,7 +10,7 @@ import { SERVICE_UNAVAILABLE, sendJson } from "./answers.js";
 import type { Page } from "./pages.js";
 import { PROBE_PATHS, showProbe } from "./probes.js";
 
-/** Clients up to 0.4.0 know by this text that nothing was written. */
+/** Behind a proxy that drops trailers, a client knows by this text that nothing was written. */
 const STARTING = { status: GRPC_STATUS.UNAVAILABLE, message: "This server is starting.", trailers: trailersOf("not-applied", "starting") };
 
 /** `progress` gives a sentence. */

@@ -63,7 +63,7 @@ export function tooLargeRequest(bytes: number, bytesMax: number): ApiError {
   };
 }
 
-/** The prefixes of the error texts about sessions. Clients up to 0.4.0 rely on them. */
+/** The prefixes of the error texts about sessions. proto/keyvaluestore.proto promises them to clients. */
 export const SESSION_EXPIRED = "SESSION_EXPIRED";
 export const STALE_SEQ = "STALE_SEQ";
 

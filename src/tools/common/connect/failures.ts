@@ -55,7 +55,6 @@ export const hintsWith = (of: "--" | "--dest-"): Hints => ({
     ["access-refused", undefined],
     ["old-level", undefined],
     ["no-range-stream", "the same without --stream"],
-    ["no-users", "a newer server; this one has no users"],
   ],
   byCause: [
     [REFUSED.ourCertificate, withCertificate(of)],

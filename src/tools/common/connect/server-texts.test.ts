@@ -13,7 +13,6 @@ import { present } from "../../../base/assert.js";
 import { fromCallStatus, type ServerCode, serverCodeOf } from "../../../client/calls/call-error.js";
 import type { StoreError } from "../../../client/error.js";
 import { kvError } from "../../../core/kv/error.js";
-import { replayText } from "../../../core/server/knowledge.js";
 import { StoreError as ServerError } from "../../../core/server/terms/store-error.js";
 import { type Caller, callerOf } from "../../../grpc/terms/caller.js";
 import type { Rejection } from "../../../grpc/terms/service.js";
@@ -34,23 +33,22 @@ function failureOf(rejection: Rejection | undefined): Failure {
 }
 
 const NAMED_ALIKE = [
-  ...["session-expired", "compacted", "fenced", "lease-not-found", "quota-exceeded", "too-many-operations", "user-empty"],
+  ...["session-expired", "compacted", "lease-not-found", "too-many-operations", "user-empty"],
   ...["invalid-auth-token", "auth-revision-old", "auth-failed", "permission-denied", "key-not-provided", "key-not-found", "duplicate-key"],
   ...["future-revision", "lease-exists", "lease-ttl-too-large", "auth-not-enabled", "user-exists", "user-not-found", "role-exists"],
   ...["role-not-found", "root-user-missing", "root-role-missing", "invalid-auth-management"],
 ] as ReadonlyArray<ServerCode & Parameters<typeof kvError>[0]>;
 
-const FAILURES: ReadonlyArray<readonly [ServerCode, Failure]> = [
+const FAILURES: ReadonlyArray<readonly [code: ServerCode, failure: Failure, codeOfText?: ServerCode]> = [
+  ["fenced", etcd.ofKvError(kvError("fenced")), "corrupt"],
+  ["quota-exceeded", etcd.ofKvError(kvError("quota-exceeded", 1, 2)), "no-space"],
   ...NAMED_ALIKE.map((kind) => [kind, etcd.ofKvError(kvError(kind, 1, 2))] as const),
   ["no-space", etcd.ofKvError(kvError("too-many-leases", 1))],
   ["too-large", etcd.ofKvError(kvError("value-too-large", 1, 2))],
   ["too-large", etcd.ofKvError(kvError("reply-too-large", 1, 2))],
   ["too-large", { ...own.tooLargeRequest(2, 1), trailers: own.trailersOf("not-applied", "too-large") }],
   ["too-large", tooLongRead(2 ** 31)],
-  [
-    "starting",
-    own.ofStoreError(new ServerError("unavailable", "not-applied", replayText({ appliedSlot: 1, changesUnderWay: 0 }, 2), "starting")),
-  ],
+  ["starting", own.ofStoreError(new ServerError("unavailable", "not-applied", "This server is starting.", "starting"))],
   ["certificate-refused", failureOf(barAt("proved", [])("/a/B", FLAWED))],
   ["certificate-refused", failureOf(refusalWithoutUsers("admin", FLAWED, "certificate"))],
   ["access-refused", failureOf(barAt("proved", [])("/a/B", STRANGER))],
@@ -61,12 +59,11 @@ const FAILURES: ReadonlyArray<readonly [ServerCode, Failure]> = [
   ),
 ];
 
-test("a refusal has the same code with the trailer synod-code and without it", () => {
-  for (const [code, failure] of FAILURES) {
-    const trailers = failure.trailers.filter(([name]) => name !== "synod-code");
-    equal(trailers.length, failure.trailers.length - 1, failure.text);
+test("a refusal has its code also behind a proxy that drops trailers, or that of etcd's nearest error", () => {
+  for (const [code, failure, codeOfText = code] of FAILURES) {
+    equal(failure.trailers.filter(([name]) => name === "synod-code").length, 1, failure.text);
     equal(serverCodeOf(received(failure)), code, failure.text);
-    equal(serverCodeOf(received({ ...failure, trailers })), code, failure.text);
+    equal(serverCodeOf(received({ ...failure, trailers: [] })), codeOfText, failure.text);
   }
 });
 

@@ -103,7 +103,7 @@ test("etcd's refusals are classified by their texts", { skip: lacks("etcd") }, (
   withServers("etcd", OPTIONS, (servers) => checkRefusals(t, servers, false)),
 );
 
-test("the last release's refusals are classified by their texts", async (t) => {
+test("the last release's refusals are classified alike", async (t) => {
   const { program, lack } = await buildOf(LAST_RELEASE);
   return program === undefined
     ? t.skip(lack)
