@@ -131,7 +131,7 @@ export class RollingUpgrade {
             demandLevel(10, "a command of level 10 is in the log");
             this.isWideTaken ||= kind === "txn";
           },
-          fail: ({ code }) => code === "old-level" && tally.add("command above the level refused"),
+          fail: () => {},
         },
         undefined,
         this.cluster().caller,

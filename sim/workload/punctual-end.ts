@@ -1,7 +1,8 @@
 /** Checks that a long lease ends on time in a healed cluster, although the coordinator changes more often than there are beats. */
-import { rulesOf } from "../../src/base/levels.js";
+
 import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../src/base/time.js";
 import { leaseId } from "../../src/core/kv/model.js";
+import { rulesOf } from "../../src/core/kv/old-rules.js";
 import { END_LATE_MS, END_LATE_SHARE } from "../../src/core/server/lease/lease-clock.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { seconds } from "../narrate/words.js";

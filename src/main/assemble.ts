@@ -56,7 +56,7 @@ export type Parts = {
   readonly config: ServerConfig;
   readonly log: Logger;
   readonly disk: Disk;
-  /** Whether the server runs inside another program. Its cluster then finishes an upgrade by itself, as one of `synod up` does. */
+  /** Whether the server runs inside another program. */
   readonly isLocal?: boolean;
   readonly credentials: Credentials;
   /** The `synod up` that started this process, if one did. */
@@ -127,7 +127,6 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     memoryLimit: disk.memoryLimit,
     trace: null,
     onMessageLine: supervisor?.trace,
-    finishesUpgrade: given.isLocal === true || supervisor != null,
     isEmbedded: given.isLocal === true,
     rootPasswordHash: userParts.rootPasswordHash,
     onLeaving: () => void ports.client.drain(config.drainMs),

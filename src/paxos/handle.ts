@@ -18,6 +18,7 @@ import { announceMemory, forgetDeadFounders, greet, sayHello, tryFound } from ".
 import { HELLO_MS } from "./membership/hello-timing.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
+import { askToRise, tickRising } from "./membership/rising.js";
 import { persistDecided } from "./membership/settling.js";
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
@@ -153,12 +154,14 @@ function onTick(state: ReplicaState, out: Outbox): void {
   if (state.now >= state.nextPingAt) {
     resendGenesis(state, out);
     remindPeers(state, out);
+    askToRise(state, out);
     sendPing(state, out, false);
   }
   tickResend(state, out);
   tickElection(state, out);
   tickCoordinator(state, out);
   tickMoving(state, out);
+  tickRising(state, out);
   tickAutopilot(state, out);
   tickPriority(state, out);
   tickReads(state, out);

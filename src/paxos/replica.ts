@@ -38,6 +38,7 @@ export { mayTakeOver } from "./liveness/priority.js";
 export { ofBestQuorum } from "./liveness/quorum-link.js";
 export { isAtRest } from "./liveness/rest.js";
 export { nextTieBreak } from "./membership/change-requests.js";
+export { isRising } from "./membership/rising.js";
 export { isNeeded, strandsObservers } from "./membership/stopping.js";
 export { peersAtLevel } from "./membership/upgrade.js";
 export { bytesFrom, configurationAt, hasSkippedSnapshot, snapshotBase } from "./safety/log.js";

@@ -1,29 +1,29 @@
 /**
  * Every limit of the state machine by its name. They bound replicated state, so they are the same on every replica and part of
- * the format: changing one changes what the log means. Those that differ between levels are in base/levels.ts. Settings of one
+ * the format: changing one changes what the log means. Those of old slots are in old-rules.ts. Settings of one
  * server never belong here.
  */
-
-import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
 
-/** The longest key the model holds at any level, in bytes; a server may allow less. */
-export const KEY_BYTES_MAX = rulesOf(LEVEL_MAX).keyBytesMax;
+/** The longest key the model holds, in bytes; a server may allow less. */
+export const KEY_BYTES_MAX = 1.5 * MIB;
 /** The longest value the model holds, in bytes; a server may allow less. */
 export const VALUE_BYTES_MAX = 64 * MIB;
 
-/** The operations of one transaction that every level allows (etcd's default); base/levels.ts has the rest. Also the deepest nesting. */
+/** The operations of one transaction that a server allows by default, as etcd does. Also the deepest nesting. */
 export const TXN_OPERATIONS_MAX = 128;
+/** The most that the state machine takes, and so the highest `max_txn_ops`. */
+export const TXN_OPERATIONS_HIGHEST = 65_536;
 
-/** The most bytes of pairs in a reply that its session keeps. base/levels.ts says what comes of more. */
+/** The most bytes of pairs in a reply that its session keeps. Of a longer one it keeps only that the command ran. */
 export const REPLY_BYTES_MAX = 16 * MIB;
 
 /** The most requests a session may have between its `firstUnacked` and its newest sequence number. */
 export const SESSION_OUTSTANDING_MAX = 4096;
-/** The most sessions; a further registration evicts one, by the rule `sharesSessions` of base/levels.ts. */
+/** The most sessions; a further registration evicts one of the user who holds the most. */
 export const SESSIONS_MAX = 16_384;
 /** The random bytes by which a client proves that a session is its own. */
 export const SESSION_SECRET_BYTES = 8;

@@ -23,7 +23,7 @@
 import { assert, present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import type { Hash64 } from "../../base/hash64.js";
-import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
+import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
 import { type Auth, AuthTable } from "./auth/auth-table.js";
 import { loadUsers } from "./auth/listing.js";
 import { type Caller, NOBODY, type UserListing } from "./auth/model.js";
@@ -60,6 +60,7 @@ import {
   type SessionId,
   type TxnRequest,
 } from "./model.js";
+import { CURRENT_RULES, rulesOf, type SlotRules } from "./old-rules.js";
 import { applyCommand } from "./operations/apply.js";
 import { BatchCursor } from "./operations/batch.js";
 import type { Budget, Sliced } from "./operations/budget.js";
@@ -136,7 +137,7 @@ export class Store implements KvStore {
     this.mvcc = mvcc;
     this.sessions = sessions;
     this.applied = slot;
-    this.context = { mvcc, sessions, budget: this.budget, quota, auth, slot, level: LEVEL_MIN, caller: NOBODY, passwordStamp: 0 };
+    this.context = { mvcc, sessions, budget: this.budget, quota, auth, slot, rules: CURRENT_RULES, caller: NOBODY, passwordStamp: 0 };
     this.reclaimer = new Reclaimer(mvcc);
   }
 
@@ -205,19 +206,19 @@ export class Store implements KvStore {
     return this.batch !== undefined;
   }
 
-  applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level: number = LEVEL_MIN): void {
+  applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level: number = LEVEL_MAX): void {
     this.startBatch(slot, payload, sink, level);
     while (!this.continueBatch(Number.MAX_SAFE_INTEGER)) {
       // A slice of this size ends only with the batch.
     }
   }
 
-  startBatch(slot: number, payload: Uint8Array, sink: ReplySink, level: number = LEVEL_MIN): void {
+  startBatch(slot: number, payload: Uint8Array, sink: ReplySink, level: number = LEVEL_MAX): void {
     assert(!this.busy, "one batch at a time");
     assert(slot > this.applied, "slots rise");
     this.batch = { slot, cursor: new BatchCursor(payload), sink };
     this.context.slot = slot;
-    this.context.level = level;
+    this.context.rules = rulesOf(level);
   }
 
   continueBatch(units: number): boolean {
@@ -474,8 +475,8 @@ export class Store implements KvStore {
     const { payload, commandFrom, commandEnd } = cursor;
     const tagAt = readSignature(payload, commandFrom, commandEnd, context);
     const isOfUsers = tagAt > commandFrom || payload[tagAt] === COMMAND_TAG.auth;
-    if ((isOfUsers && !rulesOf(context.level).hasUsers) || isAboveLevel(payload[tagAt], context.level)) {
-      throw new MalformedBytes(`command of kind ${payload[commandFrom]} at level ${context.level}`);
+    if ((isOfUsers && !context.rules.hasUsers) || isAboveLevel(payload[tagAt], context.rules)) {
+      throw new MalformedBytes(`command of kind ${payload[commandFrom]} in a slot whose level lacks it`);
     }
     if (payload[tagAt] !== COMMAND_TAG.plainPut || !this.plainPut(batch, tagAt + 1)) {
       this.work = applyCommand(context, decodeCommand(payload.subarray(commandFrom, commandEnd)), session?.owner ?? NOBODY);
@@ -509,7 +510,7 @@ export class Store implements KvStore {
     const { session } = this;
     if (session !== undefined && this.sessions.holds(session)) {
       keptForm(reply, this.kept);
-      this.sessions.keep(session, batch.cursor.seq, this.kept, this.context.level);
+      this.sessions.keep(session, batch.cursor.seq, this.kept, this.context.rules);
     }
     batch.sink.onReply(batch.cursor.session as SessionId, batch.cursor.seq, reply, this.execution);
     this.reclaimer.step(Math.min(this.mvcc.log.end - this.workFrom, TXN_OPERATIONS_MAX) * RECLAIM_UNITS_PER_WRITE);
@@ -539,7 +540,7 @@ export class Store implements KvStore {
       kept.revision = next;
       kept.detail = 0;
       kept.bytes = undefined;
-      this.sessions.keep(session, cursor.seq, kept, this.context.level);
+      this.sessions.keep(session, cursor.seq, kept, this.context.rules);
     }
     batch.sink.onReply(cursor.session as SessionId, cursor.seq, { kind: "put", revision: next as Revision }, this.execution);
     return true;
@@ -583,15 +584,15 @@ export class Store implements KvStore {
   }
 }
 
-function isAboveLevel(tag: number | undefined, level: number): boolean {
+function isAboveLevel(tag: number | undefined, rules: SlotRules): boolean {
   switch (tag) {
     case COMMAND_TAG.setAlarm:
-      return !rulesOf(level).hasAlarms;
+      return !rules.hasAlarms;
     case COMMAND_TAG.setFence:
-      return !rulesOf(level).hasFence;
+      return !rules.hasFence;
     case COMMAND_TAG.beat:
     case COMMAND_TAG.renewLease:
-      return !rulesOf(level).hasBeats;
+      return !rules.hasBeats;
     default:
       return false;
   }

@@ -19,8 +19,8 @@ function propose(at: number, batch = LARGE): Message {
   return { kind: "propose", ballot, slot: slot(at), batch, inform: { ballot, decided: slot(0), chain: hashOfWords(0, 0) } };
 }
 
-function streamAt(level: number, bytesMax = 32 * MIB) {
-  const seen = { now: 0, dropped: 0, receipts: 0, waits: 0, bytes: 0, messages: [] as Message[] };
+function newStream(bytesMax = 32 * MIB) {
+  const seen = { now: 0, dropped: 0, receipts: 0, bytes: 0, messages: [] as Message[] };
   const owed: Array<() => void> = [];
   const pacer: Pacer = new Pacer({
     clock: { nowMicros: () => seen.now },
@@ -38,15 +38,10 @@ function streamAt(level: number, bytesMax = 32 * MIB) {
       seen.receipts++;
       owed.push(() => pacer.onReceipt());
     },
-    whenWritten: (then) => {
-      seen.waits++;
-      owed.push(then);
-    },
     onTransfer: () => {},
     onDropped: () => seen.dropped++,
   });
   const take = (message: Message) => pacer.take(HEADER, message);
-  take({ kind: "hello", peerVersion: level } as Message);
   const drain = (): readonly Message[] => {
     while (owed.length > 0) {
       owed.shift()?.();
@@ -56,33 +51,19 @@ function streamAt(level: number, bytesMax = 32 * MIB) {
   return { pacer, take, drain, seen };
 }
 
-for (const level of [11, 12]) {
-  test(`level ${level}: a large batch goes in pieces, once; later batches stay behind it, and other messages pass`, () => {
-    const { take, drain, seen } = streamAt(level);
-    equal(take(propose(1, SMALL)), false);
-    deepEqual([propose(2), propose(3, SMALL), propose(2), propose(3, SMALL)].map(take), [true, true, true, true]);
-    equal(take({ kind: "catchUp", from: slot(1), maxBytes: 1 }), false);
-    ok(seen.bytes <= PIECE_BYTES_MAX, "a Ping waits behind little");
-    deepEqual(drain(), [propose(2), propose(3, SMALL)]);
-    equal(take(propose(4, SMALL)), false);
-    equal(seen.receipts > 0, level === 12);
-  });
-}
-
-test("without receipts, the small batches behind a large one leave together", () => {
-  const { take, drain, seen } = streamAt(11);
-  for (let at = 1; at <= 100; at++) {
-    take(propose(at, at === 1 ? LARGE : SMALL));
-  }
-  deepEqual([drain().length, seen.waits], [100, (5 * MIB) / PIECE_BYTES_MAX + 1]);
-});
-
-test("no batch that level 9 allows is cut into pieces there", () => {
-  equal(streamAt(9).take(propose(1, commandsBatch(new Uint8Array(4 * MIB)))), false);
+test("a large batch goes in pieces, once; later batches stay behind it, and other messages pass", () => {
+  const { take, drain, seen } = newStream();
+  equal(take(propose(1, SMALL)), false);
+  deepEqual([propose(2), propose(3, SMALL), propose(2), propose(3, SMALL)].map(take), [true, true, true, true]);
+  equal(take({ kind: "catchUp", from: slot(1), maxBytes: 1 }), false);
+  ok(seen.bytes <= PIECE_BYTES_MAX, "a Ping waits behind little");
+  deepEqual(drain(), [propose(2), propose(3, SMALL)]);
+  equal(take(propose(4, SMALL)), false);
+  ok(seen.receipts > 0);
 });
 
 test("a resend is dropped until its first copy has a receipt", () => {
-  const { take, drain, seen } = streamAt(12);
+  const { take, drain, seen } = newStream();
   const message = propose(1, commandsBatch(new Uint8Array(50_000)));
   take(message);
   equal(seen.messages.length, 1);
@@ -92,7 +73,7 @@ test("a resend is dropped until its first copy has a receipt", () => {
 });
 
 test("the resend of a Propose that did not wait is dropped too, and asks for the receipt", () => {
-  const { take, drain } = streamAt(12);
+  const { take, drain } = newStream();
   deepEqual(
     [1, 1, 2, 1].map((at) => take(propose(at, SMALL))),
     [false, true, false, true],
@@ -102,7 +83,7 @@ test("the resend of a Propose that did not wait is dropped too, and asks for the
 });
 
 test("a full queue drops batches, but not the parts of a Promise", () => {
-  const { take, drain, seen } = streamAt(12, 1000);
+  const { take, drain, seen } = newStream(1000);
   const part = (part: number): Message => {
     const entries = [{ slot: slot(part + 1), acceptedAt: ballot, batch: LARGE }];
     return { kind: "promise", ballot, replyId: { boot: 1, counter: 1 }, decided: slot(0), trimmed: slot(0), part, parts: 2, entries };
@@ -114,7 +95,7 @@ test("a full queue drops batches, but not the parts of a Promise", () => {
 });
 
 test("a queue that is seconds behind takes no Propose", () => {
-  const { pacer, take, drain, seen } = streamAt(12);
+  const { pacer, take, drain, seen } = newStream();
   take(propose(1));
   equal(pacer.batchBytes, 0);
   for (const at of [2, 3]) {
@@ -125,7 +106,7 @@ test("a queue that is seconds behind takes no Propose", () => {
 });
 
 test("a window that is not used shrinks again", () => {
-  const { pacer, take, drain, seen } = streamAt(12);
+  const { pacer, take, drain, seen } = newStream();
   take(propose(1));
   drain();
   ok(pacer.batchBytes > MIB);

@@ -4,7 +4,6 @@
  * its first copy has arrived.
  */
 import { present } from "../../base/assert.js";
-import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { payloadBytes } from "../../paxos/codec/message-codec.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { Header, Message } from "../../paxos/terms/message.js";
@@ -13,8 +12,8 @@ import type { LinkFlow } from "../ports/peer-network.js";
 import { Congestion } from "./congestion.js";
 import { LinkWindow } from "./link-window.js";
 
-/** Only a batch that level 9 does not allow makes a message larger than this. Its servers know no pieces, so they never get one. */
-const WHOLE_BYTES_MAX = rulesOf(LEVEL_MIN).batchBytesMax + 64 * 1024;
+/** A larger message always leaves in pieces, because a frame has a limit. */
+const WHOLE_BYTES_MAX = 4 * 1024 * 1024;
 export const PIECE_BYTES_MAX = 256 * 1024;
 /** A Promise is of use only with all its parts, and those hold no more than the acceptor does anyway. So the queue's limit is not theirs. */
 const PROMISE_BYTES_MAX = 512 * 1024 * 1024;
@@ -35,8 +34,6 @@ export type PacerOptions = {
   readonly encode: (header: Header, message: Message) => Pieces;
   /** Has `onReceipt` called once the peer has read all that was sent so far. */
   readonly askReceipt: () => void;
-  /** For peers that send no receipts: calls `then` once the stream's own queue is short. */
-  readonly whenWritten: (then: () => void) => void;
   /** The peer has received more of a message that had to wait. */
   readonly onTransfer: () => void;
   readonly onDropped: () => void;
@@ -47,8 +44,6 @@ type Waiting = { readonly header: Header; readonly message: Message; readonly by
 export class Pacer implements LinkFlow {
   private readonly options: PacerOptions;
   private readonly window: LinkWindow;
-  private hasReceipts = false;
-  private isWriting = false;
   /** By `nameOf`, oldest first. */
   private readonly waiting = new Map<string, Waiting>();
   waitingBytes = 0;
@@ -68,7 +63,7 @@ export class Pacer implements LinkFlow {
   /** The size of a batch that suits the link; 0 while a window of data waits. */
   get batchBytes(): number {
     const { window } = this;
-    return !this.hasReceipts ? Number.POSITIVE_INFINITY : this.waitingBytes < window.bytes ? window.quarter : 0;
+    return this.waitingBytes < window.bytes ? window.quarter : 0;
   }
 
   get pendingBytes(): number {
@@ -89,9 +84,6 @@ export class Pacer implements LinkFlow {
 
   /** Must see every message of the stream. False: the caller sends it now. */
   take(header: Header, message: Message): boolean {
-    if (message.kind === "hello") {
-      this.hasReceipts ||= rulesOf(message.peerVersion).hasReceipts;
-    }
     const bytes = dataBytes(message);
     if (bytes === 0) {
       return false;
@@ -103,8 +95,8 @@ export class Pacer implements LinkFlow {
       this.askReceipt();
       return true;
     }
-    if (this.waiting.size === 0 && bytes <= WHOLE_BYTES_MAX && (!this.hasReceipts || this.passes(message, bytes, now))) {
-      if (isPropose && this.hasReceipts) {
+    if (this.waiting.size === 0 && bytes <= WHOLE_BYTES_MAX && this.passes(message, bytes, now)) {
+      if (isPropose) {
         this.passed.set(name, this.window.sent);
       }
       return false;
@@ -121,9 +113,7 @@ export class Pacer implements LinkFlow {
 
   /** Makes sure that a receipt will come for all data that has left. */
   askReceipt(): void {
-    if (this.hasReceipts) {
-      this.window.flush(this.options.clock.nowMicros());
-    }
+    this.window.flush(this.options.clock.nowMicros());
   }
 
   onReceipt(): void {
@@ -160,29 +150,16 @@ export class Pacer implements LinkFlow {
   /** `confirmedBytes`: what a receipt has just confirmed. */
   private pump(confirmedBytes = 0): void {
     const { window, options } = this;
-    if (this.hasReceipts) {
-      const now = options.clock.nowMicros();
-      while (this.waiting.size > 0 && window.room > 0 && !window.mustDrain(now)) {
-        window.prepare(now);
-        if (window.room <= 0) {
-          break; // a window that was not used has just shrunk
-        }
-        this.sendPiece(Math.min(window.quarter, window.room, PIECE_BYTES_MAX));
+    const now = options.clock.nowMicros();
+    while (this.waiting.size > 0 && window.room > 0 && !window.mustDrain(now)) {
+      window.prepare(now);
+      if (window.room <= 0) {
+        break; // a window that was not used has just shrunk
       }
-      window.flush(now);
-      this.congestion.note(now, this.waiting.size > 0, confirmedBytes);
-    } else if (this.waiting.size > 0 && !this.isWriting) {
-      this.isWriting = true;
-      const end = window.sent + PIECE_BYTES_MAX;
-      while (this.waiting.size > 0 && window.sent < end) {
-        this.sendPiece(end - window.sent);
-      }
-      this.underWay.clear();
-      options.whenWritten(() => {
-        this.isWriting = false;
-        this.pump();
-      });
+      this.sendPiece(Math.min(window.quarter, window.room, PIECE_BYTES_MAX));
     }
+    window.flush(now);
+    this.congestion.note(now, this.waiting.size > 0, confirmedBytes);
   }
 
   private sendPiece(bytesMax: number): void {

@@ -14,7 +14,7 @@ import type { Header, Message } from "../../paxos/terms/message.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
 import type { LinkFlow } from "../ports/peer-network.js";
 import type { OutboundStream, PeerFrame, PeerTransport, StreamEnd } from "../ports/peer-transport.js";
-import { Pacer, PIECE_BYTES_MAX } from "./pacer.js";
+import { Pacer } from "./pacer.js";
 import { PeerName, type PeerNameOptions } from "./peer-name.js";
 
 /** The wait before a redial doubles from the first value to the last. It starts short, so a restarted peer is found at once. */
@@ -38,9 +38,6 @@ export const SILENCE_CHECKS = 4;
 export const DEAF_CHECKS = 2;
 /** Bytes queued to one peer above which messages to it are dropped: it gets them by catch-up. */
 export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
-
-/** How soon a stream that was busy is looked at again. */
-const POLL_MS = 1;
 
 export type PeerLinkOptions = Pick<PeerNameOptions, "peer" | "log"> & {
   /** Tells this process from every other. */
@@ -246,11 +243,6 @@ export class PeerLink {
 
   private pacerFor(stream: OutboundStream): Pacer {
     const { clock, transport, onTransfer = () => {} } = this.options;
-    const whenWritten = (then: () => void): void => {
-      if (this.stream === stream) {
-        clock.after(POLL_MS, () => (stream.queuedBytes < PIECE_BYTES_MAX ? then() : whenWritten(then)));
-      }
-    };
     return new Pacer({
       clock,
       bytesMax: () => Math.min(PEER_QUEUE_BYTES_MAX, this.options.queueBytesMax?.() ?? PEER_QUEUE_BYTES_MAX),
@@ -263,7 +255,6 @@ export class PeerLink {
         return { length: frame[0].length + frame[1].length, send };
       },
       askReceipt: () => stream.askReceipt(),
-      whenWritten,
       onTransfer,
       onDropped: () => this.dropped++,
     });

@@ -1,9 +1,9 @@
 /** Builds the state machine from files, all at once: no requests wait. */
 import { MalformedBytes } from "../../base/bytes.js";
-import { rulesOf } from "../../base/levels.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { KvStore } from "../kv/kv-store.js";
+import { rulesOf } from "../kv/old-rules.js";
 import type { TornSessions } from "../kv/snapshot/torn-sessions.js";
 import { Store } from "../kv/store.js";
 import { loadStore } from "../server/lifecycle/load-store.js";

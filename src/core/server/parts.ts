@@ -1,9 +1,8 @@
-import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { seedPrng } from "../../base/prng.js";
 import { blockedSentence, createReplica, longestDelay, ofBestQuorum, riskSentence } from "../../paxos/replica.js";
 import { type Address, NO_CLUSTER, type Slot } from "../../paxos/terms/ids.js";
 import type { KvStore } from "../kv/kv-store.js";
-import { Admission, type AdmittingServer, commandBytesMax } from "./admission.js";
+import { Admission } from "./admission.js";
 import { Backlog } from "./bandwidth/backlog.js";
 import { LinkHandover } from "./bandwidth/link-handover.js";
 import { Departure } from "./departure.js";
@@ -32,6 +31,7 @@ import { replicaOptions } from "./replica-options.js";
 import { Changes } from "./requests/changes.js";
 import { Proposals } from "./requests/proposals.js";
 import { Reads } from "./requests/reads.js";
+import type { Reader } from "./requests/rights-gate.js";
 import { RightsNews } from "./requests/rights-news.js";
 import { LogSender } from "./snapshots/log-sender.js";
 import { Snapshots } from "./snapshots/snapshots.js";
@@ -54,7 +54,7 @@ type Callbacks = {
   readonly endWatches: (why: string) => void;
   readonly close: (why: string) => Promise<void>;
 };
-type Owner = KnowledgeOptions["server"] & AdmittingServer;
+type Owner = KnowledgeOptions["server"] & Reader;
 type Loop = ReturnType<typeof createLoop>;
 
 /** The parts, and the server's options. */
@@ -128,7 +128,7 @@ function createRequestPath(loop: Loop, store: KvStore, server: Owner, { onApplie
     ...loop,
     batchBytes,
     delay: (to) => (network.flow(to).isFull ? longestDelay(replica) : 0),
-    caps: { bytes: Math.min(config.batchMaxBytes, commandBytesMax(rulesOf(LEVEL_MIN))), commands: config.batchMaxCommands },
+    caps: { bytes: config.batchMaxBytes, commands: config.batchMaxCommands },
     read: (waiter) => server.read(waiter),
   });
   const { writes } = proposals;

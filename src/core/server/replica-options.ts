@@ -24,6 +24,7 @@ export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptio
     address: address(config.paxosAddress),
     label: { name: config.name, clientAddress: listedAddress(config) },
     build: buildOf(config),
+    levelServing: config.levelServing,
     list: config.replicas.map(address),
     seed,
     isVital: isTakeOver,

@@ -3,12 +3,11 @@ import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
-import { rulesOf } from "../../base/levels.js";
 import { SLOW } from "../../base/testing/run-settings.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { OPEN_END } from "../kv/model.js";
 import { encodePlainPut } from "../kv/operations/command.js";
-import { commandBytesMax } from "./admission.js";
+import { COMMAND_BYTES_MAX } from "./admission.js";
 import { ANSWER_BYTES_A_TURN } from "./requests/reads.js";
 import { isKept } from "./testing/is-kept.js";
 
@@ -252,11 +251,11 @@ test(
   SLOW,
   async () => {
     const cluster = await TestCluster.started(3, { maxRequestBytes: 1024, batchMaxBytes: 1024, windowBytes: 1024 });
-    const roomAt = (level: number) => commandBytesMax(rulesOf(level)) - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
+    const room = COMMAND_BYTES_MAX - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
     for (let i = 0; i < 3; i++) {
-      equal(await cluster.outcomeOf(cluster.put(i, "k", "v".repeat(roomAt(9) + 2000))), "ok");
+      equal(await cluster.outcomeOf(cluster.put(i, "k", "v".repeat(5_000_000))), "ok");
     }
-    const { outcome } = cluster.put(0, "k", "v".repeat(roomAt(10) + 1));
+    const { outcome } = cluster.put(0, "k", "v".repeat(room + 1));
     equal(outcome?.error?.outcome, "not-applied");
     equal(outcome?.text, "The write takes 71302145 bytes, at most 71302144 are allowed. Nothing was written.");
   },
@@ -278,19 +277,6 @@ test("a large write that was accepted and not decided reaches the next coordinat
   await cluster.until(() => cluster.coordinator() === next);
   cluster.lose = () => false;
   equal((await cluster.outcomeOf(cluster.get(next, "k"))).length, value.length);
-});
-
-test("at level 9 a write above 4 MiB and a key above 64 KiB are refused with the remedy", async () => {
-  const cluster = new TestCluster(1);
-  cluster.reconfigure(0, { levelMax: 9 });
-  await cluster.start(0);
-  await cluster.until(() => cluster.coordinator() !== undefined);
-  const room = commandBytesMax(rulesOf(9)) - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
-  equal(await cluster.outcomeOf(cluster.put(0, "k", "v".repeat(room))), "ok");
-  equal(await cluster.outcomeOf(cluster.put(0, "k".repeat(65_536), "v")), "ok");
-  for (const box of [cluster.put(0, "k", "v".repeat(room + 1)), cluster.put(0, "k".repeat(65_537), "v")]) {
-    match(await cluster.outcomeOf(box), /needs cluster level 10.*synod upgrade finish.*Nothing was written/);
-  }
 });
 
 test("a follower's watcher hears of a write as soon as that is decided, and not with the next one", async () => {

@@ -10,7 +10,14 @@
 
 import { unreachable } from "../../base/assert.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { CHECKPOINT_SLOTS, configurationAt, type ReplicaState, type ReplicaStatus, strandedSentence } from "../../paxos/replica.js";
+import {
+  CHECKPOINT_SLOTS,
+  configurationAt,
+  isRising,
+  type ReplicaState,
+  type ReplicaStatus,
+  strandedSentence,
+} from "../../paxos/replica.js";
 import { levelOf } from "../../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../paxos/terms/message.js";
@@ -127,7 +134,7 @@ export class Server {
     memoryLimit?.watch();
     applier.endTurn();
     backlog.beforeForward();
-    proposals.cut(mayCut, memoryGuard.holdsWrites);
+    proposals.cut(mayCut, memoryGuard.holdsWrites || isRising(this.parts.replica));
     linkHandover.feedProbe();
     this.leases.flush();
     const hasAnswered = reads.flush();

@@ -1,11 +1,11 @@
 /** Every limit and fixed size of the storage layer, with the reason for its value. Numbers that are part of a file format say so. */
-import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
+import { formatOf, LEVEL_MAX } from "../../base/levels.js";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The newest format that this build reads. A directory or a snapshot file bears the format of its cluster's level. */
-export const FORMAT_VERSION = rulesOf(LEVEL_MAX).format;
+export const FORMAT_VERSION = formatOf(LEVEL_MAX);
 /** The format that last changed the layout of segments and snapshot files. Their heads bear it. */
 export const LAYOUT_VERSION = 7;
 

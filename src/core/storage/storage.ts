@@ -56,6 +56,8 @@ export type StorageOptions = {
   readonly isLean?: boolean;
   /** Is shown the commands that are left on disk. */
   readonly follower?: LogFollower | null;
+  /** Is shown the log and the level that the directory is pinned at, before any data is changed. If it rejects, so does the opening. */
+  readonly check?: (durable: Durable, level: number) => Promise<void>;
   /** Called once, when the disk failed after the opening: the process must send nothing more and end. */
   readonly onFailure: (failure: StorageFailure) => void;
 };
@@ -85,7 +87,7 @@ export type Storage = {
   close(): Promise<void>;
 };
 
-type Settings = Required<Omit<StorageOptions, "pollMs">> & Pick<StorageOptions, "pollMs">;
+type Settings = Required<Omit<StorageOptions, "pollMs" | "check">> & Pick<StorageOptions, "pollMs" | "check">;
 
 /** Opens the directory. Rejects with a StorageFailure of any kind; then nothing is held. */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
@@ -219,12 +221,13 @@ async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, 
 
 async function recover(settings: Settings, inventory: Extract<Inventory, { kind: "ours" }>, lock: DirectoryLock): Promise<Beginning> {
   const { fileSystem, directory } = settings;
-  for (const name of inventory.temporaries) {
-    await fileSystem.remove(pathIn(directory, name));
-  }
   const log = await recoverLog(fileSystem, directory, inventory.segments, settings);
   if (log === null) {
     throw corrupt(directory, "the log is gone: no segment of it is left");
+  }
+  await settings.check?.(log.durable, inventory.level);
+  for (const name of inventory.temporaries) {
+    await fileSystem.remove(pathIn(directory, name));
   }
   const ofEnd = await checkEnd(fileSystem, directory, log);
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);

@@ -7,7 +7,7 @@ import type { PeerLinks } from "../../core/links/peer-links.js";
 import type { Clock } from "../../core/ports/clock.js";
 import type { Dial, OutboundStream, PeerFrame, PeerTransport, StreamEnd, StreamEvents } from "../../core/ports/peer-transport.js";
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../../grpc/channel.js";
-import { TOO_SLOW, UNREACHED } from "../../grpc/client.js";
+import { connect, TOO_SLOW, UNREACHED } from "../../grpc/client.js";
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { StreamHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
@@ -22,6 +22,9 @@ export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
 export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 /** If a stream ends as if its connection were lost, the connection has this long to close too. */
 export const STRAY_END_MS = 100;
+
+/** How long a start waits for a member that may be too old. */
+const PROBE_MS = 3000;
 
 /** Headers of a stream. Servers that do not know them ignore them. */
 const TO = "synod-to";
@@ -52,6 +55,26 @@ export function grpcPeerTransport(options: GrpcPeerTransportOptions): PeerTransp
     },
     open: (dial, events) => new ExchangeCall(options, dial, events),
   };
+}
+
+/**
+ * Whether the server at `peer` runs a release that does not know LEVEL_SERVING. It gets a stream without a message, which changes nothing
+ * there. Every later release answers that with its run. False if nothing answers.
+ */
+export function isBelowServingLevel(peer: string, security: Security): Promise<boolean> {
+  const nothing = (): void => {};
+  const channel = connect({ ...splitAddress(peer), security }, { onConnected: nothing, onRefused: nothing, onClosed: nothing });
+  return new Promise((resolve) => {
+    let hasRun = false;
+    const onHeaders = (headers: Metadata): void => {
+      hasRun = metadataGet(headers, RUN) !== undefined;
+    };
+    const onEnd = ({ status }: CallStatus): void => {
+      channel.abort();
+      resolve(status === GRPC_STATUS.OK && !hasRun);
+    };
+    channel.open(EXCHANGE_PATH, { onHeaders, onEnd }, { timeoutMs: PROBE_MS }).halfClose();
+  });
 }
 
 /** Serves the streams of peers. An empty frame asks for a receipt. */

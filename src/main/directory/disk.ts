@@ -17,6 +17,7 @@ import { findStore, guard, refuseMistaken, refusePartial } from "./data-director
 import { takeEtcdData } from "./etcd-data.js";
 import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";
 import { refuseFormerAddress } from "./former-address.js";
+import { refuseOldMembers } from "./old-members.js";
 
 type OnProgress = EarlyReplayOptions["onProgress"];
 
@@ -97,6 +98,7 @@ async function open(config: ServerConfig, fileSystem: FileSystem, onProgress: On
     segmentBytes: Math.ceil(segmentBytes / BLOCK_BYTES) * BLOCK_BYTES,
     isLean: true,
     follower: config.forceNewCluster === "true" ? null : replay, // forcing loads a state of its own
+    check: (durable, level) => refuseOldMembers(config, durable, level),
     onFailure: (failure) => report(failure),
   });
   return {

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { type ByteReader, type ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { ORIGIN_LEVEL } from "../../base/levels.js";
+import { LEVEL_MIN } from "../../base/levels.js";
 import { BATCH_PAYLOAD_MAX } from "../terms/batch.js";
 import { MEMBERS_MAX, readOrigin, readReplicaId } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, type Slot } from "../terms/ids.js";
@@ -73,7 +73,7 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
     writer.text(listed);
   }
   writer.varint(hello.decided).varint(hello.highestRound);
-  if (hello.peerVersion >= ORIGIN_LEVEL) {
+  if (hello.peerVersion > LEVEL_MIN) {
     writer.bytes(hello.origin ?? EMPTY_BYTES).boolean(hello.restored !== undefined);
     if (hello.restored !== undefined) {
       writeHash(writer, hello.restored);
@@ -81,6 +81,7 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
   }
 }
 
+/** A Hello of the lowest version ends before the origin. An empty server of 0.5.0 to 0.8.0 sends one. */
 export function readHello(reader: ByteReader, peerVersion: number): Hello {
   const diskId = readDiskId(reader);
   const boot = reader.below(BOOTS_END, "a boot count");
@@ -93,9 +94,9 @@ export function readHello(reader: ByteReader, peerVersion: number): Hello {
   }
   const decided = readSlot(reader);
   const highestRound = reader.varint();
-  const given = peerVersion >= ORIGIN_LEVEL ? readOrigin(reader) : EMPTY_BYTES;
+  const given = peerVersion > LEVEL_MIN ? readOrigin(reader) : EMPTY_BYTES;
   const origin = given.length > 0 ? { origin: given } : {};
-  const restored = peerVersion >= ORIGIN_LEVEL && reader.boolean() ? { restored: readHash(reader) } : {};
+  const restored = peerVersion > LEVEL_MIN && reader.boolean() ? { restored: readHash(reader) } : {};
   return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound, ...origin, ...restored };
 }
 

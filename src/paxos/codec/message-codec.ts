@@ -5,7 +5,7 @@
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { LEVEL_MIN } from "../../base/levels.js";
+import { isKnownLevel, LEVEL_MIN } from "../../base/levels.js";
 import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
 import { EPOCHS_END } from "../terms/ids.js";
 import { type Header, type Message, PEER_VERSION, PRIORITY_MAX } from "../terms/message.js";
@@ -129,7 +129,7 @@ export function encodeHead(header: Header, message: Message, room: number): Uint
 /** The message in `bytes`; payloads are views into them. Throws MalformedBytes, also for the Hello of an unknown version. */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
   const version = peekHelloVersion(bytes);
-  if (version !== null && (version < LEVEL_MIN || version > PEER_VERSION)) {
+  if (version !== null && !isKnownLevel(version)) {
     throw new MalformedBytes(`Hello of protocol version ${version}, this server speaks ${LEVEL_MIN} to ${PEER_VERSION}`);
   }
   const reader = new ByteReader(bytes);

@@ -5,7 +5,6 @@
  */
 import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
-import { rulesOf } from "../../base/levels.js";
 import { crc32 } from "../../base/native.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
 import { awaitsSnapshot, isLoading, needsSnapshot } from "../safety/log.js";
@@ -63,12 +62,9 @@ function askForEntries(state: ReplicaState, out: Outbox, target: Slot, continued
   ask(state, out, peer, continued === undefined ? 1 : partsAhead(state, peer));
 }
 
-/**
- * How many replies or chunks may be under way: several times as many as came lately, within the room that our disk's backlog leaves.
- * A source without receipts would queue them all ahead of its Pings.
- */
+/** How many replies or chunks may be under way: several times as many as came lately, within the room that our disk's backlog leaves. */
 function partsAhead({ catchUp, now, options, unsyncedBytes }: ReplicaState, source: Peer | undefined): number {
-  if (source?.hello == null || !rulesOf(source.hello.peerVersion).hasReceipts) {
+  if (source?.hello == null) {
     return 1;
   }
   const recent = catchUp.arrivals.filter((at) => now - at <= 2 * source.roundTrip + micros(RECENT_MS));
@@ -380,7 +376,7 @@ function isWorthLeaving(state: ReplicaState, receiving: Receiving): boolean {
 /** Stores the requested chunk, or asks again if its checksum is wrong. */
 export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk, bytes, crc }: SnapshotChunk): void {
   const receiving = present(state.catchUp.receiving, "a chunk is let in while its snapshot is being received");
-  // The sender's level chooses the checksum, and a server that is behind does not know that level yet.
+  // Releases up to 0.8.0 send a CRC-32C while their cluster is at level 9.
   if (crc32(bytes) !== crc && crc32c(bytes) !== crc) {
     requestChunks(state, out, [chunk]);
     return;

@@ -12,13 +12,13 @@ import { otherVoters, policyOf, votes } from "../safety/peers.js";
 import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
 import type { Address } from "../terms/ids.js";
 import type { Priority } from "../terms/message.js";
-import { notice, type Outbox, send } from "../terms/outbox.js";
+import { type Outbox, send } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { followedCoordinator } from "./grant.js";
 import { beginHandover } from "./handover.js";
 import { hasStalledLately, isAbler } from "./office.js";
 import { pingSome } from "./ping.js";
-import { hasPriorities, ownPriority, priorityOf, priorityWarning } from "./priority-of.js";
+import { ownPriority, priorityOf } from "./priority-of.js";
 
 /** How long an operator's choice of a lower priority stands, ms. */
 const PAUSE_MS = 300_000;
@@ -49,7 +49,7 @@ export function announceStop(state: ReplicaState, out: Outbox): void {
 /** Hands over on request: to `named`, or else to the voter that priorities would choose next. */
 export function handOverAsAsked(state: ReplicaState, out: Outbox, named: Address | null): void {
   const peer = named === null ? undefined : state.peers.get(named);
-  if (state.coordinator !== null && peer !== undefined && priorityOf(peer) < claimedPriority(state) && hasPriorities(state)) {
+  if (state.coordinator !== null && peer !== undefined && priorityOf(peer) < claimedPriority(state)) {
     state.preference.pausedUntil = state.now + micros(PAUSE_MS);
     announce(state, out);
     const text = `An operator chose ${named}, which has a lower coordinator_priority. Priorities are ignored for ${PAUSE_MS / 60_000} minutes, or until this server stops.`;
@@ -84,10 +84,7 @@ function claimedPriority(state: ReplicaState): number {
 function announce(state: ReplicaState, out: Outbox): void {
   const { preference, now } = state;
   preference.announceAt = now + micros(state.options.pingMs);
-  const warning = priorityWarning(state);
-  if (warning !== null) {
-    notice(state, out, "warn", "priority", warning);
-  } else if (ownPriority(state) > 0 || (state.stoppingSince !== null && hasPriorities(state))) {
+  if (ownPriority(state) > 0 || state.stoppingSince !== null) {
     const [to, priority] = [peersAtLevel(state), claimedPriority(state)];
     const isPaused = priority === 0 ? state.stoppingSince !== null : now < preference.pausedUntil;
     send(state, out, to, { kind: "priority", boot: state.durable.boot, priority, isPaused });

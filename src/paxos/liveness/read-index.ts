@@ -4,8 +4,7 @@
  * coordinator for it. A read must never join a round that started before the read arrived.
  */
 import { assert } from "../../base/assert.js";
-import { rulesOf } from "../../base/levels.js";
-import { currentLevel, hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.js";
+import { hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.js";
 import { isLive } from "../safety/suspicion.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
 import type { Address, Micros } from "../terms/ids.js";
@@ -48,7 +47,7 @@ function askFor(state: ReplicaState, out: Outbox, id: number): void {
     read.askedOf = coordinator.address;
     const { address, ballot } = coordinator;
     const life = lifeOf(state);
-    const supports = rulesOf(currentLevel(state)).hasSupportedReads && compareBallots(state.durable.promised, ballot) <= 0;
+    const supports = compareBallots(state.durable.promised, ballot) <= 0;
     send(state, out, [address], supports ? { kind: "supportedRead", life, id, ballot } : { kind: "readIndex", life, id });
   }
 }

@@ -5,7 +5,6 @@
  * A call alone proves nothing, because servers also dial addresses that only their settings name. So the founder asks each caller, with
  * the Hello of a new server, and the JoinReply says whether the caller's roster lists this address.
  */
-import { LEVEL_MIN } from "../../base/levels.js";
 import { hasIdentity, isFounder, isLoneFounder } from "../safety/peers.js";
 import { stepDown } from "../safety/proposer.js";
 import { enterQuarantine } from "../safety/quarantine.js";
@@ -55,7 +54,7 @@ export function onCallerHello(state: ReplicaState, out: Outbox, address: Address
 export function askCaller(state: ReplicaState, out: Outbox, address: Address): void {
   if (state.founding.callers.get(address)?.isCleared === false) {
     const list = hasIdentity(state) ? [] : state.options.list;
-    const message: Hello = { ...plainHello(state), peerVersion: LEVEL_MIN, list, decided: SLOT_ZERO, highestRound: 0 };
+    const message: Hello = { ...plainHello(state), list, decided: SLOT_ZERO, highestRound: 0 };
     out.push({ kind: "send", to: [address], header: NAMELESS, message });
   }
 }

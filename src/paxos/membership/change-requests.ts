@@ -4,7 +4,6 @@
  * would lose the quorum. Requests are idempotent: a change that is already in effect is reported as done.
  */
 
-import { MOVE_LEVEL } from "../../base/levels.js";
 import { canShrink } from "../../base/shrinking.js";
 import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.js";
 import { followedCoordinator } from "../liveness/grant.js";
@@ -55,7 +54,7 @@ export function onChangeRequest(
     out.push({ kind: "changeDone", id, slot: SLOT_ZERO, refusal: null, isOpen: false }); // the level never falls
     return;
   }
-  const refusal = refusalAtDoor(state, change);
+  const refusal = refusalAtDoor(state);
   if (refusal !== null) {
     out.push({ kind: "changeDone", id, slot: SLOT_ZERO, refusal, isOpen: false });
     return;
@@ -64,11 +63,8 @@ export function onChangeRequest(
   pumpChanges(state, out);
 }
 
-function refusalAtDoor(state: ReplicaState, change: MembershipChange): string | null {
+function refusalAtDoor(state: ReplicaState): string | null {
   const { length } = state.membership.requests;
-  if (change.kind === "move" && currentLevel(state) < MOVE_LEVEL) {
-    return "A member can change its address only after `synod upgrade finish`.";
-  }
   return length >= CHANGES_WAITING_MAX ? `${length} changes wait already, which is the limit: try again later.` : null;
 }
 

@@ -4,14 +4,13 @@
  * lists its disk. An empty disk at a known address must never vote under the identity that was lost.
  */
 import { assert } from "../../base/assert.js";
-import { ORIGIN_LEVEL } from "../../base/levels.js";
 import { nextU32 } from "../../base/prng.js";
 import { scheduleFirstNomination } from "../liveness/election.js";
 import { voidGrantOfGone } from "../liveness/grant.js";
 import { askEverythingAgain, hastenResend } from "../liveness/resend.js";
 import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.js";
 import { currentConfiguration, recoverLog } from "../safety/log.js";
-import { allPeers, currentLevel, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
+import { allPeers, hasIdentity, isCounted, levelServingOf, sameCluster } from "../safety/peers.js";
 import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, levelOf, rosterEntry } from "../terms/configuration.js";
 import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
@@ -23,7 +22,7 @@ import { HELLO_MS, isCalledWithOtherSecret, SILENT_MS } from "./hello-timing.js"
 import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
 import { AFTER_SNAPSHOT, announcedFingerprint, fingerprintOf, genesisRecords } from "./restored.js";
-import { buildOf, isTooOld, tooOldText } from "./upgrade.js";
+import { buildOf, explainTooOld, isTooOld, spokenLevel } from "./upgrade.js";
 import { answerNewServer } from "./welcome.js";
 
 function ownHello(state: ReplicaState): Hello {
@@ -35,7 +34,7 @@ export function plainHello(state: ReplicaState): Hello {
   const { options, durable, beginning } = state;
   return {
     kind: "hello",
-    peerVersion: currentLevel(state),
+    peerVersion: spokenLevel(state),
     build: options.build,
     diskId: durable.diskId,
     boot: durable.boot,
@@ -48,20 +47,14 @@ export function plainHello(state: ReplicaState): Hello {
   };
 }
 
-/**
- * A founder's origin or snapshot raises the version of its Hello, so no build that would ignore it founds with this server. The exception
- * is a cluster of such builds that exists already: this server has lost its disk, and must be heard to join.
- */
-function originPart(state: ReplicaState): Partial<Pick<Hello, "peerVersion" | "origin" | "restored">> {
+/** The state that we would found a cluster with: a restored snapshot, or an origin. */
+function originPart(state: ReplicaState): Pick<Hello, "origin" | "restored"> {
   const restored = announcedFingerprint(state);
   if (restored !== undefined) {
-    return { peerVersion: ORIGIN_LEVEL, restored };
+    return { restored };
   }
   const { origin, join } = state.options;
-  const isOldMember = ({ replica, hello }: Peer): boolean =>
-    replica !== UNASSIGNED && hello !== null && buildOf(hello).levelMax < ORIGIN_LEVEL;
-  const isFounder = !hasIdentity(state) && join.length === 0 && ![...state.peers.values()].some(isOldMember);
-  return origin !== undefined && isFounder ? { peerVersion: ORIGIN_LEVEL, origin } : {};
+  return origin !== undefined && !hasIdentity(state) && join.length === 0 ? { origin } : {};
 }
 
 /** Hello names an identity, so it is a pledge: it is sent only after all pending records are synced. */
@@ -118,6 +111,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   }
   noteAge(state, peer, { hello, forgotten: wentBack ? memory : null });
   explainPeer(state, out, peer);
+  explainTooOld(state, out, peer);
   remind(state, out, peer);
   if (restarted) {
     voidGrantOfGone(state, peer);
@@ -134,8 +128,9 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   }
   noteReplacement(state, peer, hello);
   if (isTooOld(state, peer)) {
-    notice(state, out, "warn", "too-old", `${peer.address} is turned away. It ${tooOldText(buildOf(hello), currentLevel(state))}.`);
-  } else if (header.from === UNASSIGNED) {
+    return;
+  }
+  if (header.from === UNASSIGNED) {
     answerNewServer(state, out, peer, hello);
   } else if (!peer.foreign) {
     state.highestRound = Math.max(state.highestRound, hello.highestRound);
@@ -236,8 +231,8 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     level = Math.min(level, buildOf(hello).levelMax);
     origin ??= hello.origin;
   }
-  if (origin !== undefined && level < ORIGIN_LEVEL) {
-    return; // `peerWarnings` names the server that is too old
+  if (level < levelServingOf(state)) {
+    return; // `explainTooOld` names the server
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;
   // The new clusterId tells this history from all others, so the lineage is free to carry the step to the other founders.

@@ -1,8 +1,6 @@
 /** A member whose address in the roster is not the one that it runs at (PROTOCOL §4.7). */
 
-import { MOVE_LEVEL } from "../../base/levels.js";
 import { currentConfiguration } from "../safety/log.js";
-import { currentLevel } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
 import { configurationBatch } from "../terms/batch.js";
 import { rosterEntry } from "../terms/configuration.js";
@@ -28,7 +26,7 @@ export function tickMoving(state: ReplicaState, out: Outbox): void {
     const text = `This server runs at ${address}, but the members know it at ${listed}, so it does not vote.`;
     const remedy = `Start it at ${listed}, or give it this address with \`synod member update\`.`;
     notice(state, out, "warn", "moved", `${text} ${remedy} If ${listed} is its name, it votes once DNS is right.`);
-  } else if (state.membership.changedAt === NEVER && currentLevel(state) >= MOVE_LEVEL && mayChange(state)) {
+  } else if (state.membership.changedAt === NEVER && mayChange(state)) {
     const result = applyChange(configuration, { kind: "move", replica, address }, replica);
     if (result.kind === "next") {
       notice(state, out, "info", "moved", `This server, the only member, has moved from ${listed} to ${address}.`);

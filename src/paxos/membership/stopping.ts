@@ -3,7 +3,6 @@
  * autopilot changes the voters without its usual wait. Nothing here changes the state.
  */
 import { canShrink } from "../../base/shrinking.js";
-import { hasPriorities } from "../liveness/priority-of.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasQuorum, isCounted, otherVoters, peerOf, policyOf, votes } from "../safety/peers.js";
 import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.js";
@@ -120,7 +119,7 @@ function censusOf(state: ReplicaState): Census | null {
 
 /** Null if the settings forbid a change, or no quorum is left to decide one. */
 function standingsOf(state: ReplicaState): Census | null {
-  if (policyOf(state) === "majority" || state.options.removeAfterMs === 0 || !votes(state) || !hasPriorities(state)) {
+  if (policyOf(state) === "majority" || state.options.removeAfterMs === 0 || !votes(state)) {
     return null;
   }
   const census: Record<keyof Census, ReplicaId[]> = { staying: [], stopping: [], lost: [] };

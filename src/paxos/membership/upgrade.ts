@@ -3,14 +3,14 @@
  * Only then the coordinator proposes the configuration with the new level, so no member can ever meet bytes that it cannot read.
  * A message of the new level must never go to a server whose Hello did not announce that level.
  */
-import { type Build, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
+import { type Build, releaseOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
 import { currentConfiguration } from "../safety/log.js";
-import { currentLevel, isCounted, peerOf } from "../safety/peers.js";
+import { currentLevel, isCounted, levelServingOf, peerOf } from "../safety/peers.js";
 import { answers } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { Hello, Pin, PinAck } from "../terms/message.js";
-import { type Outbox, persist } from "../terms/outbox.js";
+import { notice, type Outbox, persist } from "../terms/outbox.js";
 import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
 import { diskOf } from "../views/disks.js";
 
@@ -19,9 +19,21 @@ export function buildOf({ build = UNANNOUNCED_BUILD, peerVersion }: Hello): Buil
   return peerVersion > build.levelMax ? { version: build.version, levelMax: peerVersion } : build;
 }
 
-/** Whether the peer's build does not know the cluster's level. It can neither join nor be counted. */
+/** The level of our messages: the cluster's, or the one that it is about to rise to. */
+export function spokenLevel(state: ReplicaState): number {
+  return Math.max(currentLevel(state), levelServingOf(state));
+}
+
+/** Whether the peer's build does not know the level of our messages. It can neither join nor be counted. */
 export function isTooOld(state: ReplicaState, { hello }: Peer): boolean {
-  return hello !== null && buildOf(hello).levelMax < currentLevel(state);
+  return hello !== null && buildOf(hello).levelMax < spokenLevel(state);
+}
+
+/** Logs once that the peer is too old, if it is. */
+export function explainTooOld(state: ReplicaState, out: Outbox, peer: Peer): void {
+  if (peer.hello !== null && isTooOld(state, peer)) {
+    notice(state, out, "warn", "too-old", `${peer.address} is turned away. It ${tooOldText(buildOf(peer.hello), spokenLevel(state))}.`);
+  }
 }
 
 /** The peers that count, and can read the messages of the cluster's level. */
@@ -56,8 +68,8 @@ function obstacleAt(state: ReplicaState, entry: RosterEntry, level: number): str
 }
 
 /** The end of a sentence about a server whose build does not know `level`. */
-export function tooOldText({ version, levelMax }: Build, level: number): string {
-  return `runs Synod ${version}, which knows levels up to ${levelMax}: start it with ${rulesOf(level).release} or later`;
+function tooOldText({ version, levelMax }: Build, level: number): string {
+  return `runs Synod ${version}, which knows levels up to ${levelMax}: start it with ${releaseOf(level)} or later`;
 }
 
 /** At the coordinator: whether every member's disk is pinned at `level`. Asks those that have not said so, once in a Ping interval. */

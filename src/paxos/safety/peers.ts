@@ -3,7 +3,7 @@
  * A sender counts towards a quorum only if its replica id and its disk id both match the roster (PROTOCOL §1.3, invariant 19).
  */
 import { assert } from "../../base/assert.js";
-import { LEVEL_MIN } from "../../base/levels.js";
+import { LEVEL_SERVING } from "../../base/levels.js";
 import { canShrink } from "../../base/shrinking.js";
 import { type Batch, configurationAfter } from "../terms/batch.js";
 import {
@@ -26,9 +26,14 @@ export function hasIdentity(state: ReplicaState): boolean {
   return state.durable.replica !== UNASSIGNED;
 }
 
-/** The cluster's level as far as this replica knows; the lowest for a new server. */
+/** The lowest level at which this server takes writes. */
+export function levelServingOf({ options }: ReplicaState): number {
+  return options.levelServing ?? LEVEL_SERVING;
+}
+
+/** The cluster's level as far as this replica knows. */
 export function currentLevel(state: ReplicaState): number {
-  return hasIdentity(state) ? levelOf(currentConfiguration(state)) : LEVEL_MIN;
+  return hasIdentity(state) ? levelOf(currentConfiguration(state)) : levelServingOf(state);
 }
 
 /**

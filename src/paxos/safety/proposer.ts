@@ -4,14 +4,13 @@
  * It must never propose two batches for one slot in one ballot (invariant 6). Acceptances are counted in tally.ts.
  */
 import { assert, present } from "../../base/assert.js";
-import { rulesOf } from "../../base/levels.js";
 import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.js";
 import type { Batch } from "../terms/batch.js";
 import { type Slot, slotAfter } from "../terms/ids.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import { NOT_DUE, type Proposal, type ReplicaState } from "../terms/state.js";
 import { awaitsSnapshot, currentConfiguration, informPart } from "./log.js";
-import { currentLevel, otherAcceptors } from "./peers.js";
+import { otherAcceptors } from "./peers.js";
 import { isFarBehind, isShortOfRoom, takesNoValues } from "./suspicion.js";
 
 /**
@@ -35,7 +34,7 @@ export function canPropose(state: ReplicaState, batch?: Batch): boolean {
 
 /** Whether the batch is proposed and accepted although space is short (PROTOCOL §6). */
 export function passesFullDisks(state: ReplicaState, batch: Batch | undefined): boolean {
-  return batch !== undefined && state.options.isVital?.(batch) === true && rulesOf(currentLevel(state)).hasVitalBatches;
+  return batch !== undefined && state.options.isVital?.(batch) === true;
 }
 
 /** Phase 2a for the next slot. The Propose is sent at once, and our own acceptance counts once it is synced. */

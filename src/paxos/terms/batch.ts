@@ -4,7 +4,6 @@
  */
 import { ByteReader, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { type Hash64, hashBytes } from "../../base/hash64.js";
-import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
 import { type Configuration, encodeConfiguration, readConfiguration } from "./configuration.js";
 
 /** `digest` identifies kind and payload among honest servers. */
@@ -18,8 +17,8 @@ export type Batch =
 /** The byte that names the kind on disk and wire; also seeds the digest, so that equal payloads of two kinds differ. */
 export const BATCH_KIND = { noop: 0, commands: 1, configuration: 2 } as const;
 
-/** Largest payload of one batch at any level, in bytes: one command of the largest size fits. */
-export const BATCH_PAYLOAD_MAX = rulesOf(LEVEL_MAX).batchBytesMax;
+/** Largest payload of one batch, in bytes: one command of the largest size fits. */
+export const BATCH_PAYLOAD_MAX = 68 * 1024 * 1024;
 
 export const NOOP_BATCH: Batch = { kind: "noop", payload: EMPTY_BYTES, digest: hashBytes(EMPTY_BYTES, BATCH_KIND.noop) };
 

@@ -5,7 +5,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { type ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
+import { isKnownLevel, LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
 import {
   type Address,
   type DiskId,
@@ -189,7 +189,7 @@ export function readLevel(reader: ByteReader): number {
 }
 
 function checkLevel(level: number): number {
-  if (level <= LEVEL_MIN || level > LEVEL_MAX) {
+  if (level === LEVEL_MIN || !isKnownLevel(level)) {
     throw new MalformedBytes(`level ${level}, this server knows ${LEVEL_MIN} to ${LEVEL_MAX}`);
   }
   return level;

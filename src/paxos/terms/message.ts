@@ -47,7 +47,7 @@ export type DiskMemory = Omit<Beginning, "startBefore"> & { readonly diskId: Dis
 /** First on every connection, and again when the sender gets an identity. */
 export type Hello = {
   readonly kind: "hello";
-  /** The level of the sender's cluster; from a new server the lowest, or the lowest that its `origin` or `restored` needs. */
+  /** The level of the sender's cluster; at least LEVEL_SERVING, except from releases up to 0.8.0. */
   readonly peerVersion: number;
   /** It travels in the headers of the stream, because a Hello of level 9 cannot grow. Absent from a server of that level's release. */
   readonly build?: Build;
@@ -245,17 +245,17 @@ export type LeaseAsk = { readonly kind: "leaseAsk"; readonly payload: Uint8Array
 export type LeaseAnswer = { readonly kind: "leaseAnswer"; readonly payload: Uint8Array };
 
 /**
- * The speed of the sender's links to a quorum. Level 13. From a coordinator: they are full, and a new write of the receiver would come
+ * The speed of the sender's links to a quorum. From a coordinator: they are full, and a new write of the receiver would come
  * after `waitingBytes`; a speed of 0 ends that. To a coordinator: the result of a probe.
  */
 export type LinkReport = { readonly kind: "linkReport"; readonly bytesASecond: number; readonly waitingBytes: number };
-/** Fills a link so that its speed shows. The receiver ignores it. Level 13. */
+/** Fills a link so that its speed shows. The receiver ignores it. */
 export type Padding = { readonly kind: "padding"; readonly id: number; readonly payload: Uint8Array };
 
 /** Asks the coordinator for the slot that a read must wait for. Ids are unique in one life of the asker, so `life` goes with them. */
 export type ReadIndex = { readonly kind: "readIndex"; readonly life: number; readonly id: number };
 
-/** A ReadIndex that also says what a Pong would: since the read arrived, the sender has promised nothing above `ballot`. From level 10. */
+/** A ReadIndex that also says what a Pong would: since the read arrived, the sender has promised nothing above `ballot`. */
 export type SupportedRead = { readonly kind: "supportedRead"; readonly life: number; readonly id: number; readonly ballot: Ballot };
 
 /** `life` and `id` are those of the question: a reply to a former life says nothing about a read of the present one. */
@@ -271,7 +271,7 @@ export type ReadIndexReply = {
 export type Handover = { readonly kind: "handover"; readonly ballot: Ballot };
 
 /**
- * The sender's `coordinator_priority` in its life `boot`; 0 once it is stopping, and while its links are too slow. Level 11.
+ * The sender's `coordinator_priority` in its life `boot`; 0 once it is stopping, and while its links are too slow.
  * `isPaused`: an operator lately moved the office from the sender to a lower priority, so no priority counts for now.
  * With priority 0, where releases up to 0.6.0 ignore that mark, it says that the sender is stopping.
  */

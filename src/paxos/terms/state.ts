@@ -45,6 +45,8 @@ export type ReplicaOptions = {
   readonly address: Address;
   readonly label: Label;
   readonly build: Build;
+  /** Default: LEVEL_SERVING. Tests lower it to make the log of an old cluster. */
+  readonly levelServing?: number | undefined;
   /** All servers that found the cluster, this one included, in any order. */
   readonly list: readonly Address[];
   /** What the state machine shall begin with, if this server is a founder. */

@@ -3,7 +3,7 @@
  * reader need not look them up, unless its `cluster` line says otherwise.
  */
 
-import { rulesOf } from "../../base/levels.js";
+import { releaseOf, TEST_LEVEL } from "../../base/levels.js";
 import type { ReplicaOptions } from "../replica.js";
 import { type Address, address } from "../terms/ids.js";
 import { memoized } from "./memoized.js";
@@ -18,6 +18,8 @@ export type Limits = {
   readonly grantMs: number;
   /** The newest level that the server knows. */
   readonly levelMax: number;
+  /** The lowest at which it takes writes. */
+  readonly levelServing: number;
   readonly quorum: ReplicaOptions["quorum"];
   /** After how long the autopilot takes a vote and gives it back, ms; 0: it leaves the voters alone. */
   readonly removeAfterMs: number;
@@ -37,12 +39,17 @@ export const nameOf = memoized((named: Address): string => named.slice(0, named.
 /** `n1:1` of `n1`. */
 export const addressOf = memoized((name: string): Address => address(`${name}:1`));
 
+/** The options that depend on the release that a server runs. */
+export function buildOptionsOf({ levelMax, levelServing }: Limits): Pick<ReplicaOptions, "build" | "levelServing"> {
+  return { build: { version: levelMax === TEST_LEVEL ? "next" : releaseOf(levelMax), levelMax }, levelServing };
+}
+
 /** How the server `name` of a cluster that lists `list` is told to behave. */
 export function optionsOf(name: string, list: readonly string[], limits: Limits): ReplicaOptions {
   return {
     address: addressOf(name),
     label: { name, clientAddress: name },
-    build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax },
+    ...buildOptionsOf(limits),
     list: list.map(addressOf),
     seed: Number(name.slice(1)),
     pingMs: limits.pingMs,

@@ -4,18 +4,18 @@
  */
 
 import { assert, present } from "../../base/assert.js";
-import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
+import { LEVEL_MAX, LEVEL_SERVING } from "../../base/levels.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { blockedSentence, isActiveCoordinator, isNeeded, type ReplicaOptions, statusOf } from "../replica.js";
 import { commandsBatch } from "../terms/batch.js";
-import { type Configuration, genesisConfiguration } from "../terms/configuration.js";
+import { atLevel, genesisConfiguration } from "../terms/configuration.js";
 import { clusterId, diskId, replicaId } from "../terms/ids.js";
 import { applyRecord, type WalRecord } from "../terms/record.js";
 import { checkSynced, createHistory } from "./invariants/cluster.js";
 import { memoized } from "./memoized.js";
 import type { ScriptedDisk } from "./scripted-server.js";
 import { type Filter, type Flight, matches, TranscriptCluster } from "./transcript-cluster.js";
-import { addressOf, type Limits, nameOf } from "./transcript-servers.js";
+import { addressOf, buildOptionsOf, type Limits, nameOf } from "./transcript-servers.js";
 import {
   ballotOf,
   changeOf,
@@ -52,6 +52,9 @@ export function runTranscript(commands: readonly string[]): readonly string[] {
   }
   return runner.cluster.lines;
 }
+
+/** The level at which a cluster was founded, and whether with an origin. */
+type Founding = { readonly level: number; readonly hasOrigin?: boolean };
 
 /** Runs commands one at a time, for a caller that chooses the next by what has happened. */
 export class Runner {
@@ -105,7 +108,7 @@ export class Runner {
     switch (verb) {
       case "cluster":
         this.cluster.create(names, limits);
-        this.found(names, words.named.has("level") ? { level: numberOf(words, "level", 0), origin: ORIGIN } : {});
+        this.found(names, { level: numberOf(words, "level", LEVEL_SERVING), hasOrigin: words.named.get("origin") === "yes" });
         this.waiting = [...names];
         return true;
       case "new-servers":
@@ -114,12 +117,18 @@ export class Runner {
       case "joiner":
         this.cluster.create(
           names,
-          { ...this.limitsOfAll(), join: limits.join, electable: limits.electable, levelMax: limits.levelMax },
+          {
+            ...this.limitsOfAll(),
+            join: limits.join,
+            electable: limits.electable,
+            levelMax: limits.levelMax,
+            levelServing: limits.levelServing,
+          },
           names,
         );
         return true;
       case "build":
-        return this.configure(names, { build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax } });
+        return this.configure(names, buildOptionsOf(limits));
       case "origin":
         return this.configure(names, { origin: ORIGIN });
       case "priority":
@@ -179,19 +188,19 @@ export class Runner {
     return true;
   }
 
-  private found(names: readonly string[], more: Partial<Configuration>): void {
-    const identities = this.identitiesOf(names, 7n, more);
+  private found(names: readonly string[], founding: Founding): void {
+    const identities = this.identitiesOf(names, 7n, founding);
     for (const [i, name] of names.entries()) {
       this.write([name], present(identities[i], "each server has an identity"));
     }
   }
 
   /** The record that founding writes on each of these disks. */
-  private identitiesOf(names: readonly string[], cluster: bigint, more: Partial<Configuration> = {}): WalRecord[] {
+  private identitiesOf(names: readonly string[], cluster: bigint, { level, hasOrigin }: Founding = { level: LEVEL_SERVING }): WalRecord[] {
     const first = genesisConfiguration(
       names.map((name) => ({ address: addressOf(name), diskId: this.cluster.server(name).disk.durable.diskId })),
     );
-    const configuration = { ...first, ...more };
+    const configuration = { ...atLevel(first, level), ...(hasOrigin === true && { origin: ORIGIN }) };
     const lineage = { number: 1, random: cluster };
     return names.map((_, i) => ({ kind: "identity", clusterId: clusterId(cluster), lineage, replica: replicaId(i + 1), configuration }));
   }
@@ -551,6 +560,7 @@ const limitsOf = memoized(
     pingMs: numberOf(words, "ping", DEFAULT_PING_MS),
     grantMs: numberOf(words, "grant", DEFAULT_GRANT_MS),
     levelMax: numberOf(words, "max", LEVEL_MAX),
+    levelServing: numberOf(words, "serving", Math.min(LEVEL_SERVING, numberOf(words, "max", LEVEL_MAX))),
     quorum: words.named.get("quorum") === "majority" ? "majority" : "shrinking",
     removeAfterMs: numberOf(words, "remove-after", 0),
     stableMs: numberOf(words, "stable", DEFAULT_STABLE_MS),

@@ -4,10 +4,11 @@
  */
 import { unreachable } from "../../base/assert.js";
 import { toHex } from "../../base/bytes.js";
+import { LEVEL_SERVING } from "../../base/levels.js";
 import { utf8Decode } from "../../base/utf8.js";
 import { formatBallot } from "../terms/ballot.js";
 import type { Batch } from "../terms/batch.js";
-import type { Configuration } from "../terms/configuration.js";
+import { type Configuration, levelOf } from "../terms/configuration.js";
 import type { Effect, Event, PledgeSend } from "../terms/effect.js";
 import type { Address, ReplicaId, Slot } from "../terms/ids.js";
 import type { InformPart, MembershipChange, Message, Ping, Pong, PromiseReply, SnapshotMeta } from "../terms/message.js";
@@ -323,7 +324,7 @@ export function describeConfiguration(configuration: Configuration, naming: Nami
     .filter(({ replica }) => !configuration.voters.includes(replica))
     .map(({ replica, diskId }) => naming.replica(replica) + (diskId === null ? "?" : ""));
   const beside = observers.length === 0 ? "" : ` and observers {${observers.join(" ")}}`;
-  const level = configuration.level === undefined ? "" : ` at level ${configuration.level}`;
+  const level = levelOf(configuration) === LEVEL_SERVING ? "" : ` at level ${levelOf(configuration)}`;
   const origin = configuration.origin === undefined ? "" : " with an origin";
   return `configuration ${configuration.epoch} {${voters.join(" ")}}${beside}${level}${origin}`;
 }

@@ -2,7 +2,6 @@
  * Explanations of founding, joining and removal, for operators. They must never change the state, and no rule may depend on their wording.
  */
 
-import { ORIGIN_LEVEL, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
 import { announcedFingerprint, fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
@@ -98,12 +97,6 @@ export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
     return [];
   }
   const warnings = uncountedTexts(state, peer);
-  const wantsOrigin = !hasIdentity(state) && state.options.origin !== undefined && peer.replica === UNASSIGNED;
-  if (wantsOrigin && (hello.build ?? UNANNOUNCED_BUILD).levelMax < ORIGIN_LEVEL) {
-    warnings.push(
-      `${address} is too old to found a cluster with a root password: start it with ${rulesOf(ORIGIN_LEVEL).release} or later.`,
-    );
-  }
   warnings.push(...differencesOf(state, peer));
   const entry = hasIdentity(state) ? currentConfiguration(state).roster.find((listed) => listed.address === address) : undefined;
   if (hasIdentity(state) && peer.replica === UNASSIGNED && entry?.diskId !== null && entry?.diskId !== hello.diskId) {

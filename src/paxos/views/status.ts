@@ -5,8 +5,9 @@ import { CONNECTING } from "../../base/connecting.js";
 import type { Build } from "../../base/levels.js";
 import { highestKnownDecided } from "../liveness/catch-up.js";
 import { followedCoordinator } from "../liveness/grant.js";
-import { ownPriority, priorityOf, priorityWarning } from "../liveness/priority-of.js";
+import { ownPriority, priorityOf } from "../liveness/priority-of.js";
 import { labelOf } from "../membership/labels.js";
+import { risingSentence } from "../membership/rising.js";
 import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/settling.js";
 import { isRemoved } from "../membership/strangers.js";
 import { buildOf, buildOfMember } from "../membership/upgrade.js";
@@ -100,6 +101,8 @@ export type ReplicaStatus = {
     readonly unsettled: readonly ReplicaId[];
   } | null;
   readonly level: number;
+  /** Why writes wait for a higher level; null if they do not. */
+  readonly rising: string | null;
   readonly quorum: QuorumPolicy;
   readonly minVoters: number;
   /** The fewest disks on which this server, as coordinator, would acknowledge a write; 0 without a configuration. */
@@ -133,6 +136,7 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     members: membersOf(state),
     configuration: configurationOf(state),
     level: currentLevel(state),
+    rising: risingSentence(state),
     quorum: state.options.quorum,
     minVoters: state.options.minVoters,
     quorumDisks: quorumDisks(state),
@@ -141,7 +145,7 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     divergence: divergenceOf(state),
     warnings: [
       ...sentencesOf(allPeers(state).map((address) => refusalOf(state, address))),
-      ...(hasIdentity(state) ? [riskSentence(state), priorityWarning(state), ...warningsOfPeers(state)] : []),
+      ...(hasIdentity(state) ? [riskSentence(state), risingSentence(state), ...warningsOfPeers(state)] : []),
     ].filter((text) => text !== null),
   };
 }

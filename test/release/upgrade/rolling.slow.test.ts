@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { rulesOf } from "../../../src/base/levels.js";
+import { releaseOf } from "../../../src/base/levels.js";
 import { connect } from "../../../src/client/index.js";
 import { LEASE_TIMING } from "../../../src/core/kv/leases/beats.js";
 import { startServer } from "../../../src/main/embedded/index.js";
@@ -270,10 +270,7 @@ test("`upgrade finish` takes servers of an older release to the level that they 
     await cluster.awaitCoordinator();
     assert.match((await run(cluster, "status")).stdout, /to reach level 10, run \S*synod upgrade finish/);
     assert.match((await run(cluster, "upgrade", "finish")).stdout, /^the cluster is at level 10;/);
-    assert.match(
-      (await run(cluster, "upgrade", "finish")).stderr,
-      new RegExp(`runs Synod ${SECOND.version}[^]*${rulesOf(OURS.level).release}`),
-    );
+    assert.match((await run(cluster, "upgrade", "finish")).stderr, new RegExp(`runs Synod ${SECOND.version}[^]*${releaseOf(OURS.level)}`));
   });
 });
 

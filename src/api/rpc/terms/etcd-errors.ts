@@ -45,7 +45,6 @@ const TEXT_OF: Readonly<Record<StoreError["code"], Pick<Failure, "status"> & { r
   overloaded: { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "etcdserver: too many requests" },
   "too-large": { status: GRPC_STATUS.INVALID_ARGUMENT, text: "etcdserver: request is too large" },
   "no-space": { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "etcdserver: mvcc: database space exceeded" },
-  "old-level": { status: GRPC_STATUS.FAILED_PRECONDITION }, // etcd has no such error, so clients get our words with the remedy
   "number-taken": { status: GRPC_STATUS.INVALID_ARGUMENT, text: "another write of this session has this number" },
 };
 

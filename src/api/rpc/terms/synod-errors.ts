@@ -22,7 +22,6 @@ const STATUS_OF: Readonly<Record<StoreError["code"], GrpcStatus>> = {
   "no-leader": GRPC_STATUS.UNAVAILABLE,
   overloaded: GRPC_STATUS.RESOURCE_EXHAUSTED,
   "too-large": GRPC_STATUS.INVALID_ARGUMENT,
-  "old-level": GRPC_STATUS.FAILED_PRECONDITION,
   "no-space": GRPC_STATUS.RESOURCE_EXHAUSTED,
   "number-taken": GRPC_STATUS.INVALID_ARGUMENT,
 };

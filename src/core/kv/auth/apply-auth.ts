@@ -1,9 +1,9 @@
 /** The changes of users, roles and tokens, with etcd's rules and in the order of its checks. `rights.ts` has let the caller pass. */
 import { unreachable } from "../../../base/assert.js";
 import { compareBytes, EMPTY_BYTES, equalBytes } from "../../../base/bytes.js";
-import { rulesOf } from "../../../base/levels.js";
 import { type KvErrorKind, kvError } from "../error.js";
 import { revision } from "../model.js";
+import type { SlotRules } from "../old-rules.js";
 import { type ApplyContext, refusal } from "../operations/context.js";
 import type { Reply } from "../operations/reply.js";
 import type { Auth, AuthTable } from "./auth-table.js";
@@ -18,9 +18,9 @@ type Refused = KvErrorKind | undefined;
 /** Commands name their caller in 32 bits. */
 const USER_LAST = 0xffff_ffff;
 
-export function applyAuth({ auth, mvcc, slot, caller, level }: ApplyContext, change: AuthChange): Reply {
+export function applyAuth({ auth, mvcc, slot, caller, rules }: ApplyContext, change: AuthChange): Reply {
   const callerName = auth.userOf(caller)?.name ?? "";
-  const refused = applyChange(auth, change, { slot, level });
+  const refused = applyChange(auth, change, { slot, rules });
   if (refused !== undefined) {
     return refusal(mvcc, kvError(refused));
   }
@@ -28,12 +28,12 @@ export function applyAuth({ auth, mvcc, slot, caller, level }: ApplyContext, cha
   return { kind: "auth", revision: revision(mvcc.visibleRevision), authRevision: auth.revision, slot };
 }
 
-function applyChange(auth: AuthTable, change: AuthChange, { slot, level }: Pick<ApplyContext, "slot" | "level">): Refused {
+function applyChange(auth: AuthTable, change: AuthChange, { slot, rules }: Pick<ApplyContext, "slot" | "rules">): Refused {
   switch (change.kind) {
     case "enable":
       return enable(auth);
     case "disable":
-      return disable(auth, level);
+      return disable(auth, rules);
     case "addUser":
       return addUser(auth, change);
     case "deleteUser":
@@ -104,12 +104,12 @@ function enable(auth: AuthTable): Refused {
   return undefined;
 }
 
-function disable(auth: AuthTable, level: number): undefined {
+function disable(auth: AuthTable, rules: SlotRules): undefined {
   if (auth.isEnabled) {
     auth.isEnabled = false;
     auth.endAllTokens();
     auth.revision++;
-    for (const user of rulesOf(level).disablingEndsJwts ? auth.users.values() : []) {
+    for (const user of rules.disablingEndsJwts ? auth.users.values() : []) {
       auth.setUser({ ...user, passwordRevision: auth.revision });
     }
   }

@@ -5,7 +5,7 @@ import { MalformedBytes } from "../../../base/bytes.js";
 import { LEVEL_MIN } from "../../../base/levels.js";
 import { SLOW } from "../../../base/testing/run-settings.js";
 import type { KvStore } from "../kv-store.js";
-import { type Command, levelOfCommand } from "../operations/command.js";
+import type { Command } from "../operations/command.js";
 import { Store } from "../store.js";
 import { bytes, chunksOf, DEAF, restoreFrom } from "../testing/kit.js";
 import { addUser, idOf, manage, outcomeOf, permit, runAs, signedPayload, storeWith } from "../testing/users.js";
@@ -175,7 +175,6 @@ test("a listing loads into another store, and an inconsistent one is named", () 
 
 test("level 9 reads neither a change of users nor a signature", () => {
   const change: Command = { kind: "auth", change: addUser("ann") };
-  equal(levelOfCommand(change), 10);
   for (const [caller, command] of [
     [NOBODY, change],
     [OPERATOR, { kind: "put", key: bytes("a"), value: bytes("") }],

@@ -1,6 +1,5 @@
 /** Applies commands; long ones run in slices. `store.ts` has a shortcut for plain puts, and handles each request's session. */
 
-import { rulesOf } from "../../../base/levels.js";
 import { applyAuth } from "../auth/apply-auth.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import { checkApplied } from "../auth/rights.js";
@@ -43,7 +42,7 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "compact":
       return yield* applyCompact(context, command.revision);
     case "registerSession": {
-      const session = sessions.register(context.slot, command.secret, auth.isEnabled ? context.caller : NOBODY, context.level);
+      const session = sessions.register(context.slot, command.secret, auth.isEnabled ? context.caller : NOBODY, context.rules);
       return { kind: "registered", revision: revision(mvcc.visibleRevision), session, nonce: command.nonce };
     }
     case "expireSessions":
@@ -83,17 +82,14 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
   }
 }
 
-function writeSetOf({ mvcc, budget, level }: ApplyContext): WriteSet {
-  return new WriteSet(mvcc, budget, rulesOf(level).refusesLongReplies);
+function writeSetOf({ mvcc, budget, rules }: ApplyContext): WriteSet {
+  return new WriteSet(mvcc, budget, rules.refusesLongReplies);
 }
 
 function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
   const { mvcc } = context;
   const refused =
-    checkPut(put, rulesOf(context.level).keyBytesMax) ??
-    checkLease(mvcc, put) ??
-    checkExisting(mvcc, put) ??
-    context.quota.admitPuts([put]);
+    checkPut(put, context.rules.keyBytesMax) ?? checkLease(mvcc, put) ?? checkExisting(mvcc, put) ?? context.quota.admitPuts([put]);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
@@ -109,7 +105,7 @@ function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
 
 function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): Sliced<Reply> {
   const { mvcc } = context;
-  const refused = checkDeleteRange(request, rulesOf(context.level).keyBytesMax);
+  const refused = checkDeleteRange(request, context.rules.keyBytesMax);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
@@ -125,7 +121,7 @@ function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): 
 
 function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
   const { mvcc } = context;
-  const { txnOperationsMax, keyBytesMax } = rulesOf(context.level);
+  const { txnOperationsMax, keyBytesMax } = context.rules;
   const refused = checkTxn(txn, undefined, txnOperationsMax, keyBytesMax);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
@@ -148,15 +144,15 @@ function* applyExpire(context: ApplyContext, usedBelowSlot: number): Sliced<Repl
 }
 
 /**
- * Drops the events up to `to` from the history, and from level 12 on the versions that the next revision ended. Their memory is reclaimed
- * in the background. A compaction may be repeated to drop such versions, which an earlier level or a jump of revisions has left.
+ * Drops the events up to `to` from the history, and the versions that the next revision ended. Their memory is reclaimed
+ * in the background. A compaction may be repeated to drop such versions, which an old slot or a jump of revisions has left.
  * The first compaction may be to revision 0 and do nothing, because etcd's clients start that way.
  */
-function* applyCompact({ mvcc, budget, level }: ApplyContext, to: number): Sliced<Reply> {
+function* applyCompact({ mvcc, budget, rules }: ApplyContext, to: number): Sliced<Reply> {
   if (to > mvcc.visibleRevision) {
     return refusal(mvcc, kvError("future-revision"));
   }
-  const replaced = rulesOf(level).dropsReplaced ? yield* mvcc.replacedAt(to + 1, budget) : new HashSum();
+  const replaced = rules.dropsReplaced ? yield* mvcc.replacedAt(to + 1, budget) : new HashSum();
   if (to > mvcc.compactedRevision) {
     mvcc.compact(to);
   } else if (replaced.count === 0 && mvcc.compactedRevision > 0) {

@@ -6,7 +6,6 @@
 
 import { assert, unreachable } from "../../../base/assert.js";
 import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
-import { LEVEL_MIN, lowestLevel } from "../../../base/levels.js";
 import { readChange, writeChange } from "../auth/codec.js";
 import type { AuthChange, Caller } from "../auth/model.js";
 import { SESSION_SECRET_BYTES } from "../limits.js";
@@ -22,7 +21,6 @@ import {
 } from "../model.js";
 import { BatchCursor } from "./batch.js";
 import { readDeleteRange, readInteger, readPut, readTxn, writeDeleteRange, writePut, writeTxn } from "./operation-codec.js";
-import { levelOfTxn } from "./txn-check.js";
 
 /** A new lease. `ttlSeconds` is the value that its holder is told; the server has already applied its own limits. */
 export type GrantLease = { readonly lease: LeaseId; readonly ttlSeconds: number };
@@ -352,24 +350,4 @@ function checkCommand(payload: Uint8Array, from: number, end: number): void {
   if (payload[at] !== COMMAND_TAG.plainPut || keyLength >= 0x80 || at + 2 + keyLength > end) {
     decodeCommand(payload.subarray(from, end));
   }
-}
-
-/** The lowest level at which `command` may be proposed. One that no level takes is refused when it is applied. */
-export function levelOfCommand(command: Command): number {
-  if (command.kind === "put" || command.kind === "deleteRange") {
-    return lowestLevel(({ keyBytesMax }) => command.key.length <= keyBytesMax) ?? LEVEL_MIN;
-  }
-  if (command.kind === "setFence") {
-    return lowestLevel(({ hasFence }) => hasFence) ?? LEVEL_MIN;
-  }
-  if (command.kind === "setAlarm") {
-    return lowestLevel(({ hasAlarms }) => hasAlarms) ?? LEVEL_MIN;
-  }
-  if (command.kind === "beat" || command.kind === "renewLease") {
-    return lowestLevel(({ hasBeats }) => hasBeats) ?? LEVEL_MIN;
-  }
-  if (command.kind === "auth") {
-    return lowestLevel(({ hasUsers }) => hasUsers) ?? LEVEL_MIN;
-  }
-  return (command.kind === "txn" ? levelOfTxn(command) : undefined) ?? LEVEL_MIN;
 }

@@ -1,8 +1,10 @@
 /** The parts of the state that commands act on, and how they refuse. */
+
 import type { AuthTable } from "../auth/auth-table.js";
 import type { Caller } from "../auth/model.js";
 import type { KvError } from "../error.js";
 import { revision } from "../model.js";
+import type { SlotRules } from "../old-rules.js";
 import type { SessionTable } from "../sessions/session-table.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import type { Budget } from "./budget.js";
@@ -17,8 +19,8 @@ export type ApplyContext = {
   readonly auth: AuthTable;
   /** The slot being applied. */
   slot: number;
-  /** The level of that slot, which fixes what its commands mean. */
-  level: number;
+  /** Fixed by the level of that slot. */
+  rules: SlotRules;
   /** Who asked for the command being applied, and under which password: see `Signature`. */
   caller: Caller;
   passwordStamp: number;

@@ -5,7 +5,7 @@ import type { KvStore } from "../kv-store.js";
 import { leaseId } from "../model.js";
 import { Store } from "../store.js";
 import { bytes, chunksOf, put, restoreFrom, run } from "../testing/kit.js";
-import { type Command, levelOfCommand } from "./command.js";
+import type { Command } from "./command.js";
 
 const LEVEL = 12;
 const RAISE = { kind: "setFence", isRaised: true } as const;
@@ -66,6 +66,5 @@ test("a change of NOSPACE leaves the fence, and a new cluster's jump of revision
 });
 
 test("the command needs level 12", () => {
-  equal(levelOfCommand(RAISE), LEVEL);
-  throws(() => run(Store.empty(), RAISE, LEVEL - 1), /at level 11/);
+  throws(() => run(Store.empty(), RAISE, LEVEL - 1), /level lacks it/);
 });

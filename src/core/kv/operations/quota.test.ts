@@ -1,5 +1,5 @@
 /** The quota by examples: what it counts, when a store is full, and that old logs keep their meaning. `store.test.ts` has random runs. */
-import { deepEqual, equal, notEqual } from "node:assert/strict";
+import { deepEqual, equal, notEqual, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { LEVEL_MAX } from "../../../base/levels.js";
 import type { KvStore } from "../kv-store.js";
@@ -7,7 +7,6 @@ import { VERSION_OVERHEAD_BYTES } from "../limits.js";
 import { leaseId } from "../model.js";
 import { Store } from "../store.js";
 import { bytes, chunksOf, DEAF, put, restoreFrom, run } from "../testing/kit.js";
-import { levelOfCommand } from "./command.js";
 
 const VALUE = "v".repeat(100);
 const PAIR_BYTES = 1 + VALUE.length + VERSION_OVERHEAD_BYTES;
@@ -69,7 +68,9 @@ test("a snapshot with an alarm and a session can be read, although it has no use
 });
 
 test("an alarm needs level 10", () => {
-  equal(levelOfCommand({ kind: "setAlarm", member: 0n, isRaised: true }), 10);
+  const alarm = { kind: "setAlarm", member: 0n, isRaised: true } as const;
+  equal(run(Store.empty(), alarm, 10).kind, "ok");
+  throws(() => run(Store.empty(), alarm, 9), /level lacks it/);
 });
 
 test("one huge write does not make a roomy store full", () => {

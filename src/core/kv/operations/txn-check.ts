@@ -5,7 +5,6 @@
 import { partitionPoint } from "../../../base/arrays.js";
 import { byteString } from "../../../base/bytes.js";
 import { crc32c } from "../../../base/crc32c.js";
-import { lowestLevel } from "../../../base/levels.js";
 import { type KvError, type KvErrorKind, kvError } from "../error.js";
 import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "../limits.js";
 import { type DeleteRangeRequest, isOpenEnd, NO_LEASE, type Operation, type PutRequest, type TxnRequest } from "../model.js";
@@ -47,14 +46,6 @@ export function checkTxn(
   keyBytesMax: number = KEY_BYTES_MAX,
 ): KvError | undefined {
   return checkShape(txn, operationsMax, flaws, keyBytesMax) ?? checkBranches(txn);
-}
-
-/** The lowest level at which the state machine takes this transaction. */
-export function levelOfTxn(txn: TxnRequest): number | undefined {
-  return lowestLevel(({ txnOperationsMax, keyBytesMax }) => {
-    const kind = checkShape(txn, txnOperationsMax, NO_FLAWS, keyBytesMax)?.kind;
-    return kind !== "too-many-operations" && kind !== "key-too-large";
-  });
 }
 
 /** Recursion ends where the budget does: each level takes at least one operation from it. */

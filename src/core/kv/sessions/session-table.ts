@@ -5,10 +5,10 @@
  */
 import { assert } from "../../../base/assert.js";
 import { Chain } from "../../../base/chain.js";
-import { LEVEL_MIN, rulesOf } from "../../../base/levels.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import { CACHED_REPLIES_MAX, CACHED_REPLY_BYTES_MAX, SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
 import { type SessionId, sessionId } from "../model.js";
+import { CURRENT_RULES, type SlotRules } from "../old-rules.js";
 import { surplusOf } from "../surplus.js";
 import { HashSum, ItemHasher } from "../versions/state-hash.js";
 import { type KeptReply, overheadOf, REPLY_STATE, SESSION_BYTES, Session } from "./session.js";
@@ -52,13 +52,13 @@ export class SessionTable {
     return this.sessions.size;
   }
 
-  /** A new session, used at `slot`; where there are too many, one is evicted by the rule of `level`. Keeps `secret`. */
-  register(slot: number, secret: Uint8Array, owner: Caller = NOBODY, level: number = LEVEL_MIN): SessionId {
+  /** A new session, used at `slot`; where there are too many, one is evicted by `rules`. Keeps `secret`. */
+  register(slot: number, secret: Uint8Array, owner: Caller = NOBODY, rules: SlotRules = CURRENT_RULES): SessionId {
     const session = new Session(sessionId(this.nextId++), secret, owner);
     session.lastSlot = slot;
     this.insert(session);
     if (this.sessions.size > this.limits.sessions) {
-      this.expire(this.nextToGo("sessions", level));
+      this.expire(this.nextToGo("sessions", rules));
     }
     return session.id;
   }
@@ -114,14 +114,14 @@ export class SessionTable {
   }
 
   /** Keeps the reply of a request that `admit` let execute. Other sessions are evicted when there are too many replies in all. */
-  keep(session: Session, seq: number, reply: KeptReply, level: number): void {
+  keep(session: Session, seq: number, reply: KeptReply, rules: SlotRules): void {
     const room = this.limits.replyBytes - this.sum.bytes;
     const kept =
       reply.bytes !== undefined && reply.bytes.length > room ? { ...reply, state: REPLY_STATE.dropped, bytes: undefined } : reply;
     session.keep(seq, kept);
     this.addReply(session, seq, kept, 1);
     while (this.replies > this.limits.replies) {
-      const evicted = this.nextToGo("replies", level);
+      const evicted = this.nextToGo("replies", rules);
       if (evicted === session) {
         return;
       }
@@ -192,8 +192,8 @@ export class SessionTable {
   }
 
   /** The session that is evicted when `resource` runs out. */
-  private nextToGo(resource: Resource, level: number): Session {
-    return rulesOf(level).sharesSessions ? this.shares.oldestOfLargest(resource) : (this.order.first as Session);
+  private nextToGo(resource: Resource, rules: SlotRules): Session {
+    return rules.sharesSessions ? this.shares.oldestOfLargest(resource) : (this.order.first as Session);
   }
 
   private insert(session: Session): void {

@@ -2,10 +2,9 @@
  * Estimates how long a write waits for full links, and refuses it at once if that is too long (PROTOCOL §1.11). A write waits at its own
  * server, and then at the coordinator, which reports its queue. Only an overload that lasts may refuse a write (links/congestion.ts).
  */
-import { rulesOf } from "../../../base/levels.js";
 import { formatBytes } from "../../../base/quantities.js";
 import { MICROS_A_SECOND } from "../../../base/time.js";
-import { currentLevel, ofBestQuorum, otherVoters, peersAtLevel } from "../../../paxos/replica.js";
+import { ofBestQuorum, otherVoters, peersAtLevel } from "../../../paxos/replica.js";
 import type { Address, Micros } from "../../../paxos/terms/ids.js";
 import type { LinkReport } from "../../../paxos/terms/message.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
@@ -130,8 +129,7 @@ export class Backlog {
    */
   private sendReports(quorumSpeed: number): void {
     const { driver, network, proposals } = this.parts;
-    const mayReport = proposals.coordinates && rulesOf(currentLevel(driver.replica)).hasLinkReports;
-    const peers = !mayReport ? [] : Number.isFinite(quorumSpeed) ? peersAtLevel(driver.replica) : this.informed;
+    const peers = !proposals.coordinates ? [] : Number.isFinite(quorumSpeed) ? peersAtLevel(driver.replica) : this.informed;
     this.informed = peers.filter((peer) => {
       const flow = network.flow(peer);
       const speed = Number.isFinite(quorumSpeed) ? quorumSpeed : flow.bytesASecond;

@@ -3,16 +3,13 @@
  * last beat, so that a new coordinator keeps the pace of the old one.
  */
 
-import { rulesOf } from "../../../base/levels.js";
 import { MICROS_A_SECOND } from "../../../base/time.js";
-import { currentLevel } from "../../../paxos/replica.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import type { LeaseTiming } from "../../kv/leases/beats.js";
 import type { LeaseId } from "../../kv/model.js";
 import { type Command, encodeCommand } from "../../kv/operations/command.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Write } from "../requests/write.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 
@@ -23,7 +20,6 @@ const AGAIN_MICROS = MICROS_A_SECOND;
 
 export type BeatKeeperOptions = {
   readonly clock: Pick<Clock, "nowMicros">;
-  readonly driver: Pick<ReplicaDriver, "replica">;
   readonly applier: Pick<Applier, "store">;
   readonly writes: Pick<WriteQueue, "submitOwn">;
 };
@@ -57,7 +53,7 @@ export class BeatKeeper {
 
   /** `isWanted`: this server coordinates, and there are long leases. */
   tick(now: Micros, isWanted: boolean): void {
-    const { applier, driver } = this.options;
+    const { applier } = this.options;
     this.onApplied();
     if (applier.store.leases.size === 0) {
       this.since = now; // a beat right after the first grant would prove nothing
@@ -69,7 +65,7 @@ export class BeatKeeper {
       this.renewing.clear();
     }
     const isDue = isWanted && now - this.since >= this.beatMicros && this.proposedBeat <= this.beats;
-    if (isDue && rulesOf(currentLevel(driver.replica)).hasBeats) {
+    if (isDue) {
       this.proposedBeat = this.beats + 1;
       this.propose({ kind: "beat", number: this.proposedBeat });
     }

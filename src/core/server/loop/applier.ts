@@ -5,12 +5,13 @@
 
 import { assert } from "../../../base/assert.js";
 import { MalformedBytes } from "../../../base/bytes.js";
-import { LEVEL_MIN, rulesOf } from "../../../base/levels.js";
+import { LEVEL_MAX } from "../../../base/levels.js";
 import { promptCollection } from "../../../base/native.js";
 import { SLICE_UNITS } from "../../../base/slices.js";
 import type { Batch } from "../../../paxos/terms/batch.js";
 import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.js";
 import type { KvStore } from "../../kv/kv-store.js";
+import { rulesOf } from "../../kv/old-rules.js";
 import type { ReplySink } from "../../kv/operations/reply.js";
 import { Store } from "../../kv/store.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
@@ -96,7 +97,7 @@ export class Applier {
   }
 
   /** Takes the batch of the next slot, and applies it now where nothing is ahead of it and it is small. */
-  add(slot: Slot, batch: Batch, level: number = LEVEL_MIN): void {
+  add(slot: Slot, batch: Batch, level: number = LEVEL_MAX): void {
     assert(slot === this.appliedSlot + this.backlog + 1, "slots are applied in order, without a gap");
     assert(batch.kind !== "stored", "a batch that is applied has its payload");
     this.queue.push({ slot, batch, level });

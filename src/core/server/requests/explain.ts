@@ -17,6 +17,9 @@ export function whatIsMissing(status: ReplicaStatus, applied: number = status.de
     const silent = status.voters.filter(({ live }) => !live).map(({ address }) => address);
     return `No server coordinates yet${silent.length > 0 ? `; ${silent.join(", ")} do not answer` : ""}.`;
   }
+  if (status.rising !== null) {
+    return status.rising;
+  }
   return status.role === "coordinator"
     ? "Too few voters have answered this server, which coordinates."
     : `The coordinator ${status.coordinator} has not answered.`;

@@ -46,7 +46,7 @@ const NONE = [] as const;
 
 export type ProposalsOptions = {
   readonly caps: BatchCaps;
-  /** `PeerNetwork.batchBytes` of the link to a server, or (null) of the links to a quorum. Finite only if the cluster has receipts. */
+  /** `PeerNetwork.batchBytes` of the link to a server, or (null) of the links to a quorum. */
   readonly batchBytes: (to: Address | null) => number;
   /** If the link to `to` is full, the longest recent round trip to a voter, with the wait behind data. Otherwise 0. */
   readonly delay: (to: Address) => Micros;
@@ -96,7 +96,7 @@ export class Proposals {
     return this.active;
   }
 
-  /** The end of a turn, or of a commit. `mayCut`: the writes need not wait for a commit in flight. `isHeld`: they wait for memory. */
+  /** The end of a turn, or of a commit. `mayCut`: the writes need not wait for a commit in flight. `isHeld`: they wait for memory or a level. */
   cut(mayCut: boolean, isHeld = false): void {
     this.replies.flush();
     if (!this.writes.hasWork || isHeld) {

@@ -5,12 +5,10 @@
  */
 
 import { assert } from "../../../base/assert.js";
-import { crc32c } from "../../../base/crc32c.js";
-import { rulesOf } from "../../../base/levels.js";
 import { crc32 } from "../../../base/native.js";
 import { formatBytes, timeText } from "../../../base/quantities.js";
 import { LONG_SLICE_UNITS } from "../../../base/slices.js";
-import { bytesFrom, configurationAt, currentLevel, snapshotBase } from "../../../paxos/replica.js";
+import { bytesFrom, configurationAt, isRising, snapshotBase } from "../../../paxos/replica.js";
 import { type Micros, type Slot, slot as slotOf } from "../../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import type { Durable } from "../../../paxos/terms/record.js";
@@ -138,9 +136,17 @@ export class Snapshots {
     this.schedule.reset(store.stats().dataBytes);
   }
 
+  /** Until its cluster has risen, the directory stays one that the former release can open. */
   private get canBegin(): boolean {
-    const { applier } = this.options;
-    return applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.intake.isInstalling && !this.stopped;
+    const { applier, driver } = this.options;
+    return (
+      !isRising(driver.replica) &&
+      applier.applied > this.lastSlot &&
+      !applier.store.busy &&
+      !this.writing &&
+      !this.intake.isInstalling &&
+      !this.stopped
+    );
   }
 
   onEffect(effect: SnapshotEffect): void {
@@ -236,8 +242,7 @@ export class Snapshots {
   private async sendChunk({ to, header, index, chunk }: Extract<SnapshotEffect, { kind: "sendChunk" }>): Promise<void> {
     const bytes = await this.options.storage.snapshots.readChunk(index, chunk).catch((error: unknown) => this.onUnreadable(index, error));
     if (bytes !== null && !this.stopped) {
-      const checksum = rulesOf(currentLevel(this.options.driver.replica)).sendsCrc32 ? crc32 : crc32c;
-      this.options.network.send([to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: checksum(bytes) });
+      this.options.network.send([to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: crc32(bytes) });
     }
   }
 

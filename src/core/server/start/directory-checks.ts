@@ -1,9 +1,8 @@
 /** Compares a data directory with the settings that a server is started with. */
 
 import { isSameAddress, lowestAddress } from "../../../base/address.js";
-import { MOVE_LEVEL } from "../../../base/levels.js";
 import { fingerprintOf } from "../../../paxos/membership/restored.js";
-import { type Configuration, levelOf } from "../../../paxos/terms/configuration.js";
+import type { Configuration } from "../../../paxos/terms/configuration.js";
 import type { Durable } from "../../../paxos/terms/record.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 import type { ServerConfig } from "../terms/config.js";
@@ -72,7 +71,7 @@ function mayHaveMoved(durable: Durable, config: ServerConfig): boolean {
     return durable.trimmedConfiguration?.roster.length === 1;
   }
   const newest = newestConfiguration(durable);
-  if (newest === undefined || levelOf(newest) < MOVE_LEVEL) {
+  if (newest === undefined) {
     return false;
   }
   const isMeantAlone = replicas.length + join.length === 1 || config.forceNewCluster === "true";

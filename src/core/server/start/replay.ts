@@ -4,12 +4,13 @@
  */
 import { present } from "../../../base/assert.js";
 import { MalformedBytes } from "../../../base/bytes.js";
-import { LEVEL_MIN, rulesOf } from "../../../base/levels.js";
+import { LEVEL_MAX } from "../../../base/levels.js";
 import { type Batch, batchBytes, configurationAfter } from "../../../paxos/terms/batch.js";
 import { type Configuration, levelOf } from "../../../paxos/terms/configuration.js";
 import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.js";
 import { type Durable, heldValue, lastStored } from "../../../paxos/terms/record.js";
 import type { KvStore } from "../../kv/kv-store.js";
+import { rulesOf } from "../../kv/old-rules.js";
 import type { ReplySink } from "../../kv/operations/reply.js";
 import type { Clock } from "../../ports/clock.js";
 import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.js";
@@ -111,7 +112,7 @@ export function applyEntries(store: KvStore, entries: readonly Batch[], levels: 
 function* applyInSlices(store: KvStore, entries: readonly Batch[], levels: readonly number[], sink: ReplySink): Generator<void, void> {
   for (const [i, { kind, payload }] of entries.entries()) {
     const slot = store.appliedSlot + 1;
-    const level = levels[i] ?? LEVEL_MIN;
+    const level = levels[i] ?? LEVEL_MAX;
     if (kind !== "commands") {
       store.skipSlot(slot);
       continue;

@@ -4,8 +4,8 @@
  * it in and has checked it.
  */
 
-import { LEVEL_MAX, rulesOf } from "../../../base/levels.js";
 import { PRIORITY_MAX } from "../../../paxos/terms/message.js";
+import { TXN_OPERATIONS_HIGHEST } from "../../kv/limits.js";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -354,7 +354,7 @@ export const SETTING_TABLE = {
   ),
   maxKeyBytes: number("cluster", "bytes", [1, 4 * KIB, 64 * KIB], "maximum size of a key in the KeyValueStore service"),
   maxRequestBytes: number("cluster", "bytes", [KIB, 1.5 * MIB, 64 * MIB], "maximum size of a request"),
-  maxTxnOps: number("cluster", "count", [0, 128, rulesOf(LEVEL_MAX).txnOperationsMax], "maximum number of operations in a transaction"),
+  maxTxnOps: number("cluster", "count", [0, 128, TXN_OPERATIONS_HIGHEST], "maximum number of operations in a transaction"),
   batchMaxBytes: number("own", "bytes", [KIB, MIB, 16 * MIB], "maximum size of a batch"),
   batchMaxCommands: number("own", "count", [1, 1000, 100_000], "maximum number of commands in a batch"),
   windowSlots: number("own", "count", [1, 64, 4096], "maximum number of slots in flight"),
@@ -494,8 +494,10 @@ export type CertificateFiles = {
 export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   /** The version of the program, as `synod --version` prints it. */
   readonly version: string;
-  /** The newest cluster level that the server knows. Default: that of this build. The simulator plays older builds with it. */
+  /** The newest cluster level that the server knows. Default: that of this build. Tests play other builds with it. */
   readonly levelMax?: number;
+  /** The lowest level at which the server takes writes. Default: that of this build. Tests lower it to make old logs. */
+  readonly levelServing?: number;
   /** Which of these the operator has set. The others yield to the cluster's own values, and to the memory. */
   readonly isSet: Readonly<Record<"quotaBytes" | "historyMaxAgeMs" | "historyMaxBytes", boolean>>;
   /** False if `maxMemoryBytes` is only what the machine had at the start. */

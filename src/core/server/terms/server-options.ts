@@ -24,8 +24,6 @@ export type ServerOptions = {
   readonly trace: Trace | null;
   /** At the log level `trace`: gets each request that this server sends, each answer to one, and what `fail_rate` drops. */
   readonly onMessageLine?: ((line: MessageLine) => void) | undefined;
-  /** Whether the cluster is a local one, which finishes an upgrade by itself when a request needs the new level. Default: false. */
-  readonly finishesUpgrade?: boolean;
   /** It runs inside another program, whose tests stop servers to lose a quorum. So its stop takes no vote away. */
   readonly isEmbedded?: boolean;
   /** The most work applied in one turn of the event loop. The simulator lowers it, since its logs are short. Default: TURN_UNITS. */

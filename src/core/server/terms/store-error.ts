@@ -6,18 +6,10 @@
 /**
  * unavailable: no coordinator, no quorum, or stopping; overloaded: a bound of this server is reached;
  * too-large: no batch can hold the command; no-space: the disks of too many voters are full; number-taken: another write of the session has
- * this number; old-level: the cluster's level does not allow the command yet;
+ * this number;
  * cut-off: a patient write has waited for a coordinator, and was never sent; no-leader: the request requires a leader.
  */
-export type StoreErrorCode =
-  | "unavailable"
-  | "overloaded"
-  | "too-large"
-  | "no-space"
-  | "number-taken"
-  | "old-level"
-  | "cut-off"
-  | "no-leader";
+export type StoreErrorCode = "unavailable" | "overloaded" | "too-large" | "no-space" | "number-taken" | "cut-off" | "no-leader";
 
 /** What stands in the way, where a client acts on that rather than on the code. */
 export type Obstacle = "starting" | "disk-full";

@@ -5,10 +5,8 @@
  * replays its log or installs a snapshot takes revisions for younger than they are: history may be kept longer, never shorter.
  */
 
-import { LEVEL_MIN } from "../../../base/levels.js";
 import { Samples } from "../../../base/samples.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
-import { currentLevel } from "../../../paxos/replica.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import { type Caller, SERVER } from "../../kv/auth/model.js";
 import { stampOf } from "../../kv/auth/rights.js";
@@ -106,11 +104,11 @@ export class Housekeeping {
 
   /** Without a setting, a new cluster gets the quota that its memory allows, and the quota rises with that. It never falls. */
   private setQuota(store: KvStore): void {
-    const { config, memory, driver } = this.options;
+    const { config, memory } = this.options;
     const { quotaBytes, quotaCountsHistory: wasNeverSet } = store.stats();
     const allowed = quotaWithin(memory.bytes);
-    // The wait for the voters may outlast a restart. Only a cluster of the first level may hold data from before there was a quota to set.
-    const isNew = this.options.isNew || (currentLevel(driver.replica) > LEVEL_MIN && store.liveBytes < allowed);
+    // The wait for the voters may outlast a restart. But data from before there was a quota to set must go on fitting.
+    const isNew = this.options.isNew || store.liveBytes < allowed;
     const usual = wasNeverSet && isNew ? allowed : Math.max(quotaBytes, memory.isKnown ? allowed : 0);
     const bytes = config.isSet.quotaBytes ? config.quotaBytes : usual;
     this.awaitsMemory = wasNeverSet && isNew && !config.isSet.quotaBytes && !memory.isKnown;

@@ -4,7 +4,7 @@
  */
 
 import { codeOf } from "../../../base/errors.js";
-import { LEVEL_MAX, LEVEL_MIN, lowestLevel, rulesOf } from "../../../base/levels.js";
+import { formatOf, isKnownLevel, LEVEL_MIN, levelOfFormat } from "../../../base/levels.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 import type { DirectoryLock, File, FileSystem } from "../../ports/file.js";
 import { FORMAT_VERSION } from "../limits.js";
@@ -108,7 +108,7 @@ export async function writeFormatAs(fileSystem: FileSystem, directory: string, n
   const path = pathIn(directory, name);
   await guard(path, "write the format of the data directory", async () => {
     const file = await fileSystem.open(path, { mode: "create", durable: false });
-    await writeAt(file, 0, utf8Encode(`synod data directory\nformat ${rulesOf(level).format}\n`));
+    await writeAt(file, 0, utf8Encode(`synod data directory\nformat ${formatOf(level)}\n`));
     await file.sync();
     await file.close();
   });
@@ -151,10 +151,11 @@ async function checkFormat(fileSystem: FileSystem, path: string): Promise<number
   if (version === undefined || Number(version) === 0) {
     throw corrupt(path, "does not say which format the directory has");
   }
-  if (Number(version) > FORMAT_VERSION) {
+  const level = levelOfFormat(Number(version));
+  if (!isKnownLevel(level)) {
     throw newerFormat(path, Number(version));
   }
-  return lowestLevel(({ format }) => format >= Number(version)) ?? LEVEL_MAX;
+  return level;
 }
 
 /** Removes the file, or finds that it is gone. */

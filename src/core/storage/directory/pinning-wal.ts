@@ -3,7 +3,6 @@
  * not know that level refuses the directory by its format file, and never takes the new bytes for damage.
  */
 import type { Hash64 } from "../../../base/hash64.js";
-import { LEVEL_MAX } from "../../../base/levels.js";
 import type { Batch } from "../../../paxos/terms/batch.js";
 import type { Slot } from "../../../paxos/terms/ids.js";
 import { levelOfRecords, type WalRecord } from "../../../paxos/terms/record.js";
@@ -33,7 +32,7 @@ export class PinningWal implements Wal {
 
   commit(records: readonly WalRecord[], done: () => void): void {
     const { wal, fileSystem, directory, onFailure } = this.options;
-    const level = this.level === LEVEL_MAX ? LEVEL_MAX : levelOfRecords(records);
+    const level = levelOfRecords(records);
     if (level <= this.level) {
       wal.commit(records, done);
       return;

@@ -6,14 +6,14 @@ import { present } from "../../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.js";
 import { crc32c } from "../../../base/crc32c.js";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../../base/hash64.js";
-import { rulesOf } from "../../../base/levels.js";
+import { formatOf, isKnownLevel, levelOfFormat } from "../../../base/levels.js";
 import { crc32 } from "../../../base/native.js";
 import { readHash, readSnapshotMeta, writeHash, writeSnapshotMeta } from "../../../paxos/codec/message-fields.js";
 import { levelOf } from "../../../paxos/terms/configuration.js";
 import type { SnapshotMeta } from "../../../paxos/terms/message.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { newerFormat } from "../directory/layout.js";
-import { FORMAT_VERSION, LAYOUT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.js";
+import { LAYOUT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.js";
 import { corrupt, failureOf } from "../storage-failure.js";
 import { setU64, viewOf } from "../wal/block.js";
 
@@ -89,7 +89,7 @@ export function encodeEnd(content: SnapshotContent, offset: number): Uint8Array 
   tail.setUint32(8, footer.length, true);
   tail.setUint32(12, crc32c(footer), true);
   tail.setUint32(16, 0, true);
-  tail.setUint32(20, rulesOf(levelOf(content.meta.configuration)).format, true);
+  tail.setUint32(20, formatOf(levelOf(content.meta.configuration)), true);
   tail.setUint32(24, crc32c(end, footer.length, footer.length + 24), true);
   tail.setUint32(28, MAGIC, true);
   return end;
@@ -111,7 +111,7 @@ export async function readContent(file: File, path: string): Promise<SnapshotCon
   if (!isTail(tailBytes)) {
     throw corrupt(path, `the tail is damaged (at byte ${size - TAIL_BYTES})`);
   }
-  if (version > FORMAT_VERSION) {
+  if (!isKnownLevel(levelOfFormat(version))) {
     throw newerFormat(path, version);
   }
   if (footerAt + footerBytes + TAIL_BYTES !== size) {
