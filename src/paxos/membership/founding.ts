@@ -22,7 +22,7 @@ import { HELLO_MS, isCalledWithOtherSecret, SILENT_MS } from "./hello-timing.js"
 import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
 import { AFTER_SNAPSHOT, announcedFingerprint, fingerprintOf, genesisRecords } from "./restored.js";
-import { buildOf, explainTooOld, isTooOld, spokenLevel } from "./upgrade.js";
+import { buildOf, isTooOld, spokenLevel, tooOldSentence } from "./upgrade.js";
 import { answerNewServer } from "./welcome.js";
 
 function ownHello(state: ReplicaState): Hello {
@@ -111,7 +111,6 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   }
   noteAge(state, peer, { hello, forgotten: wentBack ? memory : null });
   explainPeer(state, out, peer);
-  explainTooOld(state, out, peer);
   remind(state, out, peer);
   if (restarted) {
     voidGrantOfGone(state, peer);
@@ -197,6 +196,10 @@ function explainPeer(state: ReplicaState, out: Outbox, peer: Peer): void {
       `${peer.address} came back with an older copy of its disk: it is not counted. Set its data directory aside.`,
     );
   }
+  const tooOld = tooOldSentence(state, peer);
+  if (tooOld !== null) {
+    notice(state, out, "warn", "too-old", tooOld);
+  }
   for (const text of peerWarnings(state, peer)) {
     notice(state, out, hasIdentity(state) ? "warn" : "error", "peer", text);
   }
@@ -232,7 +235,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     origin ??= hello.origin;
   }
   if (level < levelServingOf(state)) {
-    return; // `explainTooOld` names the server
+    return; // `explainPeer` names the server
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;
   // The new clusterId tells this history from all others, so the lineage is free to carry the step to the other founders.

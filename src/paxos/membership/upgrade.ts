@@ -10,7 +10,7 @@ import { answers } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
 import type { Address } from "../terms/ids.js";
 import type { Hello, Pin, PinAck } from "../terms/message.js";
-import { notice, type Outbox, persist } from "../terms/outbox.js";
+import { type Outbox, persist } from "../terms/outbox.js";
 import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
 import { diskOf } from "../views/disks.js";
 
@@ -29,11 +29,11 @@ export function isTooOld(state: ReplicaState, { hello }: Peer): boolean {
   return hello !== null && buildOf(hello).levelMax < spokenLevel(state);
 }
 
-/** Logs once that the peer is too old, if it is. */
-export function explainTooOld(state: ReplicaState, out: Outbox, peer: Peer): void {
-  if (peer.hello !== null && isTooOld(state, peer)) {
-    notice(state, out, "warn", "too-old", `${peer.address} is turned away. It ${tooOldText(buildOf(peer.hello), spokenLevel(state))}.`);
-  }
+/** Says that the peer is too old, with the remedy; null if it is not. */
+export function tooOldSentence(state: ReplicaState, peer: Peer): string | null {
+  return peer.hello !== null && isTooOld(state, peer)
+    ? `${peer.address} is turned away. It ${tooOldText(buildOf(peer.hello), spokenLevel(state))}.`
+    : null;
 }
 
 /** The peers that count, and can read the messages of the cluster's level. */

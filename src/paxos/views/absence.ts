@@ -1,5 +1,6 @@
 /** Why a server does not count, and what may be advised: to start it only once it seems to be down, and never while it runs. Changes nothing. */
 import { CONNECTING_MS } from "../../base/connecting.js";
+import { tooOldSentence } from "../membership/upgrade.js";
 import { hasIdentity, isCounted, sameCluster, votes } from "../safety/peers.js";
 import { answers, isHeard, isLive } from "../safety/suspicion.js";
 import type { RosterEntry } from "../terms/configuration.js";
@@ -19,7 +20,11 @@ const REASONS_MAX = 4;
 export type Trouble = string | { readonly address: Address; readonly one: string; readonly many: string };
 
 export function peersNow(state: ReplicaState): Peer[] {
-  return [...state.peers.values()].filter((peer) => !peer.gone && state.now - peer.lastHeard <= micros(PEER_PRESENT_MS));
+  return [...state.peers.values()].filter((peer) => isPresent(state, peer));
+}
+
+function isPresent({ now }: ReplicaState, peer: Peer): boolean {
+  return !peer.gone && now - peer.lastHeard <= micros(PEER_PRESENT_MS);
 }
 
 /** Whether this voter counts towards a quorum now. A server that runs at another address than its own does not count itself. */
@@ -76,6 +81,10 @@ export function troubleOf(state: ReplicaState, { replica, address, diskId }: Ros
 /** What keeps this server and the one at `address` from talking; null if neither refuses the other. */
 export function refusalOf(state: ReplicaState, address: Address): Trouble | null {
   const peer = state.peers.get(address);
+  const tooOld = peer !== undefined && isPresent(state, peer) ? tooOldSentence(state, peer) : null;
+  if (tooOld !== null) {
+    return tooOld;
+  }
   const reason = peer === undefined || (hasIdentity(state) && isLive(state, peer)) ? null : currentReason(state, peer.refusal);
   const rest = `not understand this server: ${reason}.`;
   return reason === null ? null : { address, one: `runs, and does ${rest}`, many: `run, and do ${rest}` };
