@@ -1,6 +1,6 @@
 /**
  * `npm run release -- torn`: lets 0.2.0 serve clients with large replies until it has written a backup and a snapshot with torn sessions
- * (src/core/kv/snapshot/torn-sessions.ts), and packs both as a sample.
+ * (src/core/kv/torn-sessions.ts), and packs both as a sample.
  */
 import assert from "node:assert/strict";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";

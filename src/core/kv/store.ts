@@ -80,7 +80,7 @@ import { openHistoryImage } from "./snapshot/history-image.js";
 import { HistoryLoad } from "./snapshot/history-load.js";
 import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.js";
 import { SnapshotView } from "./snapshot/snapshot-view.js";
-import type { Mend } from "./snapshot/torn-sessions.js";
+import type { Mend } from "./torn-sessions.js";
 import { HistoryWalk } from "./versions/history.js";
 import { IndexWalk, versionsOf } from "./versions/key-walk.js";
 import { Mvcc } from "./versions/mvcc.js";

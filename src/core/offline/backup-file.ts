@@ -15,7 +15,7 @@ import type { Marks } from "../etcd-file/import.js";
 import { EtcdFileRefused } from "../etcd-file/records.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
-import { TornSessions } from "../kv/snapshot/torn-sessions.js";
+import { TornSessions } from "../kv/torn-sessions.js";
 import type { File, FileSystem } from "../ports/file.js";
 import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";

@@ -15,6 +15,7 @@ import { readSecret } from "../operations/command.js";
 import { Quota } from "../operations/quota.js";
 import { REPLY_STATE, Session } from "../sessions/session.js";
 import { type SessionLimits, SessionTable } from "../sessions/session-table.js";
+import type { Mend } from "../torn-sessions.js";
 import { addFreed } from "../versions/event-log.js";
 import { Mvcc } from "../versions/mvcc.js";
 import { NumberTable } from "../versions/number-table.js";
@@ -37,7 +38,6 @@ import {
   VERSION_FLAG,
   VERSION_FLAGS_KNOWN,
 } from "./snapshot-format.js";
-import type { Mend } from "./torn-sessions.js";
 
 type Header = {
   readonly version: number;
