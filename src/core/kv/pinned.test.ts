@@ -104,7 +104,7 @@ test("a range and the reply of a write keep no history from before the revisions
   ok(reply.kind === "txn");
   const lists = reply.results.flatMap((result) => ("list" in result ? (result.list ?? []) : []));
   const pin = lists[0]?.pin();
-  run(store, { kind: "compact", revision: old });
+  run(store, { kind: "compact", revision: old - 1 });
   while (!store.maintain(1e6)) {}
   deepEqual(store.oldestPins, []);
   range.pin.release();

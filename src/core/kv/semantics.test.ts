@@ -4,10 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { LEVEL_MAX } from "../../base/levels.js";
 import type { KvError, KvErrorKind } from "./error.js";
 import { errorText } from "./error.js";
 import type { KvStore } from "./kv-store.js";
-import { KEY_BYTES_MAX, REPLY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "./limits.js";
+import { KEY_BYTES_MAX, REPLY_BYTES_MAX, TXN_OPERATIONS_HIGHEST, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "./limits.js";
 import { type Compare, FIRST_KEY, type LeaseId, OPEN_END, type Operation, prefixEnd, type RangeResult } from "./model.js";
 import type { Reply } from "./operations/reply.js";
 import { mayWrite } from "./operations/txn.js";
@@ -340,11 +341,18 @@ describe("transactions", () => {
 
   test("limits: operations, the budget of nested ones, empty keys", () => {
     const many = (count: number): Operation[] => Array.from({ length: count }, (_, at) => putOp(`k${at}`));
-    assert.equal(refused(txn(Store.empty(), many(TXN_OPERATIONS_MAX))), undefined);
-    assert.equal(refused(txn(Store.empty(), many(TXN_OPERATIONS_MAX + 1))), "too-many-operations");
-    assert.equal(refused(txn(Store.empty(), [], [], many(TXN_OPERATIONS_MAX + 1))), "too-many-operations");
-    assert.equal(refused(txn(Store.empty(), [nested(many(TXN_OPERATIONS_MAX - 1))])), undefined);
-    assert.equal(refused(txn(Store.empty(), [nested(many(TXN_OPERATIONS_MAX))])), "too-many-operations");
+    for (const [level, max] of [
+      [9, TXN_OPERATIONS_MAX],
+      [LEVEL_MAX, TXN_OPERATIONS_HIGHEST],
+    ] as const) {
+      const refusalOf = (success: Operation[], failure: Operation[] = []) =>
+        refused(run(Store.empty(), { kind: "txn", compares: [], success, failure }, level));
+      assert.equal(refusalOf(many(max)), undefined);
+      assert.equal(refusalOf(many(max + 1)), "too-many-operations");
+      assert.equal(refusalOf([], many(max + 1)), "too-many-operations");
+      assert.equal(refusalOf([nested(many(max - 1))]), undefined);
+      assert.equal(refusalOf([nested(many(max))]), "too-many-operations");
+    }
     assert.equal(refused(txn(Store.empty(), [], [], [putOp("")])), "key-not-provided");
     assert.equal(
       refused(txn(Store.empty(), [], [{ result: "equal", key: bytes(""), target: "version", operand: 0n }])),
@@ -364,18 +372,19 @@ describe("transactions", () => {
     assert.equal(refused(txn(store, [putOp("b")], [], [future])), undefined, "the branch not taken is not asked");
   });
 
-  test("a reply above its limit fails the write and takes it back", () => {
+  test("in a slot of level 9, a reply above its limit fails the write and takes it back", () => {
     const store = Store.empty();
     const value = new Uint8Array(REPLY_BYTES_MAX / 8);
     for (let i = 0; i < 9; i++) {
       run(store, { kind: "put", key: bytes(`k${i}`), value });
     }
     const hash = store.stateHash();
-    const reply = run(store, { kind: "deleteRange", ...ALL, prevKv: true });
+    const reply = run(store, { kind: "deleteRange", ...ALL, prevKv: true }, 9);
     assert.ok(reply.kind === "error");
     assert.equal(reply.error.kind, "reply-too-large");
     assert.equal(reply.error.limit, REPLY_BYTES_MAX);
-    assert.equal(refused(txn(store, [deleteOp("k0"), putOp("new"), { kind: "range", ...ALL }])), "reply-too-large");
+    const success: Operation[] = [deleteOp("k0"), putOp("new"), { kind: "range", ...ALL }];
+    assert.equal(refused(run(store, { kind: "txn", compares: [], success, failure: [] }, 9)), "reply-too-large");
     assert.equal(store.stateHash(), hash);
     assert.equal(range(store, ALL).count, 9);
     assert.equal(refused(run(store, { kind: "deleteRange", ...ALL })), undefined);

@@ -16,7 +16,7 @@ import { BatchCursor } from "../kv/operations/batch.js";
 import { decodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
 import { chunksOf } from "../kv/testing/kit.js";
-import { applyEntries } from "../server/start/replay.js";
+import { applyEntries, levelsOf } from "../server/start/replay.js";
 import { REVISIONS_SKIPPED, skipRevisions } from "../server/start/revision-skip.js";
 import { openStorage } from "../storage/storage.js";
 import type { StorageFailure } from "../storage/storage-failure.js";
@@ -146,7 +146,8 @@ test("a second recovery from the same directory starts above the first, by the c
     await recovery.carryOut();
     await recovery.release();
     const state = Store.empty();
-    applyEntries(state, [...(await openWorld(disk, 2, { directory: `/new${seconds}` })).storage.durable.learned.values()]);
+    const entries = [...(await openWorld(disk, 2, { directory: `/new${seconds}` })).storage.durable.learned.values()];
+    applyEntries(state, entries, levelsOf(CONFIGURATION, entries));
     revisions.push(state.revision);
   }
   assert.deepEqual(revisions, [250_000, 500_000]);

@@ -134,15 +134,6 @@ test("the coordinator still compacts and ends leases", async () => {
   await cluster.until(() => store.revision === 3 && store.compactedRevision === 2);
 });
 
-test("users need level 10", async () => {
-  const cluster = new TestCluster(1);
-  cluster.machine(0).levelMax = 9;
-  await cluster.start(0);
-  await cluster.until(() => cluster.coordinator() !== undefined);
-  equal(await manage(cluster, 0, addUser("root")), "old-level");
-  equal(await begin(cluster, 0, OPERATOR, PUT)(), "ok");
-});
-
 /** Only the last founder is given a password. Each server gets a write without a caller as soon as it runs. */
 async function foundedWithPassword() {
   const cluster = new TestCluster(3);

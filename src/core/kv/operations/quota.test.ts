@@ -69,7 +69,7 @@ test("a snapshot with an alarm and a session can be read, although it has no use
 
 test("an alarm needs level 10", () => {
   const alarm = { kind: "setAlarm", member: 0n, isRaised: true } as const;
-  equal(run(Store.empty(), alarm, 10).kind, "ok");
+  equal(run(Store.empty(), alarm, 10).kind, "quotaSet");
   throws(() => run(Store.empty(), alarm, 9), /level lacks it/);
 });
 
@@ -89,7 +89,7 @@ test("a store above a lowered quota is full, and its values may shrink", () => {
 test("the revision that leaves a given size of history", () => {
   const store = storeOf("a".repeat(3000));
   run(store, { kind: "compact", revision: store.revisionLeaving(1500.5 * PAIR_BYTES) });
-  equal(store.stats().historyBytes, 1500 * PAIR_BYTES);
+  equal(store.stats().historyBytes, 1499 * PAIR_BYTES); // the version that the next revision replaced goes too
 });
 
 /** Written by the code of format 5, and never to be made anew: a quota of 200 bytes, then k=1, k=2 and a refused k=3 in a session. */

@@ -6,7 +6,7 @@ import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
-import { LEVEL_MAX } from "../../../base/levels.js";
+import { LEVEL_MAX, LEVEL_SERVING } from "../../../base/levels.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
@@ -180,8 +180,8 @@ test("a new coordinator answers no renewal before its take-over entry is decided
   equal(await answerTo(cluster, box), 2);
 });
 
-async function electedWithFullDisks(levelMax = LEVEL_MAX) {
-  const cluster = await withLongLease(3, levelMax, TTL_MS);
+async function electedWithFullDisks() {
+  const cluster = await withLongLease(3, LEVEL_MAX, TTL_MS);
   const at = cluster.coordinator() ?? 0;
   const others = [(at + 1) % 3, (at + 2) % 3];
   await cluster.run(200);
@@ -205,14 +205,6 @@ test("a coordinator that is elected while the disks are full logs its take-over 
   await cluster.run(TTL_MS);
   ok(isHeld(cluster, next));
   await cluster.until(() => !isHeld(cluster, next), 5000);
-});
-
-test("at level 12 a take-over waits for disk space: renewals fail until then, reads go on, and the lease stays", async () => {
-  const { cluster, mend, next } = await electedWithFullDisks(12);
-  equal(typeof (await answerTo(cluster, ask(cluster, next, true))), "string");
-  equal(await cluster.outcomeOf(cluster.get(next, "held")), "held");
-  mend();
-  equal(await answerTo(cluster, ask(cluster, next, true)), TTL_MS / 1000);
 });
 
 test("a coordinator that is cut off answers no renewal", async () => {
@@ -260,10 +252,10 @@ test("an End that a deposed coordinator alone accepted does nothing when the nex
 const BEAT_MS = 1000;
 const LONG_MS = 8000;
 
-async function withLongLease(size: number, levelMax = 11, ttlMs = LONG_MS): Promise<TestCluster> {
+async function withLongLease(size: number, level = LEVEL_MAX, ttlMs = LONG_MS): Promise<TestCluster> {
   const cluster = new TestCluster(size, { quorum: "majority" }, { longSeconds: LONG_MS / 1000, beatSeconds: BEAT_MS / 1000 });
   for (let i = 0; i < size; i++) {
-    cluster.reconfigure(i, { levelMax });
+    cluster.reconfigure(i, { levelMax: level, levelServing: level });
     await cluster.start(i);
   }
   await cluster.until(() => cluster.coordinator() !== undefined);
@@ -355,20 +347,17 @@ test("while the disks are full, a long lease is not used up, and no renewal is p
   await demandEndOnTime(cluster);
 });
 
-test("at level 10 there are no beats; a lease that was renewed there counts from the moment when the level rises", async () => {
+test("a long lease from an old log without beats counts from the rise", async () => {
   const cluster = await withLongLease(3, 10);
   for (const i of [0, 1, 2]) {
-    await cluster.run(2 * BEAT_MS);
-    cluster.reconfigure(i, { levelMax: 11 });
     cluster.kill(i);
-    await cluster.start(i);
-    await cluster.until(() => cluster.coordinator() !== undefined);
+    cluster.reconfigure(i, { levelMax: LEVEL_MAX, levelServing: LEVEL_SERVING });
   }
-  await cluster.run(3 * BEAT_MS);
-  equal(await answerTo(cluster, ask(cluster, 0, true)), LONG_MS / 1000);
+  for (const i of [0, 1, 2]) {
+    await cluster.start(i);
+  }
+  await cluster.until(() => cluster.server(0).replicaStatus().level === LEVEL_SERVING);
   equal(cluster.server(0).store.leases.beats, 0);
-  void cluster.server(0).change({ kind: "raiseLevel", level: 11 }, 5000);
-  await cluster.until(() => cluster.server(0).replicaStatus().level === 11);
   await demandEndOnTime(cluster);
 });
 

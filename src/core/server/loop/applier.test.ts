@@ -100,9 +100,9 @@ test("at level 9, as in the release of that level, commands that cannot be read 
   builder.add(NO_SESSION, 0, 0, encodePlainPut(Uint8Array.of(1), Uint8Array.of(1)));
   builder.add(NO_SESSION, 1, 0, Uint8Array.of(99));
   builder.add(NO_SESSION, 2, 0, encodePlainPut(Uint8Array.of(2), Uint8Array.of(2)));
-  applier.add(slot(1), commandsBatch(builder.finish()));
-  applier.add(slot(2), commandsBatch(Uint8Array.of(77, 1, 2)));
-  applier.add(slot(3), batchOf(3));
+  applier.add(slot(1), commandsBatch(builder.finish()), 9);
+  applier.add(slot(2), commandsBatch(Uint8Array.of(77, 1, 2)), 9);
+  applier.add(slot(3), batchOf(3), 9);
   deepEqual(applied, [1, 2, 3]);
   deepEqual(
     [1, 2, 3].map((key) => applier.store.get(Uint8Array.of(key)) !== undefined),

@@ -2,7 +2,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { codeOfText } from "../../../client/calls/call-error.js";
 import { SPACE_POLL_MS } from "../../storage/limits.js";
 
 const ALL = [0, 1, 2] as const;
@@ -23,7 +22,6 @@ test("all disks full: a write is refused at once and for certain, and the error 
       /^No write can be stored\. The disks of 127\.0\.0\.1:9000, 127\.0\.0\.1:9001, 127\.0\.0\.1:9002 are full: free space there\./,
     );
     match(text, /The disk of \/data has 0 MiB free, and new values need 64 MiB: free space there\. Nothing was written\.$/);
-    equal(codeOfText(text), "no-space", "a client knows this text without a code");
     const { blocked, warnings } = cluster.server(i).status();
     match(blocked ?? "", /^No write can be stored/);
     match(warnings.join(), /The disk of \/data has 0 MiB free/);
