@@ -21,23 +21,22 @@ function lacks(module: string): string | false {
   return spawnSync(PYTHON, ["-c", HAS_MODULE, module]).status === 0 ? false : `the module ${module} is not installed: see .ci/run`;
 }
 
-/** `login` is a user, a password, and what else the script takes. */
-function run(t: TestContext, servers: Servers, program: string, ...login: string[]): Promise<void> {
-  const [, port = ""] = servers.endpoint(0).split(":");
-  return t.test(program, { skip: lacks(program) }, async () => {
-    const { status, stdout, stderr } = await runProgram(PYTHON, [
-      "-B",
-      join(ROOT, "test/client/etcd", `python-${program}.py`),
-      port,
-      ...login,
-    ]);
+function runScript(t: TestContext, module: string, script: string, ...args: string[]): Promise<void> {
+  return t.test(module, { skip: lacks(module) }, async () => {
+    const { status, stdout, stderr } = await runProgram(PYTHON, ["-B", join(ROOT, "test/client", script), ...args]);
     assert.equal(status, 0, stdout + stderr);
   });
 }
 
+/** `login` is a user, a password, and what else the script takes. */
+function run(t: TestContext, servers: Servers, program: string, ...login: string[]): Promise<void> {
+  const [, port = ""] = servers.endpoint(0).split(":");
+  return runScript(t, program, `etcd/python-${program}.py`, port, ...login);
+}
+
 test("Python", (t) =>
   withServers("Synod", {}, async (servers) => {
-    await Promise.all(["etcd3", "tooz"].map((program) => run(t, servers, program)));
+    await Promise.all([run(t, servers, "etcd3"), runScript(t, "tooz", "languages/python/with_tooz.py", servers.endpoint(0), "etcd3")]);
   }));
 
 const pem = (name: string): string => join(ROOT, "src", "grpc", "testdata", `${name}.pem`);

@@ -6,11 +6,13 @@ import time
 from tooz import coordination
 
 ENDPOINTS = sys.argv[1].split(",")
+# "etcd3" is gRPC, which only older releases of tooz have.
+DRIVER = sys.argv[2] if len(sys.argv) > 2 else "etcd3+http"
 
 
 def start(name, endpoint):
     """A program that coordinates with others as `name`. Its membership ends five seconds after its last heartbeat."""
-    one = coordination.get_coordinator("etcd3+http://%s?timeout=30&membership_timeout=5" % endpoint, name)
+    one = coordination.get_coordinator("%s://%s?timeout=30&membership_timeout=5" % (DRIVER, endpoint), name)
     one.start()
     return one
 
@@ -35,6 +37,7 @@ def groups(ann, bob):
     assert refuses(coordination.MemberAlreadyExist, bob.join_group(b"office"))
     ann.run_watchers()
     assert sorted(joined) == [b"ann", b"bob"], joined
+    assert ann.get_members(b"office").get() == {b"ann", b"bob"}
     assert bob.get_member_capabilities(b"office", b"ann").get() == {"floor": 1}
     ann.update_capabilities(b"office", {"floor": 2}).get()
     assert bob.get_member_capabilities(b"office", b"ann").get() == {"floor": 2}
@@ -53,6 +56,14 @@ def groups(ann, bob):
 def locks(ann, bob):
     held, wanted = ann.get_lock(b"hall"), bob.get_lock(b"hall")
     assert held.acquire() and not wanted.acquire(blocking=False)
+    ann.heartbeat()
+    assert held.acquired and held.release()
+    assert wanted.acquire(blocking=False) and not held.acquired and wanted.release()
+
+
+def waiting(ann, bob):
+    held, wanted = ann.get_lock(b"room"), bob.get_lock(b"room")
+    assert held.acquire()
     waiter = threading.Thread(target=wanted.acquire)
     waiter.start()
     ann.heartbeat()
@@ -61,7 +72,10 @@ def locks(ann, bob):
     assert wanted.acquired and not held.acquire(blocking=False) and wanted.release()
 
 
-pair = start(b"ann", ENDPOINTS[0]), start(b"bob", ENDPOINTS[1])
+pair = start(b"ann", ENDPOINTS[0]), start(b"bob", ENDPOINTS[-1])
 groups(*pair)
 locks(*pair)
+# By gRPC, waiting for a lock ends in a TypeError with Debian's tenacity, whatever server is asked.
+if DRIVER != "etcd3":
+    waiting(*pair)
 pair[0].stop()
