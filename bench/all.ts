@@ -12,14 +12,15 @@ import { isRecent } from "../test/support/etcd.js";
 import { fail, flagsOf } from "../test/support/flags.js";
 import { HARDWARE_TEXT, MACHINE, RESULTS, writeFigures } from "../test/support/page.js";
 import { ROOT } from "../test/support/processes.js";
-import { awaitCalm, CALM_WAIT_MS_MAX } from "./calm.js";
-import type { Pace } from "./contest.js";
-import { FULL, measureAll } from "./measure.js";
-import { headline, publishedTable, TABLES } from "./published.js";
-import { fullName, type Run, remarksText, writeLatest } from "./report.js";
-import { API_SERVER, pickRows } from "./rows.js";
-import { type Played, scenarioTable } from "./scenarios.js";
-import { etcdIfAny, type System, synodAt } from "./systems.js";
+import { awaitCalm, CALM_WAIT_MS_MAX } from "./common/calm.js";
+import { etcdIfAny, type System, synodAt } from "./common/systems.js";
+import { fullName } from "./common/text.js";
+import type { Pace } from "./throughput/contest.js";
+import { FULL, measureAll } from "./throughput/measure.js";
+import { headline, publishedTable, TABLES } from "./throughput/published.js";
+import { type Run, remarksText, writeLatest } from "./throughput/report.js";
+import { API_SERVER, pickRows } from "./throughput/rows.js";
+import { type Played, scenarioTable } from "./throughput/scenarios.js";
 
 const TRIAL: Pace = {
   ...FULL,
@@ -54,11 +55,11 @@ function printedBy(name: string, script: string, words: () => readonly string[])
 const PARTS: readonly Part[] = [
   { name: "rows", marks: TABLES, measure: measureRows },
   { name: "scenarios", marks: [], measure: playScenarios },
-  printedBy("waits", "waits.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
-  printedBy("command", "command.js", () => (flags.node === undefined ? [] : ["--node", process.execPath])),
-  printedBy("large", "large/main.js", () => ["--rows=readers,writers,flood", `--size=${flags.trial ? 0.01 : 1}`]),
-  printedBy("archive", "archive.js", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
-  printedBy("floods", "run.js", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
+  printedBy("waits", "restart-restore/main.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("command", "command-start/main.js", () => (flags.node === undefined ? [] : ["--node", process.execPath])),
+  printedBy("large", "large-store/main.js", () => ["--rows=readers,writers,flood", `--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("archive", "archive/speed.js", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
+  printedBy("floods", "throughput/main.js", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
 ];
 const NAMES = PARTS.map(({ name }) => name);
 

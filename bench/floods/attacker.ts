@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { APIS, type ApiName } from "../load/messages.js";
+import { APIS, type ApiName } from "../common/load/messages.js";
 import { ATTACKS, type Attack, LARGE_VALUE, Talker } from "./attacks.js";
 
 /** Between two tries of a connection. */

@@ -6,8 +6,8 @@
 import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "../../src/grpc/http2/frames.js";
 import { HpackEncoder } from "../../src/grpc/http2/hpack-encoder.js";
 import { compressedMessage, gzipOfZeros } from "../../src/grpc/testing/wire.js";
-import type { Api } from "../load/messages.js";
-import { bytesField, grpcMessage } from "../load/protobuf.js";
+import type { Api } from "../common/load/messages.js";
+import { bytesField, grpcMessage } from "../common/load/protobuf.js";
 
 const LARGE_BYTES = 1_000_000;
 const KEY = Buffer.from("flood");

@@ -7,8 +7,8 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { ending } from "../../test/support/processes.js";
 import { residentBytes } from "../../test/support/usage.js";
-import type { Job, Order, Reply } from "../load/job.js";
-import { type System, start, viewOf } from "../systems.js";
+import type { Job, Order, Reply } from "../common/load/job.js";
+import { type System, start, viewOf } from "../common/systems.js";
 import { ATTACKS, type Attack } from "./attacks.js";
 
 const SERVERS = 3;
@@ -61,7 +61,7 @@ async function measure(system: System, attack: Attack, generator: ChildProcess, 
 
 /** The table, as Markdown. */
 export async function measureFloods(systems: readonly System[], floodMs: number): Promise<string> {
-  const generator = fork(script("../load/generator.js"));
+  const generator = fork(script("../common/load/generator.js"));
   const heads = systems.map(({ name }) => `${name}: memory | p99 of puts`);
   const lines = [`| flood | ${heads.join(" | ")} |`, `|---|${"---|---|".repeat(systems.length)}`];
   for (const attack of ATTACKS) {

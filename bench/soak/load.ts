@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Compare_CompareTarget, KV, Lease } from "../../src/api/gen/etcd/rpc_pb.js";
 import { ApiClient, type WatchStream } from "../../test/support/api-client.js";
 import { eachOf, pauseUntil } from "../../test/support/wait.js";
-import { PRODUCTION_ACCESS } from "../systems.js";
+import { PRODUCTION_ACCESS } from "../common/systems.js";
 
 const GROUPS = 10;
 const OBJECTS = 64 * GROUPS;

@@ -8,8 +8,8 @@ import { ROOT } from "../../test/support/processes.js";
 import type { Servers } from "../../test/support/stores.js";
 import { cpuSince, diskBytes, residentBytes } from "../../test/support/usage.js";
 import { pauseUntil } from "../../test/support/wait.js";
-import { fullName } from "../report.js";
-import { etcdIfAny, inProduction, type System, start, synodAt } from "../systems.js";
+import { etcdIfAny, inProduction, type System, start, synodAt } from "../common/systems.js";
+import { fullName } from "../common/text.js";
 import { SoakLoad } from "./load.js";
 import { type Sample, type Series, soakChart, soakTable } from "./report.js";
 

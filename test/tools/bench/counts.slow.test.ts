@@ -2,8 +2,8 @@
 /** The counts of `npm run bench -- counts` repeat, on whatever machine, and see the work of each server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { count, LACKS_TOOLS } from "../../../bench/counts/count.js";
-import { ROWS } from "../../../bench/counts/rows.js";
+import { count, LACKS_TOOLS } from "../../../bench/call-cost/count.js";
+import { ROWS } from "../../../bench/call-cost/rows.js";
 import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
 import { ROOT } from "../../support/processes.js";
 

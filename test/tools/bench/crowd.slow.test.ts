@@ -7,7 +7,7 @@ import { ROOT, runProgram } from "../../support/processes.js";
 
 test("bench -- crowd prints a CPU time for each case and protocol", async () => {
   const flags = ["--alone", "--clients", "3", "--rounds", "1"];
-  const { status, stdout, stderr } = await runProgram(process.execPath, [join(ROOT, "dist/bench/crowd/main.js"), ...flags]);
+  const { status, stdout, stderr } = await runProgram(process.execPath, [join(ROOT, "dist/bench/many-clients/main.js"), ...flags]);
   equal(status, 0, stderr);
   equal(stdout.match(/^\| all .* \| [\d.,]+ \| [\d.,]+ \|$/gm)?.length, 4, stdout);
 });

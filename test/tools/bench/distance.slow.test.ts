@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { whyNoNamespaces } from "../../support/cut-network.js";
 import { ROOT, runProgram } from "../../support/processes.js";
 
-const MAIN = join(ROOT, "dist", "bench", "distance", "main.js");
+const MAIN = join(ROOT, "dist", "bench", "slow-links", "main.js");
 const LACKS_TUN = whyNoNamespaces() ?? (!existsSync("/dev/net/tun") && "there is no /dev/net/tun");
 
 for (const isTcp of [false, true]) {

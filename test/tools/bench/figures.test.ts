@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { drawChart } from "../../../bench/chart.js";
-import { headline, publishedTable } from "../../../bench/published.js";
-import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/report.js";
-import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/rows.js";
-import { bothWays, pairRatios, spread, turns } from "../../../bench/statistics.js";
+import { drawChart } from "../../../bench/common/chart.js";
+import { bothWays, pairRatios, spread, turns } from "../../../bench/common/statistics.js";
+import { headline, publishedTable } from "../../../bench/throughput/published.js";
+import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/throughput/report.js";
+import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/throughput/rows.js";
 import { RESULTS } from "../../support/page.js";
 import { ROOT } from "../../support/processes.js";
 

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { Call, type Method } from "../../../bench/load/call.js";
-import { Connection } from "../../../bench/load/connection.js";
-import { APIS, type ApiName, Gets, KEY_BYTES, Puts } from "../../../bench/load/messages.js";
-import { bytesField, GRPC_PREFIX_BYTES, numberField } from "../../../bench/load/protobuf.js";
-import { openPlain } from "../../../bench/load/socket.js";
+import { Call, type Method } from "../../../bench/common/load/call.js";
+import { Connection } from "../../../bench/common/load/connection.js";
+import { APIS, type ApiName, Gets, KEY_BYTES, Puts } from "../../../bench/common/load/messages.js";
+import { bytesField, GRPC_PREFIX_BYTES, numberField } from "../../../bench/common/load/protobuf.js";
+import { openPlain } from "../../../bench/common/load/socket.js";
 import { GetRequestSchema, GetResponseSchema, PutRequestSchema } from "../../../src/api/gen/keyvaluestore_pb.js";
 import { GrpcServer } from "../../../src/grpc/server.js";
 import type { UnaryHandler } from "../../../src/grpc/terms/service.js";

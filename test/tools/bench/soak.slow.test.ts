@@ -2,9 +2,9 @@
 /** The soak's load on real servers for a few seconds, and its table and chart on made-up samples. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inProduction, synodAt } from "../../../bench/common/systems.js";
 import { SoakLoad } from "../../../bench/soak/load.js";
 import { soakChart, soakTable } from "../../../bench/soak/report.js";
-import { inProduction, synodAt } from "../../../bench/systems.js";
 import { ROOT } from "../../support/processes.js";
 import { withServers } from "../../support/stores.js";
 import { pauseUntil } from "../../support/wait.js";

@@ -1,0 +1,64 @@
+/** Orders to the load generator and its reports: plain data, since the generator is a process of its own. */
+import type { ApiName } from "./messages.js";
+
+/** A fault of the coordinator: it dies, or it hangs. */
+export type Fault = "SIGKILL" | "SIGSTOP";
+
+/**
+ * Work in place of puts and gets of single keys, all of it through etcd's API. `txn-puts`: each call in flight has a key of its own, and
+ * puts it if it has the revision of the last put. `ranges`: each get reads all keys. `watches`: each key has a watcher, and a put is done when
+ * that watcher has its event. `prefix-watches`: the same, but each connection watches each key, as a prefix. `keep-alives`: each connection has
+ * one stream, on which `streams` leases are renewed. `production`: see production-load.ts.
+ */
+export type Work = "txn-puts" | "ranges" | "watches" | "prefix-watches" | "keep-alives" | "production";
+
+export type Job = {
+  readonly api: ApiName;
+  readonly work?: Work;
+  /** Each call tells a timeout of its own, as those of Go's client do. */
+  readonly hasDeadlines?: boolean;
+  /** Connections use TLS, and show a certificate to a server that asks for one. */
+  readonly isEncrypted: boolean;
+  /** Connections are spread over these ports of the loopback interface. */
+  readonly ports: readonly number[];
+  readonly connections: number;
+  /** Calls in flight on each connection. With `everyMs` it is not used. */
+  readonly streams: number;
+  /** Keys are drawn at random from this many. */
+  readonly keys: number;
+  readonly valueBytes: number;
+  /** 0: only gets; 1: only puts. */
+  readonly putShare: number;
+  /** Sends a call at this interval in milliseconds, without waiting for answers. If absent, each answer triggers the next call. */
+  readonly everyMs?: number;
+  readonly warmUpMs: number;
+  /** Length of the measured time; 0 only writes each key once. */
+  readonly measureMs: number;
+  /** The processes whose CPU time is taken over the measured time. */
+  readonly pids: readonly number[];
+  /** Whether a failed call is only counted, as under a load that the server may refuse. */
+  readonly mayFail?: boolean;
+  /** A process that gets a signal when the measured time begins. Calls may then fail; without a fault, a failed call ends the job. */
+  readonly fault?: { readonly pid: number; readonly signal: Fault };
+};
+
+export type Outcome = {
+  /** Puts that were acknowledged, before, in and after the measured time. */
+  readonly puts: number;
+  /** Calls that failed in all that time, where the job allows it. */
+  readonly failures: number;
+  /** From here on, figures of the measured time only. */
+  readonly calls: number;
+  readonly seconds: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  /** The longest time without a good answer. */
+  readonly gapMs: number;
+  /** CPU time of each process of `pids`, and of the generator. */
+  readonly cpuMicros: readonly number[];
+  readonly ownCpuMicros: number;
+};
+
+/** Jobs may run at the same time, so an order and its reply share a number. */
+export type Order = { readonly id: number; readonly job: Job };
+export type Reply = { readonly id: number } & ({ readonly outcome: Outcome } | { readonly error: string });

@@ -1,0 +1,62 @@
+/** What a real kube-apiserver costs its store: while it starts, at rest, and while it creates objects. */
+import assert from "node:assert/strict";
+import { MICROS_A_MILLI } from "../../src/base/time.js";
+import { ApiServer } from "../../test/support/api-server.js";
+import { pemPath } from "../../test/support/measured.js";
+import { freePorts } from "../../test/support/processes.js";
+import type { Servers } from "../../test/support/stores.js";
+import { cpuMeter, cpuSince, residentBytes } from "../../test/support/usage.js";
+import { eachOf, pause } from "../../test/support/wait.js";
+import type { Row } from "./rows.js";
+
+const TLS_FLAGS = [`--etcd-cafile=${pemPath("ca")}`, `--etcd-certfile=${pemPath("client")}`, `--etcd-keyfile=${pemPath("client-key")}`];
+
+type Costs = Readonly<Record<"startCpuMs" | "cpuPercent" | "clusterMicros" | "residentMiB", number>>;
+type Side = { readonly servers: Servers; readonly api: ApiServer };
+
+function start({ servers, api }: Side): Promise<void> {
+  return api.start([`--etcd-servers=${servers.endpoints.map((address) => `https://${address}`).join()}`, ...TLS_FLAGS]);
+}
+
+async function create({ api }: Side, { keys, streams, valueBytes }: Row["load"]): Promise<void> {
+  const events = await api.watch("configmaps");
+  const data = { text: "v".repeat(valueBytes) };
+  await eachOf(Array(keys).keys(), streams, (at) => api.call("POST", "configmaps", { metadata: { name: `map-${at}` }, data }).then());
+  assert.ifError(events.find((event) => !event.startsWith("ADDED")));
+}
+
+/** The CPU time that `work` costs each side's store. */
+async function inTurns(sides: readonly Side[], work: (side: Side) => Promise<void>): Promise<number[]> {
+  const cpuMs: number[] = [];
+  for (const side of sides) {
+    const usedMicros = cpuSince(side.servers.pids);
+    await work(side);
+    cpuMs.push(usedMicros() / MICROS_A_MILLI);
+  }
+  return cpuMs;
+}
+
+/** One round on new clusters with mutual TLS. Each gets its own API server. They take turns in this order, but rest at the same time. */
+export async function underApiServers({ load }: Row, clusters: readonly Servers[], ageMs: number): Promise<Costs[]> {
+  const ports = await freePorts(clusters.length);
+  const sides = clusters.map((servers, at) => ({ servers, api: new ApiServer(servers.cluster.folder, ports[at] ?? 0) }));
+  try {
+    const startMs = await inTurns(sides, start);
+    await pause(2 * ageMs); // the first minute still has the work of the start
+    const meters = clusters.map(({ pids }) => cpuMeter(pids));
+    await pause(ageMs);
+    const restPercents = meters.map((percent) => percent());
+    const createMs = await inTurns(sides, (side) => create(side, load));
+    return clusters.map(({ cluster, pids }, at) => {
+      cluster.assertNoCrash();
+      return {
+        startCpuMs: startMs[at] ?? Number.NaN,
+        cpuPercent: (restPercents[at] ?? Number.NaN) / pids.length,
+        clusterMicros: ((createMs[at] ?? Number.NaN) * MICROS_A_MILLI) / load.keys,
+        residentMiB: Math.max(...pids.map(residentBytes)) / 2 ** 20,
+      };
+    });
+  } finally {
+    await Promise.all(sides.map(({ api }) => api.kill()));
+  }
+}

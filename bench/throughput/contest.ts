@@ -1,0 +1,396 @@
+/**
+ * Measures one row for one or more systems in turns. Rows of load share warm clusters, which are emptied between them; other rows get new
+ * ones. Throws where a system did not do what it was asked: a wrong answer is never a result.
+ */
+
+import { type ChildProcess, fork } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import type { Servers } from "../../test/support/stores.js";
+import { cpuMeter, cpuMicros, residentBytes, threadMicros } from "../../test/support/usage.js";
+import type { Fault, Job, Order, Outcome, Reply } from "../common/load/job.js";
+import { turns } from "../common/statistics.js";
+import { empty, inProduction, type Protocol, type System, start, type View, viewOf } from "../common/systems.js";
+import { underApiServers } from "./api-server.js";
+import { fill, restart } from "./restart.js";
+import type { Row } from "./rows.js";
+
+/** The number of rounds, and their durations in milliseconds. */
+export type Pace = {
+  readonly rounds: number;
+  /** Once for each shared cluster, under mixed loads: until its code is compiled. */
+  readonly clusterWarmUpMs: number;
+  /** Before the first turn of a row, under that row's load. */
+  readonly firstWarmUpMs: number;
+  /** Before each turn. */
+  readonly warmUpMs: number;
+  readonly measureMs: number;
+  /** A turn of a production row, which needs more calls than a second has. */
+  readonly productionMs: number;
+  /** A paced one goes on for at least this many calls, so that its p99 is more than its few slowest. */
+  readonly pacedCallsMin?: number;
+  /** How long a cluster is idle or lightly loaded before its CPU time counts, and one round of that. */
+  readonly ageMs: number;
+  readonly idleMs: number;
+  readonly faultMs: number;
+};
+
+/** The figures of one turn; the row's kind decides which there are. */
+export type Figures = {
+  readonly perSecond?: number;
+  readonly p50Ms?: number;
+  readonly p99Ms?: number;
+  readonly gapMs?: number;
+  /** Percent of one core, as the mean of all servers. */
+  readonly cpuPercent?: number;
+  readonly residentMiB?: number;
+  /** From the start of a killed server to its first read; its CPU time, or the cluster's for an API server's start; that of Node.js alone. */
+  readonly startMs?: number;
+  readonly startCpuMs?: number;
+  readonly bareNodeCpuMs?: number;
+  /** Percent of one core that the clusters used whose turn it was not. */
+  readonly othersPercent?: number;
+  /** CPU time per call: of all servers together, of the coordinator, of a follower (the mean), of the load generator. */
+  readonly clusterMicros?: number;
+  readonly coordinatorMicros?: number;
+  readonly followerMicros?: number;
+  readonly clientMicros?: number;
+  /** The part of `coordinatorMicros` that its main thread took. */
+  readonly mainThreadMicros?: number;
+};
+
+/** The running servers of a system. */
+type Cluster = { readonly system: System; readonly protocol: Protocol; readonly servers: Servers };
+
+const ATTEMPTS_MAX = 3;
+/** etcd is compiled ahead and runs at its full rate at once, so it gets only this part of each warm-up. */
+const ETCD_WARM_UP_SHARE = 1 / 4;
+/** Code that runs once for each batch gets hot only where batches are small. That takes longest, so it has most of the warm-up. */
+const LONE_SHARE = 0.8;
+const MIXED = { connections: 16, streams: 16, keys: 1, valueBytes: 256, putShare: 0.5 } as const;
+/** The time that a server gets after a load, to write its snapshot and shrink its heap. */
+const REST_MS = 15_000;
+/** A store with fewer keys has nothing to tidy up. */
+const MANY_KEYS = 10_000;
+/** The time that followers get to apply the first puts, whose events no watcher expects. */
+const CATCH_UP_MS = 500;
+
+export class Contest {
+  private readonly generator: ChildProcess = fork(fileURLToPath(new URL("../common/load/generator.js", import.meta.url)));
+  private readonly pace: Pace;
+  private readonly jobs = new Map<number, (reply: Reply) => void>();
+  private jobsSent = 0;
+  /** The clusters that the rows of load share. */
+  private warm: readonly Cluster[] = [];
+  private warmKind: Row["kind"] = "load";
+  /** Turns that had to be taken again, in words. */
+  readonly repeated: string[] = [];
+
+  constructor(pace: Pace) {
+    this.pace = pace;
+    this.generator.on("message", (reply: Reply) => this.jobs.get(reply.id)?.(reply));
+  }
+
+  async close(): Promise<void> {
+    await this.endWarm();
+    this.generator.disconnect();
+  }
+
+  /** The figures of each system, round by round. */
+  async measure(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+    const { kind } = row;
+    if (kind !== this.warmKind || systems.some((system, side) => this.warm[side]?.system !== system)) {
+      await this.endWarm();
+    }
+    switch (kind) {
+      case "idle":
+      case "light":
+        return await this.withClusters(row, systems, (clusters) => this.steady(row, clusters, this.pace.ageMs));
+      case "restart":
+        return await this.withClusters(row, systems, (clusters) => this.restarts(row, clusters));
+      case "production":
+      case "load":
+        this.warmKind = kind;
+        return await (kind === "load" ? this.loads(row, systems) : this.production(row, systems)).catch(async (error: Error) => {
+          await this.endWarm();
+          throw error;
+        });
+      case "api-server":
+        return await this.apiServers(row, systems);
+      case "cold":
+        return await this.inTurns(row, systems, (system) =>
+          this.withClusters(row, [system], ([cluster]) => this.load(row, cluster as Cluster, [])),
+        );
+      default:
+        return await this.inTurns(row, systems, (system) =>
+          this.withClusters(row, [system], ([cluster]) => this.disturb(row, kind, cluster as Cluster)),
+        );
+    }
+  }
+
+  /** The figures of `light`, then those of `idle` on the same clusters, which so have to age only once. */
+  measureAged(light: Row, idle: Row, systems: readonly System[]): Promise<readonly [Figures[][], Figures[][]]> {
+    return this.withClusters(light, systems, async (clusters) => [
+      await this.steady(light, clusters, this.pace.ageMs),
+      await this.steady(idle, clusters, REST_MS),
+    ]);
+  }
+
+  private async inTurns<Side>(row: Row, sides: readonly Side[], measure: (side: Side) => Promise<Figures>): Promise<Figures[][]> {
+    const figures: Figures[][] = sides.map(() => []);
+    for (const side of this.roundsOf(row, sides.length).flat()) {
+      figures[side]?.push(await measure(sides[side] as Side));
+    }
+    return figures;
+  }
+
+  /** The order of the sides in each round. */
+  private roundsOf({ roundsFactor }: Row, sides: number): number[][] {
+    return Array.from({ length: Math.round(this.pace.rounds * roundsFactor) }, (_, round) => turns(sides, round));
+  }
+
+  private async apiServers(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+    const figures: Figures[][] = systems.map(() => []);
+    for (const order of this.roundsOf(row, systems.length)) {
+      const inOrder = order.map((side) => systems[side] as System);
+      const round = await this.withClusters(row, inOrder, (clusters) => underApiServers(row, clusters.map(serversOf), this.pace.ageMs));
+      for (const [at, side] of order.entries()) {
+        figures[side]?.push(round[at] as Figures);
+      }
+    }
+    return figures;
+  }
+
+  private async withClusters<T>(row: Row, systems: readonly System[], use: (clusters: readonly Cluster[]) => Promise<T>): Promise<T> {
+    const clusters = await startAll(row, systems);
+    return await use(clusters).finally(() => closeAll(clusters));
+  }
+
+  private async endWarm(): Promise<void> {
+    await closeAll(this.warm);
+    this.warm = [];
+  }
+
+  private async loads(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+    if (this.warm.length === 0) {
+      this.warm = await startAll(row, systems);
+      for (const cluster of this.warm) {
+        await this.again(`warming up ${cluster.system.name}`, () => this.warmUp(cluster, this.pace.clusterWarmUpMs));
+      }
+    }
+    await Promise.all(this.warm.map(({ servers }) => empty(servers)));
+    for (const cluster of this.warm) {
+      await this.again(`${row.name}: warming up ${cluster.system.name}`, async () => {
+        await this.writeKeys(row, cluster);
+        const view = await viewOf(cluster.servers);
+        const measureMs = shareOf(cluster) * this.pace.firstWarmUpMs;
+        await this.run({ ...baseJob(cluster, view), ...row.load, ports: portsOf(row, view), measureMs });
+      });
+    }
+    return await this.inTurns(row, this.warm, (cluster) => this.load(row, cluster, this.warm));
+  }
+
+  /** The clusters are warmed by the row's mix with one call in flight at each server, so that batches are small. */
+  private async production(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+    const { everyMs: _, ...unpaced } = row.load;
+    const run = async (cluster: Cluster, load: Row["load"], millis: number): Promise<void> => {
+      const view = await viewOf(cluster.servers);
+      await this.run({ ...baseJob(cluster, view), ...load, ports: portsOf(row, view), measureMs: shareOf(cluster) * millis });
+    };
+    if (this.warm.length === 0) {
+      this.warm = await startAll(row, systems);
+      for (const cluster of this.warm) {
+        await this.again(`filling ${cluster.system.name}`, () => run(cluster, { ...unpaced, streams: 16 }, 0));
+        await this.again(`warming up ${cluster.system.name}`, () => run(cluster, { ...unpaced, streams: 1 }, this.pace.clusterWarmUpMs));
+      }
+    }
+    await Promise.all(this.warm.map((cluster) => this.again(row.name, () => run(cluster, row.load, this.pace.firstWarmUpMs))));
+    return await this.inTurns(row, this.warm, (cluster) => this.load(row, cluster, this.warm));
+  }
+
+  /** Writes every key of the row once. */
+  private async writeKeys({ load: { keys, valueBytes } }: Row, cluster: Cluster): Promise<void> {
+    await this.run({ ...baseJob(cluster, await viewOf(cluster.servers)), ...MIXED, keys, valueBytes, measureMs: 0 });
+  }
+
+  /** Gives the runtime time to compile the servers' code: many calls at once, then one at a time, at the coordinator and at a follower. */
+  private async warmUp(cluster: Cluster, millis: number): Promise<void> {
+    const view = await viewOf(cluster.servers);
+    const job = { ...baseJob(cluster, view), ...MIXED, ports: view.servers.slice(0, 2).map((server) => server.port) };
+    const total = shareOf(cluster) * millis;
+    await this.run({ ...job, measureMs: 0 });
+    await this.run({ ...job, measureMs: (1 - LONE_SHARE) * total });
+    await this.run({ ...job, connections: 2, streams: 1, putShare: 0.8, measureMs: LONE_SHARE * total });
+  }
+
+  private async load(row: Row, cluster: Cluster, all: readonly Cluster[]): Promise<Figures> {
+    return await this.again(`${row.name}: ${cluster.system.name}`, async () => {
+      const before = await viewOf(cluster.servers);
+      const [coordinator] = before.servers;
+      const pacedMs = (this.pace.pacedCallsMin ?? 0) * (row.load.everyMs ?? 0);
+      const measureMs = row.kind === "production" ? Math.max(this.pace.productionMs, pacedMs) : this.pace.measureMs;
+      const warmUpMs = row.kind === "cold" ? 0 : this.pace.warmUpMs;
+      const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
+      const mainShare = mainThreadMeter(coordinator?.pid as number);
+      const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });
+      const after = await viewOf(cluster.servers);
+      if (after.servers[0]?.pid !== coordinator?.pid) {
+        throw new Error("the coordinator changed during the turn");
+      }
+      if (outcome.calls === 0) {
+        throw new Error("no call was answered during the turn");
+      }
+      if (after.revision - before.revision !== outcome.puts) {
+        throw new Error(`${outcome.puts} puts were acknowledged, and the revision rose by ${after.revision - before.revision}`);
+      }
+      return { ...loadFigures(outcome, mainShare()), othersPercent: othersPercent() };
+    });
+  }
+
+  private async disturb(row: Row, signal: Fault, cluster: Cluster): Promise<Figures> {
+    await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(cluster, this.pace.firstWarmUpMs));
+    const before = await viewOf(cluster.servers);
+    const coordinator = await cluster.servers.leader();
+    cluster.servers.cluster.server(coordinator).mayEnd(true);
+    const ports = before.servers.map((server) => server.port);
+    const fault = { pid: before.servers[0]?.pid as number, signal };
+    const measureMs = this.pace.faultMs;
+    const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports, pids: [], warmUpMs: 1000, measureMs, fault });
+    await cluster.servers.kill(coordinator);
+    const after = await viewOf(cluster.servers);
+    if (after.revision - before.revision < outcome.puts) {
+      throw new Error(
+        `${cluster.system.name} lost writes: ${outcome.puts} acknowledged, the revision rose by ${after.revision - before.revision}`,
+      );
+    }
+    return { gapMs: outcome.gapMs };
+  }
+
+  /** All clusters at the same time, since they hardly disturb each other. Nothing warms them up but their age. */
+  private async steady(row: Row, clusters: readonly Cluster[], ageMs: number): Promise<Figures[][]> {
+    const { rounds, idleMs } = this.pace;
+    const jobs: Job[] = [];
+    for (const cluster of row.kind === "light" ? clusters : []) {
+      await this.writeKeys(row, cluster);
+      await sleep(CATCH_UP_MS);
+      const view = await viewOf(cluster.servers);
+      const ports = view.servers.map((server) => server.port);
+      jobs.push({ ...baseJob(cluster, view), ...row.load, ports, warmUpMs: ageMs, measureMs: rounds * idleMs });
+    }
+    const figures: Figures[][] = clusters.map(() => []);
+    const sample = async (): Promise<void> => {
+      await sleep(ageMs);
+      for (let round = 0; round < rounds; round++) {
+        const meters = clusters.map(pidsOf).map((pids) => ({ pids, percent: cpuMeter(pids) }));
+        await sleep(idleMs);
+        for (const [side, { pids, percent }] of meters.entries()) {
+          figures[side]?.push({ cpuPercent: percent() / pids.length, residentMiB: meanMiB(pids) });
+        }
+      }
+    };
+    await Promise.all([sample(), ...jobs.map((job) => this.run(job))]);
+    for (const { servers } of clusters) {
+      servers.cluster.assertNoCrash();
+    }
+    return figures;
+  }
+
+  /** Memory is taken once, at rest before the first restart. */
+  private async restarts(row: Row, clusters: readonly Cluster[]): Promise<Figures[][]> {
+    const filled = [];
+    for (const cluster of clusters) {
+      filled.push({ ...cluster, keys: await fill(cluster.servers, row.load.keys) });
+    }
+    await sleep(row.load.keys < MANY_KEYS ? 0 : REST_MS);
+    const sides = filled.map((side) => ({ ...side, residentMiB: meanMiB(pidsOf(side)) }));
+    return await this.inTurns(row, sides, async ({ system, servers, keys, residentMiB }) => ({
+      ...(await restart(system, servers, keys)),
+      residentMiB,
+    }));
+  }
+
+  /** A busy machine can cost a cluster its coordinator, and calls with it: such a turn is taken again, and the results say so. */
+  private async again<T>(what: string, measure: () => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await measure();
+      } catch (error) {
+        const text = `${what}: ${(error as Error).message}`;
+        if (attempt === ATTEMPTS_MAX) {
+          throw new Error(text, { cause: error });
+        }
+        this.repeated.push(text);
+        console.error(`  once more, since ${text}`);
+        await sleep(1000);
+      }
+    }
+  }
+
+  private async run(job: Job): Promise<Outcome> {
+    const id = this.jobsSent++;
+    this.generator.send({ id, job } satisfies Order);
+    const reply = await new Promise<Reply>((resolve) => this.jobs.set(id, resolve));
+    this.jobs.delete(id);
+    if ("error" in reply) {
+      throw new Error(reply.error);
+    }
+    return reply.outcome;
+  }
+}
+
+async function startAll(row: Row, systems: readonly System[]): Promise<readonly Cluster[]> {
+  const clusters: Cluster[] = [];
+  try {
+    for (const system of systems) {
+      const setUp = row.kind === "production" || row.kind === "api-server" ? inProduction(system) : system;
+      const servers = await start(setUp, row.servers);
+      clusters.push({ system, protocol: setUp.protocol, servers });
+    }
+    return clusters;
+  } catch (error) {
+    await closeAll(clusters);
+    throw error;
+  }
+}
+
+const closeAll = (clusters: readonly Cluster[]): Promise<unknown> => Promise.all(clusters.map(({ servers }) => servers.close()));
+const serversOf = ({ servers }: Cluster): Servers => servers;
+const shareOf = ({ system }: Cluster): number => (system.kind === "etcd" ? ETCD_WARM_UP_SHARE : 1);
+
+function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "ports" | "pids" | "warmUpMs"> {
+  return {
+    ...cluster.protocol,
+    ports: view.servers.slice(0, 1).map((server) => server.port),
+    pids: view.servers.map((server) => server.pid),
+    warmUpMs: 0,
+  };
+}
+
+function portsOf({ kind, toFollower }: Row, { servers }: View): readonly number[] {
+  return (kind === "production" ? servers : toFollower ? servers.slice(1, 2) : servers.slice(0, 1)).map((server) => server.port);
+}
+
+const pidsOf = ({ servers }: Cluster): readonly number[] => servers.pids;
+const meanMiB = (pids: readonly number[]): number => sum(pids.map(residentBytes)) / pids.length / 2 ** 20;
+
+/** Tells the main thread's share of the CPU time that the process has used since now. */
+function mainThreadMeter(pid: number): () => number {
+  const [main, all] = [threadMicros(pid), cpuMicros(pid)];
+  return () => (threadMicros(pid) - main) / (cpuMicros(pid) - all);
+}
+
+function loadFigures({ calls, seconds, p50Ms, p99Ms, cpuMicros: cpu, ownCpuMicros }: Outcome, mainShare: number): Figures {
+  const [coordinator = 0, ...followers] = cpu;
+  return {
+    perSecond: calls / seconds,
+    p50Ms,
+    p99Ms,
+    clusterMicros: sum(cpu) / calls,
+    coordinatorMicros: coordinator / calls,
+    mainThreadMicros: (mainShare * coordinator) / calls,
+    followerMicros: sum(followers) / followers.length / calls,
+    clientMicros: ownCpuMicros / calls,
+  };
+}
+
+const sum = (figures: readonly number[]): number => figures.reduce((total, figure) => total + figure, 0);

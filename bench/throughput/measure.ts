@@ -1,0 +1,44 @@
+/** Measures rows one after another. A row that fails is noted, and the others go on. */
+
+import type { System } from "../common/systems.js";
+import { Contest, type Pace } from "./contest.js";
+import { type RowResult, type Run, summary } from "./report.js";
+import type { Row } from "./rows.js";
+
+export const FULL: Pace = {
+  rounds: 5,
+  clusterWarmUpMs: 20_000,
+  firstWarmUpMs: 2000,
+  warmUpMs: 200,
+  measureMs: 1000,
+  productionMs: 3000,
+  pacedCallsMin: 1800,
+  ageMs: 30_000,
+  idleMs: 2000,
+  faultMs: 3000,
+};
+
+/** `onRow` gets the run so far after each row. */
+export async function measureAll(rows: readonly Row[], systems: readonly System[], pace: Pace, onRow?: (run: Run) => void): Promise<Run> {
+  const contest = new Contest(pace);
+  const results: RowResult[] = [];
+  const failed: string[] = [];
+  const soFar = (): Run => ({ systems, pace, results, remarks: [...failed, ...contest.repeated] });
+  try {
+    for (const row of rows) {
+      try {
+        const result = { row, figures: await contest.measure(row, systems) };
+        console.error(summary({ systems, pace, results: [result], remarks: [] }));
+        results.push(result);
+      } catch (error) {
+        failed.push(`FAILED ${(error as Error).message}`);
+        console.error(failed.at(-1));
+        process.exitCode = 1;
+      }
+      onRow?.(soFar());
+    }
+  } finally {
+    await contest.close();
+  }
+  return soFar();
+}
