@@ -6,6 +6,7 @@
 import { nextInt, seedPrng, splitPrng } from "../src/base/prng.js";
 import type { ReplicaState } from "../src/paxos/replica.js";
 import { AdviceChecker } from "./checkers/advice.js";
+import { FormatChecker } from "./checkers/formats.js";
 import { demandNoLeak } from "./checkers/leaks.js";
 import { levelIn } from "./checkers/levels.js";
 import { OverloadRefusalChecker } from "./checkers/overload-refusals.js";
@@ -21,6 +22,7 @@ import { Cluster } from "./cluster/cluster.js";
 import { heal } from "./cluster/healing.js";
 import { slowMs } from "./cluster/healing-goals.js";
 import { Nemesis } from "./cluster/nemesis.js";
+import { OldLogRun } from "./cluster/old-log.js";
 import { SicknessChecker } from "./cluster/preference.js";
 import { slowDown } from "./cluster/slow-down.js";
 import { RollingUpgrade } from "./cluster/upgrade.js";
@@ -60,6 +62,14 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const kinship = new KinshipChecker((server) => stateOf(server)?.durable);
   const refusals = new RefusalChecker(stateOf);
   const upgrade = scenario.upgrade === undefined ? undefined : new RollingUpgrade(scenario.upgrade, () => cluster);
+  const oldLog =
+    scenario.oldLog &&
+    new OldLogRun(
+      scenario.oldLog,
+      () => cluster,
+      () => nemesis,
+    );
+  const builds = upgrade ?? oldLog;
   const { users } = scenario;
   const tenants = users && new Tenants({ users, replay: witness.replay, cluster: () => cluster }, seedPrng(scenario.seed ^ 0x7e4a));
   const sickness = scenario.priorities?.sick === undefined ? [] : [new SicknessChecker(scenario, scenario.priorities.sick)];
@@ -72,7 +82,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
       states,
       kinship,
       refusals,
-      ...(upgrade?.observers ?? []),
+      ...(builds ? [...builds.observers, new FormatChecker(() => cluster)] : []),
       ...(tenants ? [tenants] : []),
       ...sickness,
       ...(mayFillMemory ? [new MemoryChecker(() => cluster)] : []),
@@ -88,7 +98,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const holders = new Holders({ cluster, replay: witness.replay, ...holdersOf(scenario) }, seedPrng(scenario.seed ^ 0x1ea5e));
   const others = [holders, tenants, ...rareClients(scenario, cluster, witness)].filter((one) => one !== undefined);
-  const nemesis = new Nemesis(cluster, scenario);
+  const nemesis: Nemesis = new Nemesis(cluster, scenario);
   for (const slowness of scenario.slowness ?? []) {
     slowDown(cluster, slowness, seedPrng(scenario.seed ^ 0x510));
   }
@@ -98,7 +108,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     cluster.machine(index).rootPasswordHash = Uint8Array.of(index);
   }
   cluster.startAll(splitPrng(prng), START_MS);
-  upgrade?.start();
+  builds?.start();
   clients.start();
   for (const other of others) {
     other.start();
@@ -111,7 +121,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     other.stop();
   }
   if (monitor.failure === null) {
-    const core = await heal({ cluster, nemesis, scenario, clients, upgrade }, splitPrng(prng));
+    const core = await heal({ cluster, nemesis, scenario, clients, upgrade, oldLog }, splitPrng(prng));
     if (core.length > 0) {
       await demandEndOnTime(cluster, core, scenario);
       await holders.demandEnds(core, scenario.settings.failRate);

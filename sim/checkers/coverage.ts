@@ -5,7 +5,7 @@
 import { answeredCase } from "../api/client.js";
 import type { Tally } from "../engine/tally.js";
 import { FAULT_KINDS } from "../scenario/faults.js";
-import { RUNBOOKS } from "../scenario/scenario.js";
+import { OLD_LEVELS, RISE_MOMENTS, RUNBOOKS } from "../scenario/scenario.js";
 import { SIMULATED_CALLS } from "../workload/calls.js";
 
 /** A smaller batch may miss a case by chance and is not judged. */
@@ -173,10 +173,14 @@ const BAD_DAYS: readonly string[] = [
 ];
 
 /** Rolling upgrades. */
-const UPGRADES: readonly string[] = [
-  ...["build upgraded", "build rolled back", "raiseLevel done", "raiseLevel not done"],
-  ...["command above the level refused", "upgrade finished"],
-];
+const UPGRADES: readonly string[] = ["build upgraded", "build rolled back", "raiseLevel done", "raiseLevel not done", "upgrade finished"];
+
+/** The rise of a cluster with an old log. */
+const RISES: readonly string[] = [
+  ...OLD_LEVELS.map((level) => `from level ${level}`),
+  ...RISE_MOMENTS.map((moment) => `crash at the ${moment}`),
+  ...["old commands proposed again", "without a member", "beside 0.8.0"],
+].map((name) => `rise: ${name}`);
 
 /** Users under changing rights, and the audit log. */
 const USERS: readonly string[] = [
@@ -249,6 +253,7 @@ export const COVERAGE_GATES: readonly string[] = [
   ...MEMBERS,
   ...BAD_DAYS,
   ...UPGRADES,
+  ...RISES,
   ...USERS,
   ...RECOVERY,
   ...OPERATOR,

@@ -41,6 +41,7 @@ export type SimOptions = {
   readonly faults: readonly FaultKind[] | null;
   readonly policy: PolicyMode | null;
   readonly storm: boolean;
+  readonly rise: boolean;
   readonly trace: string | null;
   readonly html: string | null;
   /** Virtual seconds at which the page's whole stretch begins; null if it ends with the run. */
@@ -87,6 +88,7 @@ export function simOptions(flags: Flags): SimOptions {
     faults: faultKinds(textFlag(flags, "faults")),
     policy: oneOf(flags, "policy", POLICY_MODES),
     storm: isSet(flags, "storm"),
+    rise: isSet(flags, "rise"),
     trace: textFlag(flags, "trace") ?? null,
     html: textFlag(flags, "html") ?? null,
     from: seconds(flags),
@@ -121,7 +123,9 @@ function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace, html
       `${SIM} --quorum ${quorum} --demo partition`,
     );
   }
-  const scenario = ["seed", "seeds", "minutes", "servers", "faults", "policy", "storm", "mutant"].find((name) => isGiven(flags, name));
+  const scenario = ["seed", "seeds", "minutes", "servers", "faults", "policy", "storm", "rise", "mutant"].find((name) =>
+    isGiven(flags, name),
+  );
   if (demo !== null && (scenario !== undefined || replay !== null)) {
     throw badArgument(`--${scenario ?? "replay"} does not go with --demo, which has a schedule of its own`, `${SIM} --demo ${demo}`);
   }

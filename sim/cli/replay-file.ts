@@ -5,7 +5,7 @@ import { join, resolve } from "node:path";
 import { z } from "zod";
 import { CliError, EXIT } from "../../src/terminal/errors.js";
 import { FAULT_KINDS, type FaultKind } from "../scenario/faults.js";
-import { NEW_BUILD, OLD_BUILDS, RUNBOOKS, type Scenario } from "../scenario/scenario.js";
+import { NEXT_LEVEL, OLD_LEVELS, RISE_MOMENTS, RUNBOOKS, type Scenario, STRIKE_KINDS, THIS_LEVEL } from "../scenario/scenario.js";
 
 /** The contents of a replay file: the scenario, the broken invariant, and the planted bug if there was one. */
 export type Replayed = { readonly scenario: Scenario; readonly invariant: string | null; readonly mutant: string | null };
@@ -36,7 +36,22 @@ const scenario = z.looseObject({
   held: z.array(fault),
   core: z.array(server),
   left: z.array(server),
-  upgrade: z.object({ builds: z.array(z.array(z.literal([...OLD_BUILDS, NEW_BUILD]))), finishesAt: z.array(number.min(0)) }).optional(),
+  upgrade: z.object({ builds: z.array(z.array(z.literal([THIS_LEVEL, NEXT_LEVEL]))), finishesAt: z.array(number.min(0)) }).optional(),
+  oldLog: z
+    .object({
+      level: z.literal(OLD_LEVELS),
+      stopsAt: number.min(0),
+      switchesAt: z.array(z.array(number.min(0))),
+      strikes: z.array(
+        z.object({
+          moment: z.enum(RISE_MOMENTS),
+          kind: z.enum(STRIKE_KINDS),
+          plan: z.looseObject({ count: number }),
+          forMs: number.min(0),
+        }),
+      ),
+    })
+    .optional(),
   users: z.object({ withPassword: z.array(server), isSigned: z.boolean(), tokenTtlMs: z.number() }).optional(),
   operator: z.object({ runbooks: z.array(z.enum(RUNBOOKS)), beginMs: number.min(0), probe: z.enum(["/readyz", "/health"]) }).optional(),
   isLeftDead: z.boolean().optional(),

@@ -5,7 +5,7 @@ import type { Heading } from "../narrate/recording.js";
 import { describeScheduled, describeSlowness, describeTime, nameInvariant, nameServer, nameServers } from "../narrate/words.js";
 import { modeOf, policiesOf } from "../scenario/policies.js";
 import { range } from "../scenario/random.js";
-import type { Scenario } from "../scenario/scenario.js";
+import type { OldLog, Scenario } from "../scenario/scenario.js";
 import type { SimOptions } from "./options.js";
 import { SIM } from "./simulator.js";
 
@@ -64,6 +64,7 @@ export function seedCommand(seed: number, options: SimOptions): string {
     `${SIM} --seed ${seed}`,
     ...(options.mutant === null ? [] : [`--mutant ${options.mutant}`]),
     ...(options.storm ? ["--storm"] : []),
+    ...(options.rise ? ["--rise"] : []),
     ...(options.minutes === null ? [] : [`--minutes ${options.minutes}`]),
     ...(options.servers === null ? [] : [`--servers ${options.servers}`]),
     ...(options.policy === null ? [] : [`--policy ${options.policy}`]),
@@ -139,5 +140,17 @@ function conditions(scenario: Scenario): readonly string[] {
       ? []
       : [`  users are on; given a root password: ${nameServers(scenario.users.withPassword) || "none"}`]),
     ...(scenario.upgrade?.builds ?? []).map((lives, i) => `  ${nameServer(i)} knows levels up to ${describeLives(lives.map(String))}`),
+    ...(scenario.oldLog === undefined ? [] : describeOldLog(scenario.oldLog)),
+  ];
+}
+
+function describeOldLog({ level, stopsAt, switchesAt, strikes }: OldLog): readonly string[] {
+  const time = (ms: number): string => `${describeTime(ms * 1000)} s`;
+  return [
+    `  a release of level ${level} runs until ${time(stopsAt)}`,
+    ...switchesAt.flatMap((times, i) =>
+      times.at(-1) === stopsAt ? [] : `  then ${nameServer(i)} runs 0.8.0, and changes builds at ${times.map(time).join(", ")}`,
+    ),
+    ...strikes.map(({ moment, kind }) => `  at the ${moment} of the rise: ${kind}`),
   ];
 }

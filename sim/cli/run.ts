@@ -175,9 +175,10 @@ class Batch {
   }
 }
 
-function drawOptions({ minutes, servers, faults, policy, storm }: SimOptions): DrawOptions {
+function drawOptions({ minutes, servers, faults, policy, storm, rise }: SimOptions): DrawOptions {
   return {
     storm,
+    rise,
     ...(minutes === null ? {} : { minutes }),
     ...(servers === null ? {} : { servers }),
     ...(faults === null ? {} : { faults }),

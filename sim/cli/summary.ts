@@ -31,7 +31,7 @@ export type BatchRun = {
 
 /** The table and its verdict. */
 export function summarize(totals: BatchTotals, options: SimOptions, run: BatchRun): Summary {
-  const isSwarm = options.faults === null && options.servers === null && options.policy === null && !options.storm;
+  const isSwarm = options.faults === null && options.servers === null && options.policy === null && !options.storm && !options.rise;
   const isJudged = isSwarm && run.isWhole && totals.seeds >= COVERAGE_SEEDS_MIN;
   const missing = isJudged ? missingCoverage(totals.tally, totals.seeds) : [];
   const overused = isJudged ? overusedExcuses(totals.tally, totals.seeds) : [];
@@ -61,7 +61,7 @@ function verdict(isJudged: boolean, isSwarm: boolean, missing: readonly string[]
   if (!isJudged) {
     return isSwarm
       ? `Coverage is judged from ${COVERAGE_SEEDS_MIN} seeds on.`
-      : "Coverage is not judged: --faults, --servers, --policy and --storm leave cases out on purpose.";
+      : "Coverage is not judged: --faults, --servers, --policy, --storm and --rise leave cases out on purpose.";
   }
   return missing.length === 0 ? "Coverage: every case was seen." : `Coverage: these cases were never seen: ${missing.join(", ")}`;
 }

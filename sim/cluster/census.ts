@@ -7,7 +7,7 @@ import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.js";
 import type { ProtocolChecker } from "../checkers/paxos/protocol.js";
-import type { Policy } from "../scenario/scenario.js";
+import { OLDEST_LEVEL, type Policy } from "../scenario/scenario.js";
 import type { Machine } from "./machine.js";
 
 /** Answers from the protocol checker's history, never from a server's view. */
@@ -33,6 +33,11 @@ export class Census {
   /** The newest decided one. */
   get configuration(): Configuration | undefined {
     return this.protocol.configuration;
+  }
+
+  /** The level of the next slot. */
+  get level(): number {
+    return this.configuration?.level ?? OLDEST_LEVEL;
   }
 
   identityOf(index: number): ReplicaId {

@@ -11,7 +11,7 @@ import { MICROS_A_MILLI } from "../engine/engine.js";
 import { nameServers } from "../narrate/words.js";
 import { Violation } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";
-import type { Scenario } from "../scenario/scenario.js";
+import { type Scenario, THIS_LEVEL } from "../scenario/scenario.js";
 import type { Clients } from "../workload/clients.js";
 import { LEFT_DEAD } from "./census.js";
 import type { Cluster } from "./cluster.js";
@@ -31,6 +31,7 @@ import {
 } from "./healing-goals.js";
 import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
+import type { OldLogRun } from "./old-log.js";
 import { demandPreferred } from "./preference.js";
 import { demandAnyMajority, demandPace } from "./service.js";
 import { chooseLeft, leaveBehind } from "./survivors.js";
@@ -63,6 +64,7 @@ export type FaultyRun = {
   readonly scenario: Scenario;
   readonly clients: Clients;
   readonly upgrade?: RollingUpgrade | undefined;
+  readonly oldLog?: OldLogRun | undefined;
 };
 
 /**
@@ -74,6 +76,7 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
   const { engine, monitor, tally } = cluster;
   nemesis.end();
   run.upgrade?.end();
+  run.oldLog?.end();
   for (const machine of cluster.machines) {
     machine.settlePolicy();
   }
@@ -102,6 +105,7 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
     return [];
   }
   const replayed = tally.of("net replay");
+  await demandRisen(context);
   if (!(await demandWorking(context, isOneHeard))) {
     return [];
   }
@@ -111,6 +115,22 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
   }
   const isAnyMajorityEnough = !cluster.census.mayRunWith("shrinking") && scenario.held.length === 0 && monitor.failure === null;
   return isAnyMajorityEnough ? demandAnyMajority(context, prng) : coreOf(context);
+}
+
+/** A cluster below today's level must rise as soon as a quorum can talk, without a client or an operator. */
+async function demandRisen(context: HealingContext): Promise<void> {
+  const { cluster } = context;
+  const { engine, monitor, census } = cluster;
+  const boundMs = healingMs(context);
+  const end = engine.now + boundMs * MICROS_A_MILLI;
+  while (census.level < THIS_LEVEL && engine.now < end && monitor.failure === null) {
+    startAll(context);
+    await cluster.run(engine.now + CHECK_MS * MICROS_A_MILLI);
+  }
+  const core = coreOf(context);
+  if (census.level < THIS_LEVEL && !isUnfoundable(cluster) && !isOutvoted(context, core)) {
+    monitor.fail(new Violation("rise", `the core ${nameServers(core)} is at level ${census.level}, ${boundMs} ms after the faults ended`));
+  }
 }
 
 /** The core must become healthy. Then a slow one must keep its pace, and any other must come to rest. */

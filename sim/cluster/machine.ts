@@ -34,7 +34,7 @@ import { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import type { SimNetwork } from "../network/sim-network.js";
 import { Violation } from "../observer.js";
-import { NEW_BUILD, type Policy, type TinyLimits } from "../scenario/scenario.js";
+import type { Policy, TinyLimits } from "../scenario/scenario.js";
 import { MachineClock } from "./machine-clock.js";
 import type { Monitor } from "./monitor.js";
 import { withSlowTurns } from "./slow-turns.js";
@@ -46,6 +46,11 @@ const CARRIES_VALUES: ReadonlySet<Message["kind"]> = new Set(["propose", "catchU
 export const CRASHED = "crashes at a boundary";
 /** The share of restarts that replay slowly: a few batches in each turn, and the first `turns` take time. */
 const SLOW_REPLAY = { chance: 0.5, turnUnits: 30, turnMs: 10, turns: 40 } as const;
+/** The first level with beats. To an earlier release no lease is long, so it gets a timing under which none of a run is. */
+const BEATS_LEVEL = 11;
+
+/** The hidden settings that make this build play another release. */
+export type StandIn = { readonly levelMax: number; readonly levelServing?: number };
 
 /** The server's settings, and the parts of the cluster that it uses. */
 export type MachineOptions = {
@@ -99,8 +104,8 @@ export class Machine {
   hasOtherSecret = false;
   /** Its memory limit, once that was changed. A running server follows it. */
   resizedBytes: number | undefined;
-  /** The newest cluster level that its build knows. */
-  levelMax: number = NEW_BUILD;
+  /** The release that its present or latest life plays; undefined for this build. */
+  standIn: StandIn | undefined;
   /** What its server is given from its next start on. */
   rootPasswordHash: Uint8Array | undefined;
   /** Its disk does nothing any more. */
@@ -279,7 +284,7 @@ export class Machine {
     const told = {
       ...this.options.config,
       quorum,
-      levelMax: this.levelMax,
+      ...this.standIn,
       maxMemoryBytes: this.memoryBytes,
       ...this.overrides,
       ...(this.isFailing && { failRate: 1 }),
@@ -295,7 +300,7 @@ export class Machine {
       config,
       sessions,
       replay,
-      leaseTiming: this.options.leaseTiming,
+      leaseTiming: this.standIn !== undefined && this.standIn.levelMax < BEATS_LEVEL ? undefined : this.options.leaseTiming,
       buffers,
       memoryLimit: limitOf(() => this.resizedBytes ?? config.maxMemoryBytes),
       ...tiny,

@@ -81,7 +81,8 @@ export class Nemesis {
     monitor.tell((observer) => observer.fault?.(engine.now, fault, "begins"));
   }
 
-  private begin(fault: Fault): void {
+  /** Begins a fault now, whatever its `at`. Does nothing once the faults are over. */
+  begin(fault: Fault): void {
     if (this.over) {
       return;
     }

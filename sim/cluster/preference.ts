@@ -33,9 +33,6 @@ export async function demandPreferred(context: HealingContext): Promise<boolean>
   if (isOneSick || scenario.held.length > 0 || scenario.settings.failRate > 0 || slowMs(scenario) > 0) {
     return false;
   }
-  if ((census.configuration?.level ?? 9) < 11) {
-    return false;
-  }
   const better = (): number | undefined => {
     const coordinator = cluster.coordinator();
     return coreOf(context).find((index) => census.isVoter(index) && (coordinator === null || priorityOf(index) > priorityOf(coordinator)));

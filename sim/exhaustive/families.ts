@@ -111,13 +111,13 @@ export const FAMILIES: readonly Family[] = [
   }),
   family("reads", reads, {
     small: [
-      { voters: 2, policies: "mixed", level: 9 },
-      { voters: 3, policies: "shrinking", level: 10 },
-      { voters: 4, policies: "shrinking", level: 10 },
+      { voters: 2, policies: "mixed" },
+      { voters: 3, policies: "shrinking" },
+      { voters: 4, policies: "shrinking" },
     ],
     full: [
-      { voters: 3, policies: "mixed", level: 9 },
-      { voters: 4, policies: "mixed", level: 10 },
+      { voters: 3, policies: "mixed" },
+      { voters: 4, policies: "mixed" },
     ],
     cases: [
       ...TIES,

@@ -8,8 +8,6 @@ import { type Policies, type Schedule, serverNames } from "./schedule.js";
 export type ReadBounds = {
   readonly voters: number;
   readonly policies: Policies;
-  /** From level 10 on, the server that asks may count towards the quorum. */
-  readonly level: 9 | 10;
 };
 
 export function reads(schedule: Schedule, bounds: ReadBounds): void {
@@ -24,7 +22,7 @@ export function reads(schedule: Schedule, bounds: ReadBounds): void {
   };
   schedule.run(`cluster ${names.join(" ")}`);
   schedule.choosePolicies(names, bounds.policies);
-  schedule.run("coordinator n1", `change n1 raiseLevel ${bounds.level}`, ...(old === "n1" ? [] : [`handover n1 ${old}`]), "lose inform");
+  schedule.run("coordinator n1", ...(old === "n1" ? [] : [`handover n1 ${old}`]), "lose inform");
   schedule.write(old);
   schedule.run("hold all");
   schedule.read(reader);

@@ -28,7 +28,10 @@ test("the same seed draws the same scenario, plain enough for JSON", () => {
 test("a batch that is judged by its coverage has every named schedule", () => {
   for (const from of [1, 9003]) {
     const names = new Set(range(COVERAGE_SEEDS_MIN).map((i) => drawScenario(from + i).name));
-    deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm", "rolling upgrade", "operator", "one disk is lost", SICK_NAME].sort());
+    deepEqual(
+      [...names].sort(),
+      [...SCHEDULE_NAMES, "swarm", "rolling upgrade", "old log", "old level", "operator", "one disk is lost", SICK_NAME].sort(),
+    );
   }
 });
 

@@ -9,13 +9,14 @@ import { drawFault } from "./draw-fault.js";
 import { FAULT_KINDS, type Fault, type FaultKind } from "./faults.js";
 import type { Frame } from "./frame.js";
 import { addLongLeases } from "./long-leases.js";
+import { addOldLog } from "./old-log.js";
 import { loseOneDisk } from "./one-disk.js";
 import { addOperator, OPERATOR_FAULTS, OPERATOR_MEMBERS } from "./operator.js";
 import { drawPolicies, modeOf, type PolicyMode } from "./policies.js";
 import { addPriorities, withSickPreferred } from "./priorities.js";
 import { pick, range, shuffled } from "./random.js";
 import type { Scenario, Settings, Speeds, Workload } from "./scenario.js";
-import { OLD_BUILDS } from "./scenario.js";
+import { OLD_LEVELS } from "./scenario.js";
 import { badDayInTurn, scheduleInTurn } from "./schedules.js";
 import { drawStorm } from "./storm.js";
 import { addUpgrade } from "./upgrade.js";
@@ -32,6 +33,8 @@ export type DrawOptions = {
   readonly storm?: boolean;
   /** A named schedule that needs another policy gives way to a swarm. */
   readonly policy?: PolicyMode;
+  /** Every seed is a swarm or storm that begins on an old release (old-log.ts). */
+  readonly rise?: boolean;
 };
 
 /** One seed in this many runs long. */
@@ -42,8 +45,10 @@ export const LONG_MINUTES = 20;
 const SCHEDULE_EVERY = 5;
 /** One more seed in this many is a bad day (bad-days.ts). */
 const BAD_DAY_EVERY = 10;
-/** One swarm or storm in this many is a rolling upgrade. Every third starts at the lowest level, and skips one. */
+/** One swarm or storm in this many is a rolling upgrade. */
 const UPGRADE_EVERY = 10;
+/** Of each twenty swarms or storms, these begin on an old release. The second has users. */
+const OLD_LOG_SEEDS = [11, 14];
 /** In turn, these seeds have no priorities, have them in the upgrade, or have them in its place: in a swarm, or with a sick server. */
 const PRIORITY_TURNS = ["none", "upgrade", "swarm", "sick", "upgrade", "none", "sick"] as const;
 /** The three users of workload/administrator.ts, and those without a user. */
@@ -91,7 +96,10 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
 }
 
 function drawByLastDigit(seed: number, options: DrawOptions): Scenario {
-  const { servers, faults, storm, policy } = options;
+  const { servers, faults, storm, policy, rise } = options;
+  if (rise === true) {
+    return withOldLog(drawWithOneBuild(seed, { minutes: 1, faults: FAULT_KINDS, ...options }));
+  }
   if (seed % 10 === OPERATOR_SEEDS && (servers ?? faults) === undefined && storm !== true && policy !== "mixed") {
     return addOperator(seedPrng(seed ^ 0x09e2), drawWithOneBuild(seed, { ...options, servers: OPERATOR_MEMBERS, faults: OPERATOR_FAULTS }));
   }
@@ -103,6 +111,9 @@ function drawByLastDigit(seed: number, options: DrawOptions): Scenario {
   if (seed % UPGRADE_EVERY === 6 && options.faults === undefined) {
     return storm === true || (servers ?? policy ?? options.minutes) !== undefined ? withUpgrade(scenario) : upgradeOrPriorities(scenario);
   }
+  if (OLD_LOG_SEEDS.includes(seed % 20) && faults === undefined) {
+    return withOldLog(scenario);
+  }
   if (seed % 10 === LONG_LEASES_SEEDS && seed % 40 !== 37 && faults === undefined) {
     return addLongLeases(seedPrng(seed ^ 0xbea7), withLeaseClocks(scenario));
   }
@@ -111,11 +122,18 @@ function drawByLastDigit(seed: number, options: DrawOptions): Scenario {
 
 function withUpgrade(scenario: Scenario): Scenario {
   const { seed } = scenario;
-  const [first, second, third, fourth] = OLD_BUILDS;
-  const turns = [first, third, second, first, fourth, second];
-  const oldBuild = turns[Math.floor(seed / UPGRADE_EVERY) % turns.length] ?? first;
-  const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario, oldBuild);
+  const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario);
   return seed % (4 * UPGRADE_EVERY) === 36 ? addUsers(seedPrng(seed ^ 0x05e5), upgraded) : upgraded;
+}
+
+/** In every third seed 0.8.0 comes between the old release and this build. Users need level 10. */
+function withOldLog(scenario: Scenario): Scenario {
+  const { seed } = scenario;
+  const prng = seedPrng(seed ^ 0x01d);
+  const kind = seed % 3 === 1 ? "old level" : "old log";
+  return USERS_SEEDS.includes(seed % 10)
+    ? addUsers(prng, addOldLog(prng, scenario, kind, OLD_LEVELS.slice(1)))
+    : addOldLog(prng, scenario, kind, OLD_LEVELS);
 }
 
 function upgradeOrPriorities(scenario: Scenario): Scenario {

@@ -2,9 +2,9 @@
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
 import type { Fault } from "./faults.js";
+import { addOldLog } from "./old-log.js";
 import { range } from "./random.js";
-import { OLD_BUILDS, type Scenario } from "./scenario.js";
-import { addUpgrade } from "./upgrade.js";
+import type { Scenario } from "./scenario.js";
 
 /** A beat is much longer than the margin of rule L5, so that one beat too many ends a lease early. */
 const SCALED_TIMING: LeaseTiming = { longSeconds: 6, beatSeconds: 3 };
@@ -13,10 +13,10 @@ const HOLDERS = 3;
 const STRETCH_MS = 240_000;
 const HANDOVER_EVERY_MS = 4000;
 /** The chance that the cluster begins at a level without beats. */
-const UPGRADE_CHANCE = 0.25;
+const OLD_LOG_CHANCE = 0.25;
 
 export function addLongLeases(prng: Prng, base: Scenario): Scenario {
-  const scenario = nextChance(prng, UPGRADE_CHANCE) ? addUpgrade(prng, base, OLD_BUILDS[1]) : base;
+  const scenario = nextChance(prng, OLD_LOG_CHANCE) ? addOldLog(prng, base, "old log", [10]) : base;
   const { durationMs, servers, workload } = scenario;
   const stretchMs = Math.min(durationMs, STRETCH_MS);
   const from = nextInt(prng, 0, durationMs - stretchMs + 1);

@@ -1,8 +1,10 @@
 /**
  * The complete description of a run: the same scenario gives the same run. It must hold only plain values, so that it can be saved as JSON.
  */
+import { TEST_LEVEL } from "../../src/base/levels.js";
 import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
 import type { QuorumPolicy } from "../../src/paxos/terms/configuration.js";
+import type { CrashPlan } from "../engine/host.js";
 import type { Fault } from "./faults.js";
 
 /**
@@ -103,17 +105,45 @@ export type Slowness = {
   readonly dipMs?: number | undefined;
 };
 
-/** The newest cluster level that each release with levels knows. */
-export const OLD_BUILDS = [9, 10, 11, 12] as const;
-/** The same for this build. */
-export const NEW_BUILD = 13;
+/** The level of a configuration that names none. */
+export const OLDEST_LEVEL = 9;
+/** The levels that only old slots of a log have. */
+export const OLD_LEVELS: readonly number[] = [OLDEST_LEVEL, 10, 11, 12];
+/** The level at which this build serves. */
+export const THIS_LEVEL = 13;
+/** A level that only tests know. It differs in its number and its format. */
+export const NEXT_LEVEL = TEST_LEVEL;
 
 /** A rolling upgrade. The healing upgrades every server. */
 export type Upgrade = {
-  /** By machine, then by life: one of OLD_BUILDS, the same for all, or NEW_BUILD. Later lives, and those on a pinned disk, run the new one. */
+  /** By machine, then by life: the level that its build knows. Later lives, and those on a pinned disk, know NEXT_LEVEL. */
   readonly builds: readonly (readonly number[])[];
   /** When an operator tries to raise the cluster's level. Milliseconds. */
   readonly finishesAt: readonly number[];
+};
+
+/** The steps of the rise: a coordinator is elected, each server writes the new format, and the entry is accepted and decided. */
+export const RISE_MOMENTS = ["election", "format", "proposal", "decision"] as const;
+export type RiseMoment = (typeof RISE_MOMENTS)[number];
+
+/** The server crashes, loses power or is cut off, or all servers lose power. */
+export const STRIKE_KINDS = ["crash", "power", "partition", "blackout"] as const;
+
+/** A fault for the next server that reaches a moment of the rise. `plan` places a crash, and a blackout comes `plan.count` ms later. */
+export type Strike = {
+  readonly moment: RiseMoment;
+  readonly kind: (typeof STRIKE_KINDS)[number];
+  readonly plan: CrashPlan;
+  readonly forMs: number;
+};
+
+/** A release that knows only `level` founds the cluster, and runs until `stopsAt`. The healing upgrades every server. Milliseconds. */
+export type OldLog = {
+  readonly level: number;
+  readonly stopsAt: number;
+  /** By machine: when it changes from 0.8.0 to this build, or back. Each list has an odd length, and begins at `stopsAt` or later. */
+  readonly switchesAt: readonly (readonly number[])[];
+  readonly strikes: readonly Strike[];
 };
 
 /** Tenants work while their rights change, and servers keep audit logs. The other clients are operators. */
@@ -174,6 +204,7 @@ export type Scenario = {
   readonly slowness?: readonly Slowness[];
   /** Default: every server runs this build. */
   readonly upgrade?: Upgrade;
+  readonly oldLog?: OldLog;
   /** An operator works amid the faults, in place of the workload and the healing (sim/operator/run.ts). */
   readonly operator?: OperatorPlan;
   readonly users?: UsersScenario;

@@ -2,7 +2,7 @@
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import type { Fault } from "./faults.js";
 import { pick, range } from "./random.js";
-import { NEW_BUILD, type Scenario } from "./scenario.js";
+import { NEXT_LEVEL, type Scenario, THIS_LEVEL } from "./scenario.js";
 
 /** The builds change in this share of the time under faults. */
 const ROLLING_SHARE = 0.6;
@@ -11,11 +11,14 @@ const FINISHES = 8;
 const WHOLE_CHANCE = 0.6;
 
 /** Adds builds, the restarts that change them, and crashes in the moments of pinning. */
-export function addUpgrade(prng: Prng, scenario: Scenario, oldBuild: number): Scenario {
+export function addUpgrade(prng: Prng, scenario: Scenario): Scenario {
   const { servers, spares, durationMs } = scenario;
   const isIntact = !scenario.faults.some(({ kind }) => kind === "wipe" || kind === "rot" || kind === "misdirect");
   const machines = range(servers + spares);
-  const builds = machines.map(() => [...range(nextInt(prng, 1, 4)).map(() => pick(prng, [oldBuild, oldBuild, NEW_BUILD])), NEW_BUILD]);
+  const builds = machines.map(() => [
+    ...range(nextInt(prng, 1, 4)).map(() => pick(prng, [THIS_LEVEL, THIS_LEVEL, NEXT_LEVEL])),
+    NEXT_LEVEL,
+  ]);
   const restarts = builds.flatMap((lives, server) =>
     lives.slice(1).map((): Fault => {
       const at = nextInt(prng, 0, Math.ceil(durationMs * ROLLING_SHARE));
@@ -39,6 +42,6 @@ export function addUpgrade(prng: Prng, scenario: Scenario, oldBuild: number): Sc
     ...(nextChance(prng, WHOLE_CHANCE) && isIntact && { core: range(servers), left: [] }),
     faults: [...scenario.faults, ...restarts, ...crashes].sort((a, b) => a.at - b.at),
     // A server whose pin was interrupted may be rolled back once more.
-    upgrade: { builds: builds.map((lives) => [...lives, ...pick(prng, [[], [oldBuild, NEW_BUILD]])]), finishesAt },
+    upgrade: { builds: builds.map((lives) => [...lives, ...pick(prng, [[], [THIS_LEVEL, NEXT_LEVEL]])]), finishesAt },
   };
 }

@@ -41,11 +41,17 @@ export function simplerScenarios(scenario: Scenario): readonly Scenario[] {
     { ...scenario, speeds: PLAIN_SPEEDS },
     ...(modeOf(scenario) === "mixed" ? [only("shrinking"), only("majority")] : []).map((policies) => ({ ...scenario, policies })),
     ...(scenario.slowness === undefined ? [] : [{ ...scenario, slowness: [] }]),
+    ...fewerStrikes(scenario),
     ...settings(scenario.settings).map((plain) => ({ ...scenario, settings: plain })),
     ...shorterWindows(scenario),
   ];
   const before = JSON.stringify(scenario);
   return candidates.filter((candidate) => JSON.stringify(candidate) !== before);
+}
+
+function fewerStrikes(scenario: Scenario): readonly Scenario[] {
+  const { oldLog } = scenario;
+  return oldLog?.strikes.map((_, i) => ({ ...scenario, oldLog: { ...oldLog, strikes: oldLog.strikes.toSpliced(i, 1) } })) ?? [];
 }
 
 function workloads(workload: Workload): readonly Workload[] {

@@ -20,7 +20,6 @@ import type { Cluster } from "../cluster/cluster.js";
 import { nameOf } from "../model/versions.js";
 import { Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
-import { NEW_BUILD, OLD_BUILDS } from "../scenario/scenario.js";
 import { pairOf, rangeRequest, rangeResult } from "./kv-messages.js";
 
 export type Visit = {
@@ -62,10 +61,7 @@ export const SCRIPTS = new Map<DescMethod, (visit: Visit) => Promise<unknown>>([
   [Recording.method.trace, trace],
   [Auth.method.userGet, ({ call }) => call(Auth.method.userGet, { name: "ann" })],
   [Auth.method.roleGet, ({ call }) => call(Auth.method.roleGet, { role: "ann" })],
-  [
-    Admin.method.backup,
-    (visit) => visit.call(Admin.method.backup, { target: targetOf(visit), levelMax: pick(visit.prng, [0, ...OLD_BUILDS, NEW_BUILD]) }),
-  ],
+  [Admin.method.backup, (visit) => visit.call(Admin.method.backup, { target: targetOf(visit) })],
   [
     Admin.method.handover,
     (visit) => visit.call(Admin.method.handover, { target: targetOf(visit), successor: pick(visit.prng, visit.cluster.addresses) }),

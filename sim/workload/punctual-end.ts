@@ -1,8 +1,6 @@
 /** Checks that a long lease ends on time in a healed cluster, although the coordinator changes more often than there are beats. */
-
 import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../src/base/time.js";
 import { leaseId } from "../../src/core/kv/model.js";
-import { rulesOf } from "../../src/core/kv/old-rules.js";
 import { END_LATE_MS, END_LATE_SHARE } from "../../src/core/server/lease/lease-clock.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { seconds } from "../narrate/words.js";
@@ -19,13 +17,12 @@ const CHANGE_SECONDS = 0.5;
 /** What they lose instead with a `failRate`: each Prepare or Propose that is ignored waits for its retransmission, which may fail too. */
 const FAILING_CHANGE_SECONDS = 3;
 
-/** Does nothing without long leases, or below the level that has beats. */
+/** Does nothing without long leases. */
 export async function demandEndOnTime(cluster: Cluster, core: readonly number[], scenario: Scenario): Promise<void> {
   const { engine, monitor, tally, census } = cluster;
   const { leaseTiming: timing, settings } = scenario;
   const [first = 0] = core;
-  const level = cluster.server(first)?.replicaStatus().level;
-  if (timing === undefined || level === undefined || !rulesOf(level).hasBeats) {
+  if (timing === undefined) {
     return;
   }
   const ttlSeconds = 3 * timing.longSeconds;

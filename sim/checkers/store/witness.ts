@@ -12,7 +12,7 @@ import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
 import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.js";
 import { describeInput, describeOperation, seconds } from "../../narrate/words.js";
 import { type Exchange, type Observer, Violation } from "../../observer.js";
-import { NEW_BUILD } from "../../scenario/scenario.js";
+import { THIS_LEVEL } from "../../scenario/scenario.js";
 import type { LevelAt } from "../levels.js";
 import { demandAnswer, describeExchange } from "./answers.js";
 import { type Execution, Replay } from "./replay.js";
@@ -39,7 +39,7 @@ export class WitnessChecker implements Observer {
   private readonly levelAt: LevelAt;
 
   /** `sessionsMax` is the store's limit on sessions. `beginsWithRoot`: the cluster is founded with a root password. */
-  constructor(sessionsMax: number = SESSIONS_MAX, beginsWithRoot = false, levelAt: LevelAt = () => NEW_BUILD) {
+  constructor(sessionsMax: number = SESSIONS_MAX, beginsWithRoot = false, levelAt: LevelAt = () => THIS_LEVEL) {
     this.levelAt = levelAt;
     this.beginsWithRoot = beginsWithRoot;
     this.replay = new Replay((execution) => this.onExecution(execution), sessionsMax);
