@@ -19,7 +19,8 @@ export async function refuseOldMembers(config: ServerConfig, durable: Durable, l
   if (level >= LEVEL_SERVING || others.size === 0) {
     return;
   }
-  const credentials = new Credentials({ config, random: new NodeRandom(), log: SILENT_LOGGER });
+  // The certificate for clients may be one that this start has yet to make.
+  const credentials = new Credentials({ config: { ...config, clientCertificate: null }, random: new NodeRandom(), log: SILENT_LOGGER });
   // While a cluster changes between secret and certificates, a member may know only one of them.
   const proofs = [credentials.securityAfter(0), credentials.securityAfter(1)];
   const asked = [...others].flatMap((address) =>
