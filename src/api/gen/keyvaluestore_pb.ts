@@ -315,7 +315,7 @@ export const ElectCoordinatorRequestSchema: GenMessage<ElectCoordinatorRequest> 
 
 /**
  * One protocol message, encoded by src/paxos/codec; the first of a stream is a Hello, which begins with the protocol version.
- * From cluster level 12 on, an empty frame asks for a receipt, which is an empty frame in the response.
+ * An empty frame asks for a receipt, which is an empty frame in the response.
  *
  * @generated from message keyvaluestore.PeerFrame
  */
@@ -326,8 +326,7 @@ export type PeerFrame = Message<"keyvaluestore.PeerFrame"> & {
   payload: Uint8Array;
 
   /**
-   * From cluster level 10 on, a frame above 4 MiB is sent in pieces, between which other frames may come. They have no payload.
-   * From level 12 on, so is any frame that had to wait for the link.
+   * A frame above 4 MiB, or one that had to wait for the link, is sent in pieces, between which other frames may come. They have no payload.
    *
    * @generated from field: optional uint32 bytes_left = 2;
    */

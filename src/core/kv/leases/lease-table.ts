@@ -107,7 +107,7 @@ export class LeaseTable {
   takeOvers = 0;
   /** A random number of the last coordinator that took over, by which it knows its own entry. */
   office = 0n;
-  /** 0 below level 11, and until there is a long lease. */
+  /** 0 until there is a long lease. */
   beats = 0;
   listener: LeaseListener | undefined;
   /** Sum over all leases; its `bytes` count for the quota. */
