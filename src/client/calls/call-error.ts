@@ -60,7 +60,7 @@ const SERVER_CODES = {
   "invalid-auth-management": { text: /invalid auth management/ },
   "certificate-refused": { text: /^Your certificate / },
   "access-refused": { text: /--(cacert|cert|secret-file)\b/ },
-  "old-level": { text: /synod upgrade finish/ },
+  "old-level": {},
   // No server sends this code. Its text names the call that a server lacks.
   "no-range-stream": { text: /RangeStream/ },
 } satisfies Record<string, Meaning>;
