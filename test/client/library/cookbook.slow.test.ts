@@ -1,4 +1,3 @@
-// Only in a full run.
 /**
  * The code in docs/develop/client.md compiles, and does on both kinds of servers what the page says. The five programs run as processes,
  * most of them twice, while each server is killed in turn. The first example names the ports of `npm start`, so test/release/package runs it.
@@ -8,6 +7,7 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import type { Client } from "../../../src/client/index.js";
 import { askHttp } from "../../support/http-ask.js";
 import { ending, freePorts, runProgram, startProgram } from "../../support/processes.js";
@@ -131,7 +131,7 @@ testOnBoth("the examples run", THREE, async (servers, t) => {
     });
   }
 
-  await t.test("the five programs, while each server is killed in turn", async (five) => {
+  await t.test("the five programs, while each server is killed in turn", { skip: ONLY_IN_FULL }, async (five) => {
     await using db = patient(servers.endpoints);
     const start = (title: string, ...args: readonly string[]): Instance => {
       const child = startProgram(process.execPath, [examples.pathOf(title), ...args], env);

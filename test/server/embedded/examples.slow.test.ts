@@ -1,4 +1,3 @@
-// Only in a full run.
 /**
  * Runs each program of docs/develop/embedding.md against the built package in an empty folder. Its closing
  * comments are its expected output.
