@@ -263,7 +263,7 @@ async function transpileConsole() {
 
 /** The licence texts of all packages in a bundle, which those licences require to be shipped with it. */
 function licencesOf({ inputs }) {
-  const files = Object.keys(inputs);
+  const files = Object.keys(inputs).filter((path) => !path.startsWith("builtin:")); // see ONLY_USED_BUILTINS
   const packages = new Set(files.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+\//.exec(path) ?? []));
   const read = (...path) => readFileSync(join(root, ...path), "utf8");
   return [...packages]

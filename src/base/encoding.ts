@@ -1,54 +1,59 @@
-/** Turns a text file, as editors and shells save it, into plain UTF-8. Bytes that are not valid UTF-8 pass unchanged. */
-import { concatBytes } from "./bytes.js";
-import { utf8Encode } from "./utf8.js";
+/** Turns the bytes of a user's file into text: UTF-8, or the UTF-16 that a byte-order mark names. It must never guess an encoding. */
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 
 type Decoder = { decode(bytes: Uint8Array, options: { stream: boolean }): string };
 declare const TextDecoder: new (label: string, options: { fatal: boolean }) => Decoder;
 
-const UTF8_MARK = [0xef, 0xbb, 0xbf];
-const NO_BYTES: Uint8Array = new Uint8Array(0);
+/** The ASCII of UTF-16 is valid UTF-8 too, so only its zero bytes give it away. */
+const ZERO_BYTES = "zero bytes, as in binary data, UTF-32, or UTF-16 without a byte-order mark";
 
-/** The file's encoding cannot be read. The message is a clause that begins with "it". */
+/** The bytes are not text that we read. The message names the cause. */
 export class EncodingError extends Error {
   override readonly name = "EncodingError";
+  readonly isInvalidUtf8: boolean;
+
+  constructor(message: string, isInvalidUtf8: boolean, cause?: unknown) {
+    super(message, { cause });
+    this.isInvalidUtf8 = isInvalidUtf8;
+  }
 }
 
-/** Removes a byte-order mark and converts UTF-16, piece by piece. */
-export class Utf8Converter {
-  /** The first bytes, held back while they may be part of a mark. Undefined once the encoding is known. */
-  private head: Uint8Array | undefined = NO_BYTES;
-  private utf16: Decoder | undefined;
+export type DecodeOptions = {
+  /** Refuses nothing: invalid bytes become U+FFFD. For PEM files and secrets, whose parsers skip comments and check all else. */
+  readonly isLenient?: boolean;
+};
 
-  /** Throws `EncodingError`. */
-  convert(piece: Uint8Array, isLast: boolean): Uint8Array {
-    const bytes = this.head === undefined ? piece : this.begin(this.head.length === 0 ? piece : concatBytes([this.head, piece]), isLast);
+/** A decoder for the pieces of a file that begins with `head`, which must have the whole mark of UTF-16. It throws `EncodingError`. */
+export function decoderFor(head: Uint8Array, { isLenient = false }: DecodeOptions = {}): (piece: Uint8Array, isLast: boolean) => string {
+  const encoding = getBOMEncoding(head) ?? "utf-8";
+  const decoder = new TextDecoder(encoding, { fatal: !isLenient });
+  return (piece, isLast) => {
+    let text: string;
     try {
-      return this.utf16 === undefined ? bytes : utf8Encode(this.utf16.decode(bytes, { stream: !isLast }));
+      text = decoder.decode(piece, { stream: !isLast });
     } catch (cause) {
-      throw new EncodingError("it begins as UTF-16, but does not go on so", { cause });
+      const isUtf8 = encoding === "utf-8";
+      throw isUtf8 && piece.includes(0)
+        ? zeroBytesError()
+        : new EncodingError(`the text is not valid ${encoding.toUpperCase()}`, isUtf8, cause);
     }
-  }
-
-  /** Without a mark, UTF-16 shows by the zero byte of its first character, which is ASCII in all our formats. */
-  private begin(head: Uint8Array, isLast: boolean): Uint8Array {
-    const [first = 0xff, second, third, fourth] = head;
-    if (!isLast && head.length < UTF8_MARK.length && first >= 0x80) {
-      this.head = head;
-      return NO_BYTES;
+    if (!isLenient && text.includes("\0")) {
+      throw zeroBytesError();
     }
-    this.head = undefined;
-    const isLittle = (first === 0xff && second === 0xfe) || second === 0;
-    if ((first === 0 && second === 0) || (isLittle && third === 0 && fourth === 0)) {
-      throw new EncodingError("it is UTF-32, or not text");
-    }
-    if (isLittle || (first === 0xfe && second === 0xff) || first === 0) {
-      this.utf16 = new TextDecoder(isLittle ? "utf-16le" : "utf-16be", { fatal: true });
-    }
-    return UTF8_MARK.every((byte, at) => head[at] === byte) ? head.subarray(UTF8_MARK.length) : head;
-  }
+    return text;
+  };
 }
 
-/** A whole file as UTF-8. Throws `EncodingError`. */
-export function asUtf8(file: Uint8Array): Uint8Array {
-  return new Utf8Converter().convert(file, true);
+function zeroBytesError(): EncodingError {
+  return new EncodingError(`the text has ${ZERO_BYTES}`, false);
+}
+
+/** The text of a whole file, with LF as the only line end. Throws `EncodingError`. */
+export function decodeFile(bytes: Uint8Array, options?: DecodeOptions): string {
+  return decoderFor(bytes, options)(bytes, true).replace(/\r\n?/g, "\n");
+}
+
+/** For a parser that has refused a leniently decoded text: the likely cause and its remedy, to end its sentence with. Mostly empty. */
+export function zeroBytesNote(text: string): string {
+  return text.includes("\0") ? ` (it has ${ZERO_BYTES}; save text as UTF-8)` : "";
 }

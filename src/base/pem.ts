@@ -1,4 +1,5 @@
 /** Says in plain words why a PEM file is not what it should be. OpenSSL's reasons, such as "unsupported", help nobody. */
+import { zeroBytesNote } from "./encoding.js";
 
 /** What a PEM file can hold. */
 export type PemKind = "certificate" | "private key" | "public key";
@@ -13,7 +14,7 @@ const LABELS: Readonly<Record<PemKind, RegExp>> = {
 export function pemProblem(text: string, wanted: PemKind): string | undefined {
   if (!LABELS[wanted].test(text)) {
     const found = Object.entries(LABELS).find(([, label]) => label.test(text))?.[0];
-    return found === undefined ? `it holds no ${wanted} in PEM form` : `it holds no ${wanted}, but a ${found}`;
+    return found === undefined ? `it holds no ${wanted} in PEM form${zeroBytesNote(text)}` : `it holds no ${wanted}, but a ${found}`;
   }
   if (wanted === "private key" && /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/.test(text)) {
     return "it has a passphrase, which `openssl pkey -in FILE -out NEW` removes";

@@ -1,9 +1,10 @@
 /** What each address for clients serves, and to whom. The server, its startup port and `synod migrate` all go by this. */
+
 import { isPublicHost, isWildcard, joinAddress } from "../base/address.js";
 import type { CertificateFiles, ListenAddress, ServerConfig } from "../core/server/terms/config.js";
 import type { AddressTraits } from "../grpc/terms/caller.js";
 import { certificatesIn, hasChain } from "../grpc/tls/chain.js";
-import { readSecretText } from "./settings/secret-file.js";
+import { readKeyText } from "../terminal/input/file.js";
 import { CLIENT_SETTINGS, readCertificates } from "./tls/certificate-files.js";
 
 export type Listener = { readonly host: string; readonly port: number; readonly traits: AddressTraits };
@@ -39,7 +40,7 @@ function lackOfGateway({ gateway, clientListen, plainListen, clientCertificate }
 function admitsGateway(files: CertificateFiles): boolean {
   try {
     const { ca, revoked } = readCertificates(files, CLIENT_SETTINGS);
-    const [own, ...issuers] = certificatesIn(readSecretText(files.gatewayCert ?? files.cert, "serverCertificates"));
+    const [own, ...issuers] = certificatesIn(readKeyText(files.gatewayCert ?? files.cert, "serverCertificates"));
     const trust = { anchors: certificatesIn(ca), use: "clientAuth", revoked } as const;
     return (files.names ?? files.hosts) === undefined && own !== undefined && hasChain([own, ...issuers], trust);
   } catch {

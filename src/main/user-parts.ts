@@ -5,10 +5,12 @@ import { appendFile } from "node:fs/promises";
 import { Audit } from "../api/rpc/audit/audit.js";
 import { PASSWORD_BYTES_MAX, Passwords } from "../api/rpc/auth/passwords.js";
 import type { UsersOptions } from "../api/rpc/auth/users.js";
+import { decodeFile } from "../base/encoding.js";
 import { messageOf } from "../base/errors.js";
 import type { ServerConfig } from "../core/server/terms/config.js";
 import type { Logger } from "../core/server/terms/logger.js";
-import { readInput } from "../terminal/input/file.js";
+import { readingHint } from "../terminal/errors.js";
+import { readInput, readKeyText } from "../terminal/input/file.js";
 import type { Jwt } from "./adapters/jwt.js";
 import { NodeClock } from "./adapters/node-clock.js";
 import { NodeCrypto } from "./adapters/node-crypto.js";
@@ -16,7 +18,6 @@ import { NodeRandom } from "./adapters/node-random.js";
 import { RootPasswordCheck } from "./root-password.js";
 import { refuseEmptyPassword } from "./settings/closing.js";
 import { SettingError } from "./settings/raw-settings.js";
-import { readSecretText } from "./settings/secret-file.js";
 
 /** `rootPasswordHash`: only for a server that may found a cluster. */
 export type UserParts = Pick<UsersOptions, "passwords" | "audit" | "random" | "crypto"> & {
@@ -49,9 +50,11 @@ async function leftOverPasswordOf(config: ServerConfig): Promise<string | null> 
 }
 
 async function rootPasswordOf({ rootPassword, rootPasswordFile: path }: ServerConfig): Promise<string | null> {
-  const password = rootPassword ?? (path && (await attempt("root_password_file", () => readSecretText(path).replace(/(?<!\n)\n+$/, ""))));
+  const password =
+    rootPassword ??
+    (path && (await attempt("root_password_file", () => decodeFile(readInput(path, "settings")).replace(/(?<!\n)\n+$/, ""))));
   const where = rootPassword === null ? ` in ${path}` : "";
-  if (password === "" || Buffer.byteLength(password ?? "") > PASSWORD_BYTES_MAX || (where !== "" && /[\n\ufffd]/.test(password ?? ""))) {
+  if (password === "" || Buffer.byteLength(password ?? "") > PASSWORD_BYTES_MAX || (where !== "" && password?.includes("\n"))) {
     throw new SettingError(`the root password${where} must be one line of UTF-8, of 1 to ${PASSWORD_BYTES_MAX} bytes`, "another password");
   }
   return password;
@@ -62,7 +65,7 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
     return null;
   }
   const read = (setting: string, path: string) =>
-    attempt(setting, () => (method.startsWith("HS") ? readInput(path, "settings") : Buffer.from(readSecretText(path))));
+    attempt(setting, () => (method.startsWith("HS") ? readInput(path, "settings") : Buffer.from(readKeyText(path))));
   const privateKey = jwtKey === null ? null : await read("jwt_key", jwtKey);
   const publicKey = jwtPublicKey === null ? null : await read("jwt_public_key", jwtPublicKey);
   const { Jwt } = await import("./adapters/jwt.js");
@@ -81,6 +84,6 @@ async function attempt<T>(what: string, work: () => T | Promise<T>, remedy = "a 
   try {
     return await work();
   } catch (error) {
-    throw new SettingError(`${what} cannot be used: ${messageOf(error)}`, remedy);
+    throw new SettingError(`${what} cannot be used: ${messageOf(error)}`, readingHint(error, remedy));
   }
 }

@@ -1,5 +1,6 @@
 /** A failure as the user sees it: one sentence, one thing to try, one exit status. It must never show a stack for a user's mistake. */
 
+import { EncodingError } from "../base/encoding.js";
 import { isError } from "../base/errors.js";
 import { InputTooLarge } from "../base/limited-input.js";
 import { hidePasswords } from "../base/passwords.js";
@@ -26,6 +27,9 @@ export const EXIT = {
   /** The command line or the configuration is wrong. */
   badArguments: 128,
 } as const;
+
+/** The hint for a file that the decoder refuses. */
+export const SAVE_AS_UTF8 = "saving it as UTF-8";
 
 /** The facts of a `CliError`. */
 export type CliErrorOptions = {
@@ -73,12 +77,17 @@ export function fileFailure(what: string, cause: unknown, hint?: string): CliErr
   return new CliError(`${what}: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint, cause });
 }
 
-/** The code of a system error, such as ENOENT, or that the input is too large. */
+/** The code of a system error, such as ENOENT, or that the input is too large or no text. */
 export function reasonOf(error: unknown): string {
-  if (error instanceof InputTooLarge) {
+  if (error instanceof InputTooLarge || error instanceof EncodingError) {
     return error.message;
   }
   return String(isError(error) && "code" in error ? error.code : error);
+}
+
+/** The hint for a failure to read a file as text: `usual`, unless the decoder has refused the file. */
+export function readingHint(error: unknown, usual: string): string {
+  return error instanceof EncodingError ? SAVE_AS_UTF8 : usual;
 }
 
 /** The lines for stderr. */

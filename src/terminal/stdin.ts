@@ -1,11 +1,11 @@
 /** Reads stdin: all of it, line by line, or a password. It must never show a password. */
 import { INPUT_BYTES_MAX } from "../base/limited-input.js";
 import { badArgument } from "./errors.js";
-import { decodeLines, keptBytesWarning } from "./input/decode.js";
+import { decodeLines } from "./input/decode.js";
 import { type InputKind, inputFailure } from "./input/file.js";
 import { gatherWithin } from "./input/stream.js";
-import { warn } from "./output/print.js";
-import { strayAt } from "./output/text.js";
+
+const STDIN = 0;
 
 let lines: AsyncIterator<string, undefined> | undefined;
 
@@ -35,18 +35,15 @@ export async function readLine(): Promise<string | undefined> {
   return (await lines.next()).value;
 }
 
-/** Warns at the first line that is not UTF-8. */
+/** A file is decoded to its end first, so that no line of a script runs if a later one is not text. A pipe cannot be read twice. */
 async function* scriptLines(): AsyncGenerator<string, undefined> {
-  let [number, hasWarned] = [0, false];
-  for await (const line of decodeLines(process.stdin, "stdin")) {
-    number++;
-    if (!hasWarned && strayAt(line) >= 0) {
-      hasWarned = true;
-      warn(keptBytesWarning(number));
+  const { createReadStream, fstatSync } = process.getBuiltinModule("node:fs");
+  if (fstatSync(STDIN).isFile()) {
+    for await (const _ of decodeLines(createReadStream("", { fd: STDIN, start: 0, autoClose: false }), "stdin")) {
+      // Reading from a given position leaves that of stdin where it is.
     }
-    yield line;
   }
-  return undefined;
+  return yield* decodeLines(process.stdin, "stdin");
 }
 
 /** Asks on a terminal, or takes the next line of a pipe. */

@@ -64,7 +64,7 @@ test("a file that is not a history is refused, with the line and what to write",
     [`${good}{"client":1}\n`, 3, /line 11: "outcome" is missing\ntry: "outcome": "ok" or "fail" or "unknown"/],
     ["not json\n", 3, /line 1: not JSON/],
     [`${good}"${"x".repeat(1 << 21)}`, 3, /line 11: longer than 1048576 characters/],
-    [Uint8Array.of(0x7b, 0xff, 0x0a), 6, /could not be read: line 1 is not UTF-8 text/],
+    [Uint8Array.of(0x7b, 0xff, 0x0a), 3, /line 1 of .* cannot be read: the text is not valid UTF-8\ntry: saving it as UTF-8/],
   ];
   for (const [text, expected, says] of cases) {
     const { status, stdout, stderr } = check([fileOf("wrong.jsonl", text)]);

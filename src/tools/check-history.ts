@@ -14,7 +14,7 @@ import { inputFailure } from "../terminal/input/file.js";
 import { piecesWithin } from "../terminal/input/stream.js";
 import { clearProgress, showProgress } from "../terminal/output/progress.js";
 import { renderTable } from "../terminal/output/table.js";
-import { harmless, strayAt } from "../terminal/output/text.js";
+import { harmless } from "../terminal/output/text.js";
 import { writeThrough } from "../terminal/output/whole-file.js";
 import { byKey, checkHistory } from "./common/linearizability/check.js";
 import { explain } from "./common/linearizability/explain.js";
@@ -121,14 +121,10 @@ function summary(operations: readonly Operation[]): string {
 
 async function readHistory(file: string, name: string): Promise<History> {
   const reader = new HistoryReader();
-  let [last, number] = [0, 0];
+  let last = 0;
   try {
     const pieces = piecesWithin(file === STDIN ? process.stdin : createReadStream(file), INPUT_BYTES_MAX.history);
     for await (const line of decodeLines(pieces, name, LINE_BYTES_MAX)) {
-      number++;
-      if (strayAt(line) >= 0) {
-        throw new Error(`line ${number} is not UTF-8 text`);
-      }
       reader.add(line);
       if (reader.count >= last + NOTE_EVERY) {
         last = reader.count;

@@ -1,5 +1,5 @@
 /** Turns a client's options into the proofs that it shows and demands. Node's TLS is loaded only when it is used. */
-import { asUtf8 } from "../../base/encoding.js";
+import { decodeFile } from "../../base/encoding.js";
 import { pemProblem } from "../../base/pem.js";
 import type { Security } from "../../grpc/tls/client.js";
 import { parseSecrets } from "../../grpc/tls/secret.js";
@@ -83,8 +83,9 @@ function byCertificate(options: TlsOptions): Security {
   if ((cert === undefined) !== (key === undefined)) {
     throw unusable(`tls.${cert === undefined ? "key" : "cert"} is given alone; expected a certificate with its key`);
   }
-  if (ca !== undefined && !/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/.test(ca)) {
-    throw unusable("tls.ca holds no certificate in PEM form");
+  const ofCa = ca === undefined ? undefined : pemProblem(ca, "certificate");
+  if (ofCa !== undefined) {
+    throw unusable(ofCa.replace(/^it/, "tls.ca"));
   }
   try {
     process.getBuiltinModule("node:tls").createSecureContext({ ca, cert, key });
@@ -97,12 +98,8 @@ function byCertificate(options: TlsOptions): Security {
 
 /** Takes the encodings and line ends that the commands take. OpenSSL skips a certificate whose lines end in CR. */
 function pemOf(given: string | Uint8Array | undefined): string | undefined {
-  try {
-    const text = given instanceof Uint8Array ? Buffer.from(asUtf8(given)).toString() : given;
-    return typeof text === "string" ? text.replace(/\r\n?/g, "\n") : text;
-  } catch (error) {
-    throw unusable(`a certificate or key in tls cannot be read: ${messageOf(error)}`);
-  }
+  const bytes = typeof given === "string" ? Buffer.from(given) : given;
+  return bytes instanceof Uint8Array ? decodeFile(bytes, { isLenient: true }) : bytes;
 }
 
 /** `reason` is OpenSSL's. */

@@ -2,7 +2,9 @@
  * Certificate revocation lists (RFC 5280 §5). OpenSSL's own check would refuse every certificate of an authority without a list, and all
  * once a list has expired. As in etcd, a list is only looked up: its signature and dates are not checked, so it can never admit anybody.
  */
+
 import type { X509Certificate } from "node:crypto";
+import { zeroBytesNote } from "../../base/encoding.js";
 import { type Hash64, hashOfWords, hashWords } from "../../base/hash64.js";
 import { check, eachValueIn, INTEGER, inside, SEQUENCE, type Value, valuesIn } from "./der.js";
 
@@ -60,6 +62,9 @@ export class Revoked {
 /** The entries of one or more lists in PEM form. Throws if there is none, or one is damaged. */
 export function revokedInPem(text: string): Revoked {
   const lists = [...text.matchAll(PEM_LIST)].map(([, base64 = ""]) => Buffer.from(base64, "base64"));
+  if (lists.length === 0) {
+    throw new Error(`it holds no revocation list${zeroBytesNote(text)}`);
+  }
   check(lists.length === text.split("-----BEGIN X509 CRL").length - 1);
   return revokedIn(lists.flatMap(valuesIn).map(listOf));
 }

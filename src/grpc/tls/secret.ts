@@ -3,6 +3,7 @@
  * two. Reads their text and compares fingerprints; must never put a key itself into a text or onto a wire.
  */
 
+import { zeroBytesNote } from "../../base/encoding.js";
 import type { Secret } from "../terms/caller.js";
 
 export type { Secret };
@@ -42,7 +43,7 @@ export function parseSecrets(text: string): readonly Secret[] | string {
       continue;
     }
     if (word.length < SECRET_CHARACTERS_MIN || WRONG_FILE.test(word)) {
-      return `line ${index + 1} is not a secret: it must be random text of ${SECRET_CHARACTERS_MIN} characters or more, as from \`openssl rand -hex 32\``;
+      return `line ${index + 1} is not a secret${zeroBytesNote(word)}: it must be random text of ${SECRET_CHARACTERS_MIN} characters or more, as from \`openssl rand -hex 32\``;
     }
     secrets.push(secretOf(KEY_IN_DIGITS.test(word) ? Buffer.from(word, "hex") : digestOf("synod key", Buffer.from(word))));
   }

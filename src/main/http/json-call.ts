@@ -6,7 +6,7 @@ import { outflowOf } from "../../api/rpc/long/outflows.js";
 import type { Clocked } from "../../api/rpc/per-server.js";
 import { refusal } from "../../api/rpc/terms/etcd-errors.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
-import { asUtf8 } from "../../base/encoding.js";
+import { decoderFor } from "../../base/encoding.js";
 import { isError, messageOf } from "../../base/errors.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import type { GrpcServices, Outflow } from "../../grpc/terms/service.js";
@@ -178,8 +178,7 @@ export function messagesOf(
     return bytes ?? refusal("value-too-large").failure;
   }
   return orFailure(() => {
-    const utf8 = asUtf8(bytes);
-    const text = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.length).toString();
+    const text = decoderFor(bytes)(bytes, true);
     return methodKind === "bidi_streaming" ? bytesOfEachJson(input, text) : [bytesOfJson(input, text, maxTxnOps)];
   });
 }

@@ -3,10 +3,11 @@
 import { parseSecrets } from "../../grpc/tls/secret.js";
 import { badArgument, badInput, CliError, reasonOf } from "../../terminal/errors.js";
 import { type Environment, type Flags, textFlag, variable } from "../../terminal/flags.js";
+import { readKeyText } from "../../terminal/input/file.js";
 import { readPath } from "../../terminal/input/path.js";
 import { isRereadable } from "../../terminal/input/rereadable.js";
 import { warn } from "../../terminal/output/print.js";
-import { isOpenToOthers, opennessText, readSecretText, SECRET_VARIABLE, usualSecretFile } from "./secret-file.js";
+import { isOpenToOthers, opennessText, SECRET_VARIABLE, usualSecretFile } from "./secret-file.js";
 
 /** `readSecret` reads the file again, if the secret has one that allows it. It throws a `CliError`. */
 export type OperatorSecret = { readonly secret?: string; readonly readSecret?: () => string };
@@ -43,7 +44,7 @@ export function openOperatorSecret(flags: Flags, environment: Environment): Oper
   };
   let first: string;
   try {
-    first = readSecretText(path);
+    first = readKeyText(path);
   } catch (error) {
     if (named === undefined) {
       return {};
@@ -77,7 +78,7 @@ export function spareSecret(flags: Flags, environment: Environment): () => Opera
 /** The text of a secret file that has worked before. `shown` names it in the `CliError`. */
 export function rereadSecret(path: string, shown = `'${path}'`): string {
   try {
-    return readSecretText(path);
+    return readKeyText(path);
   } catch (error) {
     throw unreadable(shown, error);
   }

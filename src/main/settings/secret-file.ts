@@ -5,12 +5,11 @@
 
 import { accessSync, constants, existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { asUtf8 } from "../../base/encoding.js";
 import { InputTooLarge } from "../../base/limited-input.js";
 import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { parseSecrets, SECRET_BYTES, type Secret } from "../../grpc/tls/secret.js";
 import { reasonOf } from "../../terminal/errors.js";
-import { type InputKind, readInput } from "../../terminal/input/file.js";
+import { readKeyText } from "../../terminal/input/file.js";
 import { homeDirectory } from "../../terminal/input/path.js";
 import { writeWholeSync } from "../../terminal/output/whole-file.js";
 
@@ -41,7 +40,7 @@ export function usualSecretFile(): string {
 
 /** The secrets in `path`. Throws StorageFailure. */
 export function readSecretFile(path: string): readonly Secret[] {
-  const text = attempt(path, () => readSecretText(path));
+  const text = attempt(path, () => readKeyText(path));
   const exposure = exposureOfSecret(path);
   if (exposure !== null) {
     throw new ExposedSecret(path, exposure, `Run chmod 600 ${path}. If its file system ignores that, ${BY_VARIABLE}.`);
@@ -69,13 +68,6 @@ export function isAnothers(path: string): boolean {
   } catch (error) {
     return path === usualSecretFile() && reasonOf(error) === "EACCES";
   }
-}
-
-/** The text of a file with a secret or a certificate, however an editor has saved it. */
-export function readSecretText(path: string, kind: InputKind = "settings"): string {
-  return Buffer.from(asUtf8(readInput(path, kind)))
-    .toString()
-    .replace(/\r\n?/g, "\n");
 }
 
 /** Whether every user of this machine may read or change the file. A group may: that is how several users run one cluster. */

@@ -5,7 +5,7 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import { asUtf8 } from "../../base/encoding.js";
+import { decodeFile } from "../../base/encoding.js";
 import { messageOf } from "../../base/errors.js";
 import { InputTooLarge } from "../../base/limited-input.js";
 import { pemProblem } from "../../base/pem.js";
@@ -14,8 +14,7 @@ import { StorageFailure } from "../../core/storage/storage-failure.js";
 import { PEM_CERTIFICATE } from "../../grpc/tls/chain.js";
 import type { KeyPair } from "../../grpc/tls/client.js";
 import { type Revoked, revokedInDer, revokedInPem } from "../../grpc/tls/revocation.js";
-import { readInput } from "../../terminal/input/file.js";
-import { readSecretText } from "../settings/secret-file.js";
+import { readInput, readKeyText } from "../../terminal/input/file.js";
 import { ETCD_FILE_FLAGS } from "../settings/tls-settings.js";
 
 export type Certificates = {
@@ -107,7 +106,7 @@ class TlsFile {
   revoked(): Revoked {
     const bytes = this.read(() => readInput(this.path, "revocations"));
     return this.attempt(
-      () => (DER_START.test(bytes.toString("hex", 0, 2)) ? revokedInDer(bytes) : revokedInPem(new TextDecoder().decode(asUtf8(bytes)))),
+      () => (DER_START.test(bytes.toString("hex", 0, 2)) ? revokedInDer(bytes) : revokedInPem(decodeFile(bytes, { isLenient: true }))),
       "Give revocation lists in PEM or DER form.",
     );
   }
@@ -137,7 +136,7 @@ class TlsFile {
 }
 
 class PemFile extends TlsFile {
-  readonly text = this.read(() => readSecretText(this.path, "serverCertificates"));
+  readonly text = this.read(() => readKeyText(this.path, "serverCertificates"));
 
   /** Throws unless the file has at least one. */
   certificates(): readonly X509Certificate[] {

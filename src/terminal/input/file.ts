@@ -1,4 +1,5 @@
 /** Reads the files that users name. It must never read one without a limit. */
+import { decodeFile } from "../../base/encoding.js";
 import { INPUT_BYTES_MAX, InputTooLarge, readWithin } from "../../base/limited-input.js";
 import { badInput, type CliError, fileFailure } from "../errors.js";
 
@@ -8,6 +9,11 @@ export type InputKind = keyof typeof INPUT_BYTES_MAX;
 export function readInput(file: string | number, kind: InputKind): Buffer {
   const bytes = readWithin(process.getBuiltinModule("node:fs"), file, INPUT_BYTES_MAX[kind]);
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** The text of a file with a secret, a key or certificates. Throws as `readInput` does. */
+export function readKeyText(path: string, kind: InputKind = "settings"): string {
+  return decodeFile(readInput(path, kind), { isLenient: true });
 }
 
 /** As `readInput`, for keys and values. `what` names them for the user, such as "the value". Throws a `CliError`. */

@@ -6,10 +6,10 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { asUtf8 } from "../../base/encoding.js";
+import { zeroBytesNote } from "../../base/encoding.js";
 import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
 import { badInput, CliError, EXIT, reasonOf, refusal } from "../../terminal/errors.js";
-import { readInput } from "../../terminal/input/file.js";
+import { readKeyText } from "../../terminal/input/file.js";
 import { writeWholeSync } from "../../terminal/output/whole-file.js";
 import { makeDirectories } from "../up/directories.js";
 
@@ -40,7 +40,7 @@ export class Folder {
   /** The text of a file; undefined if there is none. */
   read(name: string): string | undefined {
     try {
-      return Buffer.from(asUtf8(readInput(this.pathOf(name), "certificates"))).toString();
+      return readKeyText(this.pathOf(name), "certificates");
     } catch (cause) {
       if (reasonOf(cause) === "ENOENT") {
         return undefined;
@@ -150,7 +150,8 @@ export class Folder {
     try {
       return parse();
     } catch (cause) {
-      throw badInput(`${this.pathOf(name)} holds no ${what} in PEM form`, "putting the right file there, or moving it away").with({
+      const problem = `${this.pathOf(name)} holds no ${what} in PEM form${zeroBytesNote(this.read(name) ?? "")}`;
+      throw badInput(problem, "putting the right file there, or moving it away").with({
         cause,
       });
     }

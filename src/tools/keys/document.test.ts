@@ -37,14 +37,10 @@ test("UTF-16 is read, and a blank file is told from one without keys", async () 
   equal((await read("\ufeff \r\n")).values, undefined);
 });
 
-test("a repeated key, and bytes that are not UTF-8, are taken with a warning", async () => {
+test("a repeated key is taken with a warning", async () => {
   const repeated = { values: { "a/b": "2" }, warnings: ["line 2 repeats the key 'a/b'; the last value counts"] };
   deepEqual(await read('{"a/b":"1",\n"a/b":"2"}'), repeated);
   deepEqual(await read("a: {b: 1}\na/b: 2"), repeated);
-  deepEqual(await read(Buffer.from("# c\na: caf\xe9", "latin1")), {
-    values: { a: "caf\udce9" },
-    warnings: ["line 2 is not UTF-8; its bytes are taken as they are"],
-  });
 });
 
 const tenfold = (level: number): string => `l${level}: &l${level} {${[..."0123456789"].map((key) => `${key}: *l${level - 1}`).join(", ")}}`;

@@ -1,7 +1,7 @@
 /** Keys and values as a file, in JSON or YAML. Keys are relative to a prefix, and nested maps are folders. Values are never converted. */
 import { formatBytes } from "../../base/quantities.js";
 import { badInput, type CliError } from "../../terminal/errors.js";
-import { decodeText, keptBytesWarning, lineFinder } from "../../terminal/input/decode.js";
+import { decodeText, lineFinder } from "../../terminal/input/decode.js";
 import { quoteEnd } from "../../terminal/input/words.js";
 import { bytesOf, printable, strayAt, textOf } from "../../terminal/output/text.js";
 import type { Values } from "./changes.js";
@@ -40,9 +40,6 @@ export async function readDocument(file: Uint8Array, prefix: string, warn: (sent
   }
   const exported = exportedEntries(text);
   const entries = typeof exported === "number" ? await yamlEntries(text, exported) : exported;
-  if (strayAt(text) >= 0) {
-    warn(keptBytesWarning(lineFinder(text)(strayAt(text))));
-  }
   const values = new Map<string, string>();
   for (const entry of entries) {
     const key = storedText(prefix + entry.key, entry);

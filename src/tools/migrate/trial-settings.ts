@@ -15,7 +15,6 @@ import { refusal } from "../../terminal/errors.js";
 import { camelCase } from "../../terminal/flags.js";
 import { decodeText } from "../../terminal/input/decode.js";
 import { readInput } from "../../terminal/input/file.js";
-import { strayAt } from "../../terminal/output/text.js";
 import type { Member } from "./member.js";
 import { etcdFileOf } from "./service.js";
 
@@ -150,7 +149,7 @@ function wordsOf(flags: Values): readonly string[] {
 function readFile(path: string): Values {
   const text = decodeText(readConfigFile(path, "--config-file"), path);
   const [document] = parseAllDocuments(text, YAML);
-  const problem = strayAt(text) >= 0 ? "it is not UTF-8" : document?.errors[0]?.message.split("\n")[0];
+  const problem = document?.errors[0]?.message.split("\n")[0];
   if (problem !== undefined) {
     throw refusal(`etcd would not read ${path}: ${problem}`, "correcting the file");
   }

@@ -1,6 +1,7 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
 
 import { join } from "node:path";
+import { decodeFile } from "../../base/encoding.js";
 import { type Environment, variable } from "../../terminal/flags.js";
 import { readInput } from "../../terminal/input/file.js";
 import { homeDirectory } from "../../terminal/input/path.js";
@@ -17,7 +18,7 @@ export function historyPath(environment: Environment): string {
 /** The newest line first, as readline wants it. */
 export function loadHistory(path: string): string[] {
   try {
-    const lines = readInput(path, "promptHistory").toString().split("\n");
+    const lines = decodeFile(readInput(path, "promptHistory"), { isLenient: true }).split("\n");
     return lines
       .filter((line) => line !== "")
       .slice(-HISTORY_MAX)

@@ -2,15 +2,17 @@
  * How the servers of `synod up` are reached. The prompt connects with their secret, so it works with TLS and users too. The web page's
  * token is made from it.
  */
+
 import { randomBytes } from "node:crypto";
 import { Caller } from "../../client/calls/caller.js";
 import { readVersion } from "../../main/package.js";
 import { rereadSecret } from "../../main/settings/operator-secret.js";
-import { openSecretFile, readSecretText, usualSecretFile } from "../../main/settings/secret-file.js";
+import { openSecretFile, usualSecretFile } from "../../main/settings/secret-file.js";
 import { resolveServerConfig, showSettings } from "../../main/settings/server-config.js";
 import { checkFilesExist } from "../../main/settings/sources/named-files.js";
 import { loadSources } from "../../main/settings/sources/read-sources.js";
 import { asTyped, shellWord } from "../../terminal/as-typed.js";
+import { readKeyText } from "../../terminal/input/file.js";
 import { warn } from "../../terminal/output/print.js";
 import type { AdminOptions } from "../common/admin-client.js";
 import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.js";
@@ -79,5 +81,5 @@ function openSecret(path: string): string {
   } catch (error) {
     throw storageError(error) ?? error;
   }
-  return readSecretText(path);
+  return readKeyText(path);
 }

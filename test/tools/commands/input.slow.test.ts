@@ -25,7 +25,7 @@ function file(content: string | Uint8Array): string {
 const post = (path: string, body: string) => fetch(`http://${endpoints[0]}/v3/${path}`, { method: "POST", body });
 const base64 = (data: string | Uint8Array): string => Buffer.from(data).toString("base64");
 
-test("property: any value survives the prompt, txn, the gateway, export and import", async () => {
+test("property: any value survives txn, the gateway, export and import, and any text the prompt", async () => {
   const part = fc.oneof(
     fc.uint8Array({ maxLength: 3 }),
     fc.oneof(fc.constantFrom(..."'\"\\# \t\r\n-{}:\ufeff"), fc.string({ unit: "binary" })).map((text) => Buffer.from(text)),
@@ -33,7 +33,8 @@ test("property: any value survives the prompt, txn, the gateway, export and impo
   const values = fc.sample(fc.array(part), { seed: 1, numRuns: 100 }).map((parts) => Buffer.concat(parts));
   const script = (line: (key: number, text: string) => string): string =>
     values.map((value, at) => `${line(100 + at, textOf(value))}\n`).join("");
-  await user.shell(`${SYNOD} client < ${file(bytesOf(script((key, text) => `PUT prompt/${key} ${quoteWord(text)}`)))}`);
+  const asText = (text: string): string => text.replace(/[\0\udc80-\udcff]/gu, "?");
+  await user.shell(`${SYNOD} client < ${file(script((key, text) => `PUT prompt/${key} ${quoteWord(asText(text))}`))}`);
   await user.output("txn", { input: `\n${script((key, text) => `put -- txn/${key} ${quote(text)}`)}\n\n` });
   const success = values.map((value, at) => ({ request_put: { key: `${base64(`gateway/${100 + at}`)}\n`, value: `${base64(value)}\n` } }));
   equal((await post("kv/txn", JSON.stringify({ success }))).status, 200);
@@ -42,26 +43,31 @@ test("property: any value survives the prompt, txn, the gateway, export and impo
     const stored = await user.db.namespace(prefix).as(bytes).getAll();
     deepEqual(
       Array.from(stored.values(), (value) => Buffer.from(value)),
-      values,
+      prefix === "prompt/" ? values.map((value) => bytesOf(asText(textOf(value)))) : values,
       prefix,
     );
   }
 });
 
-test("a script may be UTF-16 or hold raw bytes; a value from stdin or an editor is never decoded", async () => {
-  const marked = Buffer.from("\ufeffé\r\n", "utf16le");
-  await user.shell(`${SYNOD} client < ${file(Buffer.from('\ufeffPUT raw/a {"n":"é"}\r\n', "utf16le"))}`);
-  match(
-    await user.shell(`synodctl txn 2>&1 < ${file(Buffer.from("\nput raw/b caf\xe9\n\n\n", "latin1"))}`),
-    /^Warning: line 2 is not UTF-8/,
-  );
+test("a value from stdin or an editor is never decoded", async () => {
+  const [marked, latin1] = [Buffer.from("\ufeffé\r\n", "utf16le"), Buffer.from("caf\xe9", "latin1")];
+  await user.shell(`synodctl put raw/b < ${file(latin1)}`);
   await user.shell(`synodctl put raw/c < ${file(marked)}; VISUAL='cp ${file(marked)}' synodctl edit raw/d`);
   const stored = await user.db.namespace("raw/").as(bytes).getAll();
   deepEqual(
     Array.from(stored.values(), (value) => Buffer.from(value)),
-    [Buffer.from('{"n":"é"}'), Buffer.from("caf\xe9", "latin1"), marked, marked],
+    [latin1, marked, marked],
   );
   equal(await user.shell(`echo GET raw/b | ${SYNOD} client | base64`), `${base64(Buffer.from("caf\xe9\n", "latin1"))}\n`);
+});
+
+test("no line of a long script runs if its last one is not UTF-8", async () => {
+  const script = Buffer.from(`PUT long/a 1\n${"# a comment\n".repeat(20_000)}PUT long/b caf\xe9\n`, "latin1");
+  match(
+    await user.shell(`${SYNOD} client 2>&1 < ${file(script)}`),
+    /^Error: line 20002 of stdin cannot be read: the text is not valid UTF-8/,
+  );
+  deepEqual(await user.stored("long/"), {});
 });
 
 test("import reads a named file, and fails after an export that has failed", async () => {

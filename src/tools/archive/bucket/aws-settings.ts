@@ -6,6 +6,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { decodeFile, zeroBytesNote } from "../../../base/encoding.js";
 import { badArgument, reasonOf } from "../../../terminal/errors.js";
 import type { Environment } from "../../../terminal/flags.js";
 import { decodeText } from "../../../terminal/input/decode.js";
@@ -70,9 +71,9 @@ export function readAwsSettings(env: Environment): AwsSettings {
     throw badArgument("the endpoint for S3 must be http://HOST or https://HOST, without credentials", "AWS_ENDPOINT_URL=https://HOST:PORT");
   }
   const bundle = variable("AWS_CA_BUNDLE") ?? profile.get("ca_bundle");
-  const authorities = bundle && readText(bundle, "certificates");
+  const authorities = bundle && decodeFile(readIfThere(bundle, "certificates"), { isLenient: true });
   if (authorities?.includes("-----BEGIN ") === false) {
-    throw badArgument(`${bundle} does not exist, or holds no certificate`, "AWS_CA_BUNDLE with a PEM file");
+    throw badArgument(`${bundle} does not exist, or holds no certificate${zeroBytesNote(authorities)}`, "AWS_CA_BUNDLE with a PEM file");
   }
   const addressingStyle = profile.get("s3.addressing_style");
   const [http, https, none] = ["http_proxy", "https_proxy", "no_proxy"].map((name) => variable(name) ?? variable(name.toUpperCase()));
@@ -184,7 +185,7 @@ function readSections(path: string): ReadonlyMap<string, Section> {
   const sections = new Map<string, Section>();
   let section: Section = new Map();
   let parent: { readonly name: string; readonly indent: number } | undefined;
-  for (const line of readText(path, "settings").split("\n")) {
+  for (const line of decodeText(readIfThere(path, "settings"), path).split("\n")) {
     const title = /^\s*\[(.*?)\]/.exec(line)?.[1]?.replace(/["']/g, "").trim().replace(/\s+/g, " ");
     const [, { length: indent } = "", key, rest = ""] = /^(\s*)(\w+)\s*[=:](.*)/.exec(line) ?? [];
     if (title !== undefined) {
@@ -209,12 +210,10 @@ function readSections(path: string): ReadonlyMap<string, Section> {
 }
 
 /** A file in a directory that we may not enter, as in another user's home after `sudo`, counts as not there. */
-function readText(path: string, kind: InputKind): string {
-  let bytes: Uint8Array;
+function readIfThere(path: string, kind: InputKind): Uint8Array {
   try {
-    bytes = existsSync(path) ? readInput(path, kind) : new Uint8Array(0);
+    return existsSync(path) ? readInput(path, kind) : new Uint8Array(0);
   } catch (error) {
     throw badArgument(`cannot read ${path}: ${reasonOf(error)}`, "a file that this user may read");
   }
-  return decodeText(bytes, path);
 }

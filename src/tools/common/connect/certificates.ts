@@ -2,8 +2,7 @@
 
 import type { TlsOptions } from "../../../client/api.js";
 import { badArgument, reasonOf } from "../../../terminal/errors.js";
-import { decodeText } from "../../../terminal/input/decode.js";
-import { readInput } from "../../../terminal/input/file.js";
+import { readKeyText } from "../../../terminal/input/file.js";
 import { readPath } from "../../../terminal/input/path.js";
 import { isRereadable } from "../../../terminal/input/rereadable.js";
 import type { Given, Lookup } from "./lookup.js";
@@ -29,7 +28,7 @@ function openPem({ text, where }: Given): () => string {
     }
   };
   const path = attempt(() => readPath(text, where));
-  const read = (): string => attempt(() => decodeText(readInput(path, "certificates"), "the file"));
+  const read = (): string => attempt(() => readKeyText(path, "certificates"));
   const first = read();
   const reread = (): string => {
     const pem = read();

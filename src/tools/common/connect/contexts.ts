@@ -1,10 +1,10 @@
 /** The file of named clusters: `~/.config/synod/contexts.json`. It must never hold a password. */
 
 import { dirname, join } from "node:path";
+import { decodeFile } from "../../../base/encoding.js";
 import { shellWord } from "../../../terminal/as-typed.js";
-import { badArgument, CliError, fileFailure, reasonOf, refusal } from "../../../terminal/errors.js";
+import { badArgument, CliError, fileFailure, readingHint, reasonOf, refusal } from "../../../terminal/errors.js";
 import { type Environment, variable } from "../../../terminal/flags.js";
-import { decodeText } from "../../../terminal/input/decode.js";
 import { readInput } from "../../../terminal/input/file.js";
 import { homeDirectory } from "../../../terminal/input/path.js";
 import { writeWholeSync } from "../../../terminal/output/whole-file.js";
@@ -30,13 +30,13 @@ export function readContexts(environment: Environment): Contexts {
     return { contexts: new Map() };
   }
   try {
-    const file = JSON.parse(decodeText(readInput(path, "settings"), "the file")) as { current?: string; contexts: Record<string, Context> };
+    const file = JSON.parse(decodeFile(readInput(path, "settings"))) as { current?: string; contexts: Record<string, Context> };
     if (Object.values(file.contexts).some((context) => typeof context["endpoints"] !== "string")) {
       throw new Error("a context has no endpoints");
     }
     return { current: file.current, contexts: new Map(Object.entries(file.contexts)) };
   } catch (error) {
-    throw fileFailure(`${path} cannot be read`, error, "correct the file, or delete it");
+    throw fileFailure(`${path} cannot be read`, error, readingHint(error, "correct the file, or delete it"));
   }
 }
 

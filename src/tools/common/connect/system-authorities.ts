@@ -1,7 +1,7 @@
 /** The authorities that Go, and so etcdctl, trusts on Linux. Node brings its own list, and reads none of these. */
 
 import { PEM_CERTIFICATE } from "../../../grpc/tls/chain.js";
-import { readInput } from "../../../terminal/input/file.js";
+import { readKeyText } from "../../../terminal/input/file.js";
 
 const { readdirSync } = process.getBuiltinModule("node:fs");
 
@@ -16,7 +16,7 @@ export function systemAuthorities(): readonly string[] {
   const filesIn = (folder: string): readonly string[] => orNone(() => readdirSync(folder)).map((name) => `${folder}/${name}`);
   const paths = (): readonly string[] =>
     [SSL_CERT_FILE || BUNDLES, (SSL_CERT_DIR || FOLDERS).split(":").flatMap(filesIn), NODE_EXTRA_CA_CERTS].flat();
-  const inFile = (path: string) => orNone(() => readInput(path, "certificates").toString("latin1").match(PEM_CERTIFICATE) ?? []);
+  const inFile = (path: string) => orNone(() => readKeyText(path, "certificates").match(PEM_CERTIFICATE) ?? []);
   const tls: { readonly rootCertificates: readonly string[]; getCACertificates?(): readonly string[] } =
     process.getBuiltinModule("node:tls");
   found ??= [...new Set([...(tls.getCACertificates?.() ?? tls.rootCertificates), ...paths().flatMap(inFile)])];
