@@ -7,13 +7,12 @@ export function countText(count: number | bigint): string {
   return COUNT.format(count);
 }
 
-/** `867 B`, `1.2 MiB`: as the command line writes sizes. */
-export { formatBytes as sizeText } from "../../src/base/quantities.js";
+/** Sizes and durations, as the command line writes them. */
+export { formatBytes as sizeText, formatDuration as spanText, timeText as duration } from "../../src/base/quantities.js";
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 const HOUR = 60 * MINUTE;
-const A_DAY = 24 * HOUR;
 const CLOCK = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit" });
 const DAY = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });
 const YEAR = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", year: "numeric" });
@@ -39,34 +38,6 @@ export function whenText(atMs: number, nowMs: number): string {
     return `yesterday ${CLOCK.format(at)}`;
   }
   return (at.getFullYear() === new Date(nowMs).getFullYear() ? DAY : YEAR).format(at);
-}
-
-/** `6 d 4 h`, `3 h 12 min`, `48 s`: the two largest units. */
-export function spanText(ms: number): string {
-  const counts = [
-    [Math.floor(ms / A_DAY), "d"],
-    [Math.floor((ms % A_DAY) / HOUR), "h"],
-    [Math.floor((ms % HOUR) / MINUTE), "min"],
-    [Math.floor((ms % MINUTE) / SECOND), "s"],
-  ] as const;
-  const first = counts.findIndex(([count]) => count > 0);
-  const shown = first < 0 ? counts.slice(-1) : counts.slice(first, first + 2).filter(([count]) => count > 0);
-  return shown.map(([count, unit]) => `${count} ${unit}`).join(" ");
-}
-
-const US_A_MS = 1000;
-
-/** A length of time in microseconds, with two or three significant digits: `0.51 ms`, `8.4 ms`, `38 ms`, `9.5 s`. */
-export function duration(us: number): string {
-  const ms = us / US_A_MS;
-  if (ms < 1) {
-    return `${ms.toFixed(2)} ms`;
-  }
-  if (ms < SECOND) {
-    return `${ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`;
-  }
-  const seconds = ms / SECOND;
-  return `${seconds < 10 ? seconds.toFixed(1) : Math.round(seconds)} s`;
 }
 
 /** The time of day, by this browser's clock and place: `07:42:30`. */

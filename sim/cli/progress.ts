@@ -69,7 +69,7 @@ export function describeProgress(totals: BatchTotals, seeds: number, elapsedMs: 
   ].join(", ");
 }
 
-/** `2.3 seeds/s, 4 m 10 s of virtual time in 8 s (31x)`. */
+/** `2.3 seeds/s, 4 min 10 s of virtual time in 8 s (31x)`. */
 export function describeSpeed(totals: BatchTotals, elapsedMs: number): string {
   const seconds = Math.max(elapsedMs, 1) / 1000;
   const virtual = formatDuration(totals.virtualMicros / 1000);

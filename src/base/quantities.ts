@@ -1,6 +1,27 @@
 /** Parses and formats durations, sizes and counts. It must never guess a unit: ambiguous text is refused. */
 
-const MS_PER: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+const TIME_UNITS: ReadonlyArray<readonly [name: RegExp, ms: number]> = [
+  [/^ns$/, 1e-6],
+  [/^[uµμ]s$/, 1e-3], // the micro sign, and the Greek letter
+  [/^(ms|milliseconds?)$/i, 1],
+  [/^(s|secs?|seconds?)$/i, 1000],
+  [/^m$/, MINUTE_MS], // M may be a month
+  [/^(mins?|minutes?)$/i, MINUTE_MS],
+  [/^(h|hrs?|hours?)$/i, 60 * MINUTE_MS],
+  [/^(d|days?)$/i, DAY_MS],
+  [/^(w|weeks?)$/i, 7 * DAY_MS],
+];
+/** An amount, its unit, and what may follow them before the next amount. */
+const DURATION_PART = /(\d+(?:\.\d*)?|\.\d+|an?(?= )) *([a-zµμ]+)(?:,? +(?:and +)?)?/giy;
+/** A double is exact to so many digits. Without the rounding, 1.1 h would not be whole milliseconds. */
+const EXACT_DIGITS = 15;
+const AMBIGUITIES: ReadonlyArray<readonly [form: RegExp, cause: string]> = [
+  [/\d,\d/, "a comma may mark a fraction or thousands: write 1.5 or 1500"],
+  [/\d *M(?![a-zA-Z])/, "M may mean minutes or months: write min, or days"],
+  [/\d *(mo|months?|y|yrs?|years?)\b/i, "months and years differ in length: write days"],
+];
 const BYTES_PER: Readonly<Record<string, number>> = {
   b: 1,
   kib: 1024,
@@ -13,24 +34,28 @@ const BYTES_PER: Readonly<Record<string, number>> = {
   tb: 1e12,
 };
 
-export type DurationOptions = {
-  /** Whether a number without a unit is taken as milliseconds. */
-  readonly bareIsMs: boolean;
-};
+/**
+ * Milliseconds of a duration in Go's form (`1m30s`, `1.5h`), as we print it (`3 d 4 h`), or in words (`1 day, 6 hours`). Undefined where
+ * `text` is not one. A number without a unit must be 0, unless `bareIsMs`.
+ */
+export function parseDuration(text: string, { bareIsMs = false } = {}): number | undefined {
+  const plain = text.trim();
+  if (/^\d+(\.\d+)?$/.test(plain)) {
+    return bareIsMs || Number(plain) === 0 ? Number(plain) : undefined;
+  }
+  let [total, length] = [0, 0];
+  for (const [part, amount = "", unit = ""] of plain.matchAll(DURATION_PART)) {
+    const unitMs = TIME_UNITS.find(([name]) => name.test(unit))?.[1] ?? Number.NaN;
+    total += (/^a/i.test(amount) ? 1 : Number(amount)) * unitMs;
+    length += part.length;
+  }
+  return length > 0 && length === plain.length && Number.isFinite(total) ? Number(total.toPrecision(EXACT_DIGITS)) : undefined;
+}
 
-/** Milliseconds of a duration in Go's form (`500ms`, `1m30s`, `1.5h`); undefined where `text` is not one. */
-export function parseDuration(text: string, options: DurationOptions): number | undefined {
-  if (/^[0-9]+(\.[0-9]+)?$/.test(text)) {
-    return options.bareIsMs || Number(text) === 0 ? Number(text) : undefined;
-  }
-  if (!/^([0-9]+(\.[0-9]*)?(ns|us|µs|ms|s|m|h))+$/.test(text)) {
-    return undefined;
-  }
-  let total = 0;
-  for (const [, amount, unit] of text.matchAll(/([0-9.]+)(ns|us|µs|ms|s|m|h)/g)) {
-    total += Number(amount) * (MS_PER[unit ?? ""] ?? Number.NaN);
-  }
-  return Number.isNaN(total) ? undefined : total;
+/** For a refused duration that has two meanings: the cause and the remedy, in brackets after a space. Otherwise empty. */
+export function ambiguityNote(text: string): string {
+  const cause = AMBIGUITIES.find(([form]) => form.test(text))?.[1];
+  return cause === undefined ? "" : ` (${cause})`;
 }
 
 /** Bytes of a size such as `1048576`, `64KiB`, `1.5 MiB` or `2GB` (a thousand million); undefined where `text` is not one. */
@@ -57,7 +82,7 @@ export function formatBytes(bytes: number): string {
   return `${unit === 0 || value >= 100 ? Math.round(value) : Number(value.toFixed(1))} ${units[unit]}`;
 }
 
-/** `250 ms`, `12 s`, `3 m 20 s`, `5 h 12 m`, `3 d 4 h`: two units at most. */
+/** `250 ms`, `12 s`, `3 min 20 s`, `5 h 12 min`, `3 d 4 h`: two units at most. */
 export function formatDuration(ms: number): string {
   if (ms < 1000) {
     return `${Math.round(ms)} ms`;
@@ -66,7 +91,7 @@ export function formatDuration(ms: number): string {
   const parts: ReadonlyArray<readonly [amount: number, unit: string]> = [
     [Math.floor(seconds / 86_400), "d"],
     [Math.floor(seconds / 3600) % 24, "h"],
-    [Math.floor(seconds / 60) % 60, "m"],
+    [Math.floor(seconds / 60) % 60, "min"],
     [seconds % 60, "s"],
   ];
   const first = parts.findIndex(([amount]) => amount > 0);
@@ -77,12 +102,12 @@ export function formatDuration(ms: number): string {
     .join(" ");
 }
 
-/** `4.6 ms`, `38 ms`, `12.3 s`: two digits or more. */
+/** `0.51 ms`, `4.6 ms`, `38 ms`, `12.3 s`: two digits or more. */
 export function millisText(ms: number): string {
   if (ms >= 1000) {
     return `${(ms / 1000).toFixed(1)} s`;
   }
-  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`;
+  return `${ms.toFixed(ms < 1 ? 2 : ms < 10 ? 1 : 0)} ms`;
 }
 
 /** As `millisText`, from microseconds. */

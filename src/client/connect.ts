@@ -1,6 +1,6 @@
 /** The way into the library. The environment counts only if no endpoints are given: its password must never go to another cluster. */
 import { INPUT_BYTES_MAX, readWithin } from "../base/limited-input.js";
-import { parseDuration } from "../base/quantities.js";
+import { ambiguityNote, parseDuration } from "../base/quantities.js";
 import type { Client, ConnectOptions, TlsOptions } from "./api.js";
 import { Caller } from "./calls/caller.js";
 import { invalid } from "./checks.js";
@@ -44,9 +44,9 @@ function variable(name: string): string | undefined {
 
 function duration(name: string): number | undefined {
   const text = variable(name);
-  const ms = text === undefined ? undefined : parseDuration(text, { bareIsMs: false });
+  const ms = text === undefined ? undefined : parseDuration(text);
   if (text !== undefined && !ms) {
-    throw invalid(`ETCDCTL_${name}`, text, "a duration with its unit, such as 5s");
+    throw invalid(`ETCDCTL_${name}`, text, `a duration with its unit, such as 5s${ambiguityNote(text)}`);
   }
   return ms;
 }

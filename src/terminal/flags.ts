@@ -1,5 +1,5 @@
 /** Reads the values of flags and variables. A wrong value throws a `CliError` that names its origin. It must never guess. */
-import { parseDuration } from "../base/quantities.js";
+import { ambiguityNote, parseDuration } from "../base/quantities.js";
 import { badArgument } from "./errors.js";
 
 /** Parsed flags by their camelCase names. */
@@ -66,10 +66,10 @@ export function parseSwitch(text: string, where: string): boolean {
 
 /** Reads a duration above zero, in milliseconds. */
 export function parseTimeout(text: string, where: string, exampleMs: number): number {
-  const ms = parseDuration(text, { bareIsMs: false });
+  const ms = parseDuration(text);
   if (ms === undefined || ms <= 0) {
     throw badArgument(
-      `${where} is '${text}'; expected a duration above zero with its unit, such as 5s or 500ms`,
+      `${where} is '${text}'${ambiguityNote(text)}; expected a duration above zero with its unit, such as 5s or 500ms`,
       `${where}=${exampleMs / 1000}s`,
     );
   }

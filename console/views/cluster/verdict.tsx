@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { explain } from "../../../src/api/operator/verdict.js";
 import type { Cluster } from "../../members/members.js";
-import { countText, timeOfDay } from "../../parts/format.js";
+import { timeOfDay } from "../../parts/format.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";
 
 const TO_DO = { none: "To do", later: "Not urgent", now: "Do this now" } as const;
@@ -35,7 +35,7 @@ export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Ele
           {clients}
           {since !== undefined &&
             health.state !== "healthy" &&
-            ` This began at ${timeOfDay(since)}, ${countText(Math.round((atMs - since) / MS_A_SECOND))} s ago.`}
+            ` This began at ${timeOfDay(since)}, ${Math.round((atMs - since) / MS_A_SECOND)} s ago.`}
         </dd>
         <dt>Data</dt>
         <dd>{data}</dd>

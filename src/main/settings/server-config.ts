@@ -4,7 +4,7 @@
  */
 import { resolve } from "node:path";
 import { parseAddress } from "../../base/address.js";
-import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
+import { ambiguityNote, formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
 import { LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../core/server/terms/config.js";
 import { bufferBytes, connectionsWithinMemory } from "../../core/server/terms/memory.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";
@@ -145,7 +145,7 @@ export function showSettings({ layers, workingDir, openFiles }: ShowOptions): re
   });
 }
 
-/** A setting's number with its unit, such as `1.5 MiB` or `10 m`; empty if the number is clear as it is. */
+/** A setting's number with its unit, such as `1.5 MiB` or `10 min`; empty if the number is clear as it is. */
 export function meaningOf(shown: ShownSetting): string {
   if (typeof shown.value !== "number") {
     return "";
@@ -230,8 +230,9 @@ function converted(setting: Setting, raw: RawValue): string | number {
 }
 
 function notAllowed(setting: Setting, raw: RawValue) {
+  const note = setting.kind === "duration" ? ambiguityNote(String(raw.value)) : "";
   return new SettingError(
-    `${setting.name} (${raw.origin.where}) is ${quoted(raw)}; expected ${allowedFor(setting)}`,
+    `${setting.name} (${raw.origin.where}) is ${quoted(raw)}${note}; expected ${allowedFor(setting)}`,
     spelled(setting.name, setting.example, raw.origin),
   );
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { formatBytes, formatDuration } from "../../base/quantities.js";
+import { formatBytes, formatDuration, parseDuration } from "../../base/quantities.js";
 import { SETTINGS, type Setting, settingsBySubject } from "./settings.js";
 
 const PAGE = new URL("../../../../docs/reference/settings.md", import.meta.url);
@@ -12,7 +12,7 @@ function amount({ kind }: Setting, value: number): string {
   if (value === 0 || (kind !== "bytes" && kind !== "duration")) {
     return value.toLocaleString("en");
   }
-  return kind === "bytes" ? formatBytes(value) : formatDuration(value).replace(/ m$/, " min");
+  return kind === "bytes" ? formatBytes(value) : formatDuration(value);
 }
 
 function rowOf(setting: Setting): string {
@@ -47,5 +47,15 @@ test("the page on settings is up to date", () => {
     writeFileSync(PAGE, fresh);
   } else {
     assert.equal(page, fresh, "run: node dist/src/main/settings/settings-page.test.js --rewrite");
+  }
+});
+
+test("a setting takes each duration that the page prints for it", () => {
+  const durations = SETTINGS.filter(({ kind }) => kind === "duration");
+  assert.notEqual(durations.length, 0);
+  for (const setting of durations) {
+    for (const ms of [setting.limit?.default, setting.limit?.min, setting.limit?.max]) {
+      assert.equal(parseDuration(amount(setting, ms ?? Number.NaN), { bareIsMs: true }), ms, setting.name);
+    }
   }
 });

@@ -1,7 +1,8 @@
 /** Reads the flags that the commands of `synod archive` share. A wrong value throws a `CliError` with status 128. */
+import { ambiguityNote, parseDuration } from "../../base/quantities.js";
 import { badArgument } from "../../terminal/errors.js";
 import { camelCase, type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
-import { parseSpan, parseTime } from "./times.js";
+import { parseTime } from "./times.js";
 
 /** Milliseconds since 1970 of the flag `--name`, if it was given. */
 export function timeFlag(flags: Flags, name: string): number | undefined {
@@ -15,11 +16,11 @@ export function durationFlag(flags: Flags, name: string, { allowsForever = false
   if (text === undefined) {
     return undefined;
   }
-  const ms = allowsForever && /^forever$/i.test(text) ? Number.POSITIVE_INFINITY : parseSpan(text);
+  const ms = allowsForever && /^forever$/i.test(text) ? Number.POSITIVE_INFINITY : parseDuration(text);
   if (ms === undefined || ms <= 0) {
     const examples = allowsForever ? "12h or 7d, or forever" : "10s or 5m";
     throw badArgument(
-      `--${name} is '${text}'; expected a duration above zero with its unit, such as ${examples}`,
+      `--${name} is '${text}'${ambiguityNote(text)}; expected a duration above zero with its unit, such as ${examples}`,
       `--${name} ${allowsForever ? "7d" : "10s"}`,
     );
   }

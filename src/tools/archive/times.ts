@@ -1,17 +1,9 @@
 /** Reads times as people type them and as logs print them. It must never guess, as `Date.parse` does: a text with two meanings is refused. */
+import { ambiguityNote, parseDuration } from "../../base/quantities.js";
 import { badArgument } from "../../terminal/errors.js";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
-const UNITS: ReadonlyArray<readonly [name: RegExp, ms: number]> = [
-  [/^(ms|milliseconds?)$/i, 1],
-  [/^(s|secs?|seconds?)$/i, 1000],
-  [/^m$/, MINUTE_MS], // M may be a month
-  [/^(mins?|minutes?)$/i, MINUTE_MS],
-  [/^(h|hrs?|hours?)$/i, 60 * MINUTE_MS],
-  [/^(d|days?)$/i, DAY_MS],
-  [/^(w|weeks?)$/i, 7 * DAY_MS],
-];
 const MONTHS = "january february march april may june july august september october november december".split(" ");
 const WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday".split(" ");
 /** Each locale knows the abbreviations of its own region's zones only. */
@@ -40,15 +32,6 @@ const DATES = [
 type Fields = Readonly<Record<string, string | undefined>>;
 type Refuse = (problem: string, hint?: string) => never;
 
-/** Milliseconds of a duration such as `7d`, `1h30m`, `2 hours` or `1 day, 6 hours`; undefined where `text` is not one. */
-export function parseSpan(text: string): number | undefined {
-  const parts = [...text.trim().matchAll(/(\d+(?:\.\d+)?|an?(?= )) *([a-z]+)(?:,? +(?:and +)?)?/giy)];
-  const total = parts.reduce((sum, [, amount = "", unit = ""]) => {
-    return sum + (/^a/i.test(amount) ? 1 : Number(amount)) * (UNITS.find(([name]) => name.test(unit))?.[1] ?? Number.NaN);
-  }, 0);
-  return parts.length > 0 && parts.map(([part]) => part).join("") === text.trim() && Number.isFinite(total) ? total : undefined;
-}
-
 /** `2026-03-01T13:05:30.250Z`: one word for the shell, which `parseTime` reads back exactly. */
 export function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace(".000Z", "Z");
@@ -60,9 +43,13 @@ export function parseTime(text: string, where: string, nowMs = Date.now()): numb
     throw badArgument(`${where} is '${text}'${problem}`, hint);
   };
   const plain = RESPELLINGS.reduce((words, [form, spelled]) => words.replace(form, spelled), text.trim().replace(/\s+/g, " "));
-  const agoMs = /^now$/i.test(plain) ? 0 : parseSpan(plain.replace(/^-| ago$/i, ""));
+  const span = plain.replace(/^-| ago$/i, "");
+  const agoMs = /^now$/i.test(plain) ? 0 : /^[\d.]+$/.test(span) ? undefined : parseDuration(span);
   if (agoMs !== undefined) {
     return agoMs <= nowMs ? Math.floor(nowMs - agoMs) : refuse(", which is before 1970");
+  }
+  if (span !== plain && ambiguityNote(span) !== "") {
+    refuse(ambiguityNote(span));
   }
   const [, seconds, fraction = ""] = /^@?(\d{10})(?:\.(\d+)|)$/.exec(plain) ?? /^@?(\d{10})(\d{3})$/.exec(plain) ?? [];
   if (seconds !== undefined) {

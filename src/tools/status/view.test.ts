@@ -24,8 +24,8 @@ test("the table", () => {
     renderStatus(rows, judge(rows), PLAIN),
     [
       "ID  ENDPOINT       PAXOS          ROLE         BALLOT  COORDINATOR    DECIDED  APPLIED  LAG  LIVE   VOTERS   DISK  MEMORY   UPTIME  VERSION",
-      " 1  10.0.0.1:8000  10.0.0.1:9000  replica      3.2     10.0.0.2:9000      120      116    4  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
-      " 2  10.0.0.2:8000  10.0.0.2:9000  coordinator  3.2     10.0.0.2:9000      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
+      " 1  10.0.0.1:8000  10.0.0.1:9000  replica      3.2     10.0.0.2:9000      120      116    4  1 2 3  1 2 3   3 MiB  64 MiB  1 min 1 s  1.0.0",
+      " 2  10.0.0.2:8000  10.0.0.2:9000  coordinator  3.2     10.0.0.2:9000      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 min 1 s  1.0.0",
       " 3  10.0.0.3:8000  10.0.0.3:9000  no answer    -       -                    -        -    -  -      -           -       -        -  -",
       "",
       "degraded: 2 of 3 servers answer, server 2 coordinates; 1 more may fail",
@@ -48,7 +48,7 @@ test("two tables where the terminal is narrower than one", () => {
         " 3  10.0.0.3:8000  10.0.0.3:9000  no answer  -       -",
         "",
         "ID  DECIDED  APPLIED  LAG  LIVE   VOTERS   DISK  MEMORY   UPTIME  VERSION",
-        " 1      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
+        " 1      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 min 1 s  1.0.0",
         " 3        -        -    -  -      -           -       -        -  -",
         "",
         "degraded: 1 of 2 servers answer",
@@ -69,7 +69,7 @@ test("simple: one line a server, commas between", () => {
   const rows = [row(2), silent(3)];
   assert.equal(
     renderStatus(rows, judge(rows), { ...PLAIN, format: "simple" }),
-    "2, 10.0.0.2:8000, 10.0.0.2:9000, coordinator, 3.2, 10.0.0.2:9000, 120, 120, 0, 1 2 3, 1 2 3, 3 MiB, 64 MiB, 1 m 1 s\n" +
+    "2, 10.0.0.2:8000, 10.0.0.2:9000, coordinator, 3.2, 10.0.0.2:9000, 120, 120, 0, 1 2 3, 1 2 3, 3 MiB, 64 MiB, 1 min 1 s\n" +
       "3, 10.0.0.3:8000, 10.0.0.3:9000, no answer, -, -, -, -, -, -, -, -, -, -\n",
   );
 });

@@ -3,6 +3,7 @@
  * certificates or the user of the current context for servers that were named elsewhere.
  */
 
+import { parseDuration } from "../../../base/quantities.js";
 import { asksForTls, parseAddress, splitAddresses } from "../../../base/address.js";
 import type { TlsOptions } from "../../../client/api.js";
 import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SILENCE_MS_MIN } from "../../../client/calls/settings.js";
@@ -110,7 +111,7 @@ export async function connectionOptions(lookup: Lookup, defaultPort: number): Pr
   const duration = (name: string, defaultMs: number): number => {
     const given = lookup(name);
     // etcdctl takes a zero as "not set".
-    return given === undefined || /^0(ms|s|m|h)?$/.test(given.text) ? defaultMs : parseTimeout(given.text, given.where, defaultMs);
+    return given === undefined || parseDuration(given.text) === 0 ? defaultMs : parseTimeout(given.text, given.where, defaultMs);
   };
   const wantsTls = splitList(endpoints.text).some(asksForTls) || switchOf(lookup("insecure-transport")) === false;
   const [timeoutMs, dialTimeoutMs] = [duration("command-timeout", DEFAULT_TIMEOUT_MS), duration("dial-timeout", DEFAULT_DIAL_TIMEOUT_MS)];

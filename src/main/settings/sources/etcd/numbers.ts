@@ -8,7 +8,7 @@ import type { Translation } from "./translation.js";
 /** Sets `name`; a number to the nearest value that it may have. Other text is left to the checks of all settings. */
 export function setNearest(to: Translation, name: string, { text, origin }: Value): void {
   const { limit, kind } = settingNamed(name) ?? {};
-  const ms = kind === "duration" ? parseDuration(text.replace(/^\./, "0."), { bareIsMs: true }) : undefined;
+  const ms = kind === "duration" ? parseDuration(text, { bareIsMs: true }) : undefined;
   const number = /^(\d[\d_]*|0x[\da-f_]+)$/i.test(text) ? Number(text.replaceAll("_", "")) : ms;
   if (limit === undefined || !number) {
     to.set(name, { text, origin });

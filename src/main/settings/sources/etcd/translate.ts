@@ -178,7 +178,7 @@ function translateCompaction(to: Translation): void {
     to.ignore(/^\d+$/.test(retention.text) ? [] : [retention], "because the mode revision takes a number of revisions");
   } else if (mode.text !== "periodic") {
     throw new SettingError(`${mode.origin.where} is '${mode.text}'; expected periodic or revision`, `${mode.origin.prefix}periodic`);
-  } else if (parseDuration(retention.text, { bareIsMs: false }) !== 0) {
+  } else if (parseDuration(retention.text) !== 0) {
     to.set("history_max_age_ms", { ...retention, text: retention.text.replace(/^[\d.]+$/, "$&h") });
   }
   if (!to.settings.has("history_max_bytes")) {
