@@ -1,5 +1,5 @@
 /** Turns a client's options into the proofs that it shows and demands. Node's TLS is loaded only when it is used. */
-import { decodeFile } from "../../base/encoding.js";
+import { decodeFile, zeroBytesNote } from "../../base/encoding.js";
 import { pemProblem } from "../../base/pem.js";
 import type { Security } from "../../grpc/tls/client.js";
 import { parseSecrets } from "../../grpc/tls/secret.js";
@@ -83,9 +83,8 @@ function byCertificate(options: TlsOptions): Security {
   if ((cert === undefined) !== (key === undefined)) {
     throw unusable(`tls.${cert === undefined ? "key" : "cert"} is given alone; expected a certificate with its key`);
   }
-  const ofCa = ca === undefined ? undefined : pemProblem(ca, "certificate");
-  if (ofCa !== undefined) {
-    throw unusable(ofCa.replace(/^it/, "tls.ca"));
+  if (ca !== undefined && pemProblem(ca, "certificate") !== undefined) {
+    throw unusable(`tls.ca holds no certificate in PEM form${zeroBytesNote(ca)}`);
   }
   try {
     process.getBuiltinModule("node:tls").createSecureContext({ ca, cert, key });

@@ -170,6 +170,7 @@ const READERS: Readonly<Record<string, Reader>> = {
     text: `# é\n${identity}\n`,
     read: async (path) => Buffer.from(await (await decryptWith([path]))(encrypted)).toString(),
     expected: "plain",
+    tolerates: "latin1",
   },
   contexts: {
     text: '{\n"current": "é",\n"contexts": {}\n}\n',

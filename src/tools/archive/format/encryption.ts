@@ -6,7 +6,7 @@
 import { setImmediate } from "node:timers/promises";
 import { messageOf } from "../../../client/checks.js";
 import { badArgument, CliError, EXIT, reasonOf } from "../../../terminal/errors.js";
-import { decodeText } from "../../../terminal/input/decode.js";
+import { decodeFile, zeroBytesNote } from "../../../base/encoding.js";
 import { readInput } from "../../../terminal/input/file.js";
 
 /** Gives an age file. */
@@ -90,7 +90,7 @@ async function readKeys(path: string): Promise<readonly string[]> {
   } catch (error) {
     throw badArgument(`cannot read the identity file ${path}: ${reasonOf(error)}`, "--identity with the file that age-keygen wrote");
   }
-  const text = decodeText(bytes, path);
+  const text = decodeFile(bytes, { isLenient: true });
   const keys = text.replace(/#.*/g, "").match(PRIVATE_KEY);
   if (keys !== null) {
     return keys;
@@ -98,5 +98,5 @@ async function readKeys(path: string): Promise<readonly string[]> {
   if (/^\s*(age-encryption\.org|-----BEGIN AGE ENCRYPTED)/.test(text)) {
     throw badArgument(`the identity file ${path} is itself encrypted`, "--identity <(age --decrypt FILE)");
   }
-  throw badArgument(`${path} holds no private key of age (AGE-SECRET-KEY-...)`, "--identity with the file that age-keygen wrote");
+  throw badArgument(`${path} holds no private key of age (AGE-SECRET-KEY-...)${zeroBytesNote(text)}`, "--identity with the file that age-keygen wrote");
 }
