@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ambiguityNote, formatBytes, formatDuration, millisText, parseBytes, parseDuration } from "./quantities.js";
-import { fc } from "./testing/fast-check.js";
 import { nearest } from "./suggest.js";
+import { fc } from "./testing/fast-check.js";
 
 test("durations", () => {
   const table: ReadonlyArray<readonly [text: string, ms: number | undefined]> = [
@@ -39,7 +39,14 @@ test("durations", () => {
 });
 
 test("a duration with two meanings is refused with the cause", () => {
-  const table = { "1M": /minutes or months/, "1h 30M": /minutes or months/, "1,5h": /comma/, "1,500 ms": /comma/, "2 months": /differ in length/, "1y": /differ in length/ };
+  const table = {
+    "1M": /minutes or months/,
+    "1h 30M": /minutes or months/,
+    "1,5h": /comma/,
+    "1,500 ms": /comma/,
+    "2 months": /differ in length/,
+    "1y": /differ in length/,
+  };
   for (const [text, cause] of Object.entries(table)) {
     assert.equal(parseDuration(text, { bareIsMs: true }), undefined, text);
     assert.match(ambiguityNote(text), cause);
