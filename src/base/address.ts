@@ -6,6 +6,8 @@
 import { BETWEEN_ADDRESSES, withoutLogin } from "./passwords.js";
 import { utf8Encode } from "./utf8.js";
 
+declare const URL: { new (text: string): { readonly hostname: string }; canParse(text: string): boolean };
+
 /** An address that was understood. */
 export type Address = {
   /** As written, IPv6 without its brackets, lower case. `0.0.0.0` where none was written. For a Unix socket, `unix://` and its path. */
@@ -229,46 +231,23 @@ function hostProblem(host: string): string | undefined {
   return undefined;
 }
 
+/** `URL` also takes spellings such as `127.1` and `010.0.0.1`, which programs read differently. It then gives another text. */
 function isIpv4(text: string): boolean {
-  const parts = text.split(".");
-  return parts.length === 4 && parts.every((part) => /^(0|[1-9][0-9]{0,2})$/.test(part) && Number(part) <= 255);
+  return /^[0-9.]+$/.test(text) && hostInUrl(text) === text && text.split(".").every(Boolean);
 }
 
-/** Groups of hex digits with at most one `::`; a trailing IPv4 part counts as two groups, a zone is not taken. */
+/** A zone is not taken. */
 function isIpv6(text: string): boolean {
-  const halves = text.split("::");
-  if (halves.length > 2) {
-    return false;
-  }
-  let groups = 0;
-  for (const [index, half] of halves.entries()) {
-    const parts = half === "" ? [] : half.split(":");
-    for (const [at, part] of parts.entries()) {
-      const isLast = index === halves.length - 1 && at === parts.length - 1;
-      if (isLast && part.includes(".")) {
-        groups += isIpv4(part) ? 2 : Number.POSITIVE_INFINITY;
-      } else {
-        groups += /^[0-9a-f]{1,4}$/.test(part) ? 1 : Number.POSITIVE_INFINITY;
-      }
-    }
-  }
-  return halves.length === 2 ? groups <= 7 : groups === 8;
+  return /^[0-9a-f:.]+$/.test(text) && hostInUrl(`[${text}]`) !== undefined;
 }
 
 /** One text for all spellings of an IPv6 address. Other hosts stay as they are. */
 function plainHost(host: string): string {
-  if (!host.includes(":") || !isIpv6(host)) {
-    return host;
-  }
-  const hex = host.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, a, b, c, d) =>
-    [256 * Number(a) + Number(b), 256 * Number(c) + Number(d)].map((group) => group.toString(16)).join(":"),
-  );
-  const [head = [], tail = []] = hex.split("::").map((half) => half.split(":").filter((group) => group !== ""));
-  const groups = [...head, ...new Array<string>(8 - head.length - tail.length).fill("0"), ...tail];
-  return groups
-    .map((group) => group.replace(/^0+(?=.)/, ""))
-    .join(":")
-    .replace(/(^|:)0(:0)+(:|$)/, "::");
+  return (host.includes(":") ? hostInUrl(`[${host}]`)?.slice(1, -1) : undefined) ?? host;
+}
+
+function hostInUrl(host: string): string | undefined {
+  return URL.canParse(`http://${host}`) ? new URL(`http://${host}`).hostname : undefined;
 }
 
 function canonicalHost(host: string): string {
