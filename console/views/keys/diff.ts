@@ -2,6 +2,7 @@
  * How two texts differ, line by line. The work and the answer are bounded, since values may have a megabyte: what differs in very many places is
  * shown as replaced, long stretches of equal lines are left out, and long lines are cut around the difference.
  */
+import { diffArrays } from "diff";
 
 export type DiffLine = {
   readonly kind: "same" | "added" | "removed" | "skipped";
@@ -11,8 +12,8 @@ export type DiffLine = {
 
 /** Equal lines shown beside a difference. */
 const CONTEXT = 3;
-/** Limit on the product of both line counts, after removing the common start and end. Above it, common lines are not searched for. */
-const PAIRS_MAX = 1_000_000;
+/** With more added and removed lines than this, only the common start and end count as equal. The work grows with its square. */
+const EDITS_MAX = 1000;
 /** Lines of one difference that are shown. */
 const STRETCH_MAX = 200;
 const LINE_CHARACTERS_MAX = 400;
@@ -44,33 +45,14 @@ function linesOf(text: string): readonly string[] {
   return text === "" ? [] : text.split("\n");
 }
 
-/** The longest common subsequence, by the table of its lengths. */
-function middle(a: readonly string[], b: readonly string[]): readonly DiffLine[] {
-  const width = b.length + 1;
-  if (a.length * b.length > PAIRS_MAX) {
-    return [...a.map((text) => ({ kind: "removed", text }) as const), ...b.map((text) => ({ kind: "added", text }) as const)];
-  }
-  const common = new Uint32Array((a.length + 1) * width);
-  const at = (i: number, j: number): number => common[i * width + j] as number;
-  for (let i = a.length - 1; i >= 0; i--) {
-    for (let j = b.length - 1; j >= 0; j--) {
-      common[i * width + j] = a[i] === b[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
-    }
-  }
-  const lines: DiffLine[] = [];
-  let [i, j] = [0, 0];
-  while (i < a.length || j < b.length) {
-    if (i < a.length && j < b.length && a[i] === b[j]) {
-      lines.push({ kind: "same", text: a[i] as string });
-      i++;
-      j++;
-    } else if (i < a.length && (j === b.length || at(i + 1, j) >= at(i, j + 1))) {
-      lines.push({ kind: "removed", text: a[i++] as string });
-    } else {
-      lines.push({ kind: "added", text: b[j++] as string });
-    }
-  }
-  return lines;
+function middle(a: string[], b: string[]): readonly DiffLine[] {
+  const changes = diffArrays(a, b, { maxEditLength: EDITS_MAX }) ?? [
+    { value: a, removed: true, added: false },
+    { value: b, removed: false, added: true },
+  ];
+  return changes.flatMap(({ value, added, removed }) =>
+    value.map((text): DiffLine => ({ kind: added ? "added" : removed ? "removed" : "same", text })),
+  );
 }
 
 /** Leaves out what says nothing new: all but CONTEXT equal lines beside a difference, and the end of very long differences. */
