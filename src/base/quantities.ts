@@ -119,3 +119,8 @@ export function timeText(micros: number): string {
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
+
+/** `a, b and c`. `Intl.ListFormat` would cost each process that prints a list 15 ms and 6 MB. */
+export function joined(words: readonly string[], word: "and" | "or" = "and"): string {
+  return words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} ${word} ${words.at(-1)}`;
+}

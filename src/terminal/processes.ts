@@ -84,7 +84,7 @@ async function run(command: Command, variables: Environment, { passedOn, hasSess
       stop && (isFirst || received.size > 0) && !received.has("SIGKILL") && family?.isAlive();
       isFirst = false
     ) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      await process.getBuiltinModule("node:timers/promises").setTimeout(POLL_MS);
     }
     return { status, received };
   } finally {

@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from "../../base/assert.js";
+import { joined } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { type Diagnosis, diagnose, isConnecting, obstacleAt, straysOf, strayText, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText, laxAccess } from "./differences.js";
@@ -281,8 +282,4 @@ function listed(rows: readonly ServerRow[], word: "and" | "or"): string {
     ),
     word,
   );
-}
-
-function joined(words: readonly string[], word: "and" | "or"): string {
-  return words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} ${word} ${words.at(-1)}`;
 }

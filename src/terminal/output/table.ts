@@ -7,14 +7,14 @@ export type Paint = (text: string, style: "bold" | "green" | "yellow" | "red" | 
 
 type Rows = ReadonlyArray<readonly string[]>;
 
-const STYLES = { bold: 1, green: 32, yellow: 33, red: 31, dim: 2 } as const;
 /** The sequences that `painter` writes. */
 export const MARKS = new RegExp(`(${String.fromCharCode(27)}\\[[0-9]+m)`, "g");
 
 /** A painter for `stream`: colour only on a terminal, and not where NO_COLOR is set (no-color.org). */
 export function painter(stream: { readonly isTTY?: boolean }, environment: Environment): Paint {
   const isOn = stream.isTTY === true && variable(environment, "NO_COLOR") === undefined && variable(environment, "TERM") !== "dumb";
-  return (text, style) => (isOn && text !== "" ? `\u001b[${STYLES[style]}m${text}\u001b[0m` : text);
+  return (text, style) =>
+    isOn && text !== "" ? process.getBuiltinModule("node:util").styleText(style, text, { validateStream: false }) : text;
 }
 
 /** Rows under their headings, columns two spaces apart, each line ending in a newline. `right` names columns of numbers by index. */

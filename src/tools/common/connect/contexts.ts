@@ -69,7 +69,7 @@ async function takeLock(lock: string, signal: AbortSignal): Promise<void> {
         throw error;
       }
     }
-    await new Promise((resolve) => setTimeout(resolve, LOCK_POLL_MS));
+    await process.getBuiltinModule("node:timers/promises").setTimeout(LOCK_POLL_MS);
   }
   throw refusal("another command is changing the contexts, or was killed while it did", `rmdir ${shellWord(lock)}\nif none runs`);
 }

@@ -3,8 +3,8 @@
  * certificates or the user of the current context for servers that were named elsewhere.
  */
 
-import { parseDuration } from "../../../base/quantities.js";
 import { asksForTls, parseAddress, splitAddresses } from "../../../base/address.js";
+import { parseDuration } from "../../../base/quantities.js";
 import type { TlsOptions } from "../../../client/api.js";
 import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SILENCE_MS_MIN } from "../../../client/calls/settings.js";
 import type { StoreError } from "../../../client/error.js";

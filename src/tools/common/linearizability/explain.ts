@@ -1,5 +1,6 @@
 /** Explains a contradiction in a sentence. It must say nothing that the history does not show. */
 
+import { joined } from "../../../base/quantities.js";
 import { cutAt } from "./contradiction.js";
 import type { Operation } from "./operation.js";
 import { DEFAULT_LIMITS, searchKey } from "./search.js";
@@ -131,5 +132,5 @@ function conclusion(met: string | null | undefined, accused: Operation, { others
 }
 
 function list(parts: readonly string[]): string {
-  return parts.length <= 1 ? (parts[0] ?? "nothing else happened") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}`;
+  return joined(parts) || "nothing else happened";
 }

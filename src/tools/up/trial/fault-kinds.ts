@@ -2,6 +2,7 @@
  * The faults that users can cause from the prompt of `synod up` and from the web page. Each has a condition, an action, a description and
  * an equivalent shell command.
  */
+import { joined } from "../../../base/quantities.js";
 import type { Cluster } from "../cluster.js";
 import { SLOW_DISK_MS } from "../faults.js";
 
@@ -103,6 +104,5 @@ export function isFaultKind(kind: string): kind is FaultKind {
 
 /** `server 1`, `servers 1 and 2`, `servers 1, 3 and 4`. */
 export function serversText(numbers: readonly number[]): string {
-  const last = numbers.at(-1);
-  return numbers.length < 2 ? `server ${last}` : `servers ${numbers.slice(0, -1).join(", ")} and ${last}`;
+  return `${numbers.length < 2 ? "server" : "servers"} ${joined(numbers.map(String))}`;
 }
