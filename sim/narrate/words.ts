@@ -8,43 +8,22 @@ import type { Input, Operation } from "../../src/tools/common/linearizability/op
 import { FIRST_PORT } from "../scenario/addresses.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Slowness } from "../scenario/scenario.js";
+import { describeTime, nameServer } from "./page-words.js";
 import { describePayload, shorten } from "./payload.js";
-import type { Recording } from "./recording.js";
+
+export { describeOmission, describeTime, nameServer } from "./page-words.js";
 
 /** A window of this many milliseconds has no end. */
 const FOREVER_MS = 1e8;
-
-/** `12.043`: seconds and milliseconds. */
-export function describeTime(micros: number): string {
-  const ms = Math.floor(micros / 1000);
-  return `${Math.floor(ms / 1000)}.${String(ms % 1000).padStart(3, "0")}`;
-}
 
 /** `12.043117`: seconds and microseconds. */
 export function seconds(micros: number): string {
   return `${Math.floor(micros / 1_000_000)}.${String(micros % 1_000_000).padStart(6, "0")}`;
 }
 
-/** `n1` for server 0. */
-export function nameServer(server: number): string {
-  return `n${server + 1}`;
-}
-
 /** `n1 n3` for servers 0 and 2. */
 export function nameServers(servers: readonly number[]): string {
   return servers.map(nameServer).join(" ");
-}
-
-/** What a page leaves out of a long run; empty if it has all. */
-export function describeOmission({ steps, total, whole }: Recording): string {
-  const rest = "only faults, elections, starts, ends and notes";
-  const kept =
-    whole === null
-      ? `${rest}, as the run ends before --from`
-      : `all from ${describeTime(whole.from)} to ${describeTime(whole.last)} s, and of the rest ${rest}`;
-  return steps.length === total
-    ? ""
-    : `The run has ${total} steps, and this page ${steps.length}. It has ${kept}. To see another time in full, use --from SECONDS.`;
 }
 
 /** The number of the server at `address`. */

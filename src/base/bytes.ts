@@ -3,39 +3,16 @@
  * (log records, snapshots, peer messages). The reader never reads past its end and never trusts a length.
  */
 import { assert } from "./assert.js";
-import { uncleared } from "./native.js";
+import { encodedAs, uncleared } from "./native.js";
 import { utf8Decode, utf8Encode } from "./utf8.js";
+
+export { compareBytes, equalBytes } from "./compare-bytes.js";
 
 export const EMPTY_BYTES = new Uint8Array(0);
 
 /** Thrown by `ByteReader` on bytes that are not what the format says; the caller knows the file or peer they came from. */
 export class MalformedBytes extends Error {
   override readonly name = "MalformedBytes";
-}
-
-/** Negative, zero or positive as `a` sorts before, equal to or after `b`. Bytes are unsigned, and a prefix sorts first. */
-export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length);
-  for (let i = 0; i < length; i++) {
-    const difference = (a[i] as number) - (b[i] as number);
-    if (difference !== 0) {
-      return difference;
-    }
-  }
-  return a.length - b.length;
-}
-
-export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && compareBytes(a, b) === 0;
-}
-
-/** For secrets: its time does not tell where they differ. */
-export function equalInConstantTime(a: Uint8Array, b: Uint8Array): boolean {
-  let difference = a.length ^ b.length;
-  for (let at = 0; at < a.length; at++) {
-    difference |= (a[at] as number) ^ (b[at] ?? 0);
-  }
-  return difference === 0;
 }
 
 /** A new array with the bytes of all parts in order. */
@@ -53,26 +30,14 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return joined;
 }
 
-/** Arguments of one call, which lie on the stack. A string that grows by single characters would take 32 bytes for each. */
-const ARGUMENTS_MAX = 4096;
-
 /** A string with one code unit for each byte. Unlike an array, it can be the key of a Map, and is one small object for the collector. */
 export function byteString(bytes: Uint8Array): string {
-  let text = "";
-  for (let from = 0; from < bytes.length; from += ARGUMENTS_MAX) {
-    const piece = bytes.length > ARGUMENTS_MAX ? bytes.subarray(from, from + ARGUMENTS_MAX) : bytes;
-    text += String.fromCharCode.apply(null, piece as unknown as number[]);
-  }
-  return text;
+  return encodedAs("latin1", bytes);
 }
 
 /** Lower-case hexadecimal, two digits a byte. */
 export function toHex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) {
-    text += byte.toString(16).padStart(2, "0");
-  }
-  return text;
+  return encodedAs("hex", bytes);
 }
 
 const TWO_32 = 0x1_0000_0000;

@@ -1,21 +1,26 @@
 /**
  * Work that Node does in machine code, several times as fast as JavaScript. The results do not depend on the runtime, so pure layers may
- * use it. This is the one file below the I/O line that looks for Node. In a browser, all but the two checksums works too.
+ * use it. The web page must not import it, or bytes.ts.
  */
-import { present } from "./assert.js";
-import { utf8Decode } from "./utf8.js";
 
-declare const Buffer: { allocUnsafeSlow(length: number): Uint8Array } | undefined;
+type Encoding = "base64" | "base64url" | "hex" | "latin1";
+declare const Buffer: {
+  allocUnsafeSlow(length: number): Uint8Array;
+  from(bytes: Uint8Array): Uint8Array;
+  from(memory: ArrayBufferLike, from: number, length: number): { toString(encoding: Encoding): string };
+};
 type Builtins = {
   readonly "node:v8": { setFlagsFromString(flags: string): void };
   readonly "node:vm": { runInNewContext(code: "gc"): () => void };
   readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
   readonly "node:zlib": { readonly crc32: (bytes: Uint8Array) => number };
-  readonly "node:crypto": { createHash(name: "sha256"): Digest; randomFill(bytes: Uint8Array, done: () => void): void };
+  readonly "node:crypto": {
+    createHash(name: "sha256"): Digest;
+    timingSafeEqual(a: Uint8Array, b: Uint8Array): boolean;
+    randomFill(bytes: Uint8Array, done: () => void): void;
+  };
 };
-declare const process: { getBuiltinModule?<Name extends keyof Builtins>(name: Name): Builtins[Name] } | undefined;
-
-const host = typeof process === "undefined" ? undefined : process;
+declare const process: { getBuiltinModule<Name extends keyof Builtins>(name: Name): Builtins[Name] };
 
 type Digest = { update(bytes: Uint8Array): unknown; digest(): Uint8Array };
 
@@ -24,7 +29,7 @@ const CLEARED_MAX = 4096;
 
 /** A new array of `length` uninitialised bytes, for a caller that writes all of them before anybody reads one. */
 export function uncleared(length: number): Uint8Array {
-  if (length <= CLEARED_MAX || typeof Buffer === "undefined") {
+  if (length <= CLEARED_MAX) {
     return new Uint8Array(length);
   }
   return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
@@ -40,11 +45,11 @@ export function returnable(length: number): Uint8Array {
 
 /**
  * Makes an array of `length` arbitrary bytes that another thread has written: the first write to new memory costs several times as much as
- * a later one. `done` is never called without Node.
+ * a later one.
  */
 export function touchElsewhere(length: number, done: (bytes: Uint8Array) => void): void {
   const bytes = uncleared(length);
-  host?.getBuiltinModule?.("node:crypto").randomFill(bytes, () => done(bytes));
+  process.getBuiltinModule("node:crypto").randomFill(bytes, () => done(bytes));
 }
 
 /** V8 begins an incremental collection when arrays have grown by 64 MiB since the last one. */
@@ -62,26 +67,33 @@ let gc: (() => void) | undefined;
 
 /** Collects all garbage now, in one pause. */
 export function collectGarbage(): void {
-  if (gc === undefined && host?.getBuiltinModule !== undefined) {
-    const { setFlagsFromString } = host.getBuiltinModule("node:v8");
+  if (gc === undefined) {
+    const { setFlagsFromString } = process.getBuiltinModule("node:v8");
     setFlagsFromString("--expose-gc");
-    gc = host.getBuiltinModule("node:vm").runInNewContext("gc");
+    gc = process.getBuiltinModule("node:vm").runInNewContext("gc");
     setFlagsFromString("--no-expose-gc");
   }
-  gc?.();
+  gc();
 }
 
-export const isUtf8: (bytes: Uint8Array) => boolean =
-  host?.getBuiltinModule?.("node:buffer").isUtf8 ?? ((bytes) => utf8Decode(bytes) !== undefined);
+export const isUtf8: (bytes: Uint8Array) => boolean = process.getBuiltinModule("node:buffer").isUtf8;
 
 /**
  * The CRC-32 of zlib, as an unsigned number: the checksum of what may be large. It detects damage and is not an identity: see hash64. Short
  * headers have CRC-32C.
  */
-export const crc32: (bytes: Uint8Array) => number =
-  host?.getBuiltinModule?.("node:zlib").crc32 ?? (() => present<number>(undefined, "CRC-32 is there"));
+export const crc32: (bytes: Uint8Array) => number = process.getBuiltinModule("node:zlib").crc32;
 
 /** The checksum of etcd's snapshots. */
 export function sha256(): Digest {
-  return present(process?.getBuiltinModule?.("node:crypto"), "SHA-256 is there").createHash("sha256");
+  return process.getBuiltinModule("node:crypto").createHash("sha256");
+}
+
+export function encodedAs(encoding: Encoding, bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding);
+}
+
+/** For secrets: its time does not tell where they differ. It passes copies, since Node would move a small array out of the heap for good. */
+export function equalInConstantTime(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && process.getBuiltinModule("node:crypto").timingSafeEqual(Buffer.from(a), Buffer.from(b));
 }

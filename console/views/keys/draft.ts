@@ -4,7 +4,7 @@
  */
 
 import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { equalBytes } from "../../../src/base/bytes.js";
+import { equalBytes } from "../../../src/base/compare-bytes.js";
 import type { Members } from "../../members/members.js";
 import { bytesOf, type KeyName } from "../../parts/key-name.js";
 import type { Version } from "./key-log.js";

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { countText } from "../../../console/parts/format.js";
 import { useShortcuts } from "../../../console/shell/shortcuts.js";
-import { describeTime } from "../../narrate/words.js";
+import { describeTime } from "../../narrate/page-words.js";
 import { beginsNote, type Film } from "./film.js";
 
 /** The present step, as a position in the film's steps. */

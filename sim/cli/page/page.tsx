@@ -6,7 +6,7 @@ import { ServerGlyph } from "../../../console/parts/server-glyph.js";
 import { Keys } from "../../../console/views/cluster/trace/legend.js";
 import { SpaceTime } from "../../../console/views/cluster/trace/space-time.js";
 import type { Recording } from "../../narrate/recording.js";
-import { describeOmission, describeTime, nameServer } from "../../narrate/words.js";
+import { describeOmission, describeTime, nameServer } from "../../narrate/page-words.js";
 import { type Cursor, Jumps, Stepper, Timeline } from "./controls.js";
 import { beginsNote, type Film, frameAt, sceneAt } from "./film.js";
 import { Glossary } from "./glossary.js";

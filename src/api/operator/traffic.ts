@@ -3,7 +3,6 @@
  * such a server is named.
  */
 
-import { byteString } from "../../base/bytes.js";
 import type { TrafficCounts, TrafficResponse } from "../gen/clients_pb.js";
 
 const FIELDS = ["writes", "reads", "otherCalls", "refused", "bytesIn", "bytesOut"] as const;
@@ -70,7 +69,7 @@ export function sumOf(tables: readonly RateTable[], order: Order = "load", rowsM
   const sums = new Map<string, RateRow>();
   // The heaviest first: the sum keeps its connection.
   for (const row of tables.flatMap(({ rows }) => rows).sort(by("load"))) {
-    const id = `${row.isUser} ${byteString(row.name)}`;
+    const id = `${row.isUser} ${row.name.join()}`;
     const sum = sums.get(id) ?? { ...row, ...noRates(), waiting: 0 };
     add(sum, row).waiting += row.waiting;
     sums.set(id, sum);

@@ -4,7 +4,8 @@
  * is here now. The secret is random and replicated: knowing a number must never be enough to write, or to hear replies, as its client.
  */
 
-import { equalInConstantTime } from "../../base/bytes.js";
+import { equalBytes } from "../../base/bytes.js";
+import { equalInConstantTime } from "../../base/native.js";
 import { FIRST_USER } from "../../core/kv/auth/model.js";
 import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.js";
 import { type SessionId, sessionId } from "../../core/kv/model.js";
@@ -51,7 +52,7 @@ export class SessionTokens {
     if (!this.refresh()) {
       return "homeless";
     }
-    if (!equalInConstantTime(this.mark, token.subarray(0, MARK_BYTES))) {
+    if (!equalBytes(this.mark, token.subarray(0, MARK_BYTES))) {
       return "foreign";
     }
     const view = new DataView(token.buffer, token.byteOffset + MARK_BYTES);

@@ -1,5 +1,6 @@
 /** The build refuses code that would behave differently in a bundle than in the unit tests. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -22,4 +23,10 @@ test("an exported variable must not change, nor one that is named as a constant"
     await assert.rejects(check(source), /must not change/, source);
   }
   await check("let count = 0; export const step = 1; export const add = (step) => { step *= 2; return (count += step); };");
+});
+
+test("the scripts for browsers need nothing of Node", () => {
+  for (const path of ["dist/console/main.js", "dist/simulator/page.js"]) {
+    assert.equal(/\bBuffer\.|getBuiltinModule/.exec(readFileSync(join(ROOT, path), "utf8"))?.[0], undefined, path);
+  }
 });

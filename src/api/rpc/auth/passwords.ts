@@ -4,7 +4,7 @@
  */
 
 import { toBase64 } from "../../../base/base64.js";
-import { equalInConstantTime } from "../../../base/bytes.js";
+import { equalInConstantTime } from "../../../base/native.js";
 import { utf8Encode } from "../../../base/utf8.js";
 import type { Clock } from "../../../core/ports/clock.js";
 import type { Crypto } from "../../../core/ports/crypto.js";

@@ -5,7 +5,7 @@
 
 import { present } from "../../../base/assert.js";
 import { fromBase64, toBase64Url } from "../../../base/base64.js";
-import { equalInConstantTime } from "../../../base/bytes.js";
+import { equalInConstantTime } from "../../../base/native.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 import type { Clock } from "../../../core/ports/clock.js";
 import type { Claims, Crypto, TokenSigner } from "../../../core/ports/crypto.js";
