@@ -80,6 +80,7 @@ test("a text with two meanings, or none, is refused with the remedy", () => {
     [["03/04/2026 12:00", "3.4.2026"], /the year first/],
     [["23:50"], /later today \| --at 'yesterday 23:50'/],
     [["10", "27120"], /not a number.*--rev/s],
+    [["1M ago"], /minutes or months/],
     [["99999 weeks ago"], /before 1970/],
     [
       ["", "ago", "1M ago", "1 month ago", "1h30 ago", "in 10m", "10m ago UTC", "monday", "12:00 13:00", "12:00 Europe/Paris"],

@@ -49,7 +49,7 @@ export function parseTime(text: string, where: string, nowMs = Date.now()): numb
     return agoMs <= nowMs ? Math.floor(nowMs - agoMs) : refuse(", which is before 1970");
   }
   if (span !== plain && ambiguityNote(span) !== "") {
-    refuse(ambiguityNote(span));
+    refuse(`${ambiguityNote(span)}; expected a time`);
   }
   const [, seconds, fraction = ""] = /^@?(\d{10})(?:\.(\d+)|)$/.exec(plain) ?? /^@?(\d{10})(\d{3})$/.exec(plain) ?? [];
   if (seconds !== undefined) {
