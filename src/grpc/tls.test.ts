@@ -332,7 +332,10 @@ test("the text of secrets: one a line, comments skipped; what is wrong is told w
   assert.deepEqual(secrets[0], secretOf(Buffer.from(digits, "hex")));
   assert.deepEqual(secrets[0], secrets[1]);
   for (const wrong of ["x".repeat(31), "-----BEGIN ENCRYPTED PRIVATE KEY-----", `${digits}\0`, `${digits}\ufffd`]) {
-    assert.match(`${parseSecrets(wrong)}`, /^line 1 is not a secret( \(it has zero bytes.*\))?: .* 32 characters or more, as from `openssl rand -hex 32`$/);
+    assert.match(
+      `${parseSecrets(wrong)}`,
+      /^line 1 is not a secret( \(it has zero bytes.*\))?: .* 32 characters or more, as from `openssl rand -hex 32`$/,
+    );
   }
   // From `printf 'synod key\0TEXT' | sha256sum`: every release must derive the same key.
   assert.deepEqual(

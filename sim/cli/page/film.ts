@@ -4,8 +4,8 @@
  */
 import type { Arrow, Diagram, Disk, Mark, Period } from "../../../console/views/cluster/trace/picture.js";
 import type { Scale } from "../../../console/views/cluster/trace/scale.js";
-import type { Recording, Step } from "../../narrate/recording.js";
 import { describeTime } from "../../narrate/page-words.js";
+import type { Recording, Step } from "../../narrate/recording.js";
 
 /** Positions in `steps`. */
 export type Span = { readonly from: number; readonly end: number };

@@ -14,7 +14,6 @@ import { readConfigFile } from "../../main/settings/sources/files.js";
 import { readSources } from "../../main/settings/sources/read-sources.js";
 import { YAML_READERS } from "../../main/settings/sources/yaml.js";
 import { type Flags, textFlag, variable } from "../../terminal/flags.js";
-import { decodeText } from "../../terminal/input/decode.js";
 import { warn } from "../../terminal/output/print.js";
 
 export type StoreName = "etcd" | "Synod";
@@ -93,7 +92,7 @@ function sourcesOfEtcd(start: Start) {
   const values =
     path === undefined
       ? new Map([...etcdVariables(start.variables), ...etcdFlags(start.flags)])
-      : YAML_READERS.etcd(decodeText(readConfigFile(path, "--config-file"), path), path, warn);
+      : YAML_READERS.etcd(readConfigFile(path, "--config-file"), path, warn);
   const read = [...values].filter(
     ([name, { origin }]) =>
       ETCD_FLAGS.some((flag) => flag.name === name) &&

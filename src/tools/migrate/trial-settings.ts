@@ -13,7 +13,6 @@ import { variableOf } from "../../main/settings/sources/etcd/given.js";
 import { readConfigFile } from "../../main/settings/sources/files.js";
 import { refusal } from "../../terminal/errors.js";
 import { camelCase } from "../../terminal/flags.js";
-import { decodeText } from "../../terminal/input/decode.js";
 import { readInput } from "../../terminal/input/file.js";
 import type { Member } from "./member.js";
 import { etcdFileOf } from "./service.js";
@@ -147,7 +146,7 @@ function wordsOf(flags: Values): readonly string[] {
 
 /** etcd takes keys in any letter case. */
 function readFile(path: string): Values {
-  const text = decodeText(readConfigFile(path, "--config-file"), path);
+  const text = readConfigFile(path, "--config-file");
   const [document] = parseAllDocuments(text, YAML);
   const problem = document?.errors[0]?.message.split("\n")[0];
   if (problem !== undefined) {

@@ -2,7 +2,6 @@
 
 import { present } from "../../../base/assert.js";
 import { type Environment, type Flags, textFlag, variable } from "../../../terminal/flags.js";
-import { decodeText } from "../../../terminal/input/decode.js";
 import { readPath } from "../../../terminal/input/path.js";
 import { strayAt } from "../../../terminal/output/text.js";
 import { checkLayers, emptyError } from "../closing.js";
@@ -51,7 +50,7 @@ export function readSources(text: string | undefined, flags: Flags, environment:
   const fromVariables = fromEnvironment(environment);
   const warnings = new Set(fromVariables.warnings);
   const warn: Warn = (sentence) => void warnings.add(sentence);
-  const textAt = (path: string, where: string): string => decodeText(readConfigFile(readPath(path, where), where), path);
+  const textAt = (path: string, where: string): string => readConfigFile(readPath(path, where), where);
   const yaml = (): YamlReaders => present(readers, "a file of settings needs the YAML readers");
   const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromVariables.settings];
   const flag = textFlag(flags, "config");

@@ -4,9 +4,9 @@
  */
 
 import { setImmediate } from "node:timers/promises";
+import { decodeFile, zeroBytesNote } from "../../../base/encoding.js";
 import { messageOf } from "../../../client/checks.js";
 import { badArgument, CliError, EXIT, reasonOf } from "../../../terminal/errors.js";
-import { decodeFile, zeroBytesNote } from "../../../base/encoding.js";
 import { readInput } from "../../../terminal/input/file.js";
 
 /** Gives an age file. */
@@ -98,5 +98,8 @@ async function readKeys(path: string): Promise<readonly string[]> {
   if (/^\s*(age-encryption\.org|-----BEGIN AGE ENCRYPTED)/.test(text)) {
     throw badArgument(`the identity file ${path} is itself encrypted`, "--identity <(age --decrypt FILE)");
   }
-  throw badArgument(`${path} holds no private key of age (AGE-SECRET-KEY-...)${zeroBytesNote(text)}`, "--identity with the file that age-keygen wrote");
+  throw badArgument(
+    `${path} holds no private key of age (AGE-SECRET-KEY-...)${zeroBytesNote(text)}`,
+    "--identity with the file that age-keygen wrote",
+  );
 }
