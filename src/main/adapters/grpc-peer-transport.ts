@@ -61,7 +61,7 @@ export function grpcPeerTransport(options: GrpcPeerTransportOptions): PeerTransp
  * Whether the server at `peer` runs a release that does not know LEVEL_SERVING. It gets a stream without a message, which changes nothing
  * there. Every later release answers that with its run. False if nothing answers.
  */
-export function isBelowServingLevel(peer: string, security: Security): Promise<boolean> {
+export function isBelowServingLevel(peer: string, security: Security | undefined): Promise<boolean> {
   const nothing = (): void => {};
   const channel = connect({ ...splitAddress(peer), security }, { onConnected: nothing, onRefused: nothing, onClosed: nothing });
   return new Promise((resolve) => {

@@ -2,7 +2,7 @@
  * A release that does not know LEVEL_SERVING cannot run beside this one (PROTOCOL §4.10). So a server whose directory is below that level
  * asks the other members first, and leaves the directory as it is if one of them still runs such a release.
  */
-import { LEVEL_SERVING, releaseOf } from "../../base/levels.js";
+import { LEVEL_MIN, LEVEL_SERVING, releaseOf } from "../../base/levels.js";
 import { newestConfiguration } from "../../core/server/start/directory-checks.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import { SILENT_LOGGER } from "../../core/server/terms/logger.js";
@@ -22,7 +22,9 @@ export async function refuseOldMembers(config: ServerConfig, durable: Durable, l
   // The certificate for clients may be one that this start has yet to make.
   const credentials = new Credentials({ config: { ...config, clientCertificate: null }, random: new NodeRandom(), log: SILENT_LOGGER });
   // While a cluster changes between secret and certificates, a member may know only one of them.
-  const proofs = [credentials.securityAfter(0), credentials.securityAfter(1)];
+  const known = [credentials.securityAfter(0), credentials.securityAfter(1)];
+  // The first builds of 0.1.0 speak only plain text.
+  const proofs = level === LEVEL_MIN ? [...known, undefined] : known;
   const asked = [...others].flatMap((address) =>
     proofs.map(async (proof) => ((await isBelowServingLevel(address, proof)) ? [address] : [])),
   );
