@@ -3,7 +3,7 @@
  * never on this machine: the founders compare its fingerprint.
  */
 import type { Hash64 } from "../../base/hash64.js";
-import { LEVEL_MAX } from "../../base/levels.js";
+import { LEVEL_SERVING } from "../../base/levels.js";
 import { foundersConfiguration, jumpingFingerprint } from "../../paxos/membership/restored.js";
 import { type Address, slot } from "../../paxos/terms/ids.js";
 import type { KvStore } from "../kv/kv-store.js";
@@ -61,7 +61,7 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
   const jumps = !isChosen && !isFenced;
   // Also without a bump, so that even an empty store has a slot for its snapshot.
   for (const entry of firstEntries(store, bump)) {
-    applyEntries(store, [entry], [LEVEL_MAX]);
+    applyEntries(store, [entry], [LEVEL_SERVING]);
   }
   const state = { index: slot(store.appliedSlot), stateHash: store.stateHash() };
   const chain = restoredChain(state, store.revision, jumps);

@@ -4,7 +4,7 @@
  */
 import { present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
-import { LEVEL_MAX } from "../../base/levels.js";
+import { LEVEL_SERVING } from "../../base/levels.js";
 import { configurationBatch } from "../terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH, genesisConfiguration } from "../terms/configuration.js";
 import { type Address, type DiskId, SLOT_ZERO, slotAfter, UNASSIGNED } from "../terms/ids.js";
@@ -18,7 +18,10 @@ export const AFTER_SNAPSHOT = { epoch: FOUNDING_EPOCH + 1, prevEpoch: FOUNDING_E
 /** The entry of a founder whose list names only itself. Without a label, it stands for a restore that was given no list. */
 const ALONE = { label: { name: "", clientAddress: "" } };
 
-/** The configuration in a restored snapshot: the addresses of the founders, and the one disk that is known. No ballot is held under it. */
+/**
+ * The configuration in a restored snapshot: the addresses of the founders, and the one disk that is known. No ballot is held under it.
+ * The cluster's level is that of the Genesis that follows.
+ */
 export function foundersConfiguration(list: readonly Address[], own: Address, diskId: DiskId, isListed = false): Configuration {
   const first = genesisConfiguration(list.map((address) => ({ address, diskId })));
   const roster = first.roster.map((entry) =>
@@ -28,7 +31,7 @@ export function foundersConfiguration(list: readonly Address[], own: Address, di
     roster.find(({ address }) => address === own),
     "the founders include this server",
   );
-  return { ...first, roster, voters: [replica], tieBreak: replica, level: LEVEL_MAX };
+  return { ...first, roster, voters: [replica], tieBreak: replica, level: LEVEL_SERVING };
 }
 
 /** The fingerprint of a restored founder's state; undefined for an empty disk, and for a member's. */
