@@ -3,34 +3,10 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { methodOf } from "../../src/tools/common/admin-client.js";
 import { freePorts } from "../support/processes.js";
 import { buildOf, RELEASES } from "../support/release.js";
-import { type OldBuild, OldCluster, populate } from "./old-cluster.js";
-import { BURST, pack, type Written } from "./sample.js";
-
-const BURST_WRITERS = 4;
-const BURST_KEYS = 20;
-const { putPair } = KeyValueStore.method;
-
-/** Kills the servers while writes are under way, and returns the keys that were acknowledged. */
-async function killAmidWrites(cluster: OldCluster): Promise<readonly string[]> {
-  const acknowledged: string[] = [];
-  let killed: Promise<void> | undefined;
-  const write = async (writer: number): Promise<void> => {
-    for (let count = 0; killed === undefined; count++) {
-      const key = `${BURST}${writer}/${count}`;
-      await cluster.caller.writeOnce(methodOf(putPair), { key, value: key });
-      if (acknowledged.push(key) === BURST_KEYS) {
-        killed = cluster.end("SIGKILL");
-      }
-    }
-  };
-  await Promise.allSettled(Array.from({ length: BURST_WRITERS }, (_, writer) => write(writer)));
-  await (killed ?? assert.fail("the writes failed before the kill"));
-  return acknowledged;
-}
+import { endAmidWrites, type OldBuild, OldCluster, populate } from "./old-cluster.js";
+import { pack, type Written } from "./sample.js";
 
 async function writeAlone(build: OldBuild): Promise<Written> {
   const inFolder = (name: string): string => join(build.options.cwd, name);
@@ -48,13 +24,13 @@ async function writeAlone(build: OldBuild): Promise<Written> {
   await cluster.end("SIGTERM");
   cpSync(inFolder("killed"), inFolder("stopped"), { recursive: true, filter: (path) => !/\/lock\./.test(path) });
   await cluster.start(["killed"]);
-  return { ...written, burst: await killAmidWrites(cluster) };
+  return { ...written, burst: await endAmidWrites(cluster.caller, () => cluster.end("SIGKILL")) };
 }
 
 async function writeCluster(build: OldBuild): Promise<Written> {
   const cluster = new OldCluster(build, await freePorts(6));
   await cluster.start(["cluster-0", "cluster-1", "cluster-2"]);
-  return { ...(await populate(cluster)), burst: await killAmidWrites(cluster) };
+  return { ...(await populate(cluster)), burst: await endAmidWrites(cluster.caller, () => cluster.end("SIGKILL")) };
 }
 
 for (const commit of process.argv.slice(2)) {

@@ -3,19 +3,21 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Admin } from "../../src/api/gen/admin_pb.js";
 import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { LEVEL_MIN } from "../../src/base/levels.js";
 import { Caller } from "../../src/client/calls/caller.js";
 import { hasCode } from "../../src/client/checks.js";
 import { KV, Lease } from "../../src/client/wire/etcd.js";
 import { LEASE_TIMING } from "../../src/core/kv/leases/beats.js";
-import { rulesOf } from "../../src/core/kv/old-rules.js";
 import { methodOf } from "../../src/tools/common/admin-client.js";
 import { ending, runProgram, spawnProgram } from "../support/processes.js";
 import { textFormat } from "../support/server-process.js";
 import { until } from "../support/wait.js";
-import { addUsers, bytesOf, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.js";
+import { addUsers, BURST, bytesOf, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.js";
 
-const SNAPSHOT_SLOTS = 30;
+export const SNAPSHOT_SLOTS = 30;
+const LEVEL_WITH_USERS = 10;
+const LEVEL_WITH_BEATS = 11;
+const BURST_WRITERS = 4;
+const BURST_KEYS = 20;
 const LEASE_SECONDS = 86_400;
 const { putPair, deletePair, compareAndSet, registerSession } = KeyValueStore.method;
 /** Texts that formats and parsers tend to get wrong. */
@@ -83,7 +85,7 @@ export class OldCluster {
 export type OldBuild = { readonly program: string; readonly options: { readonly cwd: string; readonly env: Record<string, string> } };
 
 /** Writes a little of everything that the build has, before its first snapshot and after it. */
-export async function populate(cluster: OldCluster): Promise<Omit<Written, "burst">> {
+export async function populate(cluster: Pick<OldCluster, "caller" | "status" | "addresses">): Promise<Omit<Written, "burst">> {
   const { caller } = cluster;
   const writes: Write[] = [];
   const leases: Array<Written["leases"][number]> = [];
@@ -114,7 +116,8 @@ export async function populate(cluster: OldCluster): Promise<Omit<Written, "burs
     value: SESSION_WRITE.value,
   });
   await round("early");
-  const { hasUsers, hasBeats } = rulesOf((await cluster.status()).level || LEVEL_MIN);
+  const { level } = await cluster.status();
+  const [hasUsers, hasBeats] = [level >= LEVEL_WITH_USERS, level >= LEVEL_WITH_BEATS];
   if (hasUsers) {
     await addUsers(caller.endpoint);
   }
@@ -135,6 +138,24 @@ export async function populate(cluster: OldCluster): Promise<Omit<Written, "burs
   const address = cluster.addresses[0] ?? "";
   const oldest = compacted ? revisionFirst : (writes[0]?.revision ?? 0);
   return { address, writes, leases, revisionFirst: oldest, session: textOf(session), hasUsers, hasBeats };
+}
+
+/** Lets `end` stop the servers while writes are under way, and returns the keys that were acknowledged. */
+export async function endAmidWrites(caller: Caller, end: () => Promise<unknown>): Promise<readonly string[]> {
+  const acknowledged: string[] = [];
+  let ended: Promise<unknown> | undefined;
+  const write = async (writer: number): Promise<void> => {
+    for (let count = 0; ended === undefined; count++) {
+      const key = `${BURST}${writer}/${count}`;
+      await caller.writeOnce(methodOf(putPair), { key, value: key });
+      if (acknowledged.push(key) === BURST_KEYS) {
+        ended = end();
+      }
+    }
+  };
+  await Promise.allSettled(Array.from({ length: BURST_WRITERS }, (_, writer) => write(writer)));
+  await (ended ?? assert.fail("the writes failed before the servers were ended"));
+  return acknowledged;
 }
 
 function unlessUnsupported<T>(call: Promise<T>): Promise<T | undefined> {

@@ -7,45 +7,31 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
+import { Admin } from "../../src/api/gen/admin_pb.js";
+import { LEVEL_MAX } from "../../src/base/levels.js";
 import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
 import { Caller } from "../../src/client/calls/caller.js";
-import { KV, Lease } from "../../src/client/wire/etcd.js";
-import { LEASE_TIMING } from "../../src/core/kv/leases/beats.js";
+import { KV } from "../../src/client/wire/etcd.js";
 import { startServer } from "../../src/main/embedded/index.js";
 import type { ServerOptions } from "../../src/main/embedded/types.js";
 import { methodOf } from "../../src/tools/common/admin-client.js";
 import { freePorts, synod } from "../support/processes.js";
 import { RELEASES } from "../support/release.js";
 import {
-  BURST,
   bytesOf,
   checkUsers,
   type ReadPair as Pair,
   pairsAt,
-  SESSION_WRITE,
   SMALL,
   sampledCommits,
   TORN_SAMPLE,
-  textOf,
   unpack,
   unpackFile,
   type Written,
 } from "./sample.js";
+import { checkContents, checkSession, expectedAt } from "./written.js";
 
-/** Older sessions have no secret, and so end at the upgrade. */
-const FORMAT_OF_LASTING_SESSIONS = 5;
 const [port] = await freePorts(1);
-
-/** The store as of `revision`, by the rules of etcd. */
-function expectedAt({ writes }: Written, revision = Number.POSITIVE_INFINITY): readonly Pair[] {
-  const pairs = new Map<string, Pair>();
-  for (const { key, value, lease = "0", revision: modRevision } of writes.filter((write) => write.revision <= revision)) {
-    const { createRevision = modRevision, version = 0 } = pairs.get(key) ?? {};
-    value === undefined ? pairs.delete(key) : pairs.set(key, { key, value, lease, createRevision, modRevision, version: version + 1 });
-  }
-  return [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-}
 
 async function withServer<T>(options: ServerOptions, body: (caller: Caller) => Promise<T>): Promise<T> {
   const server = await startServer({ ...SMALL, ...options });
@@ -58,45 +44,19 @@ async function withServer<T>(options: ServerOptions, body: (caller: Caller) => P
   }
 }
 
-async function checkContents(caller: Caller, written: Written): Promise<void> {
-  const pairs = await pairsAt(caller);
-  const burst = pairs.filter(({ key }) => key.startsWith(BURST));
-  assert.deepEqual(
-    pairs.filter((pair) => !burst.includes(pair)),
-    expectedAt(written),
-  );
-  assert.ok(burst.every(({ key, value }) => key === value));
-  assert.deepEqual(
-    written.burst.filter((key) => !burst.some((pair) => pair.key === key)),
-    [],
-  );
-  for (const { revision } of written.writes.filter((write) => write.revision >= written.revisionFirst)) {
-    assert.deepEqual(await pairsAt(caller, revision), expectedAt(written, revision), `revision ${revision}`);
-  }
-  assert.equal((await caller.read(Lease.leases, {})).leases.length, written.leases.length);
-  for (const { id, ttl } of written.leases) {
-    const { grantedTtl, ttl: left, keys } = await caller.read(Lease.timeToLive, { id: BigInt(id), keys: true });
-    const expected = expectedAt(written).flatMap(({ key, lease }) => (lease === id ? key : []));
-    assert.deepEqual({ grantedTtl, keys: keys.map(textOf).sort() }, { grantedTtl: ttl, keys: expected });
-    if (written.hasBeats === true && id === written.leases[0]?.id) {
-      assert.ok(left <= ttl - 2 * LEASE_TIMING.beatSeconds, `the lease has lost its age: ${left} of ${ttl} s`);
-    }
-  }
-}
-
 /** The directory knows its server by the address of that day, which is now only advertised. `format` asks for the session too. */
 async function checkDirectory(dataDir: string, written: Written, format?: number): Promise<void> {
   const options = { dataDir, myPaxos: written.address, paxosListen: [`127.0.0.1:${port}`] };
   const before = await withServer(options, async (caller) => {
     await checkContents(caller, written);
     if (format !== undefined) {
-      const again = caller.writeOnce(methodOf(KeyValueStore.method.compareAndSet), { ...SESSION_WRITE, session: bytesOf(written.session) });
-      format >= FORMAT_OF_LASTING_SESSIONS ? assert.ok((await again).swapped) : await assert.rejects(again, { code: "session-expired" });
+      await checkSession(caller, written, format);
     }
     if (written.hasUsers === true) {
       await checkUsers(caller.endpoint);
     }
     await caller.write(KV.put, { key: bytesOf("~new"), value: bytesOf("today") });
+    assert.equal((await caller.read(methodOf(Admin.method.status), {})).level, LEVEL_MAX);
     return await pairsAt(caller);
   });
   assert.equal(before.at(-1)?.value, "today");

@@ -1,20 +1,17 @@
 // Only in a full run.
-/**
- * Users through upgrades. From 0.1.0 they are refused before the upgrade is finished, and then kept through restore and recovery.
- * Beside 0.2.0 they work throughout.
- */
+/** Users through upgrades. A cluster of 0.1.0 gets them, and keeps them through restore and recovery. Logins outlast an upgrade. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { LEVEL_MAX } from "../../../src/base/levels.js";
 import { withCluster } from "../../support/cluster.js";
 import { freePorts, SECRET, startSynod, synod } from "../../support/processes.js";
 import { buildOf, RELEASES } from "../../support/release.js";
 import { until } from "../../support/wait.js";
 
 const release = await buildOf(RELEASES[1]);
-const withUsers = await buildOf(RELEASES[2]);
 
 /** The answer of the JSON gateway; `message` is the text of an error. */
 async function post(endpoint: string, path: string, request: object, authorization = "") {
@@ -37,9 +34,9 @@ async function demandUsers(endpoint: string, token: string): Promise<void> {
 }
 
 test("users are enabled after an upgrade, and outlast a restart, a restore and a recovery", { skip: release.lack ?? false }, async (t) => {
-  const isOld = [true, true, true];
-  const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) =>
-    isOld[index] ? [node, release.program ?? "", ...args] : [node, ours, ...args, "--bcrypt-cost", "4"];
+  let isOld = true;
+  const commandOf = ([node = "", ours = "", ...args]: readonly string[]) =>
+    isOld ? [node, release.program ?? "", ...args] : [node, ours, ...args, "--bcrypt-cost", "4"];
   await withCluster(
     { size: 3, settings: { snapshot_every_slots: 5, remove_after_ms: 0 }, observer: { secret: SECRET }, commandOf },
     async (cluster) => {
@@ -48,18 +45,14 @@ test("users are enabled after an upgrade, and outlast a restart, a restore and a
         const { status, stderr } = await synod(args);
         assert.equal(status, 0, stderr);
       };
-      const restartEach = async (): Promise<void> => {
-        for (const server of cluster.servers) {
-          await server.stop();
-          isOld[server.index] = false;
-          server.start();
-          await cluster.awaitCoordinator();
-        }
+      const restartAll = async (): Promise<void> => {
+        await Promise.all(cluster.servers.map((server) => server.stop()));
+        isOld = false;
+        cluster.start();
+        await cluster.awaitCoordinator();
       };
       await post(first, "kv/put", { key: btoa("app/old"), value: btoa("from the release") });
-      await restartEach();
-      assert.match((await post(first, "auth/role/add", { name: "app" })).message, /needs cluster level 10.*synod upgrade finish/);
-      await until("the upgrade", async () => (await synod(["upgrade", "finish", "--endpoints", first])).status === 0 || null);
+      await restartAll();
 
       const changes: readonly (readonly [string, object])[] = [
         ["user/add", { name: "root", password: "root's" }],
@@ -75,7 +68,7 @@ test("users are enabled after an upgrade, and outlast a restart, a restore and a
       }
       const { token } = await login(second);
       await demandUsers(third, token);
-      await restartEach();
+      await restartAll();
       await demandUsers(first, token);
 
       const backup = join(cluster.folder, "users.snap");
@@ -107,30 +100,33 @@ test("users are enabled after an upgrade, and outlast a restart, a restore and a
   );
 });
 
-test("0.2.0 and this build found a cluster with a root password, and take each other's logins", {
-  skip: withUsers.lack ?? false,
-}, async () => {
-  const isOld = [false, true];
-  const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) => [
-    ...["env", "SYNOD_ROOT_PASSWORD=root's", node],
-    ...[isOld[index] ? (withUsers.program ?? "") : ours, ...args, "--bcrypt-cost", "4"],
-  ];
-  await withCluster({ size: 2, observer: { secret: SECRET }, commandOf }, async (cluster) => {
-    const asRoot = (endpoint: string) => post(endpoint, "auth/authenticate", { name: "root", password: "root's" });
-    const tokens: string[] = (await Promise.all(cluster.endpoints.map(asRoot))).map(({ token }) => token);
-    const demandTokens = async (): Promise<void> => {
-      for (const [endpoint, token] of cluster.endpoints.flatMap((one) => tokens.map((each) => [one, each] as const))) {
-        assert.equal((await post(endpoint, "kv/put", { key: btoa("k") }, token)).message, undefined);
-      }
-    };
-    await demandTokens();
-    await cluster.server(1).stop();
-    isOld[1] = false;
-    cluster.start(1);
-    await cluster.awaitCoordinator();
-    const finish = () => synod(["upgrade", "finish", "--endpoints", cluster.endpoints.join(",")]);
-    await until("the upgrade", async () => /at level 13/.test((await finish()).stdout) || null);
-    await demandTokens();
-    await cluster.awaitEqual();
+// The tokens of 0.2.0 have no letter before their slot. 0.8.0 founds the cluster together with this build.
+for (const [commit, oldServers] of [
+  ["63da72f3", [0, 1]],
+  ["49cc86ab", [1]],
+] as const) {
+  const { program = "", lack } = await buildOf(commit);
+  test(`a root password and the logins of ${commit} outlast the upgrade`, { skip: lack ?? false }, async () => {
+    const old = new Set<number>(oldServers);
+    const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) => [
+      ...["env", "SYNOD_ROOT_PASSWORD=root's", node],
+      ...[old.has(index) ? program : ours, ...args, "--bcrypt-cost", "4"],
+    ];
+    await withCluster({ size: 2, observer: { secret: SECRET }, commandOf }, async (cluster) => {
+      const asRoot = (endpoint: string) => post(endpoint, "auth/authenticate", { name: "root", password: "root's" });
+      const tokens: string[] = (await Promise.all(cluster.endpoints.map(asRoot))).map(({ token }) => token);
+      const demandTokens = async (): Promise<void> => {
+        for (const [endpoint, token] of cluster.endpoints.flatMap((one) => tokens.map((each) => [one, each] as const))) {
+          assert.equal((await post(endpoint, "kv/put", { key: btoa("k") }, token)).message, undefined);
+        }
+      };
+      await demandTokens();
+      await Promise.all(oldServers.map((index) => cluster.server(index).stop()));
+      old.clear();
+      cluster.start(...oldServers);
+      await cluster.awaitCoordinator();
+      await demandTokens();
+      assert.equal((await cluster.awaitEqual()).level, LEVEL_MAX);
+    });
   });
-});
+}
