@@ -16,7 +16,7 @@ import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
 import { hearSettled } from "./membership/reconfiguration.js";
 import { onSettleAck } from "./membership/settling.js";
-import { takeSpelling } from "./membership/spelling.js";
+import { forgetFormerSpellings, takeSpelling } from "./membership/spelling.js";
 import { admitStranger } from "./membership/strangers.js";
 import { onPin, onPinAck } from "./membership/upgrade.js";
 import { onPropose } from "./safety/acceptor.js";
@@ -57,6 +57,9 @@ export function onReceive(state: ReplicaState, out: Outbox, { address, header, m
   if (refusal !== null) {
     refuse(state, out, peer, refusal);
     return false;
+  }
+  if (message.kind === "hello") {
+    forgetFormerSpellings(state, out, address, message);
   }
   dispatch(state, out, { peer, header, message });
   return true;

@@ -2,7 +2,7 @@
 import { isSameAddress } from "../../base/address.js";
 import { scheduleFirstNomination } from "../liveness/election.js";
 import { currentConfiguration } from "../safety/log.js";
-import { allPeers, hasIdentity, sameCluster } from "../safety/peers.js";
+import { allPeers, awaitedJoiners, hasIdentity, sameCluster } from "../safety/peers.js";
 import { rosterEntry } from "../terms/configuration.js";
 import { type Address, UNASSIGNED } from "../terms/ids.js";
 import type { Header, Hello } from "../terms/message.js";
@@ -75,6 +75,20 @@ function takeFoundersList(state: ReplicaState, out: Outbox, { from }: Header, he
     addPeer(state, out, other);
   }
   goBy(state, out, own, theirs);
+}
+
+/** Forgets the unlisted addresses by which the sender of this Hello went before it took its listed one. They would pass for strangers. */
+export function forgetFormerSpellings(state: ReplicaState, out: Outbox, sender: Address, { diskId, beginning }: Hello): void {
+  const listed = hasIdentity(state) ? currentConfiguration(state).roster.map(({ address }) => address) : [];
+  if (!listed.includes(sender)) {
+    return;
+  }
+  for (const { address, hello } of state.peers.values()) {
+    const isSameProcess = hello?.diskId === diskId && hello.beginning.start === beginning.start;
+    if (isSameProcess && !listed.includes(address) && !awaitedJoiners(state).includes(address)) {
+      forget(state, out, address);
+    }
+  }
 }
 
 function goBy(state: ReplicaState, out: Outbox, address: Address, list: readonly Address[]): void {
