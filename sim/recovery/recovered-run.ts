@@ -24,7 +24,7 @@ import { Nemesis } from "../cluster/nemesis.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 import { range, shuffled } from "../scenario/random.js";
-import type { Scenario } from "../scenario/scenario.js";
+import { NEXT_LEVEL, type Scenario } from "../scenario/scenario.js";
 import { Clients, type World } from "../workload/clients.js";
 import { Tenants } from "../workload/tenants.js";
 import type { Files, Made } from "./workbench.js";
@@ -107,6 +107,7 @@ export class RecoveredRun {
       world: { engine, tally },
       history: historyAfterRecovery(protocol.history, log),
       isOutsider,
+      config: this.scenario.upgrade === undefined ? {} : { levelMax: NEXT_LEVEL },
       observers: [
         ...first.observers,
         ...(this.tenants ? [this.tenants] : []),

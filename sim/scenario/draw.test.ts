@@ -58,7 +58,7 @@ test("a core is a quorum of undamaged disks, or there is none and the rest is no
       times,
       [...times].sort((a, b) => a - b),
     );
-    if (name !== "swarm") {
+    if (!["swarm", "old log", "old level"].includes(name)) {
       continue;
     }
     deepEqual(

@@ -3,6 +3,7 @@
  * combinations their turn (swarm testing, Groce et al., ISSTA 2012).
  */
 
+import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
 import { SESSIONS_MAX } from "../../src/core/kv/limits.js";
 import { drawFault } from "./draw-fault.js";
@@ -126,14 +127,15 @@ function withUpgrade(scenario: Scenario): Scenario {
   return seed % (4 * UPGRADE_EVERY) === 36 ? addUsers(seedPrng(seed ^ 0x05e5), upgraded) : upgraded;
 }
 
-/** In every third seed 0.8.0 comes between the old release and this build. Users need level 10. */
+/** The levels take turns, and users need level 10. In every third seed 0.8.0 comes between the old release and this build. */
 function withOldLog(scenario: Scenario): Scenario {
   const { seed } = scenario;
   const prng = seedPrng(seed ^ 0x01d);
-  const kind = seed % 3 === 1 ? "old level" : "old log";
-  return USERS_SEEDS.includes(seed % 10)
-    ? addUsers(prng, addOldLog(prng, scenario, kind, OLD_LEVELS.slice(1)))
-    : addOldLog(prng, scenario, kind, OLD_LEVELS);
+  const hasUsers = USERS_SEEDS.includes(seed % 10);
+  const levels = OLD_LEVELS.slice(hasUsers ? 1 : 0);
+  const level = present(levels[(Math.floor(seed / 20) + (seed % 20)) % levels.length], "the turn is that of a level");
+  const old = addOldLog(prng, scenario, seed % 3 === 1 ? "old level" : "old log", level);
+  return hasUsers ? addUsers(prng, old) : old;
 }
 
 function upgradeOrPriorities(scenario: Scenario): Scenario {

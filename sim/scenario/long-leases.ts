@@ -16,7 +16,7 @@ const HANDOVER_EVERY_MS = 4000;
 const OLD_LOG_CHANCE = 0.25;
 
 export function addLongLeases(prng: Prng, base: Scenario): Scenario {
-  const scenario = nextChance(prng, OLD_LOG_CHANCE) ? addOldLog(prng, base, "old log", [10]) : base;
+  const scenario = nextChance(prng, OLD_LOG_CHANCE) ? addOldLog(prng, base, "old log", 10) : base;
   const { durationMs, servers, workload } = scenario;
   const stretchMs = Math.min(durationMs, STRETCH_MS);
   const from = nextInt(prng, 0, durationMs - stretchMs + 1);

@@ -14,15 +14,15 @@ const STRIKES_MAX = 6;
 /** A clean stop begins this long before all that still run are killed. */
 const STOP_MS = 30;
 
-/** `levels` are those that have all commands of the scenario's clients. */
-export function addOldLog(prng: Prng, scenario: Scenario, name: OldLogKind, levels: readonly number[]): Scenario {
+/** `level` must have all commands of the scenario's clients. */
+export function addOldLog(prng: Prng, scenario: Scenario, name: OldLogKind, level: number): Scenario {
   const { servers, spares, durationMs } = scenario;
   const machines = range(servers + spares);
   const isUntilHealing = name === "old log" && nextChance(prng, UNTIL_HEALING_CHANCE);
   const stopsAt = isUntilHealing ? durationMs : Math.ceil(durationMs * pick(prng, [0.2, 0.35, 0.5]));
   const switchesAt = machines.map(() => (name === "old log" ? [stopsAt] : drawSwitches(prng, stopsAt, durationMs)));
   const strikes = range(nextInt(prng, 0, STRIKES_MAX + 1)).map(() => drawStrike(prng));
-  const oldLog: OldLog = { level: pick(prng, levels), stopsAt, switchesAt, strikes };
+  const oldLog: OldLog = { level, stopsAt, switchesAt, strikes };
   const added = [...unfinishedWork(prng, scenario, stopsAt), ...stops(prng, scenario, stopsAt)];
   const faults = [...scenario.faults, ...added.filter(({ at }) => at >= 0)].sort((a, b) => a.at - b.at);
   return { ...scenario, name: scenario.name === "swarm" ? name : scenario.name, faults, oldLog };
@@ -38,11 +38,13 @@ function drawSwitches(prng: Prng, from: number, end: number): readonly number[] 
 
 function drawStrike(prng: Prng): Strike {
   const moment = pick(prng, RISE_MOMENTS);
-  const place =
-    moment === "format"
-      ? { boundary: pick(prng, ["create", "rename", "syncDirectory"] as const), count: 1 }
-      : { boundary: null, count: nextInt(prng, 1, 9) };
-  return { moment, kind: pick(prng, STRIKE_KINDS), plan: { ...place, after: nextChance(prng, 0.5) }, forMs: pick(prng, [20, 300, 2000]) };
+  const after = nextChance(prng, 0.5);
+  const forMs = pick(prng, [20, 300, 2000]);
+  if (moment === "format") {
+    const boundary = pick(prng, ["create", "rename", "syncDirectory"] as const);
+    return { moment, kind: pick(prng, ["crash", "power"]), plan: { boundary, count: 1, after }, forMs };
+  }
+  return { moment, kind: pick(prng, STRIKE_KINDS), plan: { boundary: null, count: nextInt(prng, 1, 9), after }, forMs };
 }
 
 /** Faults just before the stop. They leave slots that are accepted and not decided, a member that lags, and a change under way. */
