@@ -7,6 +7,7 @@ type Encoding = "base64" | "base64url" | "hex" | "latin1";
 declare const Buffer: {
   allocUnsafeSlow(length: number): Uint8Array;
   from(bytes: Uint8Array): Uint8Array;
+  from(text: string, encoding: Encoding): Uint8Array;
   from(memory: ArrayBufferLike, from: number, length: number): { toString(encoding: Encoding): string };
 };
 type Builtins = {
@@ -91,6 +92,11 @@ export function sha256(): Digest {
 
 export function encodedAs(encoding: Encoding, bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding);
+}
+
+/** The copy keeps no pool of Node's alive. */
+export function decodedFrom(encoding: Encoding, text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, encoding));
 }
 
 /** For secrets: its time does not tell where they differ. It passes copies, since Node would move a small array out of the heap for good. */
