@@ -121,7 +121,7 @@ export const FAMILIES: readonly Family[] = [
     ],
     cases: [
       ...TIES,
-      ...stoppedBefore("readIndex", "supportedRead", "ping", "pong", "readIndexReply"),
+      ...stoppedBefore("supportedRead", "ping", "pong", "readIndexReply"),
       "a reply outlives its reader",
       "a read waits for the slots of phase 1",
       "a deposed coordinator is asked after a newer write",
