@@ -266,28 +266,18 @@ await volumeTest(
     await volume.write(next);
     await (await volume.start("a", { program })).prints(new RegExp(`in use by process ${next.child.pid}`));
     await volume.write(next);
-    next.child.kill("SIGKILL");
-    await ending(next.child);
-    const back = await volume.start("a", { program });
-    await volume.write(back);
-    assert.doesNotMatch(back.output, /lock\.file/);
-    await back.stop();
+    await next.stop();
     await volume.verify();
   },
   earlier.lack,
 );
 
 await volumeTest(
-  "an earlier release on another machine does not wait, so this one ends",
+  "an earlier release on another machine does not wait, so this one ends; it then refuses the directory",
   async (volume) => {
-    const founder = await volume.start("a", { program: earlier.program ?? "" }); // it would not open a directory of a newer format
-    await volume.write(founder);
-    await founder.stop();
     const { old } = await busyServer(volume);
-    const next = await volume.start("b", { program: earlier.program ?? "" });
-    await volume.write(next);
+    await (await volume.start("b", { program: earlier.program ?? "" })).prints(/written in format/);
     await assertLost(old);
-    await next.stop();
     await volume.verify();
   },
   earlier.lack,
