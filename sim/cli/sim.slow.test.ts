@@ -42,7 +42,7 @@ test("clean seeds: status 0, what was seen, and the trace on request", async () 
   assert.match(stdout, /^2 seeds, no violation\n.* of virtual time in .*\n\d+ slots decided, /);
   assert.match(
     stdout,
-    /Cases seen:\n(.*\n)+.*Coverage is not judged: --faults, --servers, --policy and --storm leave cases out on purpose\.\n$/,
+    /Cases seen:\n(.*\n)+.*Coverage is not judged: --faults, --servers, --policy, --storm and --rise leave cases out on purpose\.\n$/,
   );
   const trace = readFileSync(join(folder, "run.txt"), "utf8");
   assert.match(trace, /^== seed 1: .*, 3 servers and 1 spare\n/);
