@@ -8,7 +8,7 @@ import { RiseChecker, riseMomentsOf } from "../checkers/rise.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Observer } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";
-import { OLDEST_LEVEL, type OldLog, type Strike, THIS_LEVEL } from "../scenario/scenario.js";
+import { type OldLog, type Strike, THIS_LEVEL } from "../scenario/scenario.js";
 import type { Cluster } from "./cluster.js";
 import type { Machine, StandIn } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
@@ -69,10 +69,10 @@ export class OldLogRun {
     const { level, stopsAt, switchesAt } = this.oldLog;
     const hasCome = (at: number): boolean => this.isOver || at * MICROS_A_MILLI <= this.cluster().engine.now;
     if (!hasCome(stopsAt)) {
-      return { levelServing: OLDEST_LEVEL, levelMax: level };
+      return { levelServing: level, levelMax: level };
     }
     const isUpgraded = (switchesAt[index] ?? []).filter(hasCome).length % 2 === 1;
-    return isUpgraded ? undefined : { levelServing: OLDEST_LEVEL, levelMax: THIS_LEVEL };
+    return isUpgraded ? undefined : { levelServing: level, levelMax: THIS_LEVEL };
   }
 
   /** Chooses the build of a life that begins. */
