@@ -92,6 +92,13 @@ test("wildcards and loopback", () => {
   assert.equal(isLoopback("127.rack.example.org"), false);
 });
 
+test("no text is loopback because a URL would find such a host in it", () => {
+  const hosts = ["127.1", "127.0.0.01", "127.0.0.1.", "0x7f.1", "2130706433", "::1%lo", "::1]#", "::\t1", "db@[::1", ":@x127.0.0.1x/"];
+  assert.deepEqual(hosts.filter(isLoopback), []);
+  assert.equal(isWildcard("::]/"), false);
+  assert.equal(isSameAddress("[db@[::1]:1", "[::1]:1"), false);
+});
+
 test("spellings of one IPv6 address are one address", () => {
   const groups = [
     ["::1", "0:0:0:0:0:0:0:1", "::0001", "0::0.0.0.1"],

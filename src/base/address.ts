@@ -243,7 +243,7 @@ function isIpv6(text: string): boolean {
 
 /** One text for all spellings of an IPv6 address. Other hosts stay as they are. */
 function plainHost(host: string): string {
-  return (host.includes(":") ? hostInUrl(`[${host}]`)?.slice(1, -1) : undefined) ?? host;
+  return (host.includes(":") && isIpv6(host) ? hostInUrl(`[${host}]`)?.slice(1, -1) : undefined) ?? host;
 }
 
 function hostInUrl(host: string): string | undefined {
