@@ -6,9 +6,8 @@
 type Encoding = "base64" | "base64url" | "hex" | "latin1";
 declare const Buffer: {
   allocUnsafeSlow(length: number): Uint8Array;
-  from(bytes: Uint8Array): Uint8Array;
+  from(bytes: Uint8Array): Uint8Array & { toString(encoding: Encoding): string };
   from(text: string, encoding: Encoding): Uint8Array;
-  from(memory: ArrayBufferLike, from: number, length: number): { toString(encoding: Encoding): string };
 };
 type Builtins = {
   readonly "node:v8": { setFlagsFromString(flags: string): void };
@@ -90,8 +89,9 @@ export function sha256(): Digest {
   return process.getBuiltinModule("node:crypto").createHash("sha256");
 }
 
+/** It encodes a copy: a view would move a small array out of the heap for good, which takes several times as long. */
 export function encodedAs(encoding: Encoding, bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding);
+  return Buffer.from(bytes).toString(encoding);
 }
 
 /** The copy keeps no pool of Node's alive. */
