@@ -105,7 +105,7 @@ export class RecoveredRun {
     this.tenants = users && new Tenants({ users, replay, cluster: () => this.cluster, isOutsider, before: first.tenants }, splitPrng(prng));
     this.cluster = new Cluster(this.scenario, splitPrng(prng), {
       world: { engine, tally },
-      history: historyAfterRecovery(protocol.history, log),
+      history,
       isOutsider,
       config: this.scenario.upgrade === undefined ? {} : { levelMax: NEXT_LEVEL },
       observers: [
