@@ -109,6 +109,13 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
     "later",
   ],
   [
+    "a server is down, and another takes no writes",
+    [...here.map((id) => seen(id, here, { stuck: id === 4 ? "It waits for every member." : "" })), silent(5)],
+    "Server 5 does not answer. Server 4 takes no writes.",
+    "Start server 5 (10.0.0.5:8000) again. It catches up by itself.",
+    "now",
+  ],
+  [
     "two are down, and no further one may fail",
     [seen(1, [1, 2, 3]), seen(2, [1, 2, 3]), seen(3, [1, 2, 3]), silent(4), silent(5)],
     "Servers 4 and 5 do not answer. Clients notice nothing.",

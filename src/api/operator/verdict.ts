@@ -159,17 +159,25 @@ function explainTrouble(trouble: Trouble, rows: readonly ServerRow[], view: Stat
       return { headline, remedy: "", urgency: "none" };
     }
     default:
-      return explainServers(trouble, view);
+      return explainServers(trouble, rows, view);
   }
 }
 
-function explainServers({ kind, servers }: Extract<Trouble, { readonly servers: readonly ServerRow[] }>, view: StatusResponse): Part {
+function explainServers(
+  { kind, servers }: Extract<Trouble, { readonly servers: readonly ServerRow[] }>,
+  rows: readonly ServerRow[],
+  view: StatusResponse,
+): Part {
   const names = listed(servers, "and");
   const isOne = servers.length === 1;
   switch (kind) {
     case "silent": {
-      const headline = `${about(servers, "does not answer", "do not answer")}. Clients notice nothing.`;
-      return { headline, remedy: `Start ${names} again. ${isOne ? "It catches up by itself." : "They catch up by themselves."}` };
+      const silence = `${about(servers, "does not answer", "do not answer")}.`;
+      const remedy = `Start ${names} again. ${isOne ? "It catches up by itself." : "They catch up by themselves."}`;
+      const stuck = rows.filter(({ status }) => status?.stuck);
+      return stuck.length === 0
+        ? { headline: `${silence} Clients notice nothing.`, remedy }
+        : { headline: `${silence} ${about(stuck, "takes", "take")} no writes.`, clients: WORKS_ELSEWHERE, remedy };
     }
     case "starting":
       return startOf(servers);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { LEVEL_MAX, LEVEL_MIN, LEVEL_SERVING } from "../../base/levels.js";
+import { PROBE_MS } from "./requests/probe.js";
 
 /** Level 9 refuses it. */
 const LONG_KEY = "k".repeat(65_537);
@@ -59,6 +60,12 @@ test("beside a coordinator that stays below the level, a server reads, holds its
   equal(await cluster.outcomeOf(cluster.get(upgraded, "k")), "at the old release");
   const { snapshots } = Reflect.get(cluster.server(upgraded), "parts");
   equal(snapshots.takeNow(), false);
+  const probe = async (): Promise<string> => {
+    const stuck = cluster.server(upgraded).probe(PROBE_MS);
+    await cluster.run(PROBE_MS);
+    return (await stuck) ?? "takes writes";
+  };
+  match(await probe(), /risen from level 9 to 13/);
   match(await cluster.outcomeOf(cluster.put(upgraded, "k", "lost", 2000)), /risen from level 9 to 13.*every member.*Nothing was written/);
 
   const held = cluster.put(upgraded, "k", "held", 20_000);
@@ -66,4 +73,5 @@ test("beside a coordinator that stays below the level, a server reads, holds its
   equal(await cluster.outcomeOf(held), "ok");
   equal(cluster.server(old).replicaStatus().level, LEVEL_SERVING);
   equal(snapshots.takeNow(), true);
+  equal(await probe(), "takes writes");
 });

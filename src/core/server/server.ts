@@ -379,7 +379,7 @@ export class Server {
   /** Why a write sent to this server would not be answered within `withinMs`; null if it would. */
   async probe(withinMs: number): Promise<string | null> {
     const works = await takesWrites(this, this.parts.meter, withinMs);
-    return works ? null : (this.obstacle() ?? this.missing());
+    return works && !isRising(this.parts.replica) ? null : (this.obstacle() ?? this.missing());
   }
 
   /** Why requests wait. */
