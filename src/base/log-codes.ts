@@ -59,7 +59,7 @@ export const LOG_CODES = {
   paxos: "A Ping, Prepare, Propose, Inform or other request of this server, or an answer to it (level trace).",
   peer: "A peer does not count. That is normal while it joins; otherwise see `synod status`.",
   "peer-refused": "A connection between servers was refused. Compare their secrets, certificates and ports.",
-  priority: "The coordinator moves, or `coordinator_priority` is paused or waits for `synod upgrade finish`.",
+  priority: "The coordinator moves, or `coordinator_priority` is paused.",
   quarantined: "This server's data cannot be trusted, so it does not serve. Reset it, and keep the directory.",
   "quota-alarm": "An operator has raised NOSPACE. End it with `synod alarm disarm`.",
   "quota-full": "Writes that add data are refused. Delete keys, or raise `quota_bytes`.",
