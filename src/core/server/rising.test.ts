@@ -54,6 +54,7 @@ test("beside a coordinator that stays below the level, a server reads, holds its
   const old = present(cluster.coordinator(), "there is a coordinator");
   const upgraded = 1 - old;
   cluster.kill(upgraded);
+  cluster.reconfigure(upgraded, { snapshotEverySlots: 1 });
   await startAs(cluster, upgraded, LEVEL_SERVING);
   equal(await cluster.outcomeOf(cluster.put(old, "k", "at the old release")), "ok");
   equal(cluster.coordinator(), old);
@@ -66,12 +67,14 @@ test("beside a coordinator that stays below the level, a server reads, holds its
     return (await stuck) ?? "takes writes";
   };
   match(await probe(), /risen from level 9 to 13/);
+  const snapshotSlot = (): number => cluster.server(upgraded).replicaStatus().snapshotSlot;
+  equal(snapshotSlot(), 0);
   match(await cluster.outcomeOf(cluster.put(upgraded, "k", "lost", 2000)), /risen from level 9 to 13.*every member.*Nothing was written/);
 
   const held = cluster.put(upgraded, "k", "held", 20_000);
   await startAs(cluster, 2, LEVEL_MIN);
   equal(await cluster.outcomeOf(held), "ok");
   equal(cluster.server(old).replicaStatus().level, LEVEL_SERVING);
-  equal(snapshots.takeNow(), true);
+  await cluster.until(() => snapshotSlot() > 0);
   equal(await probe(), "takes writes");
 });

@@ -1,8 +1,9 @@
-/** A member that joined without its first snapshot, as releases up to 0.6.0 could, in a cluster that was founded with a root password. */
+/** A member that joined without its first snapshot, as releases up to 0.6.0 could. */
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { createDirectory } from "../../../src/core/storage/directory/new-directory.js";
 import { readDirectory } from "../../../src/core/storage/directory/read-directory.js";
 import { NodeClock } from "../../../src/main/adapters/node-clock.js";
@@ -11,6 +12,7 @@ import { type Durable, highestHeld, type WalRecord } from "../../../src/paxos/te
 import { withCluster } from "../../support/cluster.js";
 import { askHttp } from "../../support/http-ask.js";
 import { SECRET } from "../../support/processes.js";
+import { buildOf } from "../../support/release.js";
 import type { ServerProcess } from "../../support/server-process.js";
 import { PATIENCE_MS } from "../../support/wait.js";
 
@@ -75,3 +77,33 @@ test("a member that skipped its first snapshot votes, and answers no client unti
     await cluster.awaitEqual();
     assert.equal(await cluster.clientOf(1, { login }).get("k"), "root's");
   }));
+
+const release = ONLY_IN_FULL ? { program: undefined, lack: ONLY_IN_FULL } : await buildOf("c451f8e7");
+
+test("a cluster of 0.4.0 rises although its quorum needs such a member, which lags", { skip: release.lack ?? false }, () => {
+  let program = release.program;
+  const commandOf = ([node = "", ours = "", ...args]: readonly string[]) => [node, program ?? ours, ...args];
+  // An acceptor refuses the slots that are more than two windows ahead of its own.
+  return withCluster({ size: 3, founders: 1, starts: false, settings: { ...settings, window_slots: 2 }, commandOf }, async (cluster) => {
+    const [founder, joiner, lost] = [cluster.server(0), cluster.server(1), cluster.server(2)];
+    cluster.start(0, 1, 2);
+    await cluster.awaitVoters([0, 1, 2]);
+    await cluster.clientOf(0).put("k", "early");
+    await cluster.awaitEqual();
+    await skipSnapshot(joiner, founder);
+    founder.start();
+    await cluster.awaitCoordinator();
+    const old = cluster.clientOf(0);
+    for (let i = 0; i < 10; i++) {
+      await old.put("k", `late ${i}`);
+    }
+    await Promise.all([founder.kill(), lost.kill()]);
+
+    program = undefined;
+    cluster.start(0, 1);
+    await cluster.statusOf(0);
+    await cluster.clientOf(0).put("any", "key");
+    await cluster.awaitEqual();
+    assert.equal(await cluster.clientOf(1).get("k"), "late 9");
+  });
+});

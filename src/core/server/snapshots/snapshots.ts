@@ -72,9 +72,13 @@ export class Snapshots {
     this.takeIfDue(now);
   }
 
-  /** Takes a snapshot, unless one is in progress or nothing was applied since the last. Returns whether it has begun one. */
+  /**
+   * Takes a snapshot, unless one is in progress or nothing was applied since the last. Returns whether it has begun one.
+   * Before the rise only the coordinator does: its quorum may need a member that lacks the snapshot.
+   */
   takeNow(): boolean {
-    const { canBegin } = this;
+    const { replica } = this.options.driver;
+    const canBegin = this.canBegin && (!isRising(replica) || replica.coordinator !== null);
     if (canBegin) {
       this.begin();
     }
@@ -101,7 +105,8 @@ export class Snapshots {
   private takeIfDue(now: Micros): void {
     const { applier, driver, storage } = this.options;
     const { store } = applier;
-    if (!this.canBegin) {
+    // Until its cluster has risen, the directory stays one that the former release can open.
+    if (!this.canBegin || isRising(driver.replica)) {
       return;
     }
     const { roster } = configurationAt(driver.replica, applier.applied);
@@ -136,17 +141,9 @@ export class Snapshots {
     this.schedule.reset(store.stats().dataBytes);
   }
 
-  /** Until its cluster has risen, the directory stays one that the former release can open. */
   private get canBegin(): boolean {
-    const { applier, driver } = this.options;
-    return (
-      !isRising(driver.replica) &&
-      applier.applied > this.lastSlot &&
-      !applier.store.busy &&
-      !this.writing &&
-      !this.intake.isInstalling &&
-      !this.stopped
-    );
+    const { applier } = this.options;
+    return applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.intake.isInstalling && !this.stopped;
   }
 
   onEffect(effect: SnapshotEffect): void {
