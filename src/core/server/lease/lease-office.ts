@@ -5,7 +5,7 @@
  */
 
 import { MICROS_A_MILLI } from "../../../base/time.js";
-import { canPropose } from "../../../paxos/replica.js";
+import { canPropose, isRising } from "../../../paxos/replica.js";
 import { type Address, type Micros, SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { LEASE_TIMING, type LeaseTiming } from "../../kv/leases/beats.js";
@@ -250,7 +250,7 @@ export class LeaseOffice {
       office.claimedAt = now;
       const { driver, recorder } = this.options;
       const batch = takeOverBatch(office.id);
-      if (!canPropose(driver.replica) && canPropose(driver.replica, batch)) {
+      if (!canPropose(driver.replica) && canPropose(driver.replica, batch) && !isRising(driver.replica)) {
         recorder.proposing(now, 1);
         driver.deliver({ kind: "propose", batch }); // the queue of writes waits for disk space
       } else {

@@ -207,6 +207,26 @@ test("a coordinator that is elected while the disks are full logs its take-over 
   await cluster.until(() => !isHeld(cluster, next), 5000);
 });
 
+test("on an old log with full disks, the take-over waits for the rise like any other command", async () => {
+  const cluster = await withLongLease(3, 12, TTL_MS);
+  await cluster.run(200);
+  const { decided } = cluster.server(0).replicaStatus();
+  const mend = cluster.breakDisks("full", 0, 1, 2);
+  for (const i of [0, 1, 2]) {
+    cluster.kill(i);
+    cluster.reconfigure(i, { levelMax: LEVEL_MAX, levelServing: LEVEL_SERVING });
+  }
+  for (const i of [0, 1, 2]) {
+    await cluster.start(i);
+  }
+  await cluster.run(5000);
+  const next = present(cluster.coordinator(), "there is a coordinator");
+  equal(cluster.server(next).replicaStatus().decided, decided);
+  mend();
+  await cluster.until(() => cluster.server(next).replicaStatus().level === LEVEL_SERVING);
+  equal(await answerTo(cluster, ask(cluster, next, true)), TTL_MS / 1000);
+});
+
 test("a coordinator that is cut off answers no renewal", async () => {
   const { cluster, at } = await withLease(3);
   equal(await answerTo(cluster, ask(cluster, at, true)), 2);
