@@ -3,6 +3,7 @@
  * It reads the disks for itself, and must use none of the program's rules about levels.
  */
 import { utf8Decode } from "../../src/base/utf8.js";
+import { snapshotName } from "../../src/core/storage/directory/layout.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { DIRECTORY, type Machine } from "../cluster/machine.js";
@@ -59,8 +60,10 @@ export class FormatChecker implements Observer {
     for (const record of records) {
       demandCovered(`a record ${record.kind}`, levelNamedIn(record));
     }
+    // A received snapshot gets its file first. No release reads that before a record names it.
+    const named = records.flatMap((record) => ("meta" in record ? [snapshotName(record.meta.index)] : []));
     for (const [name, file] of machine.disk.directoryOf(DIRECTORY).names) {
-      if (name.endsWith(".snap")) {
+      if (named.includes(name)) {
         demandCovered(name, (file.view()[file.size - SNAPSHOT_FORMAT_BACK] ?? 0) + LEVEL_OVER_FORMAT);
       }
     }
