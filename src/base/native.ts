@@ -3,7 +3,7 @@
  * use it. The web page must not import it, or bytes.ts.
  */
 
-type Encoding = "base64" | "base64url" | "hex" | "latin1";
+type Encoding = "base64" | "base64url" | "hex";
 declare const Buffer: {
   allocUnsafeSlow(length: number): Uint8Array;
   from(bytes: Uint8Array): Uint8Array & { toString(encoding: Encoding): string };
