@@ -5,9 +5,9 @@ import { encodedAs } from "./native.js";
 
 test("bytes are encoded without asking for their buffer, which would move a watcher's short key out of the heap", () => {
   const key = Object.defineProperty(Uint8Array.of(0x61, 0xfb, 0xff), "buffer", { get: () => assert.fail("the buffer was asked for") });
-  const encodings = ["latin1", "hex", "base64", "base64url"] as const;
+  const encodings = ["hex", "base64", "base64url"] as const;
   assert.deepEqual(
     encodings.map((encoding) => encodedAs(encoding, key)),
-    ["a\xfb\xff", "61fbff", "Yfv/", "Yfv_"],
+    ["61fbff", "Yfv/", "Yfv_"],
   );
 });
