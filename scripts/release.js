@@ -58,7 +58,7 @@ function checkRepository(version) {
     fail(`CHANGELOG.md has no section "## ${version}"`, "write it, and commit it");
   }
   const later = read("src/base/levels.ts")
-    .match(/(?<=release: ")[\d.]+/g)
+    .match(/(?<=")\d+\.\d+\.\d+(?=")/g)
     .find((release) => isBefore(version, release));
   if (later !== undefined) {
     fail(`src/base/levels.ts says that a level comes with ${later}`, `release ${later}, or give that level the release ${version}`);
