@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { splitAddress } from "../../src/base/address.js";
 import { connect } from "../../src/grpc/client.js";
 import { pemPath } from "../../test/support/measured.js";
-import { ending, ROOT, startProgram } from "../../test/support/processes.js";
+import { ending, ROOT, scriptOf, startProgram } from "../../test/support/processes.js";
 import { Servers } from "../../test/support/stores.js";
 import { until } from "../../test/support/wait.js";
 import { PRODUCTION_ACCESS } from "../common/systems.js";
@@ -48,7 +48,7 @@ function programOf({ root, folder, tool }: CountOptions): string[] {
     ...["env", "-u", "NODE_EXTRA_CA_CERTS", `LD_PRELOAD=${library}`, `COUNTS_FOLDER=${folder}`, `COUNTS_PROFILE=${tool === "profiler"}`],
     ...(tool === "valgrind" ? ["valgrind", "--tool=callgrind", "--instr-atstart=no", `--callgrind-out-file=${folder}/%p.callgrind`] : []),
     ...[process.execPath, ...V8_FLAGS, HEAP_FLAG, "--import", new URL("heap-probe.js", import.meta.url).href],
-    ...[join(root, "bin", "synod"), "server"],
+    ...[scriptOf(root), "server"],
   ];
 }
 

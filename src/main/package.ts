@@ -5,8 +5,8 @@ import { fileURLToPath } from "node:url";
 /** The nearest folder above this file with a package.json, ending in a slash. It is searched for, because bundling moves this file. */
 export const PACKAGE_ROOT = findRoot(new URL("./", import.meta.url));
 
-/** The script that starts the command. */
-export const LAUNCHER = `${PACKAGE_ROOT}bin/synod`;
+/** The file by which `node` starts the command. */
+export const LAUNCHER = `${PACKAGE_ROOT}bin/synod.cjs`;
 
 /** The files of the web page that servers show. */
 export const WEB_FOLDER = `${PACKAGE_ROOT}dist/console`;

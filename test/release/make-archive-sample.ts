@@ -13,7 +13,7 @@ import { startServer } from "../../src/main/embedded/index.js";
 import { openBucket } from "../../src/tools/archive/bucket/open.js";
 import { readCatalog } from "../../src/tools/archive/format/catalog.js";
 import { FORMAT } from "../../src/tools/archive/format/object.js";
-import { ending, SYNOD, spawnProgram } from "../support/processes.js";
+import { ending, SYNOD_SCRIPT, spawnProgram } from "../support/processes.js";
 import { buildOf } from "../support/release.js";
 import { until } from "../support/wait.js";
 import { type ArchiveSample, addUsers, archiveSamplePath, bytesOf, packed, pairsAt } from "./sample.js";
@@ -21,7 +21,7 @@ import { type ArchiveSample, addUsers, archiveSamplePath, bytesOf, packed, pairs
 const LEASE_SECONDS = 86_400;
 
 const [commit] = process.argv.slice(2);
-const build = commit === undefined ? { program: SYNOD, lack: undefined } : await buildOf(commit);
+const build = commit === undefined ? { program: SYNOD_SCRIPT, lack: undefined } : await buildOf(commit);
 const program = build.program ?? assert.fail(build.lack);
 const folder = mkdtempSync(join(tmpdir(), "synod-sample-"));
 const identity = await generateIdentity();

@@ -47,7 +47,7 @@ export type ClusterOptions = {
   readonly observer?: Partial<AdminOptions>;
   /** By default all servers share the loopback interface. */
   readonly machines?: Machines;
-  /** Changes the command line of server `index`, which is `node bin/synod server ARGUMENT`. */
+  /** Changes the command line of server `index`, which is `node bin/synod.cjs server ARGUMENT`. */
   readonly commandOf?: (command: readonly string[], index: number) => readonly string[];
   /** The most files that each server may have open; by default what this process may. */
   readonly openFiles?: number;

@@ -1,5 +1,6 @@
 /** Runs the servers of a cluster under a limit that the kernel enforces: each in a cgroup of its own. */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { throughLauncher } from "./processes.js";
 
 const ROOT = "/sys/fs/cgroup/memory";
 
@@ -22,9 +23,8 @@ export async function withMemoryLimit<T>(
       mkdirSync(path);
       writeFileSync(`${path}/memory.limit_in_bytes`, String(bytes));
     }
-    // The shell runs the launcher, which sizes the heap as it does for users.
     return await work(
-      ([, ...command], index) => ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec sh "$@"', paths[index] ?? "", ...command],
+      (command, index) => ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', paths[index] ?? "", ...throughLauncher(command)],
       (index, most) => writeFileSync(`${paths[index]}/memory.limit_in_bytes`, String(most)),
     );
   } finally {

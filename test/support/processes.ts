@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, type ChildProcessWithoutNullStreams, type SpawnOptions, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, existsSync, openSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -13,8 +13,10 @@ import { commandTimeouts } from "./timeouts.js";
 
 /** The checkout. */
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-/** The command as users run it. As a program it gives Node a larger heap than `node bin/synod` has. */
+/** The command as users run it. It gives Node a larger heap than `SYNOD_SCRIPT` alone has. */
 export const SYNOD = join(ROOT, "bin", "synod");
+/** The file that `SYNOD` has `node` run. */
+export const SYNOD_SCRIPT = scriptOf(ROOT);
 /** The command line of the client's package. */
 export const SYNODCTL = join(ROOT, "packages", "client", "bin", "synodctl");
 /** Below the range from which the system takes the ports of outgoing connections: a server that is down finds its port free again. */
@@ -32,6 +34,17 @@ process.on("exit", () => {
 });
 for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const) {
   process.once(signal, () => process.exit(1));
+}
+
+/** The file by which `node` starts the command of the checkout at `root`. Up to 0.8.0 that is the launcher itself. */
+export function scriptOf(root: string): string {
+  const script = join(root, "bin", "synod.cjs");
+  return existsSync(script) ? script : join(root, "bin", "synod");
+}
+
+/** Makes of `node SCRIPT ARGS` the same command through the launcher, which sizes the heap as it does for users. */
+export function throughLauncher([, script = "", ...args]: readonly string[]): readonly string[] {
+  return ["sh", script.replace(/\.cjs$/, ""), ...args];
 }
 
 /** The secret of all clusters of tests, as the text of its file: a test leaves none at home. */
@@ -106,7 +119,7 @@ async function run(child: ChildProcessWithoutNullStreams, options: RunOptions): 
 
 /** Starts `synod ARGS` with pipes. */
 export function spawnSynod(args: readonly string[], options: Pick<RunOptions, "env" | "cwd"> = {}) {
-  return spawnProgram(process.execPath, [SYNOD, ...args], options);
+  return spawnProgram(process.execPath, [SYNOD_SCRIPT, ...args], options);
 }
 
 /** As `spawnSynod`, through the launcher, which sizes the heap as it does for users. */
@@ -130,7 +143,7 @@ export function startSynod(
   elsewhere: Elsewhere = (command) => command,
   env: RunOptions["env"] = {},
 ): ChildProcess {
-  return startLogged(elsewhere([process.execPath, SYNOD, ...args]), logPath, { env: environment(env) });
+  return startLogged(elsewhere([process.execPath, SYNOD_SCRIPT, ...args]), logPath, { env: environment(env) });
 }
 
 /** Starts a command line in the background; what it prints is appended to `logPath`. */

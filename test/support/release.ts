@@ -4,7 +4,7 @@ import { existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } fro
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { DISK_TMPDIR, ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { ROOT, runProgram } from "./processes.js";
+import { ROOT, runProgram, scriptOf } from "./processes.js";
 
 /** The released commits, oldest first. */
 export const RELEASES = ["8fd0f06", "3278735", "63da72f3", "dc01e650", "c451f8e7", "c147493d", "17c6ce29", "2444eee6", "49cc86ab"] as const;
@@ -15,7 +15,7 @@ export const LAST_RELEASE = RELEASES.at(-1) ?? RELEASES[0];
 const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
 const BUILD_MS_MAX = 600_000;
 
-/** The path of a commit's `bin/synod`, which `node` runs, or the reason to skip a test that needs it. */
+/** The file by which `node` starts a commit's command, or the reason to skip a test that needs it. */
 export type Build = { readonly program: string; readonly lack?: undefined } | { readonly program?: undefined; readonly lack: string };
 
 /**
@@ -27,9 +27,8 @@ export async function buildOf(commit: string): Promise<Build> {
     return { lack: ONLY_IN_FULL };
   }
   const kept = join(buildCache(), commit);
-  const program = join(kept, "bin", "synod");
-  if (existsSync(program)) {
-    return { program };
+  if (existsSync(scriptOf(kept))) {
+    return { program: scriptOf(kept) };
   }
   // It is built aside and renamed, so callers at the same time see a whole build or none.
   const aside = mkdtempSync(`${kept}-`);
@@ -40,13 +39,13 @@ export async function buildOf(commit: string): Promise<Build> {
     }
     renameSync(aside, kept);
   } catch (error) {
-    if (!existsSync(program)) {
+    if (!existsSync(scriptOf(kept))) {
       throw error;
     }
   } finally {
     rmSync(aside, { recursive: true, force: true });
   }
-  return { program };
+  return { program: scriptOf(kept) };
 }
 
 /** The folder in which builds are kept from one run to the next. */

@@ -31,7 +31,7 @@ export type StoreOptions = Pick<ClusterOptions, "dataDirOf"> &
   Pick<HttpAsk, "own"> & {
     /** The number of servers; default 1. */
     readonly size?: number;
-    /** The words that start a server, before its settings. By default `node bin/synod server`, and the `etcd` on the PATH. */
+    /** The words that start a server, before its settings. By default `node bin/synod.cjs server`, and the `etcd` on the PATH. */
     readonly program?: readonly string[];
     /** For Synod's servers. */
     readonly settings?: Settings;

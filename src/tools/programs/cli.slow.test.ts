@@ -22,7 +22,7 @@ import {
 import { FORMAT_FILE } from "../../core/storage/directory/layout.js";
 
 const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
-const LAUNCHER = join(ROOT, "bin", "synod");
+const LAUNCHER = join(ROOT, "bin", "synod.cjs");
 
 const cleanups: Array<() => void> = [];
 after(() => {

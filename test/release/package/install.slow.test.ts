@@ -69,7 +69,7 @@ test("the package installs and works", async (t) => {
   await t.test("the manual's first programs run as printed against npm start", (sub) => runFirstPrograms(sub, checkout));
   await t.test("synod sim runs in a checkout, and elsewhere says that it needs one", { skip }, () => {
     const words = ["sim", "--seed", "1", "--servers", "1", "--faults", "none", "--json"];
-    assert.match(run(checkout, process.execPath, "bin/synod", ...words), /"seed":1\b/);
+    assert.match(run(checkout, "bin/synod", ...words), /"seed":1\b/);
     assert.throws(() => run(project, "node_modules/.bin/synod", ...words), /needs a checkout/);
   });
   await t.test("the program that the workflow runs on Windows passes here", { skip: ONLY_IN_FULL || skip }, () => {

@@ -14,15 +14,15 @@ test("on Windows, npm start, npm test and servers name WSL, and a client's comma
   const refused = await Promise.all([
     onWindows("scripts/prepare.js", [], { npm_lifecycle_event: "prestart" }),
     onWindows("scripts/prepare.js", ["--all"], { npm_lifecycle_event: "pretest" }),
-    onWindows("bin/synod", ["up"]),
-    onWindows("bin/synod", ["server"]),
-    onWindows("bin/synod", ["snapshot", "restore", "none"]),
+    onWindows("bin/synod.cjs", ["up"]),
+    onWindows("bin/synod.cjs", ["server"]),
+    onWindows("bin/synod.cjs", ["snapshot", "restore", "none"]),
   ]);
   for (const { status, stderr } of refused) {
     assert.equal(status, 1);
     assert.match(stderr, /^Error: .*not on Windows.*\ntry: .*WSL/);
   }
-  assert.equal((await onWindows("bin/synod", ["get", "--help"])).status, 0);
+  assert.equal((await onWindows("bin/synod.cjs", ["get", "--help"])).status, 0);
 });
 
 test("on Windows, startServer refuses a dataDir before it writes", async () => {

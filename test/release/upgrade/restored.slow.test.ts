@@ -6,13 +6,13 @@ import { LEVEL_MAX } from "../../../src/base/levels.js";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { Caller } from "../../../src/client/calls/caller.js";
 import { withCluster } from "../../support/cluster.js";
-import { SYNOD } from "../../support/processes.js";
+import { SYNOD_SCRIPT } from "../../support/processes.js";
 import { unpack } from "../sample.js";
 import { checkContents } from "../written.js";
 import { releaseOf, run, runBy, succeeds } from "./mixed-cluster.js";
 
 const release = await releaseOf("49cc86ab");
-const ours = { ...release, program: SYNOD };
+const ours = { ...release, program: SYNOD_SCRIPT };
 
 // Without a bump 0.8.0 keeps the revisions, and this checkout makes them jump.
 for (const [sample, file, bump, skip] of [

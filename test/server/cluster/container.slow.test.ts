@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Service, succeeds } from "../../client/etcd/start/service.js";
-import { ending, freePorts, SYNOD } from "../../support/processes.js";
+import { ending, freePorts, SYNOD, SYNOD_SCRIPT } from "../../support/processes.js";
 import { until } from "../../support/wait.js";
 
 /** Makes all file systems read-only but /proc, /dev and the volume $0, and drops the rights that this took. */
@@ -107,7 +107,7 @@ test("process 1 ends by SIGTERM before it serves, and not by SIGHUP", { skip }, 
   // With a channel to `synod up` that stays silent, a server waits just before it opens its data directory.
   const wait = `data:text/javascript,process.connected=true;setInterval(()=>process.listenerCount("message")&&console.log("waits"),20)`;
   const settings = "my_addr:'127.0.0.1:1' my_paxos:'127.0.0.1:2' replica:'127.0.0.1:2'";
-  const server = new Service(contained(volume, "SYNOD_UP=1", process.execPath, "--import", wait, SYNOD, "server", settings));
+  const server = new Service(contained(volume, "SYNOD_UP=1", process.execPath, "--import", wait, SYNOD_SCRIPT, "server", settings));
   t.after(() => server.child.kill("SIGKILL"));
   await server.prints(/waits/);
   signal(server, "SIGHUP");

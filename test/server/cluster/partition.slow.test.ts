@@ -22,7 +22,7 @@ const OUTAGE_MS = 14_000;
 /** Silence of 2.5 s at most, a dial of 2 s at most, an election; TCP alone needs 11 s and more. */
 const RECOVERY_MS = 7000;
 const LOG_LINES_SHOWN = 30;
-const SYNOD = join(ROOT, "bin", "synod");
+const SYNOD = join(ROOT, "bin", "synod.cjs");
 
 await networkTest(
   import.meta.url,

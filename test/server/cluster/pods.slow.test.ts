@@ -17,7 +17,7 @@ import { CutNetwork } from "../../support/cut-network.js";
 import { type DnsServer, startDnsServer } from "../../support/dns-server.js";
 import { LACKS_ETCD } from "../../support/etcd.js";
 import { networkTest } from "../../support/own-network.js";
-import { ending, SYNOD, startLogged } from "../../support/processes.js";
+import { ending, SYNOD_SCRIPT, startLogged } from "../../support/processes.js";
 import { pause, until } from "../../support/wait.js";
 import { Writer } from "../bad-days/writer.js";
 
@@ -26,7 +26,7 @@ const HOSTS = range(5);
 const RESTARTS = 50;
 const STALE_MS_MAX = 3000;
 const SERVES_WITHIN_MS = 5000;
-const COMMANDS = { etcd: ["etcd"], Synod: [process.execPath, SYNOD, "server"] };
+const COMMANDS = { etcd: ["etcd"], Synod: [process.execPath, SYNOD_SCRIPT, "server"] };
 
 const nameOf = (member: number) => `n${member}.db.test`;
 

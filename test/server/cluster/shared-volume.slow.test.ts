@@ -12,7 +12,7 @@ import { Service } from "../../client/etcd/start/service.js";
 import { etcdFlags } from "../../support/etcd.js";
 import { askHttp } from "../../support/http-ask.js";
 import { networkTest } from "../../support/own-network.js";
-import { ending, freePorts, SYNOD, synod } from "../../support/processes.js";
+import { ending, freePorts, SYNOD_SCRIPT, synod } from "../../support/processes.js";
 import { type Build, buildOf } from "../../support/release.js";
 import { until, within } from "../../support/wait.js";
 
@@ -48,7 +48,7 @@ class Volume {
   }
 
   /** All servers are the same member, and each listens on ports of its own. */
-  async start(machine: string, { program = SYNOD, env = {} } = {}): Promise<Server> {
+  async start(machine: string, { program = SYNOD_SCRIPT, env = {} } = {}): Promise<Server> {
     const [address = "", peerAddress = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const member = { index: 0, dataDir: join(this.folder, machine), clientAddress: address, peerAddress, advertised: ["127.0.0.1:2380"] };
     const server = Object.assign(new Service([process.execPath, program, "server", ...etcdFlags(member, [])], { env }), { address });
@@ -85,7 +85,7 @@ class Volume {
     await load.more().finally(load.stop);
   }
 
-  async verify(program = SYNOD): Promise<void> {
+  async verify(program = SYNOD_SCRIPT): Promise<void> {
     const server = await this.start("volume", { program });
     await this.write(server);
     const { text } = await askHttp(server.address, "/v3/kv/range", '{"key":"AA==","range_end":"AA=="}');
@@ -123,7 +123,7 @@ function volumeTest(title: string, body: (volume: Volume) => Promise<void>, lack
 }
 
 /** A server on machine a, in the middle of its writes. */
-async function busyServer(volume: Volume, program = SYNOD) {
+async function busyServer(volume: Volume, program = SYNOD_SCRIPT) {
   const old = await volume.start("a", { program });
   await old.prints(LISTENS);
   const load = volume.load(old);

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { nextInt, seedPrng } from "../../../src/base/prng.js";
 import { connect } from "../../../src/client/index.js";
 import { withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
+import { synod, throughLauncher } from "../../support/processes.js";
 import type { ServerProcess } from "../../support/server-process.js";
 
 const MEMORY_BYTES = 256 * 1024 * 1024;
@@ -18,8 +18,7 @@ function peakBytesOf({ pid }: ServerProcess): number {
 }
 
 test("60 clients that put 1.4 MB at once are all served within the memory", { skip }, async () => {
-  const commandOf = ([, ...command]: readonly string[]) => ["sh", ...command];
-  await withCluster({ size: 1, settings: { max_memory_bytes: MEMORY_BYTES }, commandOf }, async (cluster) => {
+  await withCluster({ size: 1, settings: { max_memory_bytes: MEMORY_BYTES }, commandOf: throughLauncher }, async (cluster) => {
     const server = cluster.server(0);
     const value = "v".repeat(1_400_000);
     const put = async (): Promise<void> => {
@@ -33,7 +32,7 @@ test("60 clients that put 1.4 MB at once are all served within the memory", { sk
 
 test("history and data stay within the memory, also under a quota that does not fit", { skip }, async (t) => {
   const settings = { max_memory_bytes: MEMORY_BYTES, quota_bytes: 2 * 1024 ** 3 };
-  const commandOf = ([, ...command]: readonly string[]) => ["env", `SYNOD_MAX_MEMORY_BYTES=${MEMORY_BYTES}`, "sh", ...command];
+  const commandOf = (command: readonly string[]) => ["env", `SYNOD_MAX_MEMORY_BYTES=${MEMORY_BYTES}`, ...throughLauncher(command)];
   await withCluster({ size: 1, settings, commandOf }, async (cluster) => {
     const server = cluster.server(0);
     const assertFits = (when: string): void => {
@@ -72,7 +71,7 @@ test("history and data stay within the memory, also under a quota that does not 
 test("a full server replays a long log of scattered updates within the memory", { skip }, async (t) => {
   const memoryBytes = 640 * 1024 * 1024;
   const keys = 2550;
-  const commandOf = ([, ...command]: readonly string[]) => ["env", `SYNOD_MAX_MEMORY_BYTES=${memoryBytes}`, "sh", ...command];
+  const commandOf = (command: readonly string[]) => ["env", `SYNOD_MAX_MEMORY_BYTES=${memoryBytes}`, ...throughLauncher(command)];
   await withCluster({ size: 1, settings: { quota_bytes: 2 * 1024 ** 3 }, commandOf }, async (cluster) => {
     const server = cluster.server(0);
     const prng = seedPrng(1);

@@ -97,7 +97,7 @@ test("each refusal of a server has its hint", () => checkRefusals(SYNOD));
 
 test("each refusal of a server of the last release has the same hint", { skip: ONLY_IN_FULL }, async (context) => {
   const { program, lack } = await buildOf(LAST_RELEASE);
-  await (program === undefined ? context.skip(lack) : checkRefusals(program));
+  await (program === undefined ? context.skip(lack) : checkRefusals(`node ${program}`));
 });
 
 test("the hint of member update moves a server of 0.7.0", { skip: ONLY_IN_FULL }, async (context) => {
@@ -107,7 +107,7 @@ test("the hint of member update moves a server of 0.7.0", { skip: ONLY_IN_FULL }
   }
   await using desk = await Desk.create();
   for (const n of [1, 2, 3]) {
-    desk.start(`${program} server --my-addr $C${n} --my-paxos $P${n} --replica $P1,$P2,$P3`);
+    desk.start(`node ${program} server --my-addr $C${n} --my-paxos $P${n} --replica $P1,$P2,$P3`);
   }
   await desk.shows("synod status", /^healthy: 3 of 3/m);
   const refusal = await desk.fails("synod member update 3 $P4");

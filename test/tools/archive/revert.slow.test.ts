@@ -23,7 +23,7 @@ import { planRevert } from "../../../src/tools/archive/revert/plan.js";
 import { RevertWriter } from "../../../src/tools/archive/revert/writer.js";
 import { batchesOf } from "../../../src/tools/keys/changes.js";
 import { etcdWithAllChecks } from "../../support/etcd.js";
-import { type RunResult, SYNOD, spawnProgram, spawnSynod, synod } from "../../support/processes.js";
+import { type RunResult, SYNOD_SCRIPT, spawnProgram, spawnSynod, synod } from "../../support/processes.js";
 import { Running } from "../../support/running.js";
 import { CHEAP_LOGINS, KINDS, type Kind, lacks, type Servers, type StoreOptions, withServers } from "../../support/stores.js";
 import { PATIENCE_MS, until } from "../../support/wait.js";
@@ -204,7 +204,7 @@ async function plansAndAsks(site: Site, { goodMs, lease }: Recorded): Promise<vo
   const { mix0: _, ...held } = { ...MIX, "mix/taken": "held", "mix/held": "held" };
   deepEqual(await site.values("mix"), { ...held, "mix/changed": "wrong", "mix/new": "wrong" });
   for (const [answer, status] of [["no", 1] as const, ["yes", 0] as const]) {
-    const line = [process.execPath, SYNOD, ...site.words("mix/")].map((word) => `'${word}'`).join(" ");
+    const line = [process.execPath, SYNOD_SCRIPT, ...site.words("mix/")].map((word) => `'${word}'`).join(" ");
     using terminal = new Running(spawnProgram("script", ["-qec", line, "/dev/null"], { env: { ...ENV, SHELL: "/bin/sh" } }));
     await until("the question", () => /Type "yes" to change 2 keys: /.exec(terminal.output));
     terminal.child.stdin.write(`${answer}\r`);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { SYNOD } from "../../support/processes.js";
+import { SYNOD_SCRIPT } from "../../support/processes.js";
 
 /** Just before the exit, gives the compiler work and takes the heap far past its limit. The array is never touched. */
 const PRELOAD = `
@@ -15,7 +15,7 @@ const PRELOAD = `
   };`;
 
 test("a command exits while code is being compiled and a collection is due", () => {
-  const words = ["--import", `data:text/javascript,${encodeURIComponent(PRELOAD)}`, SYNOD, "--version"];
+  const words = ["--import", `data:text/javascript,${encodeURIComponent(PRELOAD)}`, SYNOD_SCRIPT, "--version"];
   for (let run = 0; run < 5; run++) {
     const { status, stderr } = spawnSync(process.execPath, words, { timeout: 30_000, killSignal: "SIGKILL", encoding: "utf8" });
     assert.equal(status, 0, stderr);

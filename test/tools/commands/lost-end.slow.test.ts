@@ -91,11 +91,11 @@ test("the note is no damage after the last release has written on, or has forced
   await desk.serve(server("data"));
   await put(desk, 1, 20);
   await desk.stop();
-  await desk.serve(server("data", program));
+  await desk.serve(server("data", `node ${program}`));
   await put(desk, 21, 22);
   await desk.stop();
   equal(await countAfterStart(desk, server("data")), 22);
-  equal(await countAfterStart(desk, `${server("data", program)} --force-new-cluster`), 22);
+  equal(await countAfterStart(desk, `${server("data", `node ${program}`)} --force-new-cluster`), 22);
   equal(await countAfterStart(desk, server("data")), 22);
   doesNotMatch(desk.logs, /log-end/);
 });

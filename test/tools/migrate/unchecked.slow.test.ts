@@ -50,7 +50,7 @@ test("copies that differ only in their history have different fingerprints, and 
     return t.skip(lack);
   }
   await using site = await Site.create({ size: 3 });
-  await startWithDifferentPasts(site, program);
+  await startWithDifferentPasts(site, `node ${program}`);
   await site.each(commandOf("check", "etcd"));
   const [first, second, last] = (await site.each(commandOf("copy", "etcd"))).map(fingerprintIn);
   assert.equal(first, second);

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import type { TestContext } from "node:test";
 import { COMMANDS } from "../../../src/tools/programs/shared-commands.js";
-import { ending, SYNOD, SYNODCTL, spawnProgram } from "../../support/processes.js";
+import { ending, SYNOD_SCRIPT, SYNODCTL, spawnProgram } from "../../support/processes.js";
 import { Running } from "../../support/running.js";
 import { Hopeless, until, within } from "../../support/wait.js";
 import { LASTING, type Lasting, type News, type Started } from "./lasting.js";
@@ -68,7 +68,7 @@ export class Fleet {
   private async add({ command, use, start }: Lasting, way: Way): Promise<void> {
     const { site } = this;
     const path = command.split(" ");
-    const program = way.program === "synodctl" && SHARED.includes(path[0] ?? "") ? SYNODCTL : SYNOD;
+    const program = way.program === "synodctl" && SHARED.includes(path[0] ?? "") ? SYNODCTL : SYNOD_SCRIPT;
     const flags = command === "up" ? [] : [`--endpoints=${site.firstEndpoints}`, ...way.flags];
     const options = { cwd: site.folder, env: command === "up" ? { ...way.variablesOfUp } : {} };
     const started = await start({

@@ -4,7 +4,7 @@ import { equal } from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import type { Cluster } from "../../support/cluster.js";
-import { freePorts, runProgram, SYNOD, SYNODCTL } from "../../support/processes.js";
+import { freePorts, runProgram, SYNOD_SCRIPT, SYNODCTL } from "../../support/processes.js";
 import { awaitProbe } from "../../support/runbook.js";
 import { until } from "../../support/wait.js";
 import { Fleet, type Outcome } from "./fleet.js";
@@ -36,7 +36,7 @@ async function join(cluster: Cluster, index: number): Promise<void> {
 
 async function remove(cluster: Cluster, index: number, line: string): Promise<void> {
   cluster.server(index).mayEnd(true);
-  await operate(cluster, SYNOD, line);
+  await operate(cluster, SYNOD_SCRIPT, line);
   await cluster.server(index).ended();
 }
 
@@ -52,7 +52,7 @@ async function idOf(cluster: Cluster, index: number): Promise<string> {
 
 async function move(cluster: Cluster, index: number): Promise<void> {
   const [server, address] = [cluster.server(index), `127.0.0.1:${(await freePorts(1))[0]}`];
-  await operate(cluster, SYNOD, `member update ${await idOf(cluster, index)} ${address}`);
+  await operate(cluster, SYNOD_SCRIPT, `member update ${await idOf(cluster, index)} ${address}`);
   await server.stop();
   server.start({ my_paxos: address }, [cluster.server(0).paxosAddress]);
   await awaitProbe(server.clientAddress, ["/readyz"]);
@@ -78,7 +78,7 @@ test("the commands of a cluster whose members change", async (t) => {
   await using fleet = new Fleet(site);
   const { cluster } = site;
   await fleet.start([{ name: "three addresses", program: "synodctl", flags: [], destinationFlags: [] }]);
-  await fleet.follow(t, "move the coordinator", () => operate(cluster, SYNOD, "handover"));
+  await fleet.follow(t, "move the coordinator", () => operate(cluster, SYNOD_SCRIPT, "handover"));
   await fleet.follow(t, "add a server", () => join(cluster, 3));
   await fleet.follow(t, "lose a data directory", async () => {
     await cluster.server(0).kill();

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { SYNOD, spawnProgram, synod } from "../../support/processes.js";
+import { SYNOD_SCRIPT, spawnProgram, synod } from "../../support/processes.js";
 import { Running } from "../../support/running.js";
 import type { Settings } from "../../support/server-process.js";
 import { pause, until } from "../../support/wait.js";
@@ -180,7 +180,7 @@ test("files that come from pipes are read once, and serve each new connection", 
   await using site = await Site.start({ size: 1, settings: files.serverSettings, tls: files.tls });
   const start = (flags: string): Running => {
     const line = `exec "$0" "$1" watch news --rev=1 --endpoints=${site.firstEndpoints} ${flags}`;
-    return new Running(spawnProgram("bash", ["-c", line, process.execPath, SYNOD], { cwd: files.folder }));
+    return new Running(spawnProgram("bash", ["-c", line, process.execPath, SYNOD_SCRIPT], { cwd: files.folder }));
   };
   using bySecret = start("--secret-file <(cat secret)");
   using byCertificate = start("--cacert ca.crt --cert <(cat user-root.crt) --key /dev/stdin < <(cat user-root.key)");
@@ -195,7 +195,7 @@ test("a watch outlives an emptied key, and a short time in which its server has 
   const [files, other] = await Promise.all([Files.make(), Files.make()]);
   const machine = new Files().take(["ca.crt", ...OF_USER], files);
   await using site = await Site.start({ size: 1, settings: files.serverSettings, tls: files.tls });
-  const words = [SYNOD, "watch", "news", "--rev=1", `--endpoints=${site.firstEndpoints}`, ...machine.flags()];
+  const words = [SYNOD_SCRIPT, "watch", "news", "--rev=1", `--endpoints=${site.firstEndpoints}`, ...machine.flags()];
   using watch = new Running(spawnProgram(process.execPath, words, {}));
   await site.db.put("news", "before");
   await watch.prints(/before/);
