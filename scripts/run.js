@@ -7,6 +7,7 @@ const PROGRAMS = {
   bench: {
     "": ["dist/bench/throughput/main.js", "rates, latency and CPU time beside etcd; --help lists its flags"],
     all: ["dist/bench/all.js", "every table of docs/internals/performance.md"],
+    wide: ["dist/bench/wide/main.js", "CPU time of every feature through each interface, at two sizes, beside etcd"],
     counts: ["dist/bench/call-cost/main.js", "bytes, system calls and instructions for a call; they repeat on a busy machine"],
     large: ["dist/bench/large-store/main.js", "much data, large answers and greedy clients"],
     crowd: ["dist/bench/many-clients/main.js", "CPU time for 100 clients that watch or list the same keys, beside etcd"],

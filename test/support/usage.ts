@@ -5,20 +5,33 @@ import { readdirSync, readFileSync } from "node:fs";
 /** Linux counts CPU time in ticks of 10 ms. */
 const MICROS_PER_TICK = 10_000;
 
-/** CPU time of a process so far, user and system, all its threads. Microseconds. */
-export function cpuMicros(pid: number): number {
+/** The user and the system time are each rounded down to a tick. */
+const TICKS_ERROR_MICROS = 2 * MICROS_PER_TICK;
+
+/** The ticks are coarse, and the threads' exact times leave out threads that have ended. */
+type Times = { readonly coarse: number; readonly threads: ReadonlyMap<string, number> };
+
+function timesOf(pid: number): Times {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  // The ticks are coarse, and the threads' exact times leave out threads that have ended. Both err on the low side.
-  const exact = readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + threadMicros(pid, thread), 0);
-  return Math.max(exact, (Number(fields[11]) + Number(fields[12])) * MICROS_PER_TICK);
+  const threads = new Map(readdirSync(`/proc/${pid}/task`).map((thread) => [thread, threadMicros(pid, thread)]));
+  return { coarse: (Number(fields[11]) + Number(fields[12])) * MICROS_PER_TICK, threads };
 }
+
+/** Both ways to count err on the low side. */
+function microsSince(pid: number, before?: Times): number {
+  const { coarse, threads } = timesOf(pid);
+  const exact = [...threads].reduce((sum, [thread, micros]) => sum + Math.max(0, micros - (before?.threads.get(thread) ?? 0)), 0);
+  return Math.max(exact, before === undefined ? coarse : coarse - before.coarse - TICKS_ERROR_MICROS);
+}
+
+/** CPU time of a process so far, user and system, all its threads. Microseconds. */
+export const cpuMicros = (pid: number): number => microsSince(pid);
 
 /** Tells the CPU time that the processes have used together since now. Microseconds. */
 export function cpuSince(pids: readonly number[]): () => number {
-  const total = (): number => pids.reduce((sum, pid) => sum + cpuMicros(pid), 0);
-  const before = total();
-  return () => total() - before;
+  const before = pids.map(timesOf);
+  return () => pids.reduce((sum, pid, at) => sum + microsSince(pid, before[at]), 0);
 }
 
 /** Tells the percent of one core that the processes have used together since now. */

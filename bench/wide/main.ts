@@ -1,0 +1,136 @@
+/** `npm run bench -- wide`: the CPU time of every feature through each interface that has it, beside etcd, at two sizes. */
+import { randomInt } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
+import { ROOT } from "../../test/support/processes.js";
+import { etcdIfAny, type System, synodAt } from "../common/systems.js";
+import { fullName } from "../common/text.js";
+import { Input, type Size } from "./input.js";
+import { measure, type Pace } from "./measure.js";
+import { meansTable, progressLine, type Result, rankingTable, verdict } from "./report.js";
+import type { Case } from "./row.js";
+import { CASES } from "./rows/all.js";
+import { Stage } from "./stage.js";
+
+const FULL: Pace = { rounds: 3, turnMs: 130, warmUpMs: 400, firstWarmUpMs: 1500, tailMs: 120 };
+const QUICK: Pace = { ...FULL, rounds: 1, warmUpMs: 250, firstWarmUpMs: 800 };
+const TRIAL: Pace = { rounds: 1, turnMs: 1, warmUpMs: 0, firstWarmUpMs: 0, tailMs: 0 };
+const TRIAL_SHARE = 0.02;
+
+const HELP = `Usage: npm run bench -- wide [options]
+
+Measures the CPU time for an operation of every feature, beside etcd 3.7, in about 10 minutes.
+
+  --rows PATTERN   only the rows whose name matches this regular expression
+  --list           print the names of the rows
+  --size SIZE      only usual, or only large, which is ten times that
+  --seed N         the seed of sizes, keys and values; default: a random one
+  --rounds N       default ${FULL.rounds}
+  --length N       make turns and warm-ups N times as long, for steadier figures
+  --quick          one round, after a shorter warm-up
+  --trial          tiny loads, to see that it runs
+  --compare DIR    another built checkout of Synod in place of etcd
+  --alone          only this Synod
+  --node PATH      the Node.js of Synod's servers and commands
+  --profile DIR    write a CPU profile of each row there; it slows Synod down`;
+
+const flag = { type: "boolean", default: false } as const;
+const text = { type: "string" } as const;
+const options = {
+  ...{ rows: text, size: text, seed: text, rounds: text, length: text, compare: text, node: text, profile: text },
+  ...{ list: flag, quick: flag, trial: flag, alone: flag, help: flag },
+};
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- wide --help");
+const pattern = flagsOf(() => new RegExp(flags.rows ?? ""), "--rows 'put|watch'");
+const cases = CASES.filter(({ name }) => pattern.test(name));
+if (cases.length === 0) {
+  fail(`no row matches ${flags.rows}\ntry: --list`);
+}
+if (flags.help || flags.list) {
+  console.log(flags.help ? HELP : cases.map(({ name }) => name).join("\n"));
+  process.exit(0);
+}
+const sizes = (["usual", "large"] as const).filter((size) => size === (flags.size ?? size));
+if (sizes.length === 0) {
+  fail(`--size ${flags.size}: give usual or large`);
+}
+const seed = numberOf("seed", flags.seed ?? `${randomInt(1e6)}`, { min: 0, max: 2 ** 32, isWhole: true });
+const pace = paceOf(flags.trial ? TRIAL : flags.quick ? QUICK : FULL);
+const profiles = flags.profile && resolve(flags.profile);
+const node = flags.node === undefined ? {} : { node: flags.node };
+const systems = [synodAt(ROOT, node), ...otherSystems()];
+const results = new Map<string, Result>();
+
+function paceOf(usual: Pace): Pace {
+  const rounds = numberOf("rounds", flags.rounds ?? `${usual.rounds}`, { min: 1, max: 100, isWhole: true });
+  const length = numberOf("length", flags.length ?? "1", { min: 0.1, max: 100, isWhole: false });
+  const { turnMs, warmUpMs, firstWarmUpMs, tailMs } = usual;
+  return {
+    rounds,
+    turnMs: turnMs * length,
+    warmUpMs: warmUpMs * length,
+    firstWarmUpMs: Math.max(firstWarmUpMs, warmUpMs * length),
+    tailMs,
+  };
+}
+
+function otherSystems(): readonly System[] {
+  if (flags.compare === undefined) {
+    return flags.alone ? [] : etcdIfAny();
+  }
+  const other = synodAt(resolve(flags.compare), node);
+  return [{ ...other, name: other.version }];
+}
+
+function openStages({ scene }: Case, size: Size): Promise<Stage[]> {
+  const newInput = (): Input => new Input(seed, size, flags.trial ? TRIAL_SHARE : 1);
+  return Promise.all(systems.map((system, side) => Stage.open(system, scene, { newInput, profiles: side === 0 ? profiles : undefined })));
+}
+
+/** Runs the rows of one scene. A row that fails may leave anything behind, so the next one gets new servers. */
+async function playScene(rows: readonly Case[], size: Size): Promise<void> {
+  let stages: readonly Stage[] | undefined;
+  const close = async (): Promise<void> => {
+    await Promise.all(stages?.map(({ servers }) => servers.close()) ?? []);
+    stages = undefined;
+  };
+  for (const row of rows) {
+    const { name } = row;
+    try {
+      stages ??= await openStages(row, size);
+      const sides = await measure(row, stages, pace);
+      results.set(name, { ...results.get(name), name, [size]: sides });
+      console.error(`${(performance.now() / 1000).toFixed(0).padStart(3)} s  ${progressLine(name, size, sides)}`);
+    } catch (error) {
+      console.error(`FAILED ${name}, ${size}, seed ${seed}: ${error instanceof Error ? error.message : error}`);
+      process.exitCode = 1;
+      await close();
+    }
+  }
+  await close();
+}
+
+console.log(`${systems.map(fullName).join(" / ")}, on Node ${systems[0]?.node?.version}, with seed ${seed}. CPU time for an operation:`);
+if (profiles) {
+  mkdirSync(profiles, { recursive: true });
+}
+for (const scene of new Set(cases.map((row) => row.scene))) {
+  for (const size of sizes) {
+    const hasSize = (row: Case): boolean => !row.isFixed || size === sizes[0];
+    await playScene(
+      cases.filter((row) => row.scene === scene && hasSize(row)),
+      size,
+    );
+  }
+}
+const all = [...results.values()];
+console.log(`\n${rankingTable(all)}`);
+if (systems.length === 2 && all.length > 0) {
+  console.log(`\n${meansTable(all)}`);
+  if (flags.compare === undefined) {
+    console.log(`\n${verdict(all)}`);
+  }
+}
+process.exit(); // a row that failed may have left calls open

@@ -1,0 +1,97 @@
+/** What operators and monitors ask of a store with many keys. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { Agent } from "node:http";
+import { Health, HealthCheckResponse_ServingStatus } from "../../../src/api/gen/etcd/health_pb.js";
+import { Cluster, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
+import { askHttp } from "../../../test/support/http-ask.js";
+import { type Api, GrpcApi, JsonApi } from "../api.js";
+import { checkBytes, type Pair, revisionOf } from "../pairs.js";
+import { BOTH, casesOf, MANY, type Operation, type Place } from "../row.js";
+import { KEYS, type Keys, range } from "./ranges.js";
+
+const SHA_256_BYTES = 32;
+
+/** Checks the hash at the end of a snapshot, and that it holds the first and the last value. */
+export function checkSnapshot(file: Buffer, pairs: readonly Pair[]): void {
+  const hash = createHash("sha256").update(file.subarray(0, -SHA_256_BYTES)).digest();
+  checkBytes(file.subarray(-SHA_256_BYTES), hash, "the snapshot's hash");
+  for (const pair of [pairs[0], pairs.at(-1)]) {
+    assert.ok(pair !== undefined && file.includes(pair.value), "the snapshot lacks a value");
+  }
+}
+
+function snapshot({ api }: Place, { pairs }: Keys): Operation {
+  return async () => {
+    const parts = await api.open(Maintenance.method.snapshot, {}).answers.rest();
+    checkSnapshot(Buffer.concat(parts.map(({ blob }) => blob)), pairs);
+  };
+}
+
+/** The stores hash in different ways, so a hash is only checked against the first one. */
+function hashKv({ api }: Place, { revision }: Keys): Operation {
+  let first: number | undefined;
+  return api.read(Maintenance.method.hashKV, {}, (answer) => {
+    first ??= answer.hash;
+    assert.deepEqual([answer.hash, revisionOf(answer)], [first, revision], "the hash and its revision");
+  });
+}
+
+function status({ api }: Place, { revision }: Keys): Operation {
+  return api.read(Maintenance.method.status, {}, (answer) => {
+    assert.equal(answer.leader, answer.header?.memberId, "the leader");
+    assert.equal(revisionOf(answer), revision, "the revision");
+  });
+}
+
+export function members({ api, servers }: Place): Operation {
+  return api.read(Cluster.method.memberList, {}, (answer) => {
+    const addresses = answer.members.map(({ clientURLs }) => new URL(clientURLs[0] ?? "").host);
+    assert.deepEqual(addresses.sort(), servers.endpoints.toSorted(), "the members");
+  });
+}
+
+function page(path: string, wanted: RegExp) {
+  return ({ address, atEnd }: Place): Operation => {
+    const agent = new Agent({ keepAlive: true });
+    atEnd(() => agent.destroy());
+    return async () => assert.match((await askHttp(address, path, "", { method: "GET", agent })).text, wanted);
+  };
+}
+
+/** Connects, gets one key, and hangs up. */
+export function connecting(connect: () => Api, pair: Pair): Operation {
+  return async (turn, lane) => {
+    const api = connect();
+    await range({ api }, { key: pair.key }, [pair])(turn, lane);
+    api.close();
+  };
+}
+
+const alarms = ({ api }: Place): Operation => api.read(Maintenance.method.alarm, {}, (answer) => assert.deepEqual(answer.alarms, []));
+const health = ({ api }: Place): Operation =>
+  api.read(Health.method.check, {}, (answer) => assert.equal(answer.status, HealthCheckResponse_ServingStatus.SERVING));
+
+export const UPKEEP = casesOf(KEYS, [
+  { name: "upkeep/status", via: BOTH, width: MANY, work: status },
+  { name: "upkeep/member-list", via: BOTH, width: MANY, isFixed: true, work: members },
+  { name: "upkeep/health", width: MANY, isFixed: true, work: health },
+  { name: "upkeep/health", via: ["json"], width: 4, isFixed: true, work: page("/health", /"health":"true"/) },
+  { name: "upkeep/metrics", via: ["json"], work: page("/metrics", /^etcd_server_has_leader 1$/m) },
+  {
+    name: "upkeep/connect",
+    width: 4,
+    isFixed: true,
+    work: ({ address, input }, { pairs }) => connecting(() => new GrpcApi(address), input.pick(pairs)),
+  },
+  {
+    name: "upkeep/connect",
+    via: ["json"],
+    width: 4,
+    isFixed: true,
+    work: ({ address, input }, { pairs }) => connecting(() => new JsonApi(address), input.pick(pairs)),
+  },
+  { name: "upkeep/hash-kv", work: hashKv },
+  { name: "upkeep/snapshot", work: snapshot },
+  { name: "upkeep/alarm-list", width: MANY, isFixed: true, work: alarms },
+]);
