@@ -46,7 +46,7 @@ export interface ClientStreamEvents {
   readonly onHeaders?: (metadata: Metadata) => void;
   /** Each message as it is complete. It may be kept, at the price of holding the socket chunk it came in (up to 64 KiB). */
   readonly onMessage?: (message: Uint8Array) => void;
-  /** The bytes as they arrive, with the prefixes of the messages. They may be kept. Without `onMessage`, no message is gathered. */
+  /** The bytes as they arrive, with the prefixes of the messages. Without `onMessage`, they may be kept, and nothing is gathered. */
   readonly onBytes?: (bytes: Uint8Array) => void;
   /** After a refused `send`, once the queue is half empty. */
   readonly onDrain?: () => void;

@@ -1,6 +1,6 @@
 /**
- * Cuts gRPC messages (flag, length, bytes) out of the DATA of one stream. A message that lies whole in one frame is delivered as a view of it;
- * one that spans frames is gathered. Must never hold more than the limit, whatever the prefix announces.
+ * Cuts gRPC messages (flag, length, bytes) out of the DATA of one stream. A message that spans frames is gathered. Its
+ * receiver may keep each message. Must never hold more than the limit, whatever the prefix announces.
  */
 
 import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
@@ -10,6 +10,8 @@ import { GRPC_STATUS } from "./terms/status.js";
 
 const COMPRESSED = 1;
 
+/** See `FrameReader.keep`. */
+type Lender = { keep(part: Buffer): Buffer };
 type Deliver = (message: Buffer, isCompressed: boolean) => boolean;
 
 /** The fault of a message above the limit. */
@@ -53,8 +55,8 @@ export class MessageReader {
     this.partial.take();
   }
 
-  /** Reads on. A fault ends the stream: the reader must not be used after it. */
-  push(data: Buffer): Rejection | undefined {
+  /** Reads on in `data`, which `lender` has lent. A fault ends the stream: the reader must not be used after it. */
+  push(data: Buffer, lender: Lender): Rejection | undefined {
     let at = 0;
     while (at < data.length) {
       if (this.partial.length > 0) {
@@ -79,7 +81,7 @@ export class MessageReader {
         this.hold(data.subarray(at), MESSAGE_PREFIX_BYTES + length);
         return undefined;
       }
-      if (!this.deliver(data.subarray(at + MESSAGE_PREFIX_BYTES, end), data[at] === COMPRESSED)) {
+      if (!this.deliver(lender.keep(data.subarray(at + MESSAGE_PREFIX_BYTES, end)), data[at] === COMPRESSED)) {
         return undefined;
       }
       at = end;

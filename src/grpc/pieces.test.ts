@@ -82,6 +82,8 @@ test("metadata: text and bytes survive, reserved names stay out, joined values a
   assert.throws(() => appendMetadata([], [["x", "line\nbreak"]]));
 });
 
+const LENDER = { keep: (part: Buffer) => Buffer.from(part) };
+
 test("a message reader gives the same messages for any cut of the bytes", () => {
   fc.assert(
     fc.property(
@@ -90,14 +92,18 @@ test("a message reader gives the same messages for any cut of the bytes", () => 
       (messages, cuts) => {
         const bytes = Buffer.from(concatBytes(messages.map(grpcMessage)));
         const seen: Uint8Array[] = [];
-        const reader = new MessageReader(1000, (message) => seen.push(new Uint8Array(message)) > 0);
+        const reader = new MessageReader(1000, (message) => seen.push(message) > 0);
         for (let at = 0; at < bytes.length; ) {
           const next = at + (cuts.next().value as number);
-          assert.equal(reader.push(bytes.subarray(at, next)), undefined);
+          assert.equal(reader.push(bytes.subarray(at, next), LENDER), undefined);
+          bytes.fill(0xff, at, Math.min(next, bytes.length));
           at = next;
         }
         assert.equal(reader.midway, false);
-        assert.deepEqual(seen, messages);
+        assert.deepEqual(
+          seen.map((message) => new Uint8Array(message)),
+          messages,
+        );
       },
     ),
   );
@@ -113,7 +119,7 @@ test("a message reader refuses what is too large, compressed or unknown, by the 
     for (const cut of [0, 2]) {
       const reader = new MessageReader(65_536, () => true);
       const bytes = Buffer.from(prefix, "hex");
-      const fault = reader.push(bytes.subarray(0, cut)) ?? reader.push(bytes.subarray(cut));
+      const fault = reader.push(bytes.subarray(0, cut), LENDER) ?? reader.push(bytes.subarray(cut), LENDER);
       assert.equal(fault?.status, status);
       assert.match(fault?.message ?? "", message);
     }

@@ -12,6 +12,7 @@ import { endsWithConnection, type HalfMessageHost } from "./half-message.js";
 import { ERROR, readU32 } from "./http2/frames.js";
 import { SendQueue } from "./http2/sender.js";
 import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
+import { giveBack } from "./http2/spares.js";
 import type { Intake } from "./intake.js";
 import { MessageReader, tooLarge } from "./message-reader.js";
 import { type RequestHead, requestMetadata } from "./request.js";
@@ -70,6 +71,8 @@ export class ServerCall implements ServerStream {
   /** The DATA of a unary request that the intake has not let in yet. It counts in `heldBytes`. */
   private early: Buffer[] | undefined;
   private receivedBytes = 0;
+  /** A message spanned frames. A unary call's request then has a buffer of its own, which is used again. */
+  private wasGathered = false;
   private headersSent = false;
   /** END_STREAM has been seen, though what came before it may still be in delivery. */
   private allReceived = false;
@@ -299,7 +302,8 @@ export class ServerCall implements ServerStream {
 
   /** Reads DATA, or keeps it for later. False if the call has ended by that. */
   private take(data: Buffer): boolean {
-    const fault = this.early === undefined ? this.reader.push(data) : undefined;
+    const fault = this.early === undefined ? this.reader.push(data, this.host.session) : undefined;
+    this.wasGathered ||= this.reader.midway;
     if (this.early !== undefined) {
       this.early.push(Buffer.from(data));
       this.heldBytes += data.length + EARLY_FRAME_OVERHEAD;
@@ -342,15 +346,21 @@ export class ServerCall implements ServerStream {
       const { intake, backlog } = this.host;
       intake.leave(this.stream); // that share was for the compressed bytes
       intake.whenIn(this.stream, message.declaredBytes, () => backlog.add(() => this.complete(this.plain(message))));
+    } else if (message === undefined) {
+      this.refuse(GRPC_STATUS.INTERNAL, ONE_MESSAGE);
     } else {
-      message === undefined ? this.refuse(GRPC_STATUS.INTERNAL, ONE_MESSAGE) : this.complete(message);
+      this.complete(message);
+      if (this.wasGathered) {
+        giveBack(message);
+      }
     }
   }
 
   private complete(message: Uint8Array | undefined): void {
     if (message !== undefined) {
       this.drop();
-      this.host.unaryComplete(this, message);
+      // Not a Buffer, whose `slice` copies nothing.
+      this.host.unaryComplete(this, new Uint8Array(message.buffer, message.byteOffset, message.length));
     }
   }
 

@@ -23,7 +23,7 @@ export function trialService(call: TrialCall | null): readonly Rpc[] {
       } else if (!responder.caller.isLoopback) {
         responder.fail(stream, GRPC_STATUS.PERMISSION_DENIED, FROM_ELSEWHERE);
       } else {
-        void call(method.name, message).then((answer) =>
+        void call(method.name, new Uint8Array(message)).then((answer) =>
           answer instanceof Uint8Array ? responder.reply(stream, answer) : responder.fail(stream, answer.status, answer.text),
         );
       }

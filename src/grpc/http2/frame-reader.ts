@@ -1,11 +1,15 @@
 /**
- * Cuts a connection's bytes into frames. Each byte is copied once: the whole frames of a chunk together, and one that spans chunks alone.
+ * Cuts a connection's bytes into frames. Frames are lent where they lie, and only one that spans chunks is gathered.
  * Must never look at what frames mean, and must never hold a frame larger than we allowed.
  */
+import { assert } from "../../base/assert.js";
 import { FRAME_HEADER_BYTES, readU24, readU31 } from "./frames.js";
 import { Gather } from "./gather.js";
+import { giveBack } from "./spares.js";
 
-/** The receiver of frames. All positions are in `bytes`, which it may keep. */
+const NONE = Buffer.alloc(0);
+
+/** The receiver of frames. All positions are in `bytes`, which are valid only during the call: see `FrameReader.keep`. */
 export interface FrameSink {
   /** False once nothing more is to be read. */
   readonly reading: boolean;
@@ -20,6 +24,12 @@ export class FrameReader {
   private readonly sink: FrameSink;
   private readonly frameBytesMax: number;
   private readonly partial = new Gather();
+  /** The frames that are being delivered. */
+  private lent: Buffer = NONE;
+  /** Whether they were gathered, and are not a part of the caller's chunk. */
+  private isGathered = false;
+  /** The end of `lent` in memory that lasts, once the sink has asked for it. */
+  private kept: Buffer | undefined;
 
   /** `frameBytesMax`: the largest payload that our SETTINGS allow. */
   constructor(sink: FrameSink, frameBytesMax: number) {
@@ -37,13 +47,32 @@ export class FrameReader {
     const from = this.partial.length > 0 ? this.completePartial(chunk) : 0;
     const end = this.endOfWholeFrames(chunk, from);
     if (end > from) {
-      const frames = Buffer.allocUnsafeSlow(end - from);
-      frames.set(frames.length === chunk.length ? chunk : chunk.subarray(from, end));
-      this.deliver(frames);
+      this.deliver(end - from === chunk.length ? chunk : chunk.subarray(from, end), false);
     }
     if (end < chunk.length && this.sink.reading) {
       this.beginPartial(chunk.subarray(end));
     }
+  }
+
+  /**
+   * The same bytes as `part` in memory that lasts, for a sink that is given a frame now. The following frames of the chunk are copied
+   * with it, because an array for each would cost more. Bytes that are not lent are returned as they are.
+   */
+  keep(part: Buffer): Buffer {
+    const { lent } = this;
+    if (part.buffer !== lent.buffer) {
+      return part;
+    }
+    const bytesToEnd = lent.byteOffset + lent.length - part.byteOffset;
+    if (this.kept === undefined && this.isGathered) {
+      this.kept = lent;
+    } else if (this.kept === undefined) {
+      this.kept = Buffer.allocUnsafeSlow(bytesToEnd);
+      this.kept.set(lent.subarray(lent.length - bytesToEnd));
+    }
+    const at = this.kept.length - bytesToEnd;
+    assert(at >= 0, "the parts of a chunk are kept in order");
+    return this.kept.subarray(at, at + part.length);
   }
 
   private endOfWholeFrames(chunk: Buffer, from: number): number {
@@ -58,8 +87,10 @@ export class FrameReader {
     return end;
   }
 
-  private deliver(frames: Buffer): void {
+  private deliver(frames: Buffer, isGathered: boolean): void {
     const { sink } = this;
+    this.lent = frames;
+    this.isGathered = isGathered;
     for (let at = 0; at < frames.length && sink.reading; ) {
       const ahead = sink.takeAhead(frames, at);
       if (ahead > 0) {
@@ -70,6 +101,11 @@ export class FrameReader {
         at += FRAME_HEADER_BYTES + length;
       }
     }
+    if (isGathered && this.kept === undefined) {
+      giveBack(frames);
+    }
+    this.lent = NONE;
+    this.kept = undefined;
   }
 
   private beginPartial(start: Buffer): void {
@@ -101,8 +137,7 @@ export class FrameReader {
     const end = Math.min(chunk.length, at + this.partial.missing);
     this.partial.append(chunk.subarray(at, end));
     if (this.partial.missing === 0) {
-      const frame = this.partial.take();
-      this.sink.onFrame(frame, 0, frame.length - FRAME_HEADER_BYTES);
+      this.deliver(this.partial.take(), true);
     }
     return end;
   }

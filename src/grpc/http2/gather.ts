@@ -3,6 +3,7 @@
  * a peer that announces a large size and sends little costs little.
  */
 import { assert } from "../../base/assert.js";
+import { giveBack, takeBuffer } from "./spares.js";
 
 /** The first array is at least this large. */
 const BYTES_MIN = 4096;
@@ -42,8 +43,9 @@ export class Gather {
     const needed = this.used + piece.length;
     assert(needed <= this.total, "a piece fits into what is missing");
     if (needed > this.bytes.length) {
-      const larger = Buffer.allocUnsafeSlow(Math.min(this.total, Math.max(BYTES_MIN, needed * GROWTH)));
+      const larger = takeBuffer(Math.min(this.total, Math.max(BYTES_MIN, needed * GROWTH)));
       larger.set(this.bytes.subarray(0, this.used));
+      giveBack(this.bytes);
       this.bytes = larger;
     }
     this.bytes.set(piece, this.used);
@@ -56,7 +58,7 @@ export class Gather {
     return this.bytes[index] as number;
   }
 
-  /** All that was collected, now the caller's; the gather starts anew. */
+  /** All that was collected, now the caller's, who may give it back (spares.ts). The gather starts anew. */
   take(): Buffer {
     const taken = this.bytes.subarray(0, this.used);
     this.bytes = NONE;

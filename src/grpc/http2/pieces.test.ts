@@ -5,11 +5,12 @@ import { concatBytes } from "../../base/bytes.js";
 import { fc } from "../../base/testing/fast-check.js";
 import { CONTROL_BUDGET, FloodGuard } from "./flood-guard.js";
 import { FrameReader } from "./frame-reader.js";
-import { FRAME_HEADER_BYTES, PREFACE } from "./frames.js";
+import { encodeFrame, FRAME_HEADER_BYTES, PREFACE } from "./frames.js";
 import { Gather } from "./gather.js";
 import { Output, REFERENCE_BYTES_MIN } from "./output.js";
 import { SendQueue } from "./sender.js";
 import { sniffProtocol } from "./sniff.js";
+import { giveBack, takeBuffer } from "./spares.js";
 
 test("a gather holds little more than came, whatever was announced", () => {
   const gather = new Gather();
@@ -20,22 +21,39 @@ test("a gather holds little more than came, whatever was announced", () => {
   assert.ok(gather.capacity <= 10_010 * 32);
 });
 
-test("frames stay whole when their chunks are overwritten, wherever those were cut", () => {
+test("lent frames are whole, and kept ones stay so while chunks and spare buffers are overwritten", () => {
+  const payloadBytes = fc.oneof(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 9000, max: 17_000 }));
+  const cut = fc.oneof(fc.integer({ min: 1, max: 100 }), fc.integer({ min: 5000, max: 60_000 }));
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), fc.integer({ min: 1, max: 100 }), (payloads, chunkBytes) => {
-      const frames = payloads.map((payload) => Buffer.of(0, 0, payload.length, 0, 0, 0, 0, 0, 1, ...payload));
-      const kept: Buffer[] = [];
-      const onFrame = (bytes: Buffer, at: number, length: number) => kept.push(bytes.subarray(at, at + FRAME_HEADER_BYTES + length));
-      const reader = new FrameReader({ reading: true, takeAhead: () => 0, onFrame, onOversizedFrame: () => assert.fail() }, 40);
+    fc.property(fc.array(fc.tuple(payloadBytes, fc.boolean())), cut, (plan, chunkBytes) => {
+      const frames = plan.map(([length], at) => Buffer.from(encodeFrame(0, 0, 1, new Uint8Array(length).fill(at))));
+      const seen: Buffer[] = [];
+      const onFrame = (bytes: Buffer, at: number, length: number) => {
+        const frame = bytes.subarray(at, at + FRAME_HEADER_BYTES + length);
+        const [, isKept] = plan[seen.length] ?? [];
+        seen.push(isKept ? reader.keep(frame) : Buffer.from(frame));
+      };
+      const reader = new FrameReader({ reading: true, takeAhead: () => 0, onFrame, onOversizedFrame: () => assert.fail() }, 17_000);
       const bytes = Buffer.concat(frames);
       for (let at = 0; at < bytes.length; at += chunkBytes) {
         const chunk = bytes.subarray(at, at + chunkBytes);
         reader.push(chunk);
         chunk.fill(0xff);
       }
-      assert.deepEqual(kept, frames);
+      assert.deepEqual(seen, frames);
     }),
   );
+});
+
+test("a buffer that is given back is handed out once more, for a length that suits it", () => {
+  const first = takeBuffer(300_000);
+  giveBack(first.subarray(5));
+  assert.notEqual(takeBuffer(300_001).buffer, first.buffer);
+  assert.notEqual(takeBuffer(140_000).buffer, first.buffer);
+  const second = takeBuffer(200_000);
+  assert.equal(second.buffer, first.buffer);
+  assert.equal(second.length, 200_000);
+  assert.notEqual(takeBuffer(200_000).buffer, first.buffer);
 });
 
 test("sniffing: the preface, its beginnings, TLS, and others", () => {

@@ -56,7 +56,7 @@ export interface SessionRole {
   takeAhead(bytes: Buffer, at: number): number;
   /** A decoded header block; undefined fields stand for a list above the limit. */
   onHeaders(stream: number, fields: HeaderFields | undefined, endStream: boolean): void;
-  /** `flowBytes` is what counts against the stream's window, padding included. */
+  /** `data` is valid only during the call: see `Session.keep`. `flowBytes` counts against the stream's window, padding included. */
   onData(stream: number, data: Buffer, flowBytes: number, endStream: boolean): void;
   onReset(stream: number, code: number): void;
   onStreamCredit(stream: number, increment: number): void;
@@ -162,6 +162,11 @@ export class Session implements FrameSink {
       }
       this.partialBytes = partialBytes;
     }
+  }
+
+  /** See `FrameReader.keep`. */
+  keep(data: Buffer): Buffer {
+    return this.frames.keep(data);
   }
 
   /** The socket is gone. */

@@ -174,9 +174,11 @@ export class WireClient {
     this.frames();
   }
 
-  /** Delivers all parts as one chunk. */
+  /** Delivers all parts as one chunk, which is then overwritten as a socket's is. */
   send(...parts: readonly Uint8Array[]): void {
-    this.connection.session.receive(Buffer.from(concatBytes(parts)));
+    const chunk = Buffer.from(concatBytes(parts));
+    this.connection.session.receive(chunk);
+    chunk.fill(0xff);
   }
 
   headers(stream: number, fields: readonly string[] = REQUEST_FIELDS, flags: number = FLAG.END_HEADERS): Uint8Array {
