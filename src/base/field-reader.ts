@@ -1,5 +1,5 @@
 /**
- * Protobuf messages read by hand, in place: for requests that are hot, where the generated code takes microseconds each. Protobuf's rules
+ * Reads protobuf fields one by one, in place: for the codec, and for hot requests that become operations at once. Protobuf's rules
  * hold: fields in any order, unknown ones are skipped, and so is one of another wire type. Throws MalformedBytes on invalid input.
  */
 import { EMPTY_BYTES, MalformedBytes } from "./bytes.js";
@@ -22,6 +22,8 @@ const halves = new DataView(new ArrayBuffer(8));
 export const numberTag = (field: number): number => (field << FIELD_SHIFT) | WIRE_VARINT;
 /** The tag of a field whose values are bytes, text or messages. */
 export const bytesTag = (field: number): number => (field << FIELD_SHIFT) | WIRE_BYTES;
+/** The tag of a field whose values are doubles. */
+export const doubleTag = (field: number): number => (field << FIELD_SHIFT) | WIRE_64;
 
 /** One message, or one nested in it, at a time: `next`, then the method that fits `tag`, or `skip`. */
 export class FieldReader {
@@ -56,6 +58,11 @@ export class FieldReader {
       throw new MalformedBytes("a field without a number");
     }
     return true;
+  }
+
+  /** Whether all of the current message was read. */
+  get isAtEnd(): boolean {
+    return this.at === this.end;
   }
 
   /** How many bytes of the input were read. */
@@ -134,6 +141,11 @@ export class FieldReader {
     }
     const exact = Number(this.bits(from));
     return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(exact, Number.MAX_SAFE_INTEGER));
+  }
+
+  double(): number {
+    this.pass(8);
+    return new DataView(this.buffer, this.offset + this.at - 8).getFloat64(0, true);
   }
 
   skip(): void {

@@ -1,5 +1,5 @@
 /**
- * Protobuf fields written by hand: for messages that are hot or long, where the generated code takes microseconds each. Fields at their
+ * Writes protobuf fields one by one: for the codec, and for messages whose values lie in the store and not in objects. Fields at their
  * default are left out, as proto3 has it. The caller sees to it that the array has room; field numbers are below 16.
  */
 import { EMPTY_BYTES } from "./bytes.js";
@@ -18,7 +18,7 @@ export const FIELD_BYTES_MAX = 11;
 const halves = new DataView(new ArrayBuffer(8));
 
 /** The size of the varint for a length, which has at most 32 bits. */
-function varintLength(value: number): number {
+export function varintLength(value: number): number {
   let length = 1;
   for (let rest = value; rest >= 0x80; rest >>>= 7) {
     length++;
@@ -79,6 +79,11 @@ export class FieldWriter {
       return this;
     }
     this.bytes[this.at++] = (field << FIELD_SHIFT) | WIRE_VARINT;
+    return this.varint64(value);
+  }
+
+  /** Any 64 bits, without a tag. */
+  varint64(value: bigint): this {
     halves.setBigInt64(0, value);
     let high = halves.getUint32(0);
     let low = halves.getUint32(4);
@@ -88,6 +93,12 @@ export class FieldWriter {
     }
     this.bytes[this.at++] = low;
     return this;
+  }
+
+  /** A double, without a tag. */
+  double(value: number): this {
+    halves.setFloat64(0, value, true);
+    return this.copy(new Uint8Array(halves.buffer));
   }
 
   /** The bytes of `source` in [from, end). */
@@ -145,7 +156,8 @@ export class FieldWriter {
     return this;
   }
 
-  private varint(value: number): void {
+  /** A number from 0 to 2^53 - 1, without a tag. */
+  varint(value: number): this {
     const { bytes } = this;
     let { at } = this;
     let rest = value;
@@ -160,5 +172,6 @@ export class FieldWriter {
       bytes[at++] = small | 0x80;
     }
     this.at = at;
+    return this;
   }
 }

@@ -1,53 +1,43 @@
-/** Encodes and decodes the messages of etcd's services with the generated code. All invalid bytes give the same error. */
-import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import { configureTextEncoding, getTextEncoding } from "@bufbuild/protobuf/wire";
-import { MalformedBytes } from "../../base/bytes.js";
-import { checkBounds } from "./request-bounds.js";
+/** Encodes and decodes the messages of all services, with the codec in `codec/`. */
+import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { layoutOf, type Message } from "./codec/layout.js";
+import { MessageReader, type ReadOptions } from "./codec/message-reader.js";
+import { MessageWriter } from "./codec/message-writer.js";
 
 declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string };
 
-const STRICT = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 export const LENIENT = new TextDecoder("utf-8", { ignoreBOM: true });
-const EXACT_TEXT: ReturnType<typeof getTextEncoding> = {
-  ...getTextEncoding(),
-  decodeUtf8: (bytes, isStrict) => (isStrict === true ? STRICT : LENIENT).decode(bytes),
-};
 
-/**
- * The library drops a U+FEFF at the start of a string, which would make two names or passwords one. Its decoder can be set only for the
- * whole process, and that may be another program's, so it is put back.
- */
+function read<Desc extends DescMessage>(schema: Desc, message: Uint8Array, options: ReadOptions): MessageShape<Desc> {
+  return new MessageReader(message, options).read(layoutOf(schema)) as MessageShape<Desc>;
+}
+
+/** Reads a message that this server has written, of any size. */
 export function fromBytes<Desc extends DescMessage>(schema: Desc, message: Uint8Array): MessageShape<Desc> {
-  const usual = getTextEncoding();
-  configureTextEncoding(EXACT_TEXT);
-  try {
-    return fromBinary(schema, message, { readUnknownFields: false });
-  } finally {
-    configureTextEncoding(usual);
-  }
+  return read(schema, message, { isRequest: false, copies: false });
 }
 
 /** Reads a request. Byte fields are views into `message`. Throws MalformedBytes, or a Refusal. */
 export function decode<Desc extends DescMessage>(schema: Desc, message: Uint8Array): MessageShape<Desc> {
-  checkBounds(schema, message);
-  try {
-    return fromBytes(schema, message);
-  } catch {
-    throw new MalformedBytes(`no ${schema.typeName}`);
-  }
+  return read(schema, message, { isRequest: true, copies: false });
 }
 
-/** Like `decode`, but returns `other` for invalid bytes. Byte fields are copies. */
+/** Like `decode`, but byte fields are copies, so the request may be kept. */
+export function decodeCopy<Desc extends DescMessage>(schema: Desc, message: Uint8Array): MessageShape<Desc> {
+  return read(schema, message, { isRequest: true, copies: true });
+}
+
+/** Like `decodeCopy`, but returns `other` for invalid bytes. */
 export function decodeOr<Desc extends DescMessage, Other>(schema: Desc, message: Uint8Array, other: Other): MessageShape<Desc> | Other {
   try {
-    return decode(schema, new Uint8Array(message));
+    return decodeCopy(schema, message);
   } catch {
     return other;
   }
 }
 
 export function encode<Desc extends DescMessage>(schema: Desc, response: MessageInitShape<Desc>): Uint8Array {
-  return toBinary(schema, create(schema, response));
+  return new MessageWriter().write(layoutOf(schema), response as Message).finish();
 }
 
 const SAFE_MAX = BigInt(Number.MAX_SAFE_INTEGER);

@@ -7,7 +7,7 @@ import type { About } from "./audit/writes.js";
 import type { Call, RawHandler, RawStreamHandler } from "./calls.js";
 import { fail, failureOf } from "./handlers.js";
 import { LongAnswer } from "./long/long-answer.js";
-import { decode, encode } from "./messages.js";
+import { decode, decodeCopy, encode } from "./messages.js";
 import type { Who } from "./who.js";
 
 /** How a call is reached. */
@@ -54,7 +54,7 @@ export function streaming(method: DescMethod, options: RpcOptions, handler: RawS
 /** `audit` names what a call is about, and so puts its outcome into the audit log. */
 export type ColdOptions<In extends DescMessage> = RpcOptions & { readonly audit?: (request: MessageShape<In>) => string };
 
-/** A unary call by the generated code. `serve` may keep the request. It returns the response, or throws a Refusal. */
+/** A unary call by the codec. `serve` may keep the request. It returns the response, or throws a Refusal. */
 export function cold<In extends DescMessage, Out extends DescMessage>(
   method: DescMethodUnary<In, Out>,
   { audit, ...options }: ColdOptions<NoInfer<In>>,
@@ -64,7 +64,7 @@ export function cold<In extends DescMessage, Out extends DescMessage>(
   return raw(method, { ...options, ...named }, (message, call) => {
     const answer = new ColdAnswer(method.output, call);
     try {
-      const request = decode(method.input, new Uint8Array(message));
+      const request = decodeCopy(method.input, message);
       answer.target = audit?.(request);
       const response = serve(request, answer.call);
       response instanceof Promise ? void response.then(answer.reply, answer.refuse) : answer.reply(response);

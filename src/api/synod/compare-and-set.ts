@@ -1,6 +1,5 @@
 /** CompareAndSet as a transaction of the state machine, and its reply as a response. */
 
-import { create, toBinary } from "@bufbuild/protobuf";
 import { assert } from "../../base/assert.js";
 import { isUtf8 } from "../../base/native.js";
 import type { Compare, TxnRequest } from "../../core/kv/model.js";
@@ -9,7 +8,7 @@ import { CompareAndSetResponseSchema } from "../gen/keyvaluestore_pb.js";
 import { valuesIn } from "../rpc/long/forms.js";
 import { LongAnswer } from "../rpc/long/long-answer.js";
 import { items, message } from "../rpc/long/parts.js";
-import { LENIENT } from "../rpc/messages.js";
+import { encode, LENIENT } from "../rpc/messages.js";
 import type { Clocked } from "../rpc/per-server.js";
 
 /** The field of a CompareAndSetResponse. */
@@ -36,5 +35,5 @@ export function encodeCompareAndSet(reply: Reply, server: Clocked, copyBytesMax:
     return new LongAnswer(server, { pin: list.pin(), memoryBytes: list.memoryBytes }, message([items(() => [list], CURRENT)]));
   }
   const current = found === undefined ? {} : { current: LENIENT.decode(found.value) };
-  return toBinary(CompareAndSetResponseSchema, create(CompareAndSetResponseSchema, { swapped: reply.succeeded, ...current }));
+  return encode(CompareAndSetResponseSchema, { swapped: reply.succeeded, ...current });
 }
