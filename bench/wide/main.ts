@@ -4,6 +4,7 @@ import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
+import { LACKS_ETCD3 } from "../../test/support/npm-etcd3.js";
 import { ROOT } from "../../test/support/processes.js";
 import { etcdIfAny, type System, synodAt } from "../common/systems.js";
 import { fullName } from "../common/text.js";
@@ -44,12 +45,12 @@ const options = {
 };
 const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- wide --help");
 const pattern = flagsOf(() => new RegExp(flags.rows ?? ""), "--rows 'put|watch'");
-const cases = CASES.filter(({ name }) => pattern.test(name));
-if (cases.length === 0) {
+const chosen = CASES.filter(({ name }) => pattern.test(name));
+if (chosen.length === 0) {
   fail(`no row matches ${flags.rows}\ntry: --list`);
 }
 if (flags.help || flags.list) {
-  console.log(flags.help ? HELP : cases.map(({ name }) => name).join("\n"));
+  console.log(flags.help ? HELP : chosen.map(({ name }) => name).join("\n"));
   process.exit(0);
 }
 const sizes = (["usual", "large"] as const).filter((size) => size === (flags.size ?? size));
@@ -61,6 +62,11 @@ const pace = paceOf(flags.trial ? TRIAL : flags.quick ? QUICK : FULL);
 const profiles = flags.profile && resolve(flags.profile);
 const node = flags.node === undefined ? {} : { node: flags.node };
 const systems = [synodAt(ROOT, node), ...otherSystems()];
+const lacksLibrary = systems.some(({ kind }) => kind === "etcd") && LACKS_ETCD3;
+const cases = chosen.filter(({ via }) => via !== "library" || !lacksLibrary);
+if (cases.length < chosen.length) {
+  console.error(`WARNING: the library's rows are left out: ${lacksLibrary}`);
+}
 const results = new Map<string, Result>();
 
 function paceOf(usual: Pace): Pace {

@@ -21,6 +21,14 @@ export type Turn = { readonly micros: number; readonly operations: number };
 
 const ROW_MS_MAX = 300_000;
 
+function ownCpuSince(): () => number {
+  const before = process.cpuUsage();
+  return () => {
+    const { user, system } = process.cpuUsage(before);
+    return user + system;
+  };
+}
+
 /** One store at work on one row. */
 class Runner {
   readonly turns: Turn[] = [];
@@ -55,7 +63,7 @@ class Runner {
       await pause(tailMs);
     }
     const isLibrary = this.row.via === "library";
-    const used = cpuSince(isLibrary ? [process.pid] : this.visit.servers.pids);
+    const used = isLibrary ? ownCpuSince() : cpuSince(this.visit.servers.pids);
     const chargedBefore = this.visit.chargedMicros();
     const operations = await this.operate(turnMs * (this.row.length ?? 1));
     const count = (): void => void this.turns.push({ micros: used() + this.visit.chargedMicros() - chargedBefore, operations });

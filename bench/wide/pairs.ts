@@ -20,6 +20,10 @@ export function under(prefix: string): { readonly key: Buffer; readonly rangeEnd
   return { key: Buffer.from(prefix), rangeEnd: Buffer.from(rangeEnd) };
 }
 
+export async function countUnder({ grpc, prefix: own }: Place, prefix = own): Promise<number> {
+  return Number((await grpc.call(KV.method.range, { ...under(prefix), countOnly: true })).count);
+}
+
 /** Gives each pair a new small value, in random order. */
 export async function overwrite({ grpc, input }: Place, pairs: readonly Pair[], lease = 0): Promise<void> {
   const mixed = input.shuffled(pairs);

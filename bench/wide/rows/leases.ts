@@ -4,7 +4,7 @@ import { Election } from "../../../src/api/gen/etcd/election_pb.js";
 import { Lock } from "../../../src/api/gen/etcd/lock_pb.js";
 import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { eachOf, pause } from "../../../test/support/wait.js";
-import { checkBytes, putAll, rising, under } from "../pairs.js";
+import { checkBytes, countUnder, putAll, rising } from "../pairs.js";
 import { BOTH, casesOf, inTurn, MANY, type Operation, type Place, type Prepared, type Scene, times } from "../row.js";
 
 const { leaseGrant, leaseRevoke, leaseKeepAlive, leaseTimeToLive, leaseLeases } = Lease.method;
@@ -74,14 +74,11 @@ export function grantAndRevoke({ api }: Place): Operation {
   };
 }
 
-const countUnder = async ({ grpc, prefix }: Place): Promise<bigint> =>
-  (await grpc.call(KV.method.range, { ...under(prefix), countOnly: true })).count;
-
 function revokeWithKeys(place: Place): Prepared {
   const { api, grpc, input, prefix } = place;
   const keys = input.keys(prefix, input.sized(2000));
   const ID = BigInt(OWN_ID);
-  const checkGone = async (): Promise<void> => assert.equal(await countUnder(place), 0n, "keys outlived their lease");
+  const checkGone = async (): Promise<void> => assert.equal(await countUnder(place), 0, "keys outlived their lease");
   place.atEnd(checkGone);
   return {
     before: async () => {
@@ -151,7 +148,7 @@ function expiry(place: Place): Operation {
       await api.call(KV.method.put, { key, lease });
     });
     await pause(Number(SHORTEST_TTL) * 1000);
-    while ((await countUnder(place)) > 0n) {
+    while ((await countUnder(place)) > 0) {
       await pause(100);
     }
   };

@@ -1,6 +1,10 @@
 /** Connections by mutual TLS. */
 
-import { inProduction, PRODUCTION_ACCESS } from "../../common/systems.js";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { inProduction, PRODUCTION_ACCESS, type System } from "../../common/systems.js";
 import { GrpcApi } from "../api.js";
 import { type Pair, putAll, under } from "../pairs.js";
 import { type Case, casesOf, MANY, type Operation, type Place } from "../row.js";
@@ -13,8 +17,26 @@ function handshake({ address, input }: Place, pairs: readonly Pair[]): Operation
   return connecting(() => new GrpcApi(address, { kind: "certificate", ...PRODUCTION_ACCESS, trustsAnyone: true }), input.pick(pairs));
 }
 
-export const TLS: readonly Case[] = casesOf({ fill, setUp: inProduction }, [
-  { name: "tls/handshake-ecdsa", width: 4, length: 2, isFixed: true, work: handshake },
-  { name: "tls/get", width: MANY, isFixed: true, work: gets },
-  { name: "tls/list", work: (place, pairs) => range(place, under(PREFIX), pairs) },
-]);
+/** As in production, but the server shows a new certificate with an RSA key of 2,048 bits, as kubeadm makes them. */
+function withRsa(system: System): System {
+  const folder = mkdtempSync(join(tmpdir(), "synod-rsa-"));
+  process.once("exit", () => rmSync(folder, { recursive: true }));
+  const [cert, key] = [join(folder, "cert.pem"), join(folder, "key.pem")];
+  const names = ["-subj", "/CN=server", "-addext", "subjectAltName=IP:127.0.0.1"];
+  execFileSync("openssl", ["req", "-x509", "-newkey", "rsa:2048", "-nodes", ...names, "-out", cert, "-keyout", key], { stdio: "ignore" });
+  const { options } = inProduction(system);
+  const others = options.etcdFlags?.filter((flag) => !/^--(cert|key)-file/.test(flag)) ?? [];
+  const etcdFlags = [...others, `--cert-file=${cert}`, `--key-file=${key}`];
+  return { ...system, options: { ...options, etcdFlags, ca: readFileSync(cert, "utf8") } };
+}
+
+const HANDSHAKES = { width: 4, length: 2, isFixed: true, work: handshake };
+
+export const TLS: readonly Case[] = [
+  ...casesOf({ fill, setUp: inProduction }, [
+    { name: "tls/handshake-ecdsa", ...HANDSHAKES },
+    { name: "tls/get", width: MANY, isFixed: true, work: gets },
+    { name: "tls/list", work: (place, pairs) => range(place, under(PREFIX), pairs) },
+  ]),
+  ...casesOf({ fill, setUp: withRsa }, [{ name: "tls/handshake-rsa", ...HANDSHAKES }]),
+];

@@ -1,62 +1,22 @@
 // Only in a full run.
-/**
- * Node programs on the npm package etcd3 run on Synod, and go on while the servers that they talk to are killed. The package is not a dependency:
- * SYNOD_NPM_ETCD3 names a folder into which it was installed (`.ci/run` does that).
- */
+/** Node programs on the npm package etcd3 run on Synod, and go on while the servers that they talk to are killed. */
 import assert from "node:assert/strict";
-import type { EventEmitter } from "node:events";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { after, test } from "node:test";
 import { type Cluster, withCluster } from "../../support/cluster.js";
+import { type Etcd3, etcd3At, LACKS_ETCD3 } from "../../support/npm-etcd3.js";
 import { CHEAP_LOGINS, KINDS, lacks, withServers } from "../../support/stores.js";
 import { until, within } from "../../support/wait.js";
-
-const FOLDER = process.env["SYNOD_NPM_ETCD3"];
-const SKIP = FOLDER === undefined && "SYNOD_NPM_ETCD3 names no folder with the npm package etcd3 (npm install --prefix FOLDER etcd3@1.1.2)";
 
 const LINGER_MS = 5000;
 /** The client knows these of the three servers: once each was killed, so was the one that it talked to. */
 const KNOWN = [0, 1];
 
-type Value = { value(value: string): Promise<unknown> };
-type Lock = { acquire(): Promise<Lock>; release(): Promise<void> };
-type Campaign = EventEmitter & { wait(): Promise<Campaign>; resign(): Promise<void> };
-/** As much of the package as is used here. */
-type Etcd3 = {
-  put(key: string): Value;
-  get(key: string): { string(): Promise<string | null> };
-  getAll(): { prefix(prefix: string): { strings(): Promise<Record<string, string>>; keys(): Promise<string[]> } };
-  delete(): { key(key: string): { exec(): Promise<{ deleted: string }> } };
-  if(
-    key: string,
-    column: "Create" | "Value",
-    compares: "==",
-    value: number | string,
-  ): { then(operation: unknown): { commit(): Promise<{ succeeded: boolean }> } };
-  watch(): { prefix(prefix: string): { create(): Promise<EventEmitter & { cancel(): Promise<void> }> } };
-  lease(seconds: number): EventEmitter & { put(key: string): Value; revoke(): Promise<void> };
-  lock(name: string): Lock;
-  election(name: string): {
-    campaign(value: string): Campaign;
-    observe(): Promise<EventEmitter & { leader(): string | undefined; cancel(): Promise<void> }>;
-  };
-  close(): void;
-};
-
 /** A client that a failed test leaves open would try for ever to reach its servers. */
 after(() => void setTimeout(() => process.exit(), LINGER_MS).unref());
 
-type Options = { hosts: readonly string[]; auth?: { username: string; password: string } };
-
-function connect(options: Options): Etcd3 {
-  const { Etcd3 } = createRequire(join(FOLDER ?? "", "program.js"))("etcd3") as { Etcd3: new (options: Options) => Etcd3 };
-  return new Etcd3(options);
-}
-
-test("Node programs on etcd3", { skip: SKIP }, async (t) => {
+test("Node programs on etcd3", { skip: LACKS_ETCD3 }, async (t) => {
   await withCluster({ size: 3 }, async (cluster) => {
-    const client = connect({ hosts: KNOWN.map((index) => `http://${cluster.server(index).clientAddress}`) });
+    const client = etcd3At({ hosts: KNOWN.map((index) => `http://${cluster.server(index).clientAddress}`) });
     try {
       await cluster.step(t, "keys and transactions", () => keys(client));
       await cluster.step(t, "locks", () => locks(client));
@@ -69,11 +29,11 @@ test("Node programs on etcd3", { skip: SKIP }, async (t) => {
 });
 
 for (const kind of KINDS) {
-  test(`Node programs on etcd3 log in to ${kind}`, { skip: SKIP || lacks(kind) }, () =>
+  test(`Node programs on etcd3 log in to ${kind}`, { skip: LACKS_ETCD3 || lacks(kind) }, () =>
     withServers(kind, CHEAP_LOGINS, async (servers) => {
       await servers.enableUsers();
       await servers.addUser("app", "secret", "");
-      const client = connect({ hosts: [`http://${servers.endpoint(0)}`], auth: { username: "app", password: "secret" } });
+      const client = etcd3At({ hosts: [`http://${servers.endpoint(0)}`], auth: { username: "app", password: "secret" } });
       try {
         for (const part of [keys, locks, elections]) {
           await part(client);
