@@ -35,7 +35,7 @@ const TRIAL: Pace = {
 };
 const TRIAL_KEYS_MAX = 1000;
 /** A program that takes longer is ended, so that the others still run. */
-const PROGRAM_MS_MAX = 600_000;
+const PROGRAM_MS_MAX = 1_200_000;
 const NOT_MEASURED = "Not measured.";
 /** The marks that are not on the page on performance, with their pages relative to docs/. */
 const OTHER_PAGES: Readonly<Record<string, string>> = { headline: "../README", archive: "../bench/results/archiver" };
@@ -54,10 +54,10 @@ function printedBy(name: string, script: string, words: () => readonly string[])
 
 const PARTS: readonly Part[] = [
   { name: "rows", marks: TABLES, measure: measureRows },
+  { name: "wide", marks: [], measure: measureWide },
   { name: "scenarios", marks: [], measure: playScenarios },
   printedBy("waits", "restart-restore/main.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
-  printedBy("command", "command-start/main.js", () => (flags.node === undefined ? [] : ["--node", process.execPath])),
-  printedBy("large", "large-store/main.js", () => ["--rows=readers,writers,flood", `--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("large", "large-store/main.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
   printedBy("archive", "archive/speed.js", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
   printedBy("floods", "throughput/main.js", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
 ];
@@ -65,7 +65,7 @@ const NAMES = PARTS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench -- all [options]
 
-Measures every table of docs/internals/performance.md, in about 50 minutes. It needs etcd 3.7, kube-apiserver and Patroni.
+Measures every table of docs/internals/performance.md, in about an hour. It needs etcd 3.7, kube-apiserver and Patroni.
 
   --node PATH   the Node.js of the image, on which Synod is measured; some tables have the running Node.js beside it
   --write       write the page, the chart and the README's figures
@@ -120,6 +120,10 @@ async function measureRows(): Promise<void> {
   };
   const whole = await measureAll(rows, [...synods, etcd], flags.trial ? TRIAL : FULL, flags.write ? publishRun : undefined);
   publishRun(whole);
+}
+
+async function measureWide(): Promise<void> {
+  console.log(await run("bench/wide/main.js", flags.trial ? ["--trial"] : flags.write ? ["--write"] : []));
 }
 
 /** Each scenario saves its own output, which the page links. Patroni mostly waits, so it runs on both stores at the same time. */

@@ -18,8 +18,6 @@ export const keyOf = (number: number): Buffer => Buffer.from(nameOf(number));
 
 /** The keys 0 to `count` - 1 of the server at `port`. */
 export class Keys {
-  /** The puts that were sent. */
-  puts = 0;
   private readonly port: number;
   private readonly count: number;
   private readonly client: ApiClient;
@@ -51,13 +49,6 @@ export class Keys {
     await Promise.all(Array.from({ length: CALLS_IN_FLIGHT }, work)).finally(() => channel.close());
   }
 
-  /** The same by single puts, one after another. */
-  async writeSingly(puts: number): Promise<void> {
-    for (let put = 0; put < puts; put++) {
-      await this.client.call(wire.KV.method.put, { key: keyOf(this.takeNext()), value: this.value }, TIMEOUT_MS);
-    }
-  }
-
   /** A linearizable read of the last key; returns the store's revision. */
   async readLast(): Promise<bigint> {
     const { kvs, header } = await this.client.call(wire.KV.method.range, { key: keyOf(this.count - 1) }, TIMEOUT_MS);
@@ -75,7 +66,6 @@ export class Keys {
 
   private takeNext(): number {
     const { next } = this;
-    this.puts++;
     this.next = (next + STRIDE) % this.count;
     return next;
   }

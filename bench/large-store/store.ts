@@ -1,7 +1,7 @@
 /** One server under a row of the benchmark, and what it uses. It must never let the server exhaust the machine's memory. */
 import { readFileSync } from "node:fs";
 import type { Servers } from "../../test/support/stores.js";
-import { cpuMicros, residentBytes } from "../../test/support/usage.js";
+import { residentBytes } from "../../test/support/usage.js";
 import { pause } from "../../test/support/wait.js";
 import { type System, start } from "../common/systems.js";
 
@@ -50,22 +50,13 @@ export class Store {
     return pid;
   }
 
-  get cpuSeconds(): number {
-    return cpuMicros(this.pid) / 1e6;
-  }
-
   get residentBytes(): number {
     return residentBytes(this.pid);
   }
 
   /** All that it has handed to `write`, its small answers included. */
-  get writtenBytes(): number {
+  private get writtenBytes(): number {
     return numberIn(this.pid, "io", "wchar");
-  }
-
-  /** The slot of its newest whole snapshot. Only Synod tells it. */
-  async snapshotSlot(): Promise<bigint> {
-    return (await this.servers.cluster.awaitStatus(0, "an answer", () => true)).snapshotSlot;
   }
 
   /** The most resident memory since the last call. */

@@ -7,11 +7,12 @@ import { type ChildProcess, fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Servers } from "../../test/support/stores.js";
-import { cpuMeter, cpuMicros, residentBytes, threadMicros } from "../../test/support/usage.js";
-import type { Fault, Job, Order, Outcome, Reply } from "../common/load/job.js";
+import { cpuMeter, cpuMicros, privateBytes, residentBytes, threadMicros } from "../../test/support/usage.js";
+import type { Job, Order, Outcome, Reply } from "../common/load/job.js";
 import { turns } from "../common/statistics.js";
 import { empty, inProduction, type Protocol, type System, start, type View, viewOf } from "../common/systems.js";
 import { underApiServers } from "./api-server.js";
+import type { Figures } from "./figures.js";
 import { fill, restart } from "./restart.js";
 import type { Row } from "./rows.js";
 
@@ -29,34 +30,12 @@ export type Pace = {
   readonly productionMs: number;
   /** A paced one goes on for at least this many calls, so that its p99 is more than its few slowest. */
   readonly pacedCallsMin?: number;
-  /** How long a cluster is idle or lightly loaded before its CPU time counts, and one round of that. */
+  /** How long a cluster is idle before its CPU time counts, and one round of that. */
   readonly ageMs: number;
   readonly idleMs: number;
+  /** The time that counts beside an API server at rest. It first rests twice as long. Default: `ageMs`. */
+  readonly restMs?: number;
   readonly faultMs: number;
-};
-
-/** The figures of one turn; the row's kind decides which there are. */
-export type Figures = {
-  readonly perSecond?: number;
-  readonly p50Ms?: number;
-  readonly p99Ms?: number;
-  readonly gapMs?: number;
-  /** Percent of one core, as the mean of all servers. */
-  readonly cpuPercent?: number;
-  readonly residentMiB?: number;
-  /** From the start of a killed server to its first read; its CPU time, or the cluster's for an API server's start; that of Node.js alone. */
-  readonly startMs?: number;
-  readonly startCpuMs?: number;
-  readonly bareNodeCpuMs?: number;
-  /** Percent of one core that the clusters used whose turn it was not. */
-  readonly othersPercent?: number;
-  /** CPU time per call: of all servers together, of the coordinator, of a follower (the mean), of the load generator. */
-  readonly clusterMicros?: number;
-  readonly coordinatorMicros?: number;
-  readonly followerMicros?: number;
-  readonly clientMicros?: number;
-  /** The part of `coordinatorMicros` that its main thread took. */
-  readonly mainThreadMicros?: number;
 };
 
 /** The running servers of a system. */
@@ -72,8 +51,6 @@ const MIXED = { connections: 16, streams: 16, keys: 1, valueBytes: 256, putShare
 const REST_MS = 15_000;
 /** A store with fewer keys has nothing to tidy up. */
 const MANY_KEYS = 10_000;
-/** The time that followers get to apply the first puts, whose events no watcher expects. */
-const CATCH_UP_MS = 500;
 
 export class Contest {
   private readonly generator: ChildProcess = fork(fileURLToPath(new URL("../common/load/generator.js", import.meta.url)));
@@ -104,8 +81,7 @@ export class Contest {
     }
     switch (kind) {
       case "idle":
-      case "light":
-        return await this.withClusters(row, systems, (clusters) => this.steady(row, clusters, this.pace.ageMs));
+        return await this.withClusters(row, systems, (clusters) => this.idle(clusters));
       case "restart":
         return await this.withClusters(row, systems, (clusters) => this.restarts(row, clusters));
       case "production":
@@ -117,23 +93,11 @@ export class Contest {
         });
       case "api-server":
         return await this.apiServers(row, systems);
-      case "cold":
+      case "kill":
         return await this.inTurns(row, systems, (system) =>
-          this.withClusters(row, [system], ([cluster]) => this.load(row, cluster as Cluster, [])),
-        );
-      default:
-        return await this.inTurns(row, systems, (system) =>
-          this.withClusters(row, [system], ([cluster]) => this.disturb(row, kind, cluster as Cluster)),
+          this.withClusters(row, [system], ([cluster]) => this.disturb(row, cluster as Cluster)),
         );
     }
-  }
-
-  /** The figures of `light`, then those of `idle` on the same clusters, which so have to age only once. */
-  measureAged(light: Row, idle: Row, systems: readonly System[]): Promise<readonly [Figures[][], Figures[][]]> {
-    return this.withClusters(light, systems, async (clusters) => [
-      await this.steady(light, clusters, this.pace.ageMs),
-      await this.steady(idle, clusters, REST_MS),
-    ]);
   }
 
   private async inTurns<Side>(row: Row, sides: readonly Side[], measure: (side: Side) => Promise<Figures>): Promise<Figures[][]> {
@@ -153,7 +117,9 @@ export class Contest {
     const figures: Figures[][] = systems.map(() => []);
     for (const order of this.roundsOf(row, systems.length)) {
       const inOrder = order.map((side) => systems[side] as System);
-      const round = await this.withClusters(row, inOrder, (clusters) => underApiServers(row, clusters.map(serversOf), this.pace.ageMs));
+      const round = await this.withClusters(row, inOrder, (clusters) =>
+        underApiServers(row, clusters.map(serversOf), this.pace.restMs ?? this.pace.ageMs),
+      );
       for (const [at, side] of order.entries()) {
         figures[side]?.push(round[at] as Figures);
       }
@@ -229,7 +195,7 @@ export class Contest {
       const [coordinator] = before.servers;
       const pacedMs = (this.pace.pacedCallsMin ?? 0) * (row.load.everyMs ?? 0);
       const measureMs = row.kind === "production" ? Math.max(this.pace.productionMs, pacedMs) : this.pace.measureMs;
-      const warmUpMs = row.kind === "cold" ? 0 : this.pace.warmUpMs;
+      const { warmUpMs } = this.pace;
       const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
       const mainShare = mainThreadMeter(coordinator?.pid as number);
       const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });
@@ -247,13 +213,13 @@ export class Contest {
     });
   }
 
-  private async disturb(row: Row, signal: Fault, cluster: Cluster): Promise<Figures> {
+  private async disturb(row: Row, cluster: Cluster): Promise<Figures> {
     await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(cluster, this.pace.firstWarmUpMs));
     const before = await viewOf(cluster.servers);
     const coordinator = await cluster.servers.leader();
     cluster.servers.cluster.server(coordinator).mayEnd(true);
     const ports = before.servers.map((server) => server.port);
-    const fault = { pid: before.servers[0]?.pid as number, signal };
+    const fault = { pid: before.servers[0]?.pid as number };
     const measureMs = this.pace.faultMs;
     const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports, pids: [], warmUpMs: 1000, measureMs, fault });
     await cluster.servers.kill(coordinator);
@@ -267,28 +233,17 @@ export class Contest {
   }
 
   /** All clusters at the same time, since they hardly disturb each other. Nothing warms them up but their age. */
-  private async steady(row: Row, clusters: readonly Cluster[], ageMs: number): Promise<Figures[][]> {
-    const { rounds, idleMs } = this.pace;
-    const jobs: Job[] = [];
-    for (const cluster of row.kind === "light" ? clusters : []) {
-      await this.writeKeys(row, cluster);
-      await sleep(CATCH_UP_MS);
-      const view = await viewOf(cluster.servers);
-      const ports = view.servers.map((server) => server.port);
-      jobs.push({ ...baseJob(cluster, view), ...row.load, ports, warmUpMs: ageMs, measureMs: rounds * idleMs });
-    }
+  private async idle(clusters: readonly Cluster[]): Promise<Figures[][]> {
+    const { rounds, ageMs, idleMs } = this.pace;
     const figures: Figures[][] = clusters.map(() => []);
-    const sample = async (): Promise<void> => {
-      await sleep(ageMs);
-      for (let round = 0; round < rounds; round++) {
-        const meters = clusters.map(pidsOf).map((pids) => ({ pids, percent: cpuMeter(pids) }));
-        await sleep(idleMs);
-        for (const [side, { pids, percent }] of meters.entries()) {
-          figures[side]?.push({ cpuPercent: percent() / pids.length, residentMiB: meanMiB(pids) });
-        }
+    await sleep(ageMs);
+    for (let round = 0; round < rounds; round++) {
+      const meters = clusters.map(pidsOf).map((pids) => ({ pids, percent: cpuMeter(pids) }));
+      await sleep(idleMs);
+      for (const [side, { pids, percent }] of meters.entries()) {
+        figures[side]?.push({ cpuPercent: percent() / pids.length, residentMiB: meanMiB(pids), privateMiB: meanMiB(pids, privateBytes) });
       }
-    };
-    await Promise.all([sample(), ...jobs.map((job) => this.run(job))]);
+    }
     for (const { servers } of clusters) {
       servers.cluster.assertNoCrash();
     }
@@ -342,7 +297,7 @@ async function startAll(row: Row, systems: readonly System[]): Promise<readonly 
   const clusters: Cluster[] = [];
   try {
     for (const system of systems) {
-      const setUp = row.kind === "production" || row.kind === "api-server" ? inProduction(system) : system;
+      const setUp = ["production", "api-server", "idle"].includes(row.kind) ? inProduction(system) : system;
       const servers = await start(setUp, row.servers);
       clusters.push({ system, protocol: setUp.protocol, servers });
     }
@@ -366,12 +321,12 @@ function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" 
   };
 }
 
-function portsOf({ kind, toFollower }: Row, { servers }: View): readonly number[] {
-  return (kind === "production" ? servers : toFollower ? servers.slice(1, 2) : servers.slice(0, 1)).map((server) => server.port);
+function portsOf({ kind }: Row, { servers }: View): readonly number[] {
+  return (kind === "production" ? servers : servers.slice(0, 1)).map((server) => server.port);
 }
 
 const pidsOf = ({ servers }: Cluster): readonly number[] => servers.pids;
-const meanMiB = (pids: readonly number[]): number => sum(pids.map(residentBytes)) / pids.length / 2 ** 20;
+const meanMiB = (pids: readonly number[], bytesOf = residentBytes): number => sum(pids.map(bytesOf)) / pids.length / 2 ** 20;
 
 /** Tells the main thread's share of the CPU time that the process has used since now. */
 function mainThreadMeter(pid: number): () => number {

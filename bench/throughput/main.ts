@@ -15,21 +15,20 @@ import { bothWays } from "../common/statistics.js";
 import { etcdIfAny, type System, synodAt } from "../common/systems.js";
 import { fullName } from "../common/text.js";
 import { measureFloods } from "../floods/measure.js";
-import { Contest, type Pace } from "./contest.js";
+import type { Pace } from "./contest.js";
 import { FULL, measureAll } from "./measure.js";
 import { passage, type Run, ratiosOf } from "./report.js";
-import { hasEitherApi, pickRows, ROWS, type Row } from "./rows.js";
+import { hasEitherApi, pickRows, ROWS } from "./rows.js";
 
-const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000, productionMs: 2000, pacedCallsMin: 0 };
+const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000, productionMs: 2000, pacedCallsMin: 0, restMs: 1000 };
 const TLS_ROWS = "put 1x1,put 16x16,get 16x16,100 KB";
-const MS_A_MINUTE = 60_000;
 
 const HELP = `Usage: npm run bench -- [options]
 
-  --quick         nine rows, three short rounds, and no control of a commit against itself
+  --quick         eight rows, three short rounds, and no control of a commit against itself
   --rows NAMES    only these rows, or parts of their names, parted by commas
+  --rounds N      in place of five, or three with --quick
   --node PATH     Synod under this Node.js too, in the same turns; with --compare, both commits under it
-  --warm MINUTES  in place of the rows: the CPU at light load and idle, of clusters that old
   --compare REV   against another commit of Synod, or a folder with a built one, in place of etcd
   --apis          Synod's etcd API against its own, in place of etcd
   --tls           clients with TLS against clients without, in place of etcd
@@ -104,28 +103,13 @@ async function withNoChange(run: Run, systems: readonly System[]): Promise<Run> 
   return { ...run, results, remarks: [run, ...selves].flatMap(({ remarks }) => remarks) };
 }
 
-async function measureWarm(systems: readonly System[], minutes: number): Promise<Run> {
-  if (!(minutes > 0 && minutes <= 24 * 60)) {
-    fail("--warm takes a number of minutes, up to a day\ntry: --warm 10");
-  }
-  const pace = { ...FULL, ageMs: minutes * MS_A_MINUTE };
-  const contest = new Contest(pace);
-  const [light, idle] = pickRows("light load,idle", false) as [Row, Row];
-  const [lightFigures, idleFigures] = await contest.measureAged(light, idle, systems).finally(() => contest.close());
-  const results = [
-    { row: light, figures: lightFigures },
-    { row: idle, figures: idleFigures },
-  ];
-  return { systems, pace, results, remarks: [] };
-}
-
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
       quick: { type: "boolean", default: false },
       rows: { type: "string" },
+      rounds: { type: "string" },
       node: { type: "string" },
-      warm: { type: "string" },
       compare: { type: "string" },
       tls: { type: "boolean", default: false },
       apis: { type: "boolean", default: false },
@@ -139,9 +123,9 @@ async function main(): Promise<void> {
     console.log(HELP);
     return;
   }
-  const isPartial = values.quick || values.rows !== undefined;
+  const isPartial = values.quick || values.rows !== undefined || values.rounds !== undefined;
   if (values.write && (values.apis || values.compare !== undefined || (isPartial && !values.tls))) {
-    fail("--write is for the whole benchmark, for --warm, --tls and --floods");
+    fail("--write is for the whole benchmark, for --tls and --floods");
   }
   const systems = chooseSystems(values);
   if (values.write && !values.tls && !systems.some(({ kind, version }) => kind === "etcd" && isRecent(version))) {
@@ -158,14 +142,12 @@ async function main(): Promise<void> {
     publish("floods", `${systems.map(fullName).join(" and ")}. ${MACHINE_TEXT}\n\n${await measureFloods(systems, floodMs)}`);
     return;
   }
-  if (values.warm !== undefined) {
-    publish("warm", passage(await measureWarm(systems, Number(values.warm))));
-    return;
-  }
   const rows = pickRows(values.rows ?? (values.tls && !values.quick ? TLS_ROWS : undefined), values.quick).filter(
     (row) => (!values.apis || hasEitherApi(row)) && !(values.tls && row.kind === "production"),
   );
-  const measured = await measureAll(rows, systems, values.quick ? QUICK : FULL);
+  const pace = values.quick ? QUICK : FULL;
+  const rounds = numberOf("rounds", values.rounds ?? `${pace.rounds}`, { min: 1, max: 100, isWhole: true });
+  const measured = await measureAll(rows, systems, { ...pace, rounds });
   const run = values.compare === undefined || values.quick ? measured : await withNoChange(measured, systems);
   publish(values.tls ? "tls" : "benchmark", passage(run));
 }

@@ -5,7 +5,8 @@ import { MACHINE, MACHINE_TEXT, tableOf } from "../../test/support/page.js";
 import { type Bar, drawChart, ratioText } from "../common/chart.js";
 import { pairRatios, type Spread, spread } from "../common/statistics.js";
 import { fullName, type Named, numberText } from "../common/text.js";
-import type { Figures, Pace } from "./contest.js";
+import type { Pace } from "./contest.js";
+import type { Figures } from "./figures.js";
 import type { Row } from "./rows.js";
 
 /** One row: the figures of each system, round by round. */
@@ -173,7 +174,7 @@ export function passage(run: Run): string {
   const names = [...new Set(systems.map(fullName))].join(" against ");
   const times = [
     ...(results.some(({ row }) => row.kind === "load") ? [`rounds of ${pace.measureMs / 1000} s`] : []),
-    ...(results.some(({ row }) => row.judged.figure === "cpuPercent") ? [`light load and idle after ${pace.ageMs / 60_000} min`] : []),
+    ...(results.some(({ row }) => row.judged.figure === "cpuPercent") ? [`idle after ${pace.ageMs / 60_000} min`] : []),
   ];
   const tables = pairsOf(run).flatMap((pair) => [
     ...(systems.length > 2 ? [`**Synod on Node ${pair.systems[0]?.node?.version}**`] : []),

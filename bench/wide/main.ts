@@ -3,21 +3,20 @@ import { randomInt } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { isRecent } from "../../test/support/etcd.js";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
 import { LACKS_ETCD3 } from "../../test/support/npm-etcd3.js";
+import { HARDWARE_TEXT, writeFigures, writeResult } from "../../test/support/page.js";
 import { ROOT } from "../../test/support/processes.js";
 import { etcdIfAny, type System, synodAt } from "../common/systems.js";
 import { fullName } from "../common/text.js";
 import { Input, type Size } from "./input.js";
-import { measure, type Pace } from "./measure.js";
-import { meansTable, progressLine, type Result, rankingTable, verdict } from "./report.js";
+import { FULL, measure, type Pace, QUICK, TRIAL } from "./measure.js";
+import { lostTable, meansTable, progressLine, type Result, rankingTable, verdict } from "./report.js";
 import type { Case } from "./row.js";
 import { CASES } from "./rows/all.js";
 import { Stage } from "./stage.js";
 
-const FULL: Pace = { rounds: 3, turnMs: 130, warmUpMs: 400, firstWarmUpMs: 1500, tailMs: 120 };
-const QUICK: Pace = { ...FULL, rounds: 1, warmUpMs: 250, firstWarmUpMs: 800 };
-const TRIAL: Pace = { rounds: 1, turnMs: 1, warmUpMs: 0, firstWarmUpMs: 0, tailMs: 0 };
 const TRIAL_SHARE = 0.02;
 
 const HELP = `Usage: npm run bench -- wide [options]
@@ -35,13 +34,14 @@ Measures the CPU time for an operation of every feature, beside etcd 3.7, in abo
   --compare DIR    another built checkout of Synod in place of etcd
   --alone          only this Synod
   --node PATH      the Node.js of Synod's servers and commands
-  --profile DIR    write a CPU profile of each row there; it slows Synod down`;
+  --profile DIR    write a CPU profile of each row there; it slows Synod down
+  --write          write bench/results/wide.md, and its summary in docs/internals/performance.md`;
 
 const flag = { type: "boolean", default: false } as const;
 const text = { type: "string" } as const;
 const options = {
   ...{ rows: text, size: text, seed: text, rounds: text, length: text, compare: text, node: text, profile: text },
-  ...{ list: flag, quick: flag, trial: flag, alone: flag, help: flag },
+  ...{ list: flag, quick: flag, trial: flag, alone: flag, write: flag, help: flag },
 };
 const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- wide --help");
 const pattern = flagsOf(() => new RegExp(flags.rows ?? ""), "--rows 'put|watch'");
@@ -67,6 +67,11 @@ const cases = chosen.filter(({ via }) => via !== "library" || !lacksLibrary);
 if (cases.length < chosen.length) {
   console.error(`WARNING: the library's rows are left out: ${lacksLibrary}`);
 }
+const isWhole = cases.length === CASES.length && sizes.length === 2 && !flags.quick && !flags.trial && !profiles;
+if (flags.write && !(isWhole && systems.some(({ kind, version }) => kind === "etcd" && isRecent(version)))) {
+  fail("--write is for a whole run, beside etcd 3.7 or newer and npm's etcd3");
+}
+const setUp = `${systems.map(fullName).join(" and ")}, on Node ${systems[0]?.node?.version}, with seed ${seed}.`;
 const results = new Map<string, Result>();
 
 function paceOf(usual: Pace): Pace {
@@ -118,7 +123,16 @@ async function playScene(rows: readonly Case[], size: Size): Promise<void> {
   await close();
 }
 
-console.log(`${systems.map(fullName).join(" / ")}, on Node ${systems[0]?.node?.version}, with seed ${seed}. CPU time for an operation:`);
+function publish(all: readonly Result[]): void {
+  const measured = `${setUp}\n${HARDWARE_TEXT}.`;
+  const page = "[The page on performance](../../docs/internals/performance.md#every-feature)";
+  const legend = `CPU time for an operation, Synod / etcd, with the highest ratio first.\n${page} explains the columns.`;
+  writeResult("wide.md", `# Every feature\n${legend}\n\n${measured}\n\n${rankingTable(all)}`);
+  writeFigures("internals/performance", "wide", `${meansTable(all)}\n\n${measured}`);
+  writeFigures("internals/performance", "wide-lost", lostTable(all));
+}
+
+console.log(`${setUp} CPU time for an operation:`);
 if (profiles) {
   mkdirSync(profiles, { recursive: true });
 }
@@ -138,5 +152,8 @@ if (systems.length === 2 && all.length > 0) {
   if (flags.compare === undefined) {
     console.log(`\n${verdict(all)}`);
   }
+}
+if (flags.write && !process.exitCode) {
+  publish(all);
 }
 process.exit(); // a row that failed may have left calls open

@@ -16,6 +16,10 @@ export type Pace = {
   readonly tailMs: number;
 };
 
+export const FULL: Pace = { rounds: 3, turnMs: 130, warmUpMs: 400, firstWarmUpMs: 1500, tailMs: 120 };
+export const QUICK: Pace = { ...FULL, rounds: 1, warmUpMs: 250, firstWarmUpMs: 800 };
+export const TRIAL: Pace = { rounds: 1, turnMs: 1, warmUpMs: 0, firstWarmUpMs: 0, tailMs: 0 };
+
 /** What one store did in one round. */
 export type Turn = { readonly micros: number; readonly operations: number };
 
@@ -48,6 +52,9 @@ class Runner {
   }
 
   async warmUp(ms: number): Promise<void> {
+    if (this.row.isOnce) {
+      return;
+    }
     const endsAt = performance.now() + ms;
     do {
       await this.before?.();
@@ -110,7 +117,7 @@ export async function measure(row: Case, stages: readonly Stage[], pace: Pace): 
     sides.push({ stage, visit, runner });
   }
   await stages[0]?.profiled(row.name, async () => {
-    for (let round = 0; round < pace.rounds; round++) {
+    for (let round = 0; round < (row.isOnce ? 1 : pace.rounds); round++) {
       for (const { stage, runner } of sides) {
         await on(stage, () => runner.takeTurn(pace));
       }

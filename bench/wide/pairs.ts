@@ -12,7 +12,8 @@ const CALLS_IN_FLIGHT = 8;
 /** A key as the store must have it. */
 export type Pair = { readonly key: Buffer; value: Buffer; version: number; createRevision: number; modRevision: number };
 
-export const revisionOf = ({ header }: { readonly header?: ResponseHeader | undefined }): number => Number(header?.revision ?? 0);
+export const revisionOf = ({ header }: { readonly header?: Pick<ResponseHeader, "revision"> | undefined }): number =>
+  Number(header?.revision ?? 0);
 
 /** The range of the keys that begin with `prefix`. */
 export function under(prefix: string): { readonly key: Buffer; readonly rangeEnd: Buffer } {

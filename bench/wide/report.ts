@@ -43,6 +43,8 @@ function mediansOf(result: Result): { readonly size: Size; readonly ratio: numbe
 
 const worstRatio = (result: Result): number => Math.max(0, ...mediansOf(result).map(({ ratio }) => ratio));
 
+const ranked = (results: readonly Result[]): Result[] => results.toSorted((a, b) => worstRatio(b) - worstRatio(a));
+
 /** How many times as much the large input costs one side; 0 unless both sizes were measured. */
 function growthOf({ usual, large }: Result, side: number): number {
   const [small, big] = [usual?.[side], large?.[side]];
@@ -50,11 +52,11 @@ function growthOf({ usual, large }: Result, side: number): number {
 }
 
 /** Each row weighs the same, whether it has one size or two. */
-export function meanOf(results: readonly Result[]): number {
+function meanOf(results: readonly Result[]): number {
   return geometricMean(results.map((result) => geometricMean(mediansOf(result).map(({ ratio }) => ratio))));
 }
 
-export function missesTarget(result: Result): boolean {
+function missesTarget(result: Result): boolean {
   const target = TARGETS.find(({ rows }) => rows.test(result.name));
   return mediansOf(result).some(({ size, ratio }) => ratio > (target?.[size] ?? Infinity));
 }
@@ -66,7 +68,7 @@ function spreadText(sides: Sides | undefined): string {
     return "";
   }
   const { median, min, max } = spread(ratiosOf(sides));
-  return `**${ratioText(median)}** (${ratioText(min)} to ${ratioText(max)})`;
+  return `**${ratioText(median)}**${min === max ? "" : ` (${ratioText(min)} to ${ratioText(max)})`}`;
 }
 
 function growthText(result: Result): string {
@@ -83,13 +85,12 @@ export function progressLine(name: string, size: Size, sides: Sides): string {
 
 /** The rows, the worst ratio first. */
 export function rankingTable(results: readonly Result[]): string {
-  const ranked = results.toSorted((a, b) => worstRatio(b) - worstRatio(a));
   const cellsOf = (result: Result): string[] => [
     result.name,
     ...SIZE_NAMES.flatMap((size) => [costsText(result[size]), spreadText(result[size])]),
     growthText(result),
   ];
-  return tableOf(["row", "usual, µs", "ratio", "large, µs", "ratio", "growth"], ranked.map(cellsOf));
+  return tableOf(["row", "usual, µs", "ratio", "large, µs", "ratio", "growth"], ranked(results).map(cellsOf));
 }
 
 const isOfServer = ({ name }: Result): boolean => /^(grpc|json)\//.test(name);
@@ -117,13 +118,19 @@ export function meansTable(results: readonly Result[]): string {
   return tableOf(["area", "rows", "geometric mean", "highest ratio"], [...byArea(server), ...whole, ...byArea(others)]);
 }
 
-/** The rows in which the other store is cheaper at either size. */
-export const lostRows = (results: readonly Result[]): readonly Result[] => results.filter((result) => worstRatio(result) > 1);
+/** The median ratios of the rows in which the other store is cheaper at either size. */
+export function lostTable(results: readonly Result[]): string {
+  const cellsOf = (result: Result): string[] => {
+    const [usual = "", large = ""] = mediansOf(result).map(({ ratio }) => ratioText(ratio));
+    return [result.name, usual, large];
+  };
+  return tableOf(["row", "usual", "large"], ranked(results.filter((result) => worstRatio(result) > 1)).map(cellsOf));
+}
 
 /** Says which targets hold, and ranks the rows that grow too fast. */
 export function verdict(results: readonly Result[]): string {
   const server = results.filter(isOfServer);
-  const missed = results.filter(missesTarget).toSorted((a, b) => worstRatio(b) - worstRatio(a));
+  const missed = ranked(results.filter(missesTarget));
   const growing = results.filter((result) => growthOf(result, 0) > GROWTH_TARGET).toSorted((a, b) => growthOf(b, 0) - growthOf(a, 0));
   const list = (items: readonly string[]): string => items.join(", ") || "none";
   const mean = meanOf(server);

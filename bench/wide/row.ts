@@ -50,7 +50,9 @@ export type Row<Data> = {
   readonly length?: number;
   /** It has no input that could grow, and runs at the usual size only. */
   readonly isFixed?: boolean;
-  /** It writes so much that it gets servers of its own. */
+  /** It waits for seconds, so it has one round and no warm-up. */
+  readonly isOnce?: boolean;
+  /** It would disturb other rows, so it gets servers of its own. */
   readonly isApart?: boolean;
   readonly work: (place: Place, data: Data) => Work | Promise<Work>;
 };

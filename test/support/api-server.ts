@@ -76,17 +76,6 @@ export class ApiServer {
     return JSON.parse(text) as Resource;
   }
 
-  /** The length of such an answer, which may be more than a string holds. */
-  async bytesOf(method: string, path: string, body?: object): Promise<number> {
-    const answer = await openHttp(...this.request(method, path, body));
-    let bytes = 0;
-    for await (const chunk of answer) {
-      bytes += chunk.length;
-    }
-    assert.ok((answer.statusCode ?? 0) < 300, `${method} ${path}: ${answer.statusCode}`);
-    return bytes;
-  }
-
   /** Watches a kind of object after `since`, or from now on, and never reconnects. The returned list grows by lines such as `ADDED name`. */
   async watch(kind: string, since?: string): Promise<readonly string[]> {
     const resourceVersion = since ?? (await this.call("GET", `${kind}?limit=1`)).metadata.resourceVersion;

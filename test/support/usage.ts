@@ -55,6 +55,12 @@ export function residentBytes(pid: number): number {
   return Number(line?.[1] ?? 0) * 1024;
 }
 
+/** The resident memory that no other process shares. Bytes. */
+export function privateBytes(pid: number): number {
+  const lines = readFileSync(`/proc/${pid}/smaps_rollup`, "utf8").matchAll(/^Private_(?:Clean|Dirty):\s+(\d+) kB/gm);
+  return [...lines].reduce((sum, [, kilobytes]) => sum + Number(kilobytes) * 1024, 0);
+}
+
 /** The space that a folder takes on disk. Bytes. A file that is deleted meanwhile makes `du` fail, but it still prints the rest. */
 export function diskBytes(folder: string): number {
   return Number.parseInt(spawnSync("du", ["-sk", folder], { encoding: "utf8" }).stdout, 10) * 1024;

@@ -1,7 +1,7 @@
 /** Unary calls of a job: what each asks, and when the next one leaves. */
 import { Call, type Method } from "./call.js";
 import { Connection } from "./connection.js";
-import { FreshGets, Ranges, TxnPuts } from "./etcd-messages.js";
+import { FreshGets, TxnPuts } from "./etcd-messages.js";
 import type { Job } from "./job.js";
 import type { Load } from "./load.js";
 import { APIS, Gets, Puts } from "./messages.js";
@@ -30,19 +30,14 @@ export class CallLoad implements Load {
   private nextKey = 0;
 
   constructor(job: Job, tally: Tally, { onGood, onChosen }: CallHooks = {}) {
-    const { api, work, keys, valueBytes, ports } = job;
+    const { api, work, valueBytes, ports } = job;
     this.job = job;
     this.tally = tally;
     this.onGood = onGood ?? ((call) => call.missed || tally.good(call.sentAt));
     this.onChosen = onChosen;
     const isGuarded = work === "txn-puts" || (work === "production" && job.measureMs > 0);
     this.put = isGuarded ? new TxnPuts(valueBytes) : new Puts(APIS[api], valueBytes);
-    this.get =
-      work === "ranges"
-        ? new Ranges(keys, valueBytes)
-        : work === "production"
-          ? new FreshGets(valueBytes)
-          : new Gets(APIS[api], valueBytes);
+    this.get = work === "production" ? new FreshGets(valueBytes) : new Gets(APIS[api], valueBytes);
     const open = job.isEncrypted ? openEncrypted : openPlain;
     const events = {
       onDone: (connection: Connection, call: Call) => this.done(connection, call),

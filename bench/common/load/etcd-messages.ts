@@ -1,6 +1,4 @@
-/** Calls that only etcd's API has, as bytes: the transaction by which Kubernetes updates an object, a checked get, a range of all keys. */
-import { fromBinary } from "@bufbuild/protobuf";
-import { RangeResponseSchema } from "../../../src/api/gen/etcd/rpc_pb.js";
+/** Calls that only etcd's API has, as bytes: the transaction by which Kubernetes updates an object, and a checked get. */
 import type { Call, Method } from "./call.js";
 import { APIS, FIRST_KEY, firstValue, Gets, KEY_PREFIX, Template } from "./messages.js";
 import { bytesField, Cursor, grpcMessage, numberField, WIRE_VARINT, wideField, writeWide } from "./protobuf.js";
@@ -72,45 +70,5 @@ export class FreshGets extends Gets {
     const got = this.revision.set(bytes, from, end).find(REVISION_GOT, WIRE_VARINT) ? this.revision.number() : 0;
     const stale = got < call.revision ? `key ${call.key} was read at revision ${got} after ${call.revision} was acknowledged` : null;
     return super.fault(call, bytes, from, end) ?? stale;
-  }
-}
-
-/** Every key with its value, in one answer. Nobody may write meanwhile. */
-export class Ranges implements Method {
-  readonly path = "/etcdserverpb.KV/Range";
-  readonly isPut = false;
-  private readonly request: Buffer;
-  private readonly keys: number;
-  private readonly key = new Template(Buffer.from(FIRST_KEY));
-  private readonly value: Template;
-  /** An answer that was checked pair by pair. Later answers are only compared with it, which is cheap. */
-  private right: Buffer | null = null;
-
-  constructor(keys: number, valueBytes: number) {
-    this.request = grpcMessage(Buffer.concat([bytesField(1, ALL_KEYS.key), bytesField(2, ALL_KEYS.rangeEnd)]));
-    this.keys = keys;
-    this.value = new Template(firstValue(valueBytes));
-  }
-
-  body(): Buffer {
-    return this.request;
-  }
-
-  fault(_: Call, bytes: Buffer, from: number, end: number): string | null {
-    if (this.right !== null && this.right.compare(bytes, from, end) === 0) {
-      return null;
-    }
-    const fault = this.faultOfPairs(bytes.subarray(from, end));
-    this.right = fault === null ? Buffer.from(bytes.subarray(from, end)) : null;
-    return fault;
-  }
-
-  private faultOfPairs(answer: Buffer): string | null {
-    const { kvs, count, more } = fromBinary(RangeResponseSchema, answer);
-    if (kvs.length !== this.keys || Number(count) !== this.keys || more) {
-      return `a range has ${kvs.length} keys and counts ${count}, of ${this.keys}`;
-    }
-    const wrong = kvs.findIndex(({ key, value }, i) => !this.key.of(i).equals(key) || !this.value.of(i).equals(value));
-    return wrong < 0 ? null : `pair ${wrong} of a range is not the one that was put`;
   }
 }

@@ -10,13 +10,9 @@ import { KeepAlives } from "./keep-alives.js";
 import type { Load } from "./load.js";
 import { ProductionLoad } from "./production-load.js";
 import { Tally } from "./tally.js";
-import { WatchLoad } from "./watch-load.js";
 
 function loadOf(job: Job, tally: Tally): Load {
   switch (job.work) {
-    case "watches":
-    case "prefix-watches":
-      return new WatchLoad(job, tally);
     case "production":
       return new ProductionLoad(job, tally);
     case "keep-alives":
@@ -44,7 +40,7 @@ async function measure(job: Job, load: Load, tally: Tally): Promise<Outcome> {
     await Promise.race([sleep(job.warmUpMs), tally.broken]);
   }
   if (job.fault !== undefined) {
-    process.kill(job.fault.pid, job.fault.signal);
+    process.kill(job.fault.pid, "SIGKILL");
   }
   const cpuBefore = [process.pid, ...job.pids].map(cpuMicros);
   const from = tally.begin();

@@ -1,16 +1,12 @@
 /** Orders to the load generator and its reports: plain data, since the generator is a process of its own. */
 import type { ApiName } from "./messages.js";
 
-/** A fault of the coordinator: it dies, or it hangs. */
-export type Fault = "SIGKILL" | "SIGSTOP";
-
 /**
  * Work in place of puts and gets of single keys, all of it through etcd's API. `txn-puts`: each call in flight has a key of its own, and
- * puts it if it has the revision of the last put. `ranges`: each get reads all keys. `watches`: each key has a watcher, and a put is done when
- * that watcher has its event. `prefix-watches`: the same, but each connection watches each key, as a prefix. `keep-alives`: each connection has
- * one stream, on which `streams` leases are renewed. `production`: see production-load.ts.
+ * puts it if it has the revision of the last put. `keep-alives`: each connection has one stream, on which `streams` leases are renewed.
+ * `production`: see production-load.ts.
  */
-export type Work = "txn-puts" | "ranges" | "watches" | "prefix-watches" | "keep-alives" | "production";
+export type Work = "txn-puts" | "keep-alives" | "production";
 
 export type Job = {
   readonly api: ApiName;
@@ -38,8 +34,8 @@ export type Job = {
   readonly pids: readonly number[];
   /** Whether a failed call is only counted, as under a load that the server may refuse. */
   readonly mayFail?: boolean;
-  /** A process that gets a signal when the measured time begins. Calls may then fail; without a fault, a failed call ends the job. */
-  readonly fault?: { readonly pid: number; readonly signal: Fault };
+  /** A process that is killed when the measured time begins. Calls may then fail; without a fault, a failed call ends the job. */
+  readonly fault?: { readonly pid: number };
 };
 
 export type Outcome = {

@@ -165,5 +165,5 @@ export const LEASES = casesOf(GRANTED, [
   { name: "lock/lock", via: BOTH, work: locks },
   { name: "lock/election", via: BOTH, work: elections },
   { name: "lock/proclaim", work: proclaim },
-  { name: "lease/expiry", work: expiry },
+  { name: "lease/expiry", isOnce: true, work: expiry },
 ]);

@@ -1,6 +1,9 @@
 /** Three servers, which encrypt between them. The CPU time is that of all three. */
+import assert from "node:assert/strict";
+import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
+import type { Api } from "../api.js";
 import { type Pair, putAll } from "../pairs.js";
-import { casesOf, MANY, type Place, type Scene } from "../row.js";
+import { casesOf, MANY, type Operation, type Place, type Scene } from "../row.js";
 import { grantAll, grantAndRevoke, locks, renewAll } from "./leases.js";
 import { gets, PREFIX } from "./ranges.js";
 import { putToWatcher } from "./watches.js";
@@ -18,6 +21,18 @@ function atFollower(place: Place): Place {
   return { ...place, api: place.connect(place.servers.endpoints.find((address) => address !== place.address)) };
 }
 
+/** Each server in turn becomes the leader, and takes a put. */
+async function moveLeader({ servers, address, connect, prefix }: Place): Promise<Operation> {
+  const apis = [address, ...servers.endpoints.filter((other) => other !== address)].map((one) => connect(one));
+  return async (turn) => {
+    const [from, to] = [apis[turn % apis.length], apis[(turn + 1) % apis.length]] as [Api, Api];
+    const targetID = (await to.call(Maintenance.method.status, {})).header?.memberId ?? 0n;
+    await from.call(Maintenance.method.moveLeader, { targetID });
+    await to.call(KV.method.put, { key: Buffer.from(prefix) });
+    assert.equal((await to.call(Maintenance.method.status, {})).leader, targetID, "the leader");
+  };
+}
+
 export const THREE_SERVERS = casesOf(THREE, [
   { name: "three/put", width: MANY, work: smallPuts },
   { name: "three/put-at-follower", width: MANY, work: (place) => smallPuts(atFollower(place)) },
@@ -31,4 +46,5 @@ export const THREE_SERVERS = casesOf(THREE, [
   { name: "three/txn-puts", width: MANY, work: txnPuts },
   { name: "three/guarded-update", width: MANY, length: 2, work: guardedUpdates },
   { name: "three/put-100KB", width: 4, length: 4, work: largePuts },
+  { name: "three/move-leader", isFixed: true, isApart: true, work: moveLeader },
 ]);

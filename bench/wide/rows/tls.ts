@@ -1,7 +1,7 @@
 /** Connections by mutual TLS. */
 
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inProduction, PRODUCTION_ACCESS, type System } from "../../common/systems.js";
@@ -24,10 +24,13 @@ function withRsa(system: System): System {
   const [cert, key] = [join(folder, "cert.pem"), join(folder, "key.pem")];
   const names = ["-subj", "/CN=server", "-addext", "subjectAltName=IP:127.0.0.1"];
   execFileSync("openssl", ["req", "-x509", "-newkey", "rsa:2048", "-nodes", ...names, "-out", cert, "-keyout", key], { stdio: "ignore" });
+  // etcd's gateway shows the server's own certificate when it calls that server.
+  const [ca, authorities] = [readFileSync(cert, "utf8"), join(folder, "authorities.pem")];
+  writeFileSync(authorities, ca + PRODUCTION_ACCESS.ca);
   const { options } = inProduction(system);
-  const others = options.etcdFlags?.filter((flag) => !/^--(cert|key)-file/.test(flag)) ?? [];
-  const etcdFlags = [...others, `--cert-file=${cert}`, `--key-file=${key}`];
-  return { ...system, options: { ...options, etcdFlags, ca: readFileSync(cert, "utf8") } };
+  const others = options.etcdFlags?.filter((flag) => !/^--(cert|key|trusted-ca)-file/.test(flag)) ?? [];
+  const etcdFlags = [...others, `--cert-file=${cert}`, `--key-file=${key}`, `--trusted-ca-file=${authorities}`];
+  return { ...system, options: { ...options, etcdFlags, ca } };
 }
 
 const HANDSHAKES = { width: 4, length: 2, isFixed: true, work: handshake };

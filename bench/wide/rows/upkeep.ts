@@ -5,9 +5,10 @@ import { Agent } from "node:http";
 import { Health, HealthCheckResponse_ServingStatus } from "../../../src/api/gen/etcd/health_pb.js";
 import { Cluster, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { askHttp } from "../../../test/support/http-ask.js";
+import { freePorts } from "../../../test/support/processes.js";
 import { type Api, GrpcApi, JsonApi } from "../api.js";
 import { checkBytes, type Pair, revisionOf } from "../pairs.js";
-import { BOTH, casesOf, MANY, type Operation, type Place } from "../row.js";
+import { BOTH, type Case, casesOf, MANY, type Operation, type Place } from "../row.js";
 import { KEYS, type Keys, range } from "./ranges.js";
 
 const SHA_256_BYTES = 32;
@@ -37,6 +38,11 @@ function hashKv({ api }: Place, { revision }: Keys): Operation {
   });
 }
 
+/** etcd's hash covers its whole file, which changes by itself. */
+function hash({ api }: Place, { revision }: Keys): Operation {
+  return api.read(Maintenance.method.hash, {}, (answer) => assert.equal(revisionOf(answer), revision, "the revision"));
+}
+
 function status({ api }: Place, { revision }: Keys): Operation {
   return api.read(Maintenance.method.status, {}, (answer) => {
     assert.equal(answer.leader, answer.header?.memberId, "the leader");
@@ -44,7 +50,7 @@ function status({ api }: Place, { revision }: Keys): Operation {
   });
 }
 
-export function members({ api, servers }: Place): Operation {
+function members({ api, servers }: Place): Operation {
   return api.read(Cluster.method.memberList, {}, (answer) => {
     const addresses = answer.members.map(({ clientURLs }) => new URL(clientURLs[0] ?? "").host);
     assert.deepEqual(addresses.sort(), servers.endpoints.toSorted(), "the members");
@@ -72,7 +78,23 @@ const alarms = ({ api }: Place): Operation => api.read(Maintenance.method.alarm,
 const health = ({ api }: Place): Operation =>
   api.read(Health.method.check, {}, (answer) => assert.equal(answer.status, HealthCheckResponse_ServingStatus.SERVING));
 
-export const UPKEEP = casesOf(KEYS, [
+/** Adds a learner that never starts, changes its address, and removes it. */
+async function learner({ api }: Place): Promise<Operation> {
+  const ports = await freePorts(2);
+  return async (turn) => {
+    // etcd derives the id from the address and the second, and never takes an id twice.
+    const [first = [], second = []] = ports.map((port) => [`https://127.0.${Math.floor(turn / 250)}.${1 + (turn % 250)}:${port}`]);
+    const { member, members: before } = await api.call(Cluster.method.memberAdd, { peerURLs: first, isLearner: true });
+    const ID = member?.ID ?? 0n;
+    await api.call(Cluster.method.memberUpdate, { ID, peerURLs: second });
+    const { members: after } = await api.call(Cluster.method.memberRemove, { ID });
+    assert.deepEqual([before.length, after.length], [2, 1], "the number of members");
+  };
+}
+
+const OF_MEMBERS = casesOf({ fill: async () => {} }, [{ name: "upkeep/add-and-remove-member", isFixed: true, work: learner }]);
+
+const OF_KEYS = casesOf(KEYS, [
   { name: "upkeep/status", via: BOTH, width: MANY, work: status },
   { name: "upkeep/member-list", via: BOTH, width: MANY, isFixed: true, work: members },
   { name: "upkeep/health", width: MANY, isFixed: true, work: health },
@@ -92,6 +114,9 @@ export const UPKEEP = casesOf(KEYS, [
     work: ({ address, input }, { pairs }) => connecting(() => new JsonApi(address), input.pick(pairs)),
   },
   { name: "upkeep/hash-kv", work: hashKv },
+  { name: "upkeep/hash", work: hash },
   { name: "upkeep/snapshot", work: snapshot },
   { name: "upkeep/alarm-list", width: MANY, isFixed: true, work: alarms },
 ]);
+
+export const UPKEEP: readonly Case[] = [...OF_KEYS, ...OF_MEMBERS];

@@ -1,15 +1,13 @@
-/** Links between servers that have a delay and a speed. stream-relay.ts and packet-relay.ts put real traffic on them. */
+/** Links between servers that have a delay and a speed. stream-relay.ts puts real traffic on them. */
 
-/** `lossPercent` acts only on packets, in each direction. */
-export type Shape = { readonly roundTripMs: number; readonly megabits: number; readonly lossPercent?: number };
-export const PERFECT: Shape = { roundTripMs: 0, megabits: Number.POSITIVE_INFINITY };
+type Shape = { readonly roundTripMs: number; readonly megabits: number };
+const PERFECT: Shape = { roundTripMs: 0, megabits: Number.POSITIVE_INFINITY };
 
 const BYTES_A_MS_PER_MEGABIT = 125;
 
 /** One direction between two servers, which all of their connections share. */
 export class Link {
   shape = PERFECT;
-  carriedBytes = 0;
   private freeAt = 0;
   private readonly underWay: { readonly at: number; readonly arrive: () => void }[] = [];
   private timer: NodeJS.Timeout | undefined;
@@ -21,7 +19,6 @@ export class Link {
 
   /** Calls `arrive` when that many bytes have crossed, behind all earlier ones. */
   carry(bytes: number, arrive: () => void): void {
-    this.carriedBytes += bytes;
     this.freeAt = Math.max(this.freeAt, performance.now()) + bytes / (this.shape.megabits * BYTES_A_MS_PER_MEGABIT);
     this.underWay.push({ at: this.freeAt + this.shape.roundTripMs / 2, arrive });
     if (this.timer === undefined) {
@@ -51,18 +48,9 @@ export class Links {
     return this.all[from]?.[to];
   }
 
-  /** Shapes all links, or those of one server, and counts their bytes from 0. */
-  reshape(shape: Shape, server?: number): void {
-    for (const [from, links] of this.all.entries()) {
-      for (const link of links.filter((_, to) => server === undefined || server === from || server === to)) {
-        link.shape = shape;
-        link.carriedBytes = 0;
-      }
+  reshape(shape: Shape): void {
+    for (const link of this.all.flat()) {
+      link.shape = shape;
     }
-  }
-
-  /** What the busiest link has carried. */
-  get carriedBytesMax(): number {
-    return Math.max(...this.all.flat().map(({ carriedBytes }) => carriedBytes));
   }
 }

@@ -12,7 +12,6 @@ import type { Load } from "../../../bench/common/load/load.js";
 import { KEY_PREFIX } from "../../../bench/common/load/messages.js";
 import { ProductionLoad } from "../../../bench/common/load/production-load.js";
 import { Tally } from "../../../bench/common/load/tally.js";
-import { WatchLoad } from "../../../bench/common/load/watch-load.js";
 import * as wire from "../../../src/api/gen/etcd/rpc_pb.js";
 import { GrpcServer } from "../../../src/grpc/server.js";
 import type { ServerStream, UnaryHandler } from "../../../src/grpc/terms/service.js";
@@ -20,7 +19,6 @@ import type { ServerStream, UnaryHandler } from "../../../src/grpc/terms/service
 type Pair = { readonly key: Uint8Array; readonly value: Uint8Array; readonly modRevision: bigint };
 type Of<Desc extends DescMessage> = MessageInitShape<Desc>;
 type TxnResponse = Of<typeof wire.TxnResponseSchema>;
-type RangeResponse = Of<typeof wire.RangeResponseSchema>;
 type KeepAliveResponse = Of<typeof wire.LeaseKeepAliveResponseSchema>;
 
 /** A small honest store. A lie overrides one of its answers. */
@@ -51,11 +49,6 @@ class Store {
     }
     const value = { kvs: found === undefined ? [] : [found] };
     return { succeeded, responses: [{ response: { case: "responseRange", value } }], header: this.header() };
-  }
-
-  range(): RangeResponse {
-    const kvs = [...this.pairs.values()];
-    return { header: this.header(), kvs, count: BigInt(kvs.length) };
   }
 
   get(key: Uint8Array): Pair | undefined {
@@ -107,9 +100,7 @@ function serve(store: Store): GrpcServer {
       ["/etcdserverpb.KV/Txn", unary([wire.TxnRequestSchema, wire.TxnResponseSchema], (request) => store.txn(request))],
       [
         "/etcdserverpb.KV/Range",
-        unary([wire.RangeRequestSchema, wire.RangeResponseSchema], ({ key, rangeEnd }) =>
-          rangeEnd.length > 0 ? store.range() : { kvs: [store.get(key) ?? {}] },
-        ),
+        unary([wire.RangeRequestSchema, wire.RangeResponseSchema], ({ key }) => ({ kvs: [store.get(key) ?? {}] })),
       ],
       [
         "/etcdserverpb.Lease/LeaseGrant",
@@ -129,9 +120,6 @@ const VALUE_BYTES = 64;
 const ENOUGH = 40;
 const LOADS = {
   "txn-puts": CallLoad,
-  ranges: CallLoad,
-  watches: WatchLoad,
-  "prefix-watches": WatchLoad,
   "keep-alives": KeepAlives,
   production: ProductionLoad,
 } as const;
@@ -149,7 +137,7 @@ class Counter extends Tally {
 }
 
 /** Runs a load against `store`, whose keys have their values: the reason for which it fails, or "right". */
-async function outcome(work: Work, store: Store, silenceMs?: number): Promise<string> {
+async function outcome(work: Work, store: Store): Promise<string> {
   const server = serve(store);
   const { port } = await server.listen("127.0.0.1", 0);
   const base = { api: "etcd", isEncrypted: false, ports: [port], pids: [], warmUpMs: 0, measureMs: 1 } as const;
@@ -161,7 +149,7 @@ async function outcome(work: Work, store: Store, silenceMs?: number): Promise<st
     streams: 2,
     keys: work === "production" ? 2 * KEYS : KEYS,
     valueBytes: VALUE_BYTES,
-    putShare: work === "ranges" ? 0 : work === "production" ? 0.6 : 1,
+    putShare: work === "production" ? 0.6 : 1,
   };
   if (work === "production") {
     const filling = new ProductionLoad({ ...job, measureMs: 0 }, new Tally());
@@ -179,8 +167,8 @@ async function outcome(work: Work, store: Store, silenceMs?: number): Promise<st
       tally.onEnough = resolve;
     });
     load.start();
-    await tally.patiently(enough, () => load.open, silenceMs);
-    await tally.patiently(load.finish(), () => load.open, silenceMs);
+    await tally.patiently(enough, () => load.open);
+    await tally.patiently(load.finish(), () => load.open);
     assert.equal(load.open, 0);
     assert.equal(BigInt(tally.puts), store.revision - revision, "each put is counted once");
     return "right";
@@ -229,65 +217,6 @@ test("txn-puts: a comparison that is answered wrongly, and a missing revision, a
   assert.match(await outcome("txn-puts", filled(new Succeeds())), /passed for absent/);
   assert.match(await outcome("txn-puts", filled(new Misses())), /lost revision|does not tell/);
   assert.match(await outcome("txn-puts", filled(new HidesRevision())), /does not tell its new revision/);
-});
-
-test("ranges: a missing pair, another value and a wrong count are noticed, in the first answer and in later ones", async () => {
-  const lies: ReadonlyArray<readonly [RegExp, (kvs: readonly Pair[]) => RangeResponse]> = [
-    [/has 3 keys and counts 3/, (kvs) => ({ kvs: kvs.slice(1), count: 3n })],
-    [/has 4 keys and counts 5/, (kvs) => ({ kvs: [...kvs], count: 5n })],
-    [
-      /pair 2 .* not the one/,
-      (kvs) => ({ kvs: kvs.map((pair, i) => (i === 2 ? { ...pair, value: Buffer.from(valueFor(3)) } : pair)), count: 4n }),
-    ],
-  ];
-  for (const [reason, lie] of lies) {
-    for (const from of [1, 10]) {
-      let answers = 0;
-      class Lies extends Store {
-        override range(): RangeResponse {
-          answers++;
-          return answers < from ? super.range() : lie([...this.pairs.values()]);
-        }
-      }
-      assert.match(await outcome("ranges", filled(new Lies())), reason);
-    }
-  }
-});
-
-/** The only lie that takes time to be noticed. */
-const LOST = /no answer for 200 ms to \d+ calls/;
-
-test("watches: an event that is lost, doubled, changed or another watcher's is noticed, and so is a canceled watch", async () => {
-  const lies: ReadonlyArray<readonly [RegExp, (tell: Store["tell"], name: string, pair: Pair) => void]> = [
-    [LOST, (tell, name, pair) => pair.modRevision !== 9n && tell(name, pair)],
-    [/got revision (\d+) after \1/, (tell, name, pair) => [tell(name, pair), tell(name, pair)]],
-    [/event of another put/, (tell, name, pair) => tell(name, { ...pair, value: Buffer.from("v") })],
-    [/event of another put/, (tell, _, pair) => tell(keyOf(1), pair)],
-  ];
-  for (const [reason, lie] of lies) {
-    class Lies extends Store {
-      override tell(name: string, pair: Pair): void {
-        lie((...event) => super.tell(...event), name, pair);
-      }
-    }
-    assert.match(await outcome("watches", filled(new Lies()), reason === LOST ? 200 : undefined), reason);
-  }
-  class Cancels extends Store {
-    override tell(name: string): void {
-      this.watchers.get(name)?.[0]?.stream.send(bytesOf(wire.WatchResponseSchema, { canceled: true, cancelReason: "too slow" }));
-    }
-  }
-  assert.equal(await outcome("watches", filled(new Cancels())), "a watch was canceled: too slow");
-});
-
-test("prefix-watches: an event that reaches only one of a key's watchers is noticed", async () => {
-  class TellsOne extends Store {
-    override tell(name: string, pair: Pair): void {
-      this.watchers.set(name, this.watchers.get(name)?.slice(0, 1) ?? []);
-      super.tell(name, pair);
-    }
-  }
-  assert.match(await outcome("prefix-watches", filled(new TellsOne()), 200), LOST);
 });
 
 test("keep-alives: a lease that is gone, and the answer to another request, are noticed", async () => {

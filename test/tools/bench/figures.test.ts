@@ -59,8 +59,8 @@ test("only what exceeds all that systems did against themselves is a difference"
 
 test("rows are picked by their name, else by a part of it", () => {
   const names = (picked: string): string[] => pickRows(picked, false).map((row) => row.name);
-  assert.deepEqual(names("put 1x1"), ["put 1x1"]);
-  assert.deepEqual(names("100 KB, killed"), ["put 100 KB", "get 100 KB", "coordinator killed"]);
+  assert.deepEqual(names("start"), ["start"]);
+  assert.deepEqual(names("100 KB, killed"), ["put 100 KB", "coordinator killed"]);
   assert.throws(() => names("put 1x1,nonsense"), /no row is called "nonsense"/);
   assert.equal(pickRows(undefined, false).length, ROWS.filter((row) => !row.isExtra).length);
   assert.ok(pickRows(undefined, true).length < ROWS.length);
@@ -86,7 +86,12 @@ test("the table has medians of both systems and the median of the ratios", () =>
 function runOfThree(): Run {
   const side = (factor: number) => {
     const names = ["perSecond", "p50Ms", "p99Ms", "gapMs", "cpuPercent", "residentMiB", "startMs", "startCpuMs", "clusterMicros"];
-    return [{ ...Object.fromEntries(names.map((name) => [name, 10 * factor])), bareNodeCpuMs: 5 }];
+    return [
+      {
+        ...Object.fromEntries([...names, "privateMiB", "warmStartCpuMs", "warmClusterMicros"].map((name) => [name, 10 * factor])),
+        bareNodeCpuMs: 5,
+      },
+    ];
   };
   return {
     systems: [
@@ -102,7 +107,7 @@ function runOfThree(): Run {
 
 test("each runtime has its table against etcd, in which a lost row names etcd", () => {
   const [first = "", second = ""] = pairsOf(runOfThree()).map(table);
-  assert.ok(first.includes("| put 8x8 | 20 / 10/s | **2.0x** | 2.0x to 2.0x | Synod | 20 / 10 (2.0x) | 20 / 10 (2.0x) |"), first);
+  assert.ok(first.includes("| put 16x16 | 20 / 10/s | **2.0x** | 2.0x to 2.0x | Synod | 20 / 10 (2.0x) | 20 / 10 (2.0x) |"), first);
   assert.ok(second.includes("| memory with a million keys | 30 / 10 MiB | **3.0x** | 3.0x to 3.0x | etcd |"), second);
   assert.match(passage(runOfThree()), /Node 20.*5 ms of CPU to start, and Synod \*\*4.0x.*Node 24.*Synod \*\*6.0x/s);
 });

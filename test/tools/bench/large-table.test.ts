@@ -12,7 +12,7 @@ const side = (system: string, cpu: number, failed: number) => ({
 });
 
 test("each size has a column, and a miss or a failure is shown", () => {
-  const run = { row: "pages", machine: "A machine." };
+  const run = { row: "flood", machine: "A machine." };
   const text = textOf([
     { ...run, size: 1, sides: [side("Synod", 6, 1), side("etcd", 10, 0)] },
     { ...run, size: 0.1, sides: [side("Synod", 5, 0), side("etcd", 10, 3)] },
@@ -20,5 +20,5 @@ test("each size has a column, and a miss or a failure is shown", () => {
   ]);
   assert.ok(text.includes("| CPU | 5 / 10 | none / 10 | 6 / 10 **missed** | 0.5 x etcd |"), text);
   assert.ok(text.includes("| failed | 0 / 3 | none / 0 | 1 / 0 **missed** | 0 |"), text);
-  assert.ok(text.includes("- In **pages** at size 0.5, Synod failed: no answer"), text);
+  assert.ok(text.includes("- In **flood** at size 0.5, Synod failed: no answer"), text);
 });
