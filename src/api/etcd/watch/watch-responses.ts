@@ -133,7 +133,7 @@ export class WatchResponses {
 
   /** A response without events. `revision` 0: it says nothing of the store. */
   plain(revision: number, answer: Answer): Uint8Array {
-    return encode(WatchResponseSchema, { ...answer, header: headerOf(this.server, revision) });
+    return encode(WatchResponseSchema, { header: headerOf(this.server, revision), ...answer });
   }
 }
 

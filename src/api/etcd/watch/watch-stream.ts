@@ -16,7 +16,7 @@ import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
 import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../gen/etcd/rpc_pb.js";
 import { failureOf } from "../../rpc/handlers.js";
 import { checkLapse, isProved } from "../../rpc/lapse.js";
-import { decode, numberOf } from "../../rpc/messages.js";
+import { decodeCopy, numberOf } from "../../rpc/messages.js";
 import { goErrorText, ofStoreError, stopped } from "../../rpc/terms/etcd-errors.js";
 import type { Failure } from "../../rpc/terms/failure.js";
 import { every } from "../../rpc/terms/timers.js";
@@ -105,7 +105,7 @@ export class WatchStream {
 
   private onRequest(message: Uint8Array): void {
     try {
-      const { requestUnion: request } = decode(WatchRequestSchema, message);
+      const { requestUnion: request } = decodeCopy(WatchRequestSchema, message);
       if (request.case === "createRequest") {
         this.create(request.value);
       } else if (request.case === "cancelRequest") {
@@ -397,9 +397,8 @@ function drop(answer: Uint8Array | Outflow): void {
 
 function interestOf({ key, rangeEnd, filters, prevKv }: WatchCreateRequest): Interest {
   return {
-    // Copies: the request's bytes are the socket's.
-    key: key.length === 0 ? FIRST_KEY : key.slice(),
-    ...(rangeEnd.length === 0 ? {} : { rangeEnd: rangeEnd.slice() }),
+    key: key.length === 0 ? FIRST_KEY : key,
+    rangeEnd: rangeEnd.length === 0 ? undefined : rangeEnd,
     puts: !filters.includes(Filter.NOPUT),
     deletes: !filters.includes(Filter.NODELETE),
     withPrevious: prevKv,

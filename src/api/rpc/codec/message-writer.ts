@@ -76,16 +76,17 @@ export class MessageWriter {
 
   /** Writes one value with its tag, unless it is the zero of a plain field. */
   writeValue(field: Field, value: unknown): void {
-    const { type, tag } = field;
+    const { type, tag, shape } = field;
+    if (shape === "plain" && (type === "bytes" ? (value as Uint8Array).length === 0 : Object.is(value, field.zero))) {
+      return;
+    }
     if (type === "message") {
       const head = this.open(tag);
       this.write(field.inner as Layout, value as Message).close(head);
     } else if (type === "bytes" || type === "string") {
       const bytes = type === "bytes" ? (value as Uint8Array) : utf8Encode(value as string);
-      if (bytes.length > 0 || field.shape !== "plain") {
-        this.reserve(bytes.length).varint(tag).varint(bytes.length).copy(bytes);
-      }
-    } else if (field.shape !== "plain" || !Object.is(value, field.zero)) {
+      this.reserve(bytes.length).varint(tag).varint(bytes.length).copy(bytes);
+    } else {
       writeNumber(this.reserve(0).varint(tag), field, value);
     }
   }

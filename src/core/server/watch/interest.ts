@@ -6,7 +6,7 @@ import { isOpenEnd } from "../../kv/model.js";
 /** Which events a watcher wants: of one key or a range (as in `RangeRequest`), of one kind or both, with the pair before or without. */
 export type Interest = {
   readonly key: Uint8Array;
-  readonly rangeEnd?: Uint8Array;
+  readonly rangeEnd?: Uint8Array | undefined;
   readonly puts: boolean;
   readonly deletes: boolean;
   readonly withPrevious: boolean;
@@ -35,6 +35,7 @@ function compareKey({ bytes, keyFrom, keyLength }: HistoryReader, other: Uint8Ar
 
 /** A string that is unique to this interest. Keys are encoded with one code unit per byte. */
 export function nameOf({ key, rangeEnd, puts, deletes, withPrevious }: Interest): string {
-  const kind = [key.length, rangeEnd !== undefined, puts, deletes, withPrevious].join();
-  return `${kind} ${byteString(key)}${rangeEnd === undefined ? "" : byteString(rangeEnd)}`;
+  const flags = Number(puts) + 2 * Number(deletes) + 4 * Number(withPrevious);
+  const start = `${flags} ${key.length} ${byteString(key)}`;
+  return rangeEnd === undefined ? start : `${start} ${byteString(rangeEnd)}`;
 }

@@ -30,6 +30,7 @@ type TopicFile = { readonly topics: Topic[]; positions: Positions | undefined };
 /** The watchers of one interest. They are handed the same events, so that their encoding can be shared too. */
 export class Topic {
   readonly interest: Interest;
+  readonly name: string;
   readonly file: TopicFile;
   readonly watchers = new Set<Watcher>();
   /** The events being gathered or delivered. */
@@ -37,8 +38,9 @@ export class Topic {
   /** Its index in its file. */
   at: number;
 
-  constructor(interest: Interest, file: TopicFile) {
+  constructor(interest: Interest, name: string, file: TopicFile) {
     this.interest = interest;
+    this.name = name;
     this.file = file;
     this.at = file.topics.length;
   }
@@ -65,16 +67,20 @@ export class TopicIndex {
   events = 0;
   bytes = 0;
 
+  named(name: string): Topic | undefined {
+    return this.ofNames.get(name);
+  }
+
   /** The topic of `interest`, made where there is none. */
   open(interest: Interest): Topic {
     const name = nameOf(interest);
-    const known = this.ofNames.get(name);
+    const known = this.named(name);
     if (known !== undefined) {
       return known;
     }
     const { files, hash, length } = this.placeOf(interest);
     const file = files.get(hash) ?? { topics: [], positions: undefined };
-    const topic = new Topic(interest, file);
+    const topic = new Topic(interest, name, file);
     this.ofNames.set(name, topic);
     file.topics.push(topic);
     files.set(hash, file);
@@ -89,7 +95,7 @@ export class TopicIndex {
 
   /** Forgets a topic that `open` gave. */
   remove(topic: Topic): void {
-    this.ofNames.delete(nameOf(topic.interest));
+    this.ofNames.delete(topic.name);
     const { files, hash, length } = this.placeOf(topic.interest);
     const { topics } = topic.file;
     const last = topics.pop() as Topic;

@@ -106,7 +106,8 @@ export class WatchHub {
       return life.absence();
     }
     const weight = weightOf(interest);
-    if (weight + (this.bytesOf.get(owner) ?? 0) > this.budget.limitBytes() - this.bytes - weight) {
+    const ownerBytes = (this.bytesOf.get(owner) ?? 0) + weight;
+    if (!this.budget.allows(this.bytes + weight + ownerBytes)) {
       const text = "This connection has its share of the watchers that this server can hold: ask another server, or end some of them.";
       return new StoreError("overloaded", "not-applied", text);
     }
@@ -328,13 +329,15 @@ export class WatchHub {
   /** `watcher` has every event up to the horizon that it wants, and gets the next ones as they are applied. */
   private join(watcher: Watcher): void {
     watcher.state = "live";
-    this.index.open(watcher.interest).watchers.add(watcher);
+    const topic = this.index.open(watcher.interest);
+    topic.watchers.add(watcher);
+    watcher.topicName = topic.name;
   }
 
   /** `watcher` gets nothing from the walk any more. */
   private leave(watcher: Watcher): void {
     if (watcher.state === "live") {
-      const topic = this.index.open(watcher.interest);
+      const topic = present(this.index.named(watcher.topicName), "a live watcher has a topic");
       topic.watchers.delete(watcher);
       if (topic.watchers.size === 0) {
         this.index.remove(topic);

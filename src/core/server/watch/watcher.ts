@@ -49,6 +49,8 @@ export class Watcher {
    */
   next: number;
   state: WatcherState = "behind";
+  /** The name of its topic, while it is live. */
+  topicName = "";
 
   constructor(interest: Interest, client: WatchClient, { owner, since, next }: Pick<Watcher, "owner" | "since" | "next">) {
     this.interest = interest;
