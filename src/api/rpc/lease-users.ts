@@ -1,6 +1,7 @@
 /** Which client got or renewed a lease at this server, so that the console can name the holder of a lock. It is not replicated. */
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Queue } from "../../base/queue.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { KvStore } from "../../core/kv/kv-store.js";
 import type { LeaseId } from "../../core/kv/model.js";
@@ -12,24 +13,29 @@ const USERS_MAX = 1000;
 
 type User = { readonly client: string; readonly since: number };
 
-const usersOf = perServer(() => new Map<LeaseId, User>());
+/** `order` has the keys of `users`, oldest first. To find its first key, a Map passes the places of all that were deleted. */
+const usersOf = perServer(() => ({ users: new Map<LeaseId, User>(), order: new Queue<LeaseId>() }));
 
 /** Notes that the client at `address` asked `server` to grant or renew `lease`. */
 export function noteLeaseUser(server: Clocked, lease: LeaseId, address: string): void {
-  const users = usersOf(server);
-  if (users.get(lease)?.client === address) {
+  const { users, order } = usersOf(server);
+  const known = users.get(lease);
+  if (known?.client === address) {
     return;
   }
-  if (users.set(lease, { client: address, since: server.clock.nowMicros() }).size > USERS_MAX) {
-    const [oldest = lease] = users.keys();
-    users.delete(oldest);
+  users.set(lease, { client: address, since: server.clock.nowMicros() });
+  if (known === undefined) {
+    order.push(lease);
+  }
+  if (users.size > USERS_MAX) {
+    users.delete(order.shift() ?? lease);
   }
 }
 
 /** The users of the leases that exist. */
 export function leaseUsers(server: Clocked & { readonly store: Pick<KvStore, "leases"> }): MessageInitShape<typeof LeaseUserSchema>[] {
   const agoMs = (since: number): bigint => BigInt(Math.round((server.clock.nowMicros() - since) / MICROS_A_MILLI));
-  return [...usersOf(server)].flatMap(([lease, { client, since }]) =>
+  return [...usersOf(server).users].flatMap(([lease, { client, since }]) =>
     server.store.leases.get(lease) === undefined ? [] : [{ lease, client, agoMs: agoMs(since) }],
   );
 }

@@ -6,6 +6,7 @@
 
 import { FieldReader, numberTag } from "../../../base/field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
+import { Queue } from "../../../base/queue.js";
 import { hasAllKeys } from "../../../core/kv/auth/rights.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
 import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.js";
@@ -105,7 +106,7 @@ class Renewals {
   private readonly who: Who;
   private readonly deadline: () => number;
   /** In the order of the requests. */
-  private readonly queue: Renewal[] = [];
+  private readonly queue = new Queue<Renewal>();
   private isClosing = false;
   private isPaused = false;
 
@@ -122,7 +123,8 @@ class Renewals {
     noteLeaseUser(server, id, this.stream.caller.address);
     const facts = { deadline: this.deadline(), arrivedAt: server.nowMicros(), revision: server.store.revision };
     const renewal = new Renewal(id, facts, this.send);
-    if (this.queue.push(renewal) >= UNDER_WAY_MAX) {
+    this.queue.push(renewal);
+    if (this.queue.size >= UNDER_WAY_MAX) {
       this.isPaused = true;
       this.stream.pause();
     }
@@ -161,7 +163,7 @@ class Renewals {
   /** Sends the answers that are next in order, as far as the client takes them. */
   readonly send = (): void => {
     const { queue, stream } = this;
-    for (let next = queue[0]; next?.outcome !== undefined; next = queue[0]) {
+    for (let next = queue.peek(); next?.outcome !== undefined; next = queue.peek()) {
       const response = this.responseTo(next, next.outcome);
       if (!(response instanceof Uint8Array)) {
         failStream(stream, response);
@@ -172,9 +174,9 @@ class Renewals {
       }
       queue.shift();
     }
-    if (queue.length === 0 && this.isClosing) {
+    if (queue.size === 0 && this.isClosing) {
       stream.end();
-    } else if (this.isPaused && queue.length < UNDER_WAY_MAX / 2) {
+    } else if (this.isPaused && queue.size < UNDER_WAY_MAX / 2) {
       this.isPaused = false;
       stream.resume();
     }
