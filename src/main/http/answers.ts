@@ -39,12 +39,12 @@ export function httpStatusOf(status: GrpcStatus): number {
 }
 
 export function sendJson(response: HttpResponse, status: number, text: string | Uint8Array, metadata: Metadata = []): void {
-  const headers = metadata.flatMap(([name, value]): [string, string][] => (typeof value === "string" ? [[name, value]] : []));
-  response.writeHead(status, {
-    ...Object.fromEntries(headers),
-    "content-type": JSON_TYPE,
-    "content-length": Buffer.byteLength(text),
-  });
+  for (const [name, value] of metadata) {
+    if (typeof value === "string") {
+      response.setHeader(name, value);
+    }
+  }
+  response.writeHead(status, { "content-type": JSON_TYPE, "content-length": Buffer.byteLength(text) });
   response.end(text);
 }
 

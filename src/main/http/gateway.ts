@@ -271,14 +271,15 @@ export class Gateway implements HttpHandler {
   }
 
   /** `call` emits `close` at its end. */
-  private callerOf(connection: Carrier, { origin, authorization = "", ...others }: IncomingHttpHeaders, call: EventEmitter): Caller {
+  private callerOf(connection: Carrier, headers: IncomingHttpHeaders, call: EventEmitter): Caller {
+    const { origin, authorization = "" } = headers;
     const [, token = ""] = BEARER.exec(authorization) ?? [];
-    const secret = this.secretOf(token);
+    const secret = token === "" ? undefined : this.secretOf(token);
     if (secret !== undefined) {
       this.tokenCalls.add(token, connection, call);
     }
     // Only browsers send sec-fetch-site. It identifies them even when they omit Origin from a form's request.
-    const isBrowser = origin !== undefined || others["sec-fetch-site"] !== undefined;
+    const isBrowser = origin !== undefined || headers["sec-fetch-site"] !== undefined;
     // A trusted website is a client like any other, but must not act by the certificate that its visitor's browser shows.
     const isPage = isBrowser && !(this.site.trusts(origin) && connection.caller.proof === null);
     if (!isPage && secret === undefined) {

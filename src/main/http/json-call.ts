@@ -139,10 +139,14 @@ function streamCall(method: DescMethod, request: HttpRequest, { server, services
       return !response.writableNeedDrain;
     },
     open: (status: number): void => {
+      corkForTick(response);
       response.writeHead(status, { "content-type": JSON_TYPE });
       response.flushHeaders();
     },
-    write: (text: Buffer): void => writeChunk(response, text),
+    write: (text: Buffer): void => {
+      corkForTick(response);
+      response.write(text);
+    },
     destroy: (): void => void response.destroy(),
     end: (): void => void response.end(),
     pause: (): void => {}, // the requests have already arrived
@@ -156,14 +160,12 @@ function streamCall(method: DescMethod, request: HttpRequest, { server, services
   return call;
 }
 
-/** Node 24 joins the writes of one tick into one chunk of HTTP/1, unless their socket is corked already. */
-function writeChunk(response: HttpResponse, text: Buffer): void {
-  const { socket } = response;
+/** Lets the writes of this tick leave in one system call. Unless the socket is corked already, Node 24 joins them into one chunk of HTTP/1. */
+function corkForTick({ socket }: HttpResponse): void {
   if (socket?.writableCorked === 0) {
     socket.cork();
     process.nextTick(() => socket.uncork());
   }
-  response.write(text);
 }
 
 /** The requests in a body, or in a message of a WebSocket. Only a call that streams its requests may have several. */

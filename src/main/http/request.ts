@@ -90,9 +90,13 @@ export function readBody(
 
 /** `authorization` needs no prefix. With it, it comes first and wins. */
 export function metadataOf(headers: IncomingHttpHeaders): Metadata {
-  const fields = Object.entries(headers).flatMap(([name, value]) =>
-    name.startsWith(METADATA_PREFIX) && typeof value === "string" ? [name.slice(METADATA_PREFIX.length), value] : [],
-  );
+  const fields: string[] = [];
+  for (const name of Object.keys(headers)) {
+    const value = name.startsWith(METADATA_PREFIX) ? headers[name] : undefined;
+    if (typeof value === "string") {
+      fields.push(name.slice(METADATA_PREFIX.length), value);
+    }
+  }
   fields.push("user-agent", GATEWAY_AGENT);
   return metadataFromFields(headers.authorization === undefined ? fields : [...fields, "authorization", headers.authorization]);
 }

@@ -43,11 +43,8 @@ export class Site {
    * The reason to refuse a browser that sends `headers`; undefined for members' pages and for programs. A browser's POST has an Origin, but
    * its GET may have only a User-Agent, which PowerShell and monitors imitate. So that counts only for a GET that `showsData`.
    */
-  refusalOf(
-    { origin, host = "", ...others }: IncomingHttpHeaders,
-    { isEncrypted }: Pick<Caller, "isEncrypted">,
-    showsData = false,
-  ): string | undefined {
+  refusalOf(headers: IncomingHttpHeaders, { isEncrypted }: Pick<Caller, "isEncrypted">, showsData = false): string | undefined {
+    const { origin, host = "" } = headers;
     if (this.trusts(origin)) {
       return undefined;
     }
@@ -55,7 +52,7 @@ export class Site {
       return `Pages of ${origin} may not call this server: only those at the address of a member, in allowed_hosts or in allowed_origins, may.`;
     }
     const isBrowser =
-      origin !== undefined || others["sec-fetch-site"] !== undefined || (showsData && others["user-agent"]?.startsWith("Mozilla/"));
+      origin !== undefined || headers["sec-fetch-site"] !== undefined || (showsData && headers["user-agent"]?.startsWith("Mozilla/"));
     if (isBrowser === true && !this.isAllowed(host.toLowerCase()) && !this.isMember(host, PORTS.get(isEncrypted ? "https" : "http"))) {
       return "This server answers browsers only at the address of a member (my_addr), which `synod status` shows, or at a name in allowed_hosts.";
     }
