@@ -26,12 +26,12 @@ export function callMetrics({ calls, clients }: Facts): readonly Family[] {
     // etcd's series begin at 0: rate() misses the first step of one that appears later, and dashboards subtract one from another.
     const isEtcds = method.parent.typeName.startsWith("etcdserverpb.");
     const of = calls.all().get(pathOf(method)) ?? (isEtcds ? new MethodCounts() : undefined);
-    const labels = { grpc_type: KINDS[method.methodKind], grpc_service: method.parent.typeName, grpc_method: method.name };
+    const labels = { grpc_method: method.name, grpc_service: method.parent.typeName, grpc_type: KINDS[method.methodKind] };
     return of === undefined ? [] : [{ of, labels, isEtcds, isUnary: method.methodKind === "unary" }];
   });
   const started = rows.map(({ of, labels }) => ({ labels, value: of.started }));
   const handled = rows.flatMap(({ of, labels, isEtcds }) =>
-    of.ended.flatMap((value, code) => (isEtcds || value > 0 ? [{ labels: { ...labels, grpc_code: CODE_NAMES[code] ?? "" }, value }] : [])),
+    of.ended.flatMap((value, code) => (isEtcds || value > 0 ? [{ labels: { grpc_code: CODE_NAMES[code] ?? "", ...labels }, value }] : [])),
   );
   const received = rows.map(({ of, labels, isUnary }) => ({ labels, value: isUnary ? of.started : of.received }));
   const sent = rows.map(({ of, labels, isUnary }) => ({ labels, value: isUnary ? (of.ended[GRPC_STATUS.OK] ?? 0) : of.sent }));

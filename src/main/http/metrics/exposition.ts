@@ -8,6 +8,8 @@ import type { Family, Labels, Sample } from "./family.js";
 import { ownMetrics } from "./own-metrics.js";
 import { processMetrics } from "./process-metrics.js";
 
+const NEEDS_ESCAPE = /["\\\n]/;
+
 /** The page for one scrape. */
 export function exposition(facts: Facts): string {
   return [...ownMetrics(facts), ...etcdMetrics(facts), ...processMetrics()].map(textOf).join("\n");
@@ -15,28 +17,40 @@ export function exposition(facts: Facts): string {
 
 /** The lines of one metric. */
 export function textOf({ name, type, help, samples }: Family): string {
-  const lines = [`# HELP ${name} ${escaped(help)}`, `# TYPE ${name} ${type}`, ...samples.flatMap((sample) => linesOf(name, sample))];
-  return `${lines.join("\n")}\n`;
+  let text = `# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`;
+  for (const sample of samples) {
+    text += linesOf(name, sample);
+  }
+  return text;
 }
 
-function linesOf(name: string, { labels, value }: Sample): readonly string[] {
+function linesOf(name: string, { labels, value }: Sample): string {
+  const pairs = pairsOf(labels);
   if (typeof value === "number") {
-    return [line(name, labels, value)];
+    return line(name, pairs, value);
   }
   let count = 0;
   const buckets = [...value.buckets].map((inBucket, i, { length }) => {
     count += inBucket;
     const bound = i === length - 1 ? "+Inf" : String((value.boundsUs?.[i] ?? FIRST_BUCKET_US * 2 ** i) / MICROS_A_SECOND);
-    return line(`${name}_bucket`, { ...labels, le: bound }, count);
+    return line(`${name}_bucket`, withPair(pairs, "le", bound), count);
   });
-  return [...buckets, line(`${name}_sum`, labels, value.totalUs / MICROS_A_SECOND), line(`${name}_count`, labels, count)];
+  return buckets.join("") + line(`${name}_sum`, pairs, value.totalUs / MICROS_A_SECOND) + line(`${name}_count`, pairs, count);
 }
 
-function line(name: string, labels: Labels, value: number): string {
-  // As in etcd, labels are sorted and a bucket's bound comes last: scripts search for them as text.
-  const sorted = Object.entries(labels).sort(([one], [other]) => (other === "le" || (one !== "le" && one < other) ? -1 : 1));
-  const pairs = sorted.map(([label, text]) => `${label}="${escaped(text).replaceAll('"', '\\"')}"`);
-  return `${name}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value === Number.POSITIVE_INFINITY ? "+Inf" : value}`;
+function line(name: string, pairs: string, value: number): string {
+  return `${name}${pairs === "" ? "" : `{${pairs}}`} ${value === Number.POSITIVE_INFINITY ? "+Inf" : value}\n`;
+}
+
+/** As in etcd, labels are sorted and a bucket's bound comes last: scripts search for them as text. */
+function pairsOf(labels: Labels): string {
+  const names = Object.keys(labels).sort((one, other) => (other === "le" || (one !== "le" && one < other) ? -1 : 1));
+  return names.reduce((pairs, name) => withPair(pairs, name, labels[name] ?? ""), "");
+}
+
+function withPair(pairs: string, name: string, text: string): string {
+  const value = NEEDS_ESCAPE.test(text) ? escaped(text).replaceAll('"', '\\"') : text;
+  return `${pairs}${pairs === "" ? "" : ","}${name}="${value}"`;
 }
 
 function escaped(text: string): string {
