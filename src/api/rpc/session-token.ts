@@ -52,11 +52,11 @@ export class SessionTokens {
     if (!this.refresh()) {
       return "homeless";
     }
-    if (!equalBytes(this.mark, token.subarray(0, MARK_BYTES))) {
+    // These are copies: a view would move a small array out of the heap, which takes longer than all the rest.
+    if (!equalBytes(this.mark, token.slice(0, MARK_BYTES))) {
       return "foreign";
     }
-    const view = new DataView(token.buffer, token.byteOffset + MARK_BYTES);
-    const number = view.getUint32(0) * 2 ** 32 + view.getUint32(4);
+    const number = token.slice(MARK_BYTES, SECRET_FROM).reduce((sum, byte) => sum * 256 + byte, 0);
     return number > 0 && Number.isSafeInteger(number) ? this.prove(sessionId(number), token) : "malformed";
   }
 
@@ -70,7 +70,7 @@ export class SessionTokens {
     if (secret === "gone") {
       return session;
     }
-    if (secret.length === 0 || !equalInConstantTime(secret, token.subarray(SECRET_FROM))) {
+    if (secret.length === 0 || !equalInConstantTime(secret, token.slice(SECRET_FROM))) {
       return "foreign";
     }
     const owner = store.sessionOwner(session);
