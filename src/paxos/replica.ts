@@ -33,6 +33,7 @@ import { type Facts, NOT_DUE, type ReplicaState } from "./terms/state.js";
 export { isKnownPeer } from "./admission.js";
 export { PARTS_AHEAD_MAX } from "./liveness/catch-up-source.js";
 export { CHECKPOINT_SLOTS } from "./liveness/checkpoint.js";
+export { followedCoordinator } from "./liveness/grant.js";
 export { owesInform } from "./liveness/office.js";
 export { mayTakeOver } from "./liveness/priority.js";
 export { ofBestQuorum } from "./liveness/quorum-link.js";

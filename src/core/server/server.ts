@@ -13,6 +13,7 @@ import { MICROS_A_MILLI } from "../../base/time.js";
 import {
   CHECKPOINT_SLOTS,
   configurationAt,
+  followedCoordinator,
   isRising,
   type ReplicaState,
   type ReplicaStatus,
@@ -295,7 +296,7 @@ export class Server {
 
   /** The coordinator this server follows, its own address included. */
   get coordinator(): Address | null {
-    return this.replicaStatus().coordinator;
+    return followedCoordinator(this.parts.replica)?.address ?? null;
   }
 
   /** Asks for `successor` (or this server) to coordinate: by hand-over where this one does, by nomination where none does. */

@@ -64,7 +64,12 @@ export function serverStatusOf(parts: Parts, chores: readonly Chore[], unreadabl
   const removeAfterMs = config.quorum === "majority" ? 0 : config.removeAfterMs;
   const replica = replicaStatusOf(parts);
   return {
-    ...{ version, clientAddress, paxosAddress: parts.replica.options.address, dataDir, failRate, removeAfterMs },
+    version,
+    clientAddress,
+    paxosAddress: parts.replica.options.address,
+    dataDir,
+    failRate,
+    removeAfterMs,
     replica,
     applied: parts.applier.applied,
     store: parts.applier.store.stats(),
