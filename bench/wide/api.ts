@@ -1,6 +1,5 @@
 /** etcd's API by gRPC and by JSON behind one interface, so that a row is written once for both. It never repeats a call. */
 import assert from "node:assert/strict";
-import { Agent } from "node:http";
 import { createInterface } from "node:readline";
 import {
   create,
@@ -18,6 +17,7 @@ import type { CallOptions, CallStatus, Channel } from "../../src/grpc/channel.js
 import { connect } from "../../src/grpc/client.js";
 import type { Security } from "../../src/grpc/tls/client.js";
 import { openHttp } from "../../test/support/http-ask.js";
+import { HttpConnection } from "./http-connection.js";
 
 export type Method<I extends DescMessage, O extends DescMessage> = DescMethod & { readonly input: I; readonly output: O };
 
@@ -197,10 +197,12 @@ const JSON_PATHS: Readonly<Record<string, string>> = {
   RoleGet: "auth/role/get",
 };
 
+const jsonPath = ({ name }: DescMethod): string => `/v3/${JSON_PATHS[name]}`;
+
 /** Each call in flight has a connection of HTTP/1.1, which is kept for later ones. */
 export class JsonApi extends Api {
   private readonly address: string;
-  private readonly agent = new Agent({ keepAlive: true });
+  private readonly idle: HttpConnection[] = [];
 
   constructor(address: string) {
     super();
@@ -216,14 +218,18 @@ export class JsonApi extends Api {
     return fromJson<O>(method.output, method.methodKind === "unary" ? json : (json.result ?? json));
   }
 
-  async send(method: DescMethod, request: Uint8Array): Promise<Uint8Array> {
-    const response = await this.post(method, request);
-    const chunks: Buffer[] = [];
-    response.on("data", (chunk: Buffer) => chunks.push(chunk));
-    await new Promise((resolve, reject) => response.on("end", resolve).on("error", reject));
-    const body = Buffer.concat(chunks);
-    if (response.statusCode !== 200) {
-      throw new Error(`HTTP status ${response.statusCode}: ${body}`);
+  send(method: DescMethod, request: Uint8Array): Promise<Uint8Array> {
+    return this.ask(`POST ${jsonPath(method)}`, request);
+  }
+
+  /** `start` is the method and the path. */
+  async ask(start: string, request: Uint8Array = Buffer.of()): Promise<Buffer> {
+    const connection = this.idle.pop() ?? new HttpConnection(this.address);
+    const login = this.token === "" ? "" : `authorization: ${this.token}\r\n`;
+    const { status, body } = await connection.ask(start, `content-type: application/json\r\n${login}`, request);
+    this.idle.push(connection);
+    if (status !== 200) {
+      throw new Error(`HTTP status ${status}: ${body}`);
     }
     return body;
   }
@@ -231,7 +237,9 @@ export class JsonApi extends Api {
   open<I extends DescMessage, O extends DescMessage>(method: Method<I, O>, first: MessageInitShape<I>): Stream<MessageShape<O>> {
     const answers = new Answers((bytes) => this.decode(method, bytes));
     const onError = (error: Error): void => answers.finish(error);
-    const opened = this.post(method, this.encode(method, first));
+    const opened = openHttp(this.address, jsonPath(method), `${this.encode(method, first)}`, {
+      headers: this.token === "" ? {} : { authorization: this.token },
+    });
     opened.then((input) => {
       const lines = createInterface({ input }).on("error", onError);
       lines.on("line", (line) => answers.push(Buffer.from(line))).on("close", () => answers.finish("ok"));
@@ -241,11 +249,8 @@ export class JsonApi extends Api {
   }
 
   close(): void {
-    this.agent.destroy();
-  }
-
-  private post({ name }: DescMethod, request: Uint8Array) {
-    const headers = this.token === "" ? {} : { authorization: this.token };
-    return openHttp(this.address, `/v3/${JSON_PATHS[name]}`, request, { agent: this.agent, headers });
+    for (const connection of this.idle.splice(0)) {
+      connection.close();
+    }
   }
 }

@@ -77,14 +77,8 @@ const results = new Map<string, Result>();
 function paceOf(usual: Pace): Pace {
   const rounds = numberOf("rounds", flags.rounds ?? `${usual.rounds}`, { min: 1, max: 100, isWhole: true });
   const length = numberOf("length", flags.length ?? "1", { min: 0.1, max: 100, isWhole: false });
-  const { turnMs, warmUpMs, firstWarmUpMs, tailMs } = usual;
-  return {
-    rounds,
-    turnMs: turnMs * length,
-    warmUpMs: warmUpMs * length,
-    firstWarmUpMs: Math.max(firstWarmUpMs, warmUpMs * length),
-    tailMs,
-  };
+  const { turnMs, warmUpMs, longWarmUpMs, tailMs } = usual;
+  return { rounds, turnMs: turnMs * length, warmUpMs: warmUpMs * length, longWarmUpMs: longWarmUpMs * length, tailMs };
 }
 
 function otherSystems(): readonly System[] {

@@ -10,19 +10,22 @@ export type Pace = {
   readonly turnMs: number;
   /** Synod first does a row's own work for this long, while Node compiles its code. etcd gets a quarter of it. */
   readonly warmUpMs: number;
-  /** The same for the first row on new servers. */
-  readonly firstWarmUpMs: number;
+  /** The same on new servers, and in rows of small calls until `WARM_CALLS` are done. */
+  readonly longWarmUpMs: number;
   /** A turn's CPU time counts for this long after its last answer. That covers etcd's commit, which comes every 100 ms. */
   readonly tailMs: number;
 };
 
-export const FULL: Pace = { rounds: 3, turnMs: 130, warmUpMs: 400, firstWarmUpMs: 1500, tailMs: 120 };
-export const QUICK: Pace = { ...FULL, rounds: 1, warmUpMs: 250, firstWarmUpMs: 800 };
-export const TRIAL: Pace = { rounds: 1, turnMs: 1, warmUpMs: 0, firstWarmUpMs: 0, tailMs: 0 };
+export const FULL: Pace = { rounds: 3, turnMs: 115, warmUpMs: 350, longWarmUpMs: 1000, tailMs: 115 };
+export const QUICK: Pace = { ...FULL, rounds: 1, warmUpMs: 200, longWarmUpMs: 700 };
+export const TRIAL: Pace = { rounds: 1, turnMs: 1, warmUpMs: 0, longWarmUpMs: 0, tailMs: 0 };
 
 /** What one store did in one round. */
 export type Turn = { readonly micros: number; readonly operations: number };
 
+/** Node optimizes code that runs once in a call only after thousands of calls. */
+const WARM_CALLS = 10_000;
+const ETCD_WARM_UP_SHARE = 1 / 4;
 const ROW_MS_MAX = 300_000;
 
 function ownCpuSince(): () => number {
@@ -51,15 +54,22 @@ class Runner {
     this.before = typeof work === "function" ? undefined : work.before;
   }
 
-  async warmUp(ms: number): Promise<void> {
-    if (this.row.isOnce) {
+  async warmUp({ warmUpMs, longWarmUpMs, tailMs }: Pace, isCold: boolean): Promise<void> {
+    const { isOnce, via, width = 1 } = this.row;
+    if (isOnce) {
       return;
     }
-    const endsAt = performance.now() + ms;
+    const share = this.visit.system.kind === "etcd" && via !== "library" ? ETCD_WARM_UP_SHARE : 1;
+    const from = performance.now();
+    const goesOn = (): boolean => {
+      const isLong = isCold || (width > 1 && this.operations < WARM_CALLS);
+      return performance.now() - from < share * (isLong ? longWarmUpMs : warmUpMs);
+    };
     do {
       await this.before?.();
-      await this.operate(endsAt - performance.now());
-    } while (performance.now() < endsAt);
+      await this.operate(goesOn);
+    } while (goesOn());
+    this.counted = pause(tailMs); // the warm-up has a tail too
   }
 
   /** Returns at the last answer, so that the other store's turn can run during the tail. */
@@ -72,7 +82,8 @@ class Runner {
     const isLibrary = this.row.via === "library";
     const used = isLibrary ? ownCpuSince() : cpuSince(this.visit.servers.pids);
     const chargedBefore = this.visit.chargedMicros();
-    const operations = await this.operate(turnMs * (this.row.length ?? 1));
+    const endsAt = performance.now() + turnMs * (this.row.length ?? 1);
+    const operations = await this.operate(() => performance.now() < endsAt);
     const count = (): void => void this.turns.push({ micros: used() + this.visit.chargedMicros() - chargedBefore, operations });
     if (isLibrary) {
       count();
@@ -82,13 +93,12 @@ class Runner {
   }
 
   /** Each lane does at least one operation. Returns how many were done. */
-  private async operate(ms: number): Promise<number> {
+  private async operate(goesOn: () => boolean): Promise<number> {
     const first = this.operations;
-    const endsAt = this.before === undefined ? performance.now() + ms : 0;
     const work = async (lane: number): Promise<void> => {
       do {
         await this.run(this.operations++, lane);
-      } while (performance.now() < endsAt);
+      } while (this.before === undefined && goesOn());
     };
     await Promise.all(times(this.row.width ?? 1, work));
     return this.operations - first;
@@ -106,16 +116,14 @@ async function on<T>({ system }: Stage, action: () => Promise<T>): Promise<T> {
 
 /** The turns of each store. Rejects if any answer was wrong. */
 export async function measure(row: Case, stages: readonly Stage[], pace: Pace): Promise<readonly (readonly Turn[])[]> {
-  const sides: { stage: Stage; visit: Visit; runner: Runner }[] = [];
-  for (const stage of stages) {
+  const warmSide = async (stage: Stage) => {
     const visit = stage.visit(row);
-    const runner = new Runner(row, visit, await on(stage, async () => row.work(visit, stage.data)));
-    const warmUpMs = stage.isCold ? pace.firstWarmUpMs : pace.warmUpMs;
-    await on(stage, () => runner.warmUp(stage.system.kind === "etcd" && row.via !== "library" ? warmUpMs / 4 : warmUpMs));
+    const runner = new Runner(row, visit, await row.work(visit, stage.data));
+    await runner.warmUp(pace, stage.isCold);
     stage.isCold = false;
-    runner.counted = pause(pace.tailMs); // the warm-up has a tail too
-    sides.push({ stage, visit, runner });
-  }
+    return { stage, visit, runner };
+  };
+  const sides = await Promise.all(stages.map((stage) => on(stage, () => warmSide(stage))));
   await stages[0]?.profiled(row.name, async () => {
     for (let round = 0; round < (row.isOnce ? 1 : pace.rounds); round++) {
       for (const { stage, runner } of sides) {

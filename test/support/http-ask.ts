@@ -16,12 +16,7 @@ export type HttpAsk = {
 const JSON_TYPE = { "content-type": "application/json" };
 
 /** Sends `body`, JSON text, and returns the answer as soon as its headers have come. */
-export function openHttp(
-  address: string,
-  path: string,
-  body: string | Uint8Array,
-  { method = "POST", headers, agent, ca, own }: HttpAsk = {},
-) {
+export function openHttp(address: string, path: string, body: string, { method = "POST", headers, agent, ca, own }: HttpAsk = {}) {
   return new Promise<IncomingMessage>((resolve, reject) => {
     const length = { "content-length": Buffer.byteLength(body) }; // a GET with a body has none by itself
     const options = { method, headers: { ...JSON_TYPE, ...length, ...headers }, ...(agent === undefined ? {} : { agent }) };

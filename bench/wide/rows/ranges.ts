@@ -91,8 +91,9 @@ function sorted(sortTarget: keyof typeof ORDERS, sortOrder = Order.ASCEND, limit
   };
 }
 
-/** Reads `pairs` in pages, each of which begins where the last one ended. */
-function pages(place: Place, pairs: readonly Pair[], isDescending: boolean): Operation {
+/** Reads keys in pages, each of which begins where the last one ended. It takes only a fifth of them, because etcd's time is quadratic. */
+function pages(place: Place, all: readonly Pair[], isDescending: boolean): Operation {
+  const pairs = all.slice(0, all.length / 5);
   const justAfter = ({ key }: Pair): Buffer => Buffer.concat([key, Buffer.of(0)]);
   const reads = times(Math.ceil(pairs.length / PAGE), (page) => {
     const rest = isDescending ? pairs.slice(0, pairs.length - page * PAGE) : pairs.slice(page * PAGE);
@@ -151,8 +152,7 @@ const OF_KEYS = casesOf(KEYS, [
   { name: "range/keys-only", work: (place, { pairs }) => range(place, { ...ALL, keysOnly: true }, pairs, pairs.length) },
   { name: "range/old-revision", work: (place, { old, oldRevision }) => range(place, { ...ALL, revision: BigInt(oldRevision) }, old) },
   { name: "range/pages", work: (place, { pairs }) => pages(place, pairs, false) },
-  // Only a fifth of the keys, because etcd sorts all that remain for each page.
-  { name: "range/pages-descending", work: (place, { pairs }) => pages(place, pairs.slice(0, pairs.length / 5), true) },
+  { name: "range/pages-descending", work: (place, { pairs }) => pages(place, pairs, true) },
   { name: "range/descending", work: (place, { pairs }) => range(place, { ...ALL, ...DESCENDING }, pairs.toReversed()) },
   { name: "range/last-ten", work: (place, { pairs }) => lastTen(place, PREFIX, pairs) },
   { name: "range/sort-by-value", work: sorted(Target.VALUE) },

@@ -1,10 +1,8 @@
 /** What operators and monitors ask of a store with many keys. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { Agent } from "node:http";
 import { Health, HealthCheckResponse_ServingStatus } from "../../../src/api/gen/etcd/health_pb.js";
 import { Cluster, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { askHttp } from "../../../test/support/http-ask.js";
 import { freePorts } from "../../../test/support/processes.js";
 import { type Api, GrpcApi, JsonApi } from "../api.js";
 import { checkBytes, type Pair, revisionOf } from "../pairs.js";
@@ -59,9 +57,9 @@ function members({ api, servers }: Place): Operation {
 
 function page(path: string, wanted: RegExp) {
   return ({ address, atEnd }: Place): Operation => {
-    const agent = new Agent({ keepAlive: true });
-    atEnd(() => agent.destroy());
-    return async () => assert.match((await askHttp(address, path, "", { method: "GET", agent })).text, wanted);
+    const api = new JsonApi(address);
+    atEnd(() => api.close());
+    return async () => assert.match(`${await api.ask(`GET ${path}`)}`, wanted);
   };
 }
 
@@ -98,7 +96,7 @@ const OF_KEYS = casesOf(KEYS, [
   { name: "upkeep/status", via: BOTH, width: MANY, work: status },
   { name: "upkeep/member-list", via: BOTH, width: MANY, isFixed: true, work: members },
   { name: "upkeep/health", width: MANY, isFixed: true, work: health },
-  { name: "upkeep/health", via: ["json"], width: 4, isFixed: true, work: page("/health", /"health":"true"/) },
+  { name: "upkeep/health", via: ["json"], width: MANY, isFixed: true, work: page("/health", /"health":"true"/) },
   { name: "upkeep/metrics", via: ["json"], work: page("/metrics", /^etcd_server_has_leader 1$/m) },
   {
     name: "upkeep/connect",
