@@ -58,7 +58,8 @@ resetHeapFlags();
 handleEarlySignals();
 
 if (existsSync(LOADER)) {
-  require(LOADER).load("./main.cjs").main(process.argv);
+  const { load, keepCode } = require(LOADER);
+  load("./main.cjs").main(process.argv, keepCode);
 } else {
   process.stderr.write("Error: synod is not built yet\ntry: npm start, which builds it\n");
   process.exitCode = 1;

@@ -10,6 +10,8 @@ RUN npm pack --silent . ./packages/client \
 
 FROM ${BASE}
 COPY --from=build /opt/synod /usr/local
+COPY deploy/fill-cache.sh /tmp/
+RUN sh /tmp/fill-cache.sh && rm /tmp/fill-cache.sh
 COPY deploy/etcd /usr/local/bin/etcd
 # Group 0 may write too, for platforms that choose the uid. A new volume gets the owner of its folder, so those of etcd's images are here.
 RUN ln -s etcd /usr/local/bin/etcdctl && ln -s etcd /usr/local/bin/etcdutl && chmod 755 /usr/local/bin/etcd \

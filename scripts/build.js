@@ -35,15 +35,15 @@ const CLIENT_DIST = "packages/client/dist";
 const FEW_FILES_AT_START = {
   name: "few-files-at-start",
   setup(plugin) {
-    const tools = join(root, "src", "tools");
+    const sources = join(root, "src");
     plugin.onResolve({ filter: /^\./ }, ({ kind, path, resolveDir }) =>
-      kind === "dynamic-import" && (resolveDir + sep).startsWith(tools + sep)
-        ? { path: relative(tools, join(resolveDir, path)), namespace: "lazy" }
+      kind === "dynamic-import" && (resolveDir + sep).startsWith(sources + sep)
+        ? { path: relative(sources, join(resolveDir, path)), namespace: "lazy" }
         : undefined,
     );
     plugin.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
-      contents: `import "./programs/store-program.js"; export * from ${JSON.stringify(`./${path}`)};`,
-      resolveDir: tools,
+      contents: `import "./tools/programs/store-program.js"; export * from ${JSON.stringify(`./${path}`)};`,
+      resolveDir: sources,
     }));
   },
 };

@@ -11,7 +11,7 @@ declare const Buffer: {
 };
 type Builtins = {
   readonly "node:v8": { setFlagsFromString(flags: string): void };
-  readonly "node:vm": { runInNewContext(code: "gc"): () => void };
+  readonly "node:vm": { runInNewContext(code: "gc"): Gc };
   readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
   readonly "node:zlib": { readonly crc32: (bytes: Uint8Array) => number };
   readonly "node:crypto": {
@@ -63,17 +63,28 @@ export function promptCollection(): void {
   uncleared(COLLECTION_BYTES);
 }
 
-let gc: (() => void) | undefined;
+type Gc = (options?: { type: "major"; execution: "sync"; flavor: "last-resort" }) => void;
 
-/** Collects all garbage now, in one pause. */
-export function collectGarbage(): void {
+let gc: Gc | undefined;
+
+function exposedGc(): Gc {
   if (gc === undefined) {
     const { setFlagsFromString } = process.getBuiltinModule("node:v8");
     setFlagsFromString("--expose-gc");
     gc = process.getBuiltinModule("node:vm").runInNewContext("gc");
     setFlagsFromString("--no-expose-gc");
   }
-  gc();
+  return gc;
+}
+
+/** Collects all garbage now, in one pause. */
+export function collectGarbage(): void {
+  exposedGc()();
+}
+
+/** Collects all garbage now, in one longer pause, and gives the heap's free pages back. Node 20 collects only young objects. */
+export function shrinkHeap(): void {
+  exposedGc()({ type: "major", execution: "sync", flavor: "last-resort" });
 }
 
 export const isUtf8: (bytes: Uint8Array) => boolean = process.getBuiltinModule("node:buffer").isUtf8;

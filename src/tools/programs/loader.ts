@@ -2,6 +2,10 @@
  * Loads the files of `synod` or `synodctl` as `require` does, and keeps their compiled code for the next start. It is built as CommonJS,
  * beside those files. Cached code is run unseen, so it counts only if nobody could have written it but this user or the program's owner.
  * A failure of the cache must never fail a command.
+ *
+ * Code is kept after use, so it has only the functions that have run: the others would cost time and memory at each start. An entry lists
+ * the uses that it has seen, such as `synod get`, and a new use adds its functions. So no command is slow because another one came first.
+ * Node's own cache is written only once, and Node 20 lacks it.
  */
 import {
   accessSync,
@@ -23,10 +27,19 @@ import { crc32 } from "node:zlib";
 const CHECKSUM_BYTES = 4;
 const WRITABLE_BY_OTHERS = 0o022;
 
+/** The cache of one file. On disk it is the code, a line break, the uses with commas between them, and a checksum. */
+type Entry = { readonly uses: readonly string[]; readonly code: Buffer };
+/** Where an entry is, and the checksum of what it is made from. */
+type Place = { readonly path: string; readonly seed: number };
+/** A file that this process has loaded. `entry` is what the cache had for it. */
+type Loaded = { readonly script: Script; readonly place: Place; readonly entry: Entry | undefined };
+
 const user = process.geteuid?.();
 const owner = statSync(__filename).uid;
 const folder = attempt(openFolder);
 const modules = new Map<string, { exports: unknown }>();
+/** The files that have been loaded since the last call of `keepCode`. */
+const loaded: Loaded[] = [];
 
 /** Returns the exports of a file of the program, such as `./main.cjs`, or of a module of Node. */
 export function load(name: string): unknown {
@@ -43,22 +56,38 @@ export function load(name: string): unknown {
   return module.exports;
 }
 
+/** Adds the functions that have run to the cache, unless it has seen this use. A program must have a bounded number of uses. */
+export function keepCode(use: string): void {
+  const lacking = loaded.splice(0).filter(({ entry }) => !entry?.uses.includes(use));
+  if (lacking.length === 0 || !attempt(isWritable)) {
+    return;
+  }
+  for (const { script, place, entry } of lacking) {
+    attempt(() => {
+      const fresh = script.createCachedData();
+      // In a long run, V8 drops the code of functions that it no longer needs.
+      const code = entry !== undefined && entry.code.length > fresh.length ? entry.code : fresh;
+      writeEntry(place, { uses: [...(entry?.uses ?? []), use], code });
+    });
+  }
+}
+
 function compile(name: string, filename: string): Script {
   const source = readFileSync(filename);
-  const scriptOf = (cachedData?: Buffer) => new Script(`(function (require, module, __filename) {${source}\n})`, { filename, cachedData });
+  const wrapped = `(function (require, module, __filename) {${source}\n})`;
   if (folder === undefined) {
-    return scriptOf();
+    return new Script(wrapped, { filename });
   }
-  // V8 rejects code that was compiled under other flags, so starts with different flags keep their own.
-  const path = join(folder, `${name}-${process.version}-${process.execArgv.length}`);
-  // V8 notices neither damage nor a changed source of the same length.
-  const checksumOf = (code: Buffer): number => crc32(code, crc32(source, crc32(process.execPath)));
-  const cached = attempt(() => readCode(path, checksumOf));
-  const script = cached && scriptOf(cached);
-  if (script?.cachedDataRejected === false) {
-    return script;
-  }
-  return attempt(() => compileAndKeep(folder, path, scriptOf, checksumOf)) ?? script ?? scriptOf();
+  const place = {
+    // V8 rejects code that was compiled under other flags, so starts with different flags keep their own.
+    path: join(folder, `${name}-${process.version}-${process.execArgv.length}`),
+    // V8 notices neither damage nor a changed source of the same length.
+    seed: crc32(source, crc32(process.execPath)),
+  };
+  const entry = attempt(() => readEntry(place));
+  const script = new Script(wrapped, { filename, cachedData: entry?.code });
+  loaded.push({ script, place, entry: script.cachedDataRejected ? undefined : entry });
+  return script;
 }
 
 /** The cache's folder, if it is safe to use. Root makes none in a user's installation, which that user could then not remove. */
@@ -78,37 +107,41 @@ function isTrusted({ uid, mode }: Stats): boolean {
   return (uid === user || uid === owner) && (mode & WRITABLE_BY_OTHERS) === 0;
 }
 
-function readCode(path: string, checksumOf: (code: Buffer) => number): Buffer | undefined {
+/** Throws if the folder is read-only. */
+function isWritable(): boolean {
+  if (folder === undefined || statSync(folder).uid !== user) {
+    return false;
+  }
+  accessSync(folder, constants.W_OK);
+  return true;
+}
+
+/** Throws if there is no such file, or if it is too short for a checksum. */
+function readEntry({ path, seed }: Place): Entry | undefined {
   const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {
-    const bytes = isTrusted(fstatSync(file)) ? readFileSync(file) : Buffer.alloc(0);
-    const code = bytes.subarray(0, -CHECKSUM_BYTES);
-    return code.length > 0 && bytes.readUInt32LE(code.length) === checksumOf(code) ? code : undefined;
+    if (!isTrusted(fstatSync(file))) {
+      return undefined;
+    }
+    const bytes = readFileSync(file);
+    const body = bytes.subarray(0, -CHECKSUM_BYTES);
+    if (bytes.readUInt32LE(body.length) !== crc32(body, seed)) {
+      return undefined;
+    }
+    const codeEnd = body.lastIndexOf("\n");
+    return { code: body.subarray(0, codeEnd), uses: body.toString("utf8", codeEnd + 1).split(",") };
   } finally {
     closeSync(file);
   }
 }
 
-/** Compiles all functions, so that the cache serves every command. A reader that comes during the write finds a wrong checksum. */
-function compileAndKeep(within: string, path: string, scriptOf: () => Script, checksumOf: (code: Buffer) => number): Script | undefined {
-  if (statSync(within).uid !== user) {
-    return undefined;
-  }
-  accessSync(within, constants.W_OK);
-  const { setFlagsFromString } = process.getBuiltinModule("node:v8");
-  let script: Script;
-  setFlagsFromString("--no-lazy");
-  try {
-    script = scriptOf();
-  } finally {
-    setFlagsFromString("--lazy");
-  }
-  const code = script.createCachedData();
+/** A reader that comes during the write finds a wrong checksum. */
+function writeEntry({ path, seed }: Place, { uses, code }: Entry): void {
+  const body = Buffer.concat([code, Buffer.from(`\n${uses.join(",")}`)]);
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
-  checksum.writeUInt32LE(checksumOf(code));
+  checksum.writeUInt32LE(crc32(body, seed));
   rmSync(path, { force: true });
-  writeFileSync(path, Buffer.concat([code, checksum]), { flag: "wx", mode: 0o644 });
-  return script;
+  writeFileSync(path, Buffer.concat([body, checksum]), { flag: "wx", mode: 0o644 });
 }
 
 /** Undefined if `work` fails, as on a read-only or full disk. The command then only starts more slowly. */

@@ -1,13 +1,14 @@
 /** The entry of the command `synod`. It must import nothing heavy, so that `synod get` starts fast. */
 
+import { onceQuiet, shrinkSmallHeap } from "../../main/adapters/after-start.js";
 import { collectAsHeapGrows } from "../../main/adapters/heap-growth.js";
 import { keepThreadPoolAwake } from "../../main/adapters/thread-pool.js";
-import { runProgram } from "../common/frame/run.js";
+import { type KeepCode, runProgram } from "../common/frame/run.js";
 import { COMMANDS } from "./shared-commands.js";
 import { STORE_PROGRAM } from "./store-program.js";
 
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
-export async function main(argv: readonly string[]): Promise<void> {
+export async function main(argv: readonly string[], keepCode: KeepCode): Promise<void> {
   const isOfStore = COMMANDS.use.some(({ name }) => name === argv[2]);
   // A server asks for its free space all the time, which does the same.
   if (!isOfStore && argv[2] !== "server") {
@@ -15,6 +16,10 @@ export async function main(argv: readonly string[]): Promise<void> {
   }
   if (argv[2] === "server" || argv[2] === "up") {
     collectAsHeapGrows();
+    onceQuiet(() => {
+      keepCode(`${argv[2]} at rest`); // it may never exit by itself
+      shrinkSmallHeap();
+    });
   }
-  return runProgram(isOfStore ? STORE_PROGRAM : (await import("./program.js")).SYNOD, argv);
+  return runProgram(isOfStore ? STORE_PROGRAM : (await import("./program.js")).SYNOD, argv, keepCode);
 }

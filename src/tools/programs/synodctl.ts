@@ -4,7 +4,7 @@ import { StoreError } from "../../client/error.js";
 import { explainRequest } from "../common/connect/failures.js";
 import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../common/connect/options.js";
 import type { Program } from "../common/frame/command.js";
-import { runProgram } from "../common/frame/run.js";
+import { type KeepCode, runProgram } from "../common/frame/run.js";
 import { member } from "../member/etcdctl-member.js";
 import { asEtcdctl } from "./as-etcdctl.js";
 import { COMMANDS } from "./shared-commands.js";
@@ -34,8 +34,9 @@ Help for one command: synod put --help`,
 };
 
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
-export function main(argv: readonly string[]): Promise<void> {
-  return argv[2] === "--as-etcdctl" ? runProgram(asEtcdctl(SYNODCTL), argv.toSpliced(2, 1)) : runProgram(SYNODCTL, argv);
+export function main(argv: readonly string[], keepCode: KeepCode): Promise<void> {
+  const isEtcdctl = argv[2] === "--as-etcdctl";
+  return isEtcdctl ? runProgram(asEtcdctl(SYNODCTL), argv.toSpliced(2, 1), keepCode) : runProgram(SYNODCTL, argv, keepCode);
 }
 
 /** The package's manifest lies above bin/synodctl, which npm starts through a link. */

@@ -211,6 +211,12 @@ test("the unit may make the secret in the home that the manual gives its user, w
   assert.match(readFileSync(join(DEPLOY, "synod.service"), "utf8"), new RegExp(`^ReadWritePaths=-${home}$`, "m"));
 });
 
+test("the unit names a cache for compiled code, in a directory that systemd lets it write", () => {
+  const unit = readFileSync(join(DEPLOY, "synod.service"), "utf8");
+  const [, directory] = /^CacheDirectory=(.+)/m.exec(unit) ?? [];
+  assert.match(unit, new RegExp(`^Environment=NODE_COMPILE_CACHE=%C/${directory}$`, "m"));
+});
+
 test("systemd finds no fault in the timer", { skip: missing("systemd-analyze") }, async () => {
   const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", join(DEPLOY, "synod-archive-verify.timer")]);
   assert.deepEqual([status, stdout, stderr], [0, "", ""]);

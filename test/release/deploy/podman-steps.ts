@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.js";
 import { runProgram, startLogged } from "../../support/processes.js";
 import { until } from "../../support/wait.js";
 import { IMAGE, ownLimits } from "./image.js";
@@ -27,6 +28,7 @@ async function checkHealth(service: Service): Promise<void> {
 export async function podmanSteps(archive: string): Promise<void> {
   await step("podman", () => startPodman(archive));
   await step("the image alone", runAlone);
+  await step("the cache of compiled code", checkCache);
   await step("a limit of 256 MiB", fillMemory);
   await step("any uid", runAsStranger);
   await step("the volumes of other images", runOnOtherVolumes);
@@ -83,6 +85,16 @@ async function runAlone(): Promise<string> {
   assert.equal(await etcdctl("get city"), "city\nParis");
   await stopAlone();
   return `etcd, etcdctl and etcdutl save and restore, on Node ${node}`;
+}
+
+async function checkCache(): Promise<string> {
+  await startAlone(`-v cached:/var/lib/synod -e NODE_OPTIONS=${COUNT_CACHE_HITS}`);
+  await run("podman stop alone");
+  const { stderr } = await runProgram("podman", ["logs", "alone"]);
+  const [, hits, misses] = CACHE_HITS.exec(stderr) ?? [];
+  assert.equal(misses, "0", stderr);
+  await run("podman rm alone");
+  return `the first server finds code for all its ${hits} files`;
 }
 
 async function quotaMib(service: Service): Promise<number> {

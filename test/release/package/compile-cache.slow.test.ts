@@ -6,11 +6,14 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { chmodSync, chownSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Script } from "node:vm";
 import { crc32 } from "node:zlib";
-import { ROOT, runProgram, synod } from "../../support/processes.js";
+import { startServer } from "../../../src/main/embedded/index.js";
+import { Service } from "../../client/etcd/start/service.js";
+import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.js";
+import { freePorts, ROOT, runProgram, SYNOD, SYNODCTL, synod } from "../../support/processes.js";
 
 const STRANGER = 12_345;
 const NEEDS_ROOT = {
@@ -30,8 +33,8 @@ function install(t: TestContext) {
 
   /** `first` is code that runs before the loader. */
   async function run(env = {}, first = ""): Promise<string> {
-    const program = `${first}; require("./loader.cjs").load("./main.cjs")`;
-    const usual = { HOME: "", NODE_COMPILE_CACHE: "", NODE_DISABLE_COMPILE_CACHE: "" };
+    const program = `${first}; const { load, keepCode } = require("./loader.cjs"); load("./main.cjs"); keepCode(process.env.USE)`;
+    const usual = { USE: "first", HOME: "", NODE_COMPILE_CACHE: "", NODE_DISABLE_COMPILE_CACHE: "" };
     const { status, stdout, stderr } = await runProgram(process.execPath, ["-e", program], { cwd: folder, env: { ...usual, ...env } });
     assert.deepEqual([status, stderr], [0, ""]);
     return stdout.trim();
@@ -103,6 +106,53 @@ test("commands may start together, and leave a cache that the next one keeps", a
   const { mtimeMs } = statSync(entry());
   await run();
   assert.equal(statSync(entry()).mtimeMs, mtimeMs);
+});
+
+test("the cache has only the functions that have run, and each new use adds its own, once", async (t) => {
+  const { folder, entry, run } = install(t);
+  const uses = ["first", "second", "third"];
+  const functions = uses.map((use) => `${use}() { console.log("${use} has run"); }`);
+  writeFileSync(join(folder, "main.cjs"), `({ ${functions.join()} })[process.env.USE]();`);
+  const cached = () => uses.filter((use) => readFileSync(entry()).includes(`${use} has run`));
+  await run({ USE: "first" });
+  assert.deepEqual(cached(), ["first"]);
+  await run({ USE: "second" });
+  assert.deepEqual(cached(), ["first", "second"]);
+  const { mtimeMs } = statSync(entry());
+  await run({ USE: "first" });
+  await run({ USE: "second" });
+  assert.equal(statSync(entry()).mtimeMs, mtimeMs);
+});
+
+test("help and a failure leave the cache open to the command's own code", async (t) => {
+  const { folder } = install(t);
+  const env = { NODE_COMPILE_CACHE: folder, NODE_DISABLE_COMPILE_CACHE: "" };
+  const cachedBytes = (): number =>
+    readdirSync(join(folder, "synod")).reduce((sum, name) => sum + statSync(join(folder, "synod", name)).size, 0);
+  await using server = await startServer({ inMemory: true });
+  await synod(["get", "--help"], { env });
+  await synod(["get"], { env });
+  const before = cachedBytes();
+  assert.equal((await synod(["get", "key", "--endpoints", server.endpoint], { env })).status, 0);
+  assert.ok(cachedBytes() > before * 1.1, `${before} bytes grew to ${cachedBytes()}`);
+});
+
+test("after the image's script, a server finds code for each of its files, with any memory", async (t) => {
+  const { folder } = install(t);
+  const PATH = [dirname(SYNOD), dirname(SYNODCTL), dirname(process.execPath), process.env["PATH"]].join(delimiter);
+  const env = { PATH, NODE_COMPILE_CACHE: folder, NODE_DISABLE_COMPILE_CACHE: "" };
+  const filled = await runProgram("sh", [join(ROOT, "deploy/fill-cache.sh")], { env });
+  assert.equal(filled.status, 0, filled.stderr);
+  const [client, peer] = await freePorts(2);
+  const flags = [`--listen-client-urls=http://127.0.0.1:${client}`, `--listen-peer-urls=http://127.0.0.1:${peer}`];
+  const counted = { ...env, NODE_OPTIONS: COUNT_CACHE_HITS, SYNOD_MAX_MEMORY_BYTES: String(2 ** 29) };
+  const server = new Service([SYNOD, "server", ...flags], { cwd: folder, env: counted });
+  t.after(() => server.child.kill("SIGKILL"));
+  await server.prints(/"code":"caught-up"/);
+  await server.stop();
+  await server.prints(CACHE_HITS);
+  const [, hits, misses] = CACHE_HITS.exec(server.output) ?? [];
+  assert.deepEqual([Number(hits) > 0, misses], [true, "0"]);
 });
 
 test("Node's variables move the cache or turn it off", async (t) => {

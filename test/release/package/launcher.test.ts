@@ -39,6 +39,14 @@ test("in each shell, node gets the arguments as they are, and a heap that fits t
   }
 });
 
+test("only servers get one arena of malloc, unless the user has chosen a number", async () => {
+  const report = "console.log(process.env.MALLOC_ARENA_MAX); process.exit()";
+  const NODE_OPTIONS = `--import data:text/javascript,${encodeURIComponent(report)}`;
+  const arenasOf = async (command: string, MALLOC_ARENA_MAX = "") =>
+    (await runProgram(SYNOD, [command], { env: { NODE_OPTIONS, MALLOC_ARENA_MAX } })).stdout.trim();
+  assert.deepEqual(await Promise.all([arenasOf("server"), arenasOf("server", "8"), arenasOf("lock")]), ["1", "8", ""]);
+});
+
 test("node refuses it with a line that names the right file", async () => {
   const { status, stderr } = await runProgram(process.execPath, [SYNOD, "version"]);
   assert.equal(status, 1);

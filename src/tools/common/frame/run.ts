@@ -19,8 +19,11 @@ import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./pa
 /** A command that has used less is far from a collection, and saves its 10 ms. */
 const SMALL_HEAP_BYTES = 16 * 1024 * 1024;
 
+/** Adds the code that has run to the cache of compiled code, once for each `use`: see programs/loader.ts. */
+export type KeepCode = (use: string) => void;
+
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
-export async function runProgram(program: Program, argv: readonly string[]): Promise<void> {
+export async function runProgram(program: Program, argv: readonly string[], keepCode: KeepCode): Promise<void> {
   nameProgram(program.name);
   process.on("exit", makeRoomForCompiler).on("exit", closeLostTerminals);
   ignoreStraySignals();
@@ -29,7 +32,13 @@ export async function runProgram(program: Program, argv: readonly string[]): Pro
   process.stderr.on("error", () => undefined);
   const given = withExactBytes(argv.slice(2));
   const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
-  const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
+  // Help and failures run little of a command's code, so they do not count as its use.
+  let command: string | undefined;
+  process.on("exit", (status) => keepCode(status === EXIT.ok ? (command ?? "help") : "failure"));
+  const onRun = (path: string): void => {
+    command = path;
+  };
+  const exitCode = await run(program, words, onRun).catch((error: unknown) => report(program, error, words));
   // Waits for the output, then exits even if a socket or stdin is still open. A closed terminal fails even an empty write.
   await ((process.stdout.isTTY && process.stdout.bytesWritten === 0) || writeStdout(""));
   process.stderr.write("", () => process.exit(exitCode));
@@ -48,10 +57,12 @@ function withExactBytes(words: readonly string[]): readonly string[] {
   return (words.some((word) => word.includes("\ufffd")) && startedWith("cmdline")?.slice(-words.length)) || words;
 }
 
-async function run(program: Program, words: readonly string[]): Promise<number> {
+/** `onRun` is told the name of the command that is about to run. */
+async function run(program: Program, words: readonly string[], onRun: (path: string) => void): Promise<number> {
   const found = findCommand(program, words);
   const { target, path } = found;
   if ("run" in target && target.isRaw === true) {
+    onRun(path);
     return await target.run({ args: found.words, afterDashes: [], flags: {}, program });
   }
   const syntax = "run" in target ? { ...target, path, flags: allFlags(program, target) } : { path, flags: leadingFlags(program) };
@@ -69,6 +80,7 @@ async function run(program: Program, words: readonly string[]): Promise<number> 
   if (target.needsUnix === true && process.platform === "win32") {
     throw refusal(`${path} runs on Linux and macOS, not on Windows`, "the same command in WSL, which `wsl --install` sets up");
   }
+  onRun(path);
   return await target.run({ ...input, args: withPaths(target.args ?? {}, input.args), flags, program });
 }
 
