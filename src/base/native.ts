@@ -8,6 +8,7 @@ declare const Buffer: {
   allocUnsafeSlow(length: number): Uint8Array;
   from(bytes: Uint8Array): Uint8Array & { toString(encoding: Encoding): string };
   from(text: string, encoding: Encoding): Uint8Array;
+  readonly prototype: { compare(other: Uint8Array, otherFrom: number, otherEnd: number, from: number, end: number): number };
 };
 type Builtins = {
   readonly "node:v8": { setFlagsFromString(flags: string): void };
@@ -85,6 +86,27 @@ export function collectGarbage(): void {
 /** Collects all garbage now, in one longer pause, and gives the heap's free pages back. Node 20 collects only young objects. */
 export function shrinkHeap(): void {
   exposedGc()({ type: "major", execution: "sync", flavor: "last-resort" });
+}
+
+/** The bytes in [from, end) of an array. */
+export type Span = { bytes: Uint8Array; from: number; end: number };
+
+/** Up to here a loop is cheaper than the native call. */
+const COMPARED_BY_HAND_BYTES = 32;
+
+/** As `compareBytes`, without making a view. */
+export function compareSpans(a: Span, b: Span): number {
+  const shared = Math.min(a.end - a.from, b.end - b.from);
+  const byHand = Math.min(shared, COMPARED_BY_HAND_BYTES);
+  for (let i = 0; i < byHand; i++) {
+    const difference = (a.bytes[a.from + i] as number) - (b.bytes[b.from + i] as number);
+    if (difference !== 0) {
+      return difference;
+    }
+  }
+  return byHand === shared
+    ? a.end - a.from - (b.end - b.from)
+    : Buffer.prototype.compare.call(a.bytes, b.bytes, b.from, b.end, a.from, a.end);
 }
 
 export const isUtf8: (bytes: Uint8Array) => boolean = process.getBuiltinModule("node:buffer").isUtf8;

@@ -5,6 +5,7 @@ import { LEVEL_MAX } from "../../base/levels.js";
 import type { KvStore, PinnedPairs } from "./kv-store.js";
 import { REPLY_BYTES_MAX } from "./limits.js";
 import { FIRST_KEY, leaseId, newFound, OPEN_END, type PairList } from "./model.js";
+import { runToEnd } from "./operations/budget.js";
 import type { Command } from "./operations/command.js";
 import type { Reply } from "./operations/reply.js";
 import { Store } from "./store.js";
@@ -45,6 +46,7 @@ for (const [keys, request] of [
   [10, {}],
   [20_000, {}],
   [20_000, { sortOrder: "descend" }],
+  [20_000, { sortTarget: "value" }],
 ] as const) {
   test(`a pinned range of ${keys} keys ${JSON.stringify(request)} is the same after all is overwritten and compacted`, () => {
     const store = filled(keys, "old");
@@ -60,6 +62,21 @@ for (const [keys, request] of [
     equal(store.isReclaiming, true);
   });
 }
+
+test("a long sorted range is sorted once, but a transaction keeps only one such", () => {
+  const sorted = { kind: "range", ...ALL, sortTarget: "mod" } as const;
+  const choosing = filled(20_000, "v")
+    .pinTxn({ compares: [], success: [sorted, sorted], failure: [] })
+    .choose();
+  const chosen = runToEnd({ left: 0 }, choosing);
+  ok("reads" in chosen);
+  const isKept = chosen.reads.map((range) => {
+    ok("slices" in range);
+    equal(textsOf(range.slices()).length, 20_000);
+    return [...range.slices()].length === 1;
+  });
+  deepEqual(isKept, [true, false]);
+});
 
 test("pins that overlap do not keep history for ever", () => {
   const store = filled(10, "a");

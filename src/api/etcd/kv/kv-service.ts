@@ -9,6 +9,7 @@ import { isKvError, type KvError, kvError } from "../../../core/kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
 import { newFound, type RangeRequest, type TxnRequest } from "../../../core/kv/model.js";
 import type { Command } from "../../../core/kv/operations/command.js";
+import { isFiltered } from "../../../core/kv/operations/range.js";
 import type { Reply } from "../../../core/kv/operations/reply.js";
 import { mayWrite } from "../../../core/kv/operations/txn.js";
 import { checkDeleteRange, checkPut, checkTxn } from "../../../core/kv/operations/txn-check.js";
@@ -284,12 +285,6 @@ function checkStreamable(range: RangeRequest): void {
 function wantsNewest(range: RangeRequest): boolean {
   const { revision = 0, keysOnly, countOnly } = range;
   return revision <= 0 && keysOnly !== true && countOnly !== true && !isFiltered(range);
-}
-
-/** Whether a read leaves out keys by the revisions at which they were created or last written. */
-function isFiltered(range: RangeRequest): boolean {
-  const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = range;
-  return minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;
 }
 
 /** Whether local state may answer a transaction: it compares no range, and its operations are serializable reads, at least one. */

@@ -215,7 +215,7 @@ test("the ranges of a transaction together hold about as many rows as one", asyn
   const { ask } = start(5000);
   const list = { kind: "range", ...ALL, keysOnly: true } as const;
   let most = 0;
-  await outcomeOf(ask(txnOf({ success: [...times(30, list), ...times(10, { ...list, sortOrder: "descend" } as const)] })), (outflow) => {
+  await outcomeOf(ask(txnOf({ success: [...times(30, list), ...times(10, { ...list, sortTarget: "mod" } as const)] })), (outflow) => {
     most = Math.max(most, outflow.heldBytes);
   });
   ok(most > 100_000 && most < 300_000, `${most} bytes`);

@@ -78,6 +78,23 @@ export class IndexCursor {
     return leaves.rowAt(this.leaf, this.slot);
   }
 
+  /** Fills `rows` with what `next` would return, at most `most` and only from one leaf. Returns how many; 0 at the end. */
+  read(rows: Uint32Array, most: number): number {
+    const first = this.next();
+    if (first === NO_ROW) {
+      return 0;
+    }
+    const { leaves } = this.index;
+    const { leaf, slot } = this;
+    const endSlot = leaf === this.endLeaf ? this.endSlot : leaves.count(leaf);
+    const length = this.exhausted ? 1 : Math.min(most, endSlot - slot);
+    for (let i = 0; i < length; i++) {
+      rows[i] = leaves.rowAt(leaf, slot + i);
+    }
+    this.nextSlot = slot + length;
+    return length;
+  }
+
   /** The keys in a range that has an end, tombstones included, or `most` if there are more. It visits leaves, not keys. Uses up the cursor. */
   count(most: number): number {
     const { leaves } = this.index;
@@ -90,7 +107,7 @@ export class IndexCursor {
     return this.exhausted ? 0 : Math.min(most, count + (leaf === NO_LEAF ? 0 : this.endSlot));
   }
 
-  /** Remembers the key of `row`, the last that `next` returned. */
+  /** The walk goes on after `lastKey`, which it has given. */
   park(lastKey: Uint8Array): void {
     this.from = lastKey;
     this.behind = true;

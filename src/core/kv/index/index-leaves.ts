@@ -101,14 +101,10 @@ export class IndexLeaves {
     this.set(leaf, ROWS + slot, row);
   }
 
-  /** Brings the leaf's versions into the processor's cache, for a walk over all of them. In a loop this short, their misses overlap. */
+  /** Brings the leaf's versions into the processor's cache, for a walk over all of them. */
   prefetch(leaf: Leaf): void {
-    const words = this.wordsOf(leaf);
     const rows = this.baseOf(leaf) + ROWS;
-    const end = rows + this.count(leaf);
-    for (let at = rows; at < end; at++) {
-      this.versions.open(words[at] as Row);
-    }
+    this.versions.prefetchRecords(this.wordsOf(leaf), rows, rows + this.count(leaf));
   }
 
   /** Sets `slot`; true when the key at it is the probe's. */

@@ -190,6 +190,16 @@ export class KeyIndex {
     return this.locate();
   }
 
+  /** Finds the place after the last key, for reading only. */
+  locateEnd(): void {
+    let node = this.root;
+    while (!node.lowest) {
+      node = node.inners.at(-1) as Inner;
+    }
+    this.leaf = node.leaves.at(-1) as Leaf;
+    this.slot = this.leaves.count(this.leaf);
+  }
+
   setProbe(bytes: Uint8Array, from: number, end: number): void {
     this.probe.bytes = bytes;
     this.probe.from = from;

@@ -1,22 +1,30 @@
 /**
- * Sorting any number of versions in slices: runs of bounded length are sorted as they fill, and merged with a heap as rows are
- * taken. So no single step takes longer than sorting one run, and taking the first few of many is cheap.
+ * A stable sort of any number of versions, in slices: runs of bounded length are sorted as they fill, and merged by a tournament as rows
+ * are taken. So no single step takes longer than sorting one run, and taking the first few of many is cheap.
  */
 import type { Row } from "../versions/versions.js";
 
-/** Negative, zero or positive, like a comparator of Array.sort; never zero for two different rows. */
-export type RowOrder = (a: Row, b: Row) => number;
+export type RowOrder = {
+  /** Negative, zero or positive, like a comparator of Array.sort. */
+  readonly compare: (a: Row, b: Row) => number;
+  /** Brings what `compare` reads of these rows into the processor's cache. */
+  readonly prefetch?: (rows: Uint32Array, from: number, end: number) => void;
+};
 
 const RUN_ROWS = 1024;
+/** The work of sorting a run, for each of its rows. */
+const ROW_UNITS = 0.5;
+/** The merge prefetches this many rows of each run at a time. */
+const AHEAD_ROWS = 16;
 
-type Run = { readonly rows: Uint32Array; readonly end: number; at: number };
+type Run = { readonly rows: Uint32Array; readonly number: number; at: number };
 
 export class SortedRows {
   private readonly order: RowOrder;
   private readonly runs: Run[] = [];
-  private filling = new Uint32Array(RUN_ROWS);
-  private filled = 0;
-  private merging = false;
+  private filling: Row[] = [];
+  /** A binary tree in which node i has the children 2i and 2i + 1. Its leaves are the runs, and each node has the run that goes first. */
+  private winners: Run[] | undefined;
 
   constructor(order: RowOrder) {
     this.order = order;
@@ -24,68 +32,59 @@ export class SortedRows {
 
   /** Returns the work done, in units of about a microsecond. */
   add(row: Row): number {
-    this.filling[this.filled++] = row;
-    return this.filled === RUN_ROWS ? this.closeRun() : 0;
+    return this.filling.push(row) === RUN_ROWS ? this.closeRun() : 0;
   }
 
   /** The first row in order that was not taken yet, or undefined. No row may be added after the first call. */
   take(): Row | undefined {
-    if (!this.merging) {
-      this.merging = true;
-      this.closeRun();
-      for (let at = (this.runs.length >> 1) - 1; at >= 0; at--) {
-        this.siftDown(at);
-      }
-    }
-    const first = this.runs[0];
-    if (first === undefined) {
+    const winners = this.winners ?? this.beginMerge();
+    const run = winners[1] as Run;
+    if (run.at === run.rows.length) {
       return undefined;
     }
-    const row = first.rows[first.at++] as Row;
-    if (first.at === first.end) {
-      const last = this.runs.pop() as Run;
-      if (this.runs.length > 0) {
-        this.runs[0] = last;
-      }
+    const row = run.rows[run.at++] as Row;
+    if (run.at % AHEAD_ROWS === 1) {
+      this.order.prefetch?.(run.rows, run.at, Math.min(run.at + AHEAD_ROWS, run.rows.length));
     }
-    this.siftDown(0);
+    for (let node = (this.runs.length + run.number) >> 1; node > 0; node >>= 1) {
+      this.play(winners, node);
+    }
     return row;
   }
 
   private closeRun(): number {
-    const { filled } = this;
-    if (filled > 0) {
-      const rows = this.filling.subarray(0, filled);
-      rows.sort(this.order);
-      this.runs.push({ rows, end: filled, at: 0 });
-      this.filling = new Uint32Array(RUN_ROWS);
-      this.filled = 0;
-    }
-    return filled * 2;
+    const { filling, order, runs } = this;
+    const rows = new Uint32Array(filling);
+    order.prefetch?.(rows, 0, rows.length);
+    // An array's sort, unlike a typed array's, takes linear time for rows that are in order already, or in the opposite one.
+    rows.set(filling.sort(order.compare));
+    runs.push({ rows, number: runs.length, at: 0 });
+    this.filling = [];
+    return rows.length * ROW_UNITS;
   }
 
-  private siftDown(from: number): void {
-    const { runs } = this;
-    let at = from;
-    for (;;) {
-      let least = at;
-      for (let child = 2 * at + 1; child <= 2 * at + 2 && child < runs.length; child++) {
-        if (this.order(headOf(runs, child), headOf(runs, least)) < 0) {
-          least = child;
-        }
-      }
-      if (least === at) {
-        return;
-      }
-      const moved = runs[at] as Run;
-      runs[at] = runs[least] as Run;
-      runs[least] = moved;
-      at = least;
+  private beginMerge(): Run[] {
+    this.closeRun();
+    const winners = this.runs.concat(this.runs);
+    for (let node = this.runs.length - 1; node > 0; node--) {
+      this.play(winners, node);
     }
+    this.winners = winners;
+    return winners;
   }
-}
 
-function headOf(runs: readonly Run[], index: number): Row {
-  const run = runs[index] as Run;
-  return run.rows[run.at] as Row;
+  private play(winners: Run[], node: number): void {
+    const left = winners[2 * node] as Run;
+    const right = winners[2 * node + 1] as Run;
+    winners[node] = this.goesFirst(left, right) ? left : right;
+  }
+
+  /** An empty run goes last. Among equal rows, the one that was added first wins. */
+  private goesFirst(a: Run, b: Run): boolean {
+    if (a.at === a.rows.length || b.at === b.rows.length) {
+      return b.at === b.rows.length;
+    }
+    const difference = this.order.compare(a.rows[a.at] as Row, b.rows[b.at] as Row);
+    return (difference || a.number - b.number) < 0;
+  }
 }

@@ -3,6 +3,7 @@
  * This code knows no time: the coordinator decides when a lease has expired (PROTOCOL §5.3).
  */
 import { type KvError, kvError } from "../error.js";
+import { orderBy } from "../index/row-orders.js";
 import { SortedRows } from "../index/sorted-rows.js";
 import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.js";
 import { type LeaseId, NO_LEASE, revision } from "../model.js";
@@ -62,8 +63,7 @@ export function applyAging({ mvcc }: ApplyContext, command: Extract<Command, { r
 }
 
 function* removeLease({ mvcc, budget }: ApplyContext, lease: Lease): Sliced<Reply> {
-  const { versions } = mvcc;
-  const rows = new SortedRows((a, b) => versions.compareKeys(a, b));
+  const rows = new SortedRows(orderBy(mvcc.versions, "key"));
   for (const row of mvcc.leases.rowsOf(lease)) {
     budget.left -= 0.2 + rows.add(row);
     if (budget.left <= 0) {

@@ -23,6 +23,8 @@ export type PinnedState = {
   readonly pin: Pin;
   /** The pairs that may still be remembered. */
   rememberedLeft: number;
+  /** Whether a sorted range beyond them is remembered. The first is: to sort it again would take as much memory. */
+  hasLongSort?: boolean;
 };
 
 /** See `KvStore.pinRange`. */
@@ -80,21 +82,25 @@ export class PinnedRangeRead implements PinnedRange {
     }
     const { state } = this;
     const { work, rows } = this.begin();
+    const mayBeLong = sorts(this.request) && state.hasLongSort !== true;
     let isAll = true;
     while (!work.step(SHORT_SLICE_UNITS)) {
-      isAll &&= rows.length <= state.rememberedLeft;
+      isAll &&= mayBeLong || rows.length <= state.rememberedLeft;
       yield isAll ? new Rows(this.mvcc) : rows;
       if (!isAll) {
         rows.clear();
       }
     }
-    this.isRemembered = isAll && rows.length <= state.rememberedLeft;
+    const fits = rows.length <= state.rememberedLeft;
+    this.isRemembered = isAll && (fits || mayBeLong);
     yield rows;
-    if (this.isRemembered) {
-      state.rememberedLeft -= rows.length;
-    } else {
+    if (!this.isRemembered) {
       this.rows = undefined;
       work.rows = undefined;
+    } else if (fits) {
+      state.rememberedLeft -= rows.length;
+    } else {
+      state.hasLongSort = true;
     }
   }
 

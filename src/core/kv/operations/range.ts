@@ -2,16 +2,19 @@
  * Range reads, in slices and at one revision. Order of work as in etcd: read at the revision, filter, sort, cut by the limit;
  * the count is of all keys in the range. Never changes anything; holds a pin only while it sorts.
  */
-import { compareBytes } from "../../../base/bytes.js";
+import { FEW_UNITS } from "../../../base/slices.js";
 import { type KvError, kvError } from "../error.js";
+import { BackwardCursor } from "../index/backward-cursor.js";
 import { IndexCursor } from "../index/index-cursor.js";
-import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
+import { LEAF_KEYS_MAX } from "../index/index-leaves.js";
+import { orderBy } from "../index/row-orders.js";
+import { SortedRows } from "../index/sorted-rows.js";
 import type { RangeScan } from "../kv-store.js";
-import { type Found, newFound, type Pair, type Pin, type RangeRequest, type RangeResult, revision, type SortTarget } from "../model.js";
+import { type Found, newFound, type Pair, type Pin, type RangeRequest, type RangeResult, revision } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import type { CountedRange } from "../versions/range-counts.js";
 import type { Rows } from "../versions/rows.js";
-import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
+import { NO_BYTES, type Row } from "../versions/versions.js";
 import type { Budget, Sliced } from "./budget.js";
 
 /** Why a request cannot be read while the newest revision is `now`; undefined when it can. */
@@ -34,9 +37,14 @@ export function revisionReadBy({ revision: asked = 0 }: RangeRequest, now: numbe
 }
 
 /** True where pairs must be gathered before the first can be given out. */
-export function sorts(request: RangeRequest): boolean {
-  const target = request.sortTarget ?? "key";
-  return target !== "key" || request.sortOrder === "descend";
+export function sorts({ sortTarget = "key", countOnly }: RangeRequest): boolean {
+  return sortTarget !== "key" && countOnly !== true;
+}
+
+/** Whether a read leaves out keys by the revisions at which they were created or last written. */
+export function isFiltered(request: RangeRequest): boolean {
+  const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = request;
+  return minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;
 }
 
 function passes(mvcc: Mvcc, request: RangeRequest, row: Row): boolean {
@@ -51,37 +59,21 @@ function passes(mvcc: Mvcc, request: RangeRequest, row: Row): boolean {
   );
 }
 
-function byTarget(mvcc: Mvcc, target: SortTarget): RowOrder {
-  const { versions } = mvcc;
-  switch (target) {
-    case "key":
-      return (a, b) => versions.compareKeys(a, b);
-    case "version":
-      return (a, b) => versions.versionOf(a) - versions.versionOf(b);
-    case "create":
-      return (a, b) => versions.createRevisionOf(a) - versions.createRevisionOf(b);
-    case "mod":
-      return (a, b) => versions.revisionOf(a) - versions.revisionOf(b);
-    case "value":
-      return (a, b) => compareBytes(valueBytes(mvcc, a), valueBytes(mvcc, b));
-  }
+function cursorOf({ index }: Mvcc, request: RangeRequest): IndexCursor | BackwardCursor {
+  const { key, rangeEnd, sortOrder } = request;
+  const isBackwards = sortOrder === "descend" && !sorts(request) && rangeEnd !== undefined;
+  return isBackwards ? new BackwardCursor(index, key, rangeEnd) : new IndexCursor(index, key, rangeEnd);
 }
 
-function valueBytes(mvcc: Mvcc, row: Row): Uint8Array {
-  const { versions } = mvcc;
-  versions.open(row);
-  const from = versions.keyFrom + versions.keyLength;
-  return versions.bytes.subarray(from, from + versions.valueLength);
-}
+/** The work of finding whether a key exists: at the newest revision, where its number tells, and at an older one. */
+const NEWEST_UNITS = 0.01;
+const OLDER_UNITS = 0.2;
+/** The work of looking at a key that exists, and of adding it to a list of rows. */
+const VISIT_UNITS = 0.2;
+const LIST_UNITS = 0.2;
 
-/** Pairs that compare equal stay in the order of their keys, whichever way the target is sorted. */
-function orderOf(mvcc: Mvcc, request: RangeRequest): RowOrder {
-  const target = byTarget(mvcc, request.sortTarget ?? "key");
-  const keys = byTarget(mvcc, "key");
-  const sign = request.sortOrder === "descend" ? -1 : 1;
-  return (a, b) => sign * target(a, b) || keys(a, b);
-}
-
+/** The rows of one step of a walk, which stays within a leaf. There is one for all reads, so nothing in it outlives a slice. */
+const step = new Uint32Array(LEAF_KEYS_MAX);
 /** Handed on, and filled anew for each pair. */
 const found = newFound();
 
@@ -93,11 +85,17 @@ export class RangeWork implements RangeScan {
   private readonly now: number;
   private readonly at: number;
   private readonly work: Sliced<KvError | undefined>;
+  private readonly cursor: IndexCursor | BackwardCursor;
+  private readonly isFiltered: boolean;
   private readonly pairs: Pair[] = [];
+  /** Whether the rest of the keys are only counted. */
+  private isCounting: boolean;
+  /** Whether the walk is over. */
+  private isCounted = false;
   private count = 0;
-  /** The pairs that have passed the filters so far. */
+  /** The pairs that have passed the filters so far. Unless the read sorts, it ends one above the limit. */
   matched = 0;
-  /** The first key that exists, if the read is a page. */
+  /** The first key that exists, if the read has a limit. */
   private first: Uint8Array | undefined;
   /** The key after a page, and the count of those before it. */
   private rest: { readonly key: Uint8Array; readonly before: number } | undefined;
@@ -116,6 +114,9 @@ export class RangeWork implements RangeScan {
     this.request = request;
     this.now = now;
     this.at = revisionReadBy(request, now);
+    this.cursor = cursorOf(mvcc, request);
+    this.isFiltered = isFiltered(request);
+    this.isCounting = request.countOnly === true;
     this.work = this.run();
   }
 
@@ -162,31 +163,19 @@ export class RangeWork implements RangeScan {
     if (refused !== undefined) {
       return refused;
     }
-    const sorted = sorts(this.request) && this.request.countOnly !== true ? this.startSorting() : undefined;
-    const { mvcc, budget, request } = this;
-    const cursor = new IndexCursor(mvcc.index, request.key, request.rangeEnd);
-    const isPage = sorted === undefined && request.rangeEnd !== undefined && (request.limit ?? 0) > 0 && this.at <= mvcc.visibleRevision;
-    cursor.resume();
-    for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
-      budget.left -= 0.2 + this.visit(newest, sorted);
-      if (isPage && this.rest === undefined && this.recall(newest)) {
-        break;
-      }
-      if (budget.left <= 0) {
-        cursor.park(mvcc.versions.keyOf(newest));
-        yield;
-        const overtaken = this.rows === undefined ? this.checkOvertaken() : undefined;
-        if (overtaken !== undefined) {
-          return overtaken;
-        }
-        cursor.resume();
+    const sorted = sorts(this.request) ? this.startSorting() : undefined;
+    for (this.walk(sorted); !this.isCounted; this.walk(sorted)) {
+      yield;
+      const overtaken = this.rows === undefined ? this.checkOvertaken() : undefined;
+      if (overtaken !== undefined) {
+        return overtaken;
       }
     }
     if (sorted !== undefined) {
       yield* this.takeSorted(sorted);
     }
     if (this.rest !== undefined) {
-      mvcc.counts.set(this.rangeFrom(this.rest.key), this.count - this.rest.before);
+      this.mvcc.counts.set(this.rangeFrom(this.rest.key), this.count - this.rest.before);
     }
     return undefined;
   }
@@ -196,58 +185,109 @@ export class RangeWork implements RangeScan {
     return this.at < this.mvcc.oldestRevision ? kvError("compacted") : undefined;
   }
 
-  /** Notes where the page begins and ends. True if the page is complete, and the one before has left the count. */
-  private recall(visited: Row): boolean {
-    const { versions, counts } = this.mvcc;
-    if (this.count === 0) {
-      return false;
+  /** Walks on until the keys are counted, or the budget is used up. */
+  private walk(sorted: SortedRows | undefined): void {
+    const { mvcc, cursor, budget, at } = this;
+    const keyUnits = mvcc.isNewest(at) ? NEWEST_UNITS : OLDER_UNITS;
+    cursor.resume();
+    while (!this.isCounted) {
+      const affordable = budget.left / (keyUnits + (this.isCounting ? 0 : VISIT_UNITS + LIST_UNITS));
+      const length = cursor.read(step, Math.max(1, Math.ceil(affordable)));
+      if (length === 0) {
+        this.isCounted = true;
+        return;
+      }
+      budget.left -= length * keyUnits;
+      const last = step[length - 1] as Row;
+      const existing = mvcc.keepExisting(step, length, at);
+      const visited = this.visitAll(existing, sorted);
+      if (budget.left <= 0) {
+        cursor.park(mvcc.versions.keyOf(visited < existing ? (step[visited - 1] as Row) : last));
+        return;
+      }
     }
-    this.first ??= versions.keyOf(visited);
-    if (this.matched <= (this.request.limit ?? 0)) {
-      return false;
+  }
+
+  /** Visits the first `length` rows of the step. Returns how many it has done: fewer only if the budget is used up, but at least one. */
+  private visitAll(length: number, sorted: SortedRows | undefined): number {
+    const { budget } = this;
+    if (!this.isCounting) {
+      this.prefetch(length, sorted);
     }
-    this.rest = { key: versions.keyOf(visited), before: this.count - 1 };
-    const count = counts.get(this.rangeFrom(this.first));
-    this.count = count ?? this.count;
-    return count !== undefined;
+    let visited = 0;
+    while (visited < length && !this.isCounting) {
+      budget.left -= VISIT_UNITS + this.visit(step[visited++] as Row, sorted);
+      if (budget.left <= 0) {
+        return visited;
+      }
+    }
+    this.count += this.isCounted ? 0 : length - visited;
+    return length;
   }
 
-  private rangeFrom(key: Uint8Array): CountedRange {
-    return { at: this.at, key, rangeEnd: this.request.rangeEnd ?? NO_BYTES };
+  /** A sort and a list of rows prefetch by themselves. */
+  private prefetch(length: number, sorted: SortedRows | undefined): void {
+    const { versions } = this.mvcc;
+    if (this.isFiltered) {
+      versions.prefetchRows(step, 0, length);
+    } else if (sorted === undefined && this.rows === undefined) {
+      versions.prefetchRecords(step, 0, length);
+    }
   }
 
-  private startSorting(): SortedRows {
-    this.pin = this.rows === undefined ? this.mvcc.pin(this.at) : undefined;
-    return new SortedRows(orderOf(this.mvcc, this.request));
-  }
-
-  /** Counts a key and keeps it where it is wanted; returns the work done. */
-  private visit(newest: Row, sorted: SortedRows | undefined): number {
+  /** Counts a key that exists, and keeps it where it is wanted; returns the work done. */
+  private visit(row: Row, sorted: SortedRows | undefined): number {
     const { mvcc, request } = this;
-    const row = mvcc.existingAt(newest, this.at);
-    if (row === NO_ROW) {
-      return 0;
-    }
+    const { limit = 0 } = request;
     this.count++;
-    if (request.countOnly === true || !passes(mvcc, request, row)) {
+    if (limit > 0) {
+      this.first ??= mvcc.versions.keyOf(row);
+    }
+    if (this.isFiltered && !passes(mvcc, request, row)) {
       return 0;
     }
     this.matched++;
     if (sorted !== undefined) {
       return sorted.add(row);
     }
-    const { limit = 0 } = request;
     if (limit > 0 && this.matched > limit) {
+      this.endPage(row);
       return 0;
     }
     return this.keep(row);
+  }
+
+  /** `next` is the first pair beyond the limit. The page before this one may have left the count. */
+  private endPage(next: Row): void {
+    const { versions, counts, visibleRevision } = this.mvcc;
+    this.isCounting = true;
+    if (this.first === undefined || this.at > visibleRevision) {
+      return;
+    }
+    this.rest = { key: versions.keyOf(next), before: this.count - 1 };
+    const count = counts.get(this.rangeFrom(this.first));
+    this.count = count ?? this.count;
+    this.isCounted = count !== undefined;
+  }
+
+  private rangeFrom(key: Uint8Array): CountedRange {
+    const { request, at } = this;
+    const isBackwards = this.cursor instanceof BackwardCursor;
+    return { at, key, rangeEnd: isBackwards ? request.key : (request.rangeEnd ?? NO_BYTES), isBackwards };
+  }
+
+  /** The sort is stable, so pairs that compare equal stay in the order of their keys, whichever way the target is sorted. */
+  private startSorting(): SortedRows {
+    const { sortTarget = "key", sortOrder } = this.request;
+    this.pin = this.rows === undefined ? this.mvcc.pin(this.at) : undefined;
+    return new SortedRows(orderBy(this.mvcc.versions, sortTarget, sortOrder === "descend"));
   }
 
   private keep(row: Row): number {
     const { mvcc, onPair, rows } = this;
     if (rows !== undefined) {
       rows.add(row);
-      return 0.2;
+      return LIST_UNITS;
     }
     const withValue = this.request.keysOnly !== true;
     if (onPair === undefined) {
@@ -262,13 +302,12 @@ export class RangeWork implements RangeScan {
 
   private *takeSorted(sorted: SortedRows): Sliced<undefined> {
     const { limit = 0 } = this.request;
-    yield; // ordering the runs among each other is a slice of its own
-    for (let kept = 0; limit <= 0 || kept < limit; kept++) {
-      const row = sorted.take();
-      if (row === undefined) {
-        return;
-      }
-      this.budget.left -= 1 + this.keep(row);
+    const length = limit > 0 ? Math.min(limit, this.matched) : this.matched;
+    if (this.matched > FEW_UNITS) {
+      yield; // ordering the runs among each other is a slice of its own
+    }
+    for (let kept = 0; kept < length; kept++) {
+      this.budget.left -= 0.3 + this.keep(sorted.take() as Row);
       if (this.budget.left <= 0) {
         yield;
       }

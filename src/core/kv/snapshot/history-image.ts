@@ -3,6 +3,7 @@ import { SLICE_UNITS } from "../../../base/slices.js";
 import type { Auth } from "../auth/auth-table.js";
 import { listUsers } from "../auth/listing.js";
 import { IndexCursor } from "../index/index-cursor.js";
+import { orderBy } from "../index/row-orders.js";
 import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
 import type { HistoryImage, PortableLease } from "../kv-store.js";
 import { LEASE_TIMING, secondsPassed } from "../leases/beats.js";
@@ -32,11 +33,8 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
     users: listUsers(auth),
     isFenced,
     *versions(): Paced<Pair> {
-      // etcd's hash covers the order within a revision. Rows differ between servers, so only the keys may decide it.
-      oldRows ??= yield* sorted(
-        rowsAt(mvcc, oldestRevision, compactedRevision),
-        (a, b) => versions.revisionOf(a) - versions.revisionOf(b) || versions.compareKeys(a, b),
-      );
+      // etcd's hash covers the order within a revision. Rows differ between servers, so it is that of the keys: the sort is stable.
+      oldRows ??= yield* sorted(rowsAt(mvcc, oldestRevision, compactedRevision), orderBy(versions, "mod"));
       for (const row of oldRows) {
         yield mvcc.lentPairOf(row);
       }
@@ -45,7 +43,7 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
       }
     },
     *leases(): Paced<PortableLease> {
-      leaseOrder ??= yield* sorted(gather(leaseImage, leases), (a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+      leaseOrder ??= yield* sorted(gather(leaseImage, leases), { compare: (a, b) => (idOf(a) < idOf(b) ? -1 : 1) });
       for (const at of leaseOrder) {
         const lease = leases[at] as Lease;
         const { id, ttlSeconds } = lease;

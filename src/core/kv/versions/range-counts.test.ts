@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes } from "../../../base/bytes.js";
 import type { KvStore } from "../kv-store.js";
-import { prefixEnd, type RangeRequest, type RangeResult } from "../model.js";
+import { FIRST_KEY, OPEN_END, prefixEnd, type RangeRequest, type RangeResult } from "../model.js";
 import { Store } from "../store.js";
 import { bytes, put, run } from "../testing/kit.js";
 
@@ -43,6 +43,29 @@ test("a list in pages costs little more than the list in one piece, while keys c
     run(store, { kind: "deleteRange", key: whole.pairs[left - 1]?.key ?? key });
   }
   ok(slices < 2 * whole.slices, `${slices} slices in pages, ${whole.slices} in one piece`);
+});
+
+test("so does a list in descending pages", () => {
+  const keys = 5000;
+  const store = filled(keys);
+  const whole = read(store, PREFIX);
+  let slices = 0;
+  let { rangeEnd } = PREFIX;
+  for (let left = keys; left > 0; left -= 50) {
+    const page = read(store, { ...PREFIX, rangeEnd, limit: 50, revision: whole.revision, sortOrder: "descend" });
+    deepEqual([page.count, page.pairs, page.more], [left, whole.pairs.slice(left - 50, left).reverse(), left > 50]);
+    slices += page.slices;
+    rangeEnd = page.pairs.at(-1)?.key ?? rangeEnd;
+    put(store, `k0${left}`, "v");
+  }
+  ok(slices < 2 * whole.slices, `${slices} slices in pages, ${whole.slices} in one piece`);
+});
+
+test("a count downwards is not taken for one upwards", () => {
+  const store = filled(20);
+  const all = { key: FIRST_KEY, rangeEnd: OPEN_END, limit: 5 };
+  equal(read(store, { ...all, sortOrder: "descend" }).count, 20);
+  equal(read(store, { ...all, key: bytes("k00014") }).count, 6);
 });
 
 test("a count holds for its revision and its end alone, whatever the filter", () => {

@@ -9,8 +9,8 @@ const COUNTS_MAX = 4096;
 /** Ranges with longer ends are not remembered, which bounds the memory. */
 const ENDS_BYTES_MAX = 2048;
 
-/** The keys from `key` up to `rangeEnd` that exist at revision `at`. */
-export type CountedRange = { readonly at: number; readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+/** The keys that exist at revision `at`, from `key` up to `rangeEnd`. Backwards, they go down to `rangeEnd` and include it. */
+export type CountedRange = { readonly at: number; readonly key: Uint8Array; readonly rangeEnd: Uint8Array; readonly isBackwards: boolean };
 
 export class RangeCounts {
   private readonly counts = new Map<string, number>();
@@ -35,6 +35,6 @@ function isShort({ key, rangeEnd }: CountedRange): boolean {
   return key.length + rangeEnd.length <= ENDS_BYTES_MAX;
 }
 
-function nameOf({ at, key, rangeEnd }: CountedRange): string {
-  return `${at} ${key.length} ${byteString(key)}${byteString(rangeEnd)}`;
+function nameOf({ at, key, rangeEnd, isBackwards }: CountedRange): string {
+  return `${at}${isBackwards ? "-" : "+"}${key.length} ${byteString(key)}${byteString(rangeEnd)}`;
 }

@@ -5,6 +5,8 @@ import { NO_ROW, type Row } from "./versions.js";
 
 /** The longest array that V8 keeps on its heap, where it is cheap. */
 const ROWS_MIN = 16;
+/** A list is read from its start, so this many pairs are prefetched at a time. */
+const AHEAD_ROWS = 64;
 
 export class Rows implements PairList {
   length = 0;
@@ -14,6 +16,8 @@ export class Rows implements PairList {
   private readonly withValues: boolean;
   private readonly revisionRead: () => number;
   private rows = new Uint32Array(ROWS_MIN);
+  /** Where the last prefetch began. */
+  private prefetchedFrom = -1;
 
   /** `revisionRead` gives the revision that `pin` keeps. */
   constructor(mvcc: Mvcc, withValues = true, revisionRead = (): number => mvcc.oldestRevision) {
@@ -38,6 +42,7 @@ export class Rows implements PairList {
 
   clear(): void {
     this.length = 0;
+    this.prefetchedFrom = -1;
   }
 
   find(index: number, out: Found): boolean {
@@ -45,7 +50,12 @@ export class Rows implements PairList {
     if (row === NO_ROW) {
       return false;
     }
-    this.mvcc.versions.find(row, out);
+    const { versions } = this.mvcc;
+    if (index % AHEAD_ROWS === 0 && index !== this.prefetchedFrom && this.length > ROWS_MIN) {
+      this.prefetchedFrom = index;
+      versions.prefetchRecords(this.rows, index, Math.min(index + AHEAD_ROWS, this.length));
+    }
+    versions.find(row, out);
     out.valueEnd = this.withValues ? out.valueEnd : out.valueFrom;
     return true;
   }

@@ -6,6 +6,7 @@
  * No JavaScript object per version, ever.
  */
 import { assert } from "../../../base/assert.js";
+import { compareSpans, type Span } from "../../../base/native.js";
 import { VERSION_OVERHEAD_BYTES } from "../limits.js";
 import type { Found } from "../model.js";
 import { Cells } from "./cells.js";
@@ -63,6 +64,11 @@ export type Draft = {
 
 export const NO_BYTES = new Uint8Array(0);
 
+/** The unit in which the processor fetches memory. */
+const LINE_BYTES = 64;
+/** This much of a record is prefetched: its header, a usual key and a short value. */
+const PREFETCHED_BYTES = 3 * LINE_BYTES;
+
 export class Versions {
   readonly slab = new Slab();
   readonly draft: Draft = {
@@ -84,6 +90,8 @@ export class Versions {
   keyFrom = 0;
   keyLength = 0;
   valueLength = 0;
+  /** What a prefetch has read. It is stored so that the compiler keeps the reads. */
+  prefetched = 0;
 
   private readonly cells = new Cells({
     cellWords: ROW_WORDS,
@@ -96,6 +104,9 @@ export class Versions {
   private readonly floats = this.cells.views;
   private readonly tombstones = new Tombstones(this.places);
   private readonly hasher = new ItemHasher();
+  /** Filled anew for each comparison. */
+  private readonly left: Span = { bytes: NO_BYTES, from: 0, end: 0 };
+  private readonly right: Span = { bytes: NO_BYTES, from: 0, end: 0 };
 
   /** Stores the version in `draft` and returns its row. */
   add(): Row {
@@ -262,10 +273,53 @@ export class Versions {
     out.keyFrom = this.keyFrom;
     out.valueFrom = this.keyFrom + this.keyLength;
     out.valueEnd = out.valueFrom + this.valueLength;
-    out.createRevision = this.createRevisionOf(row);
-    out.modRevision = this.revisionOf(row);
-    out.version = this.versionOf(row);
+    const cell = this.cellOf(row);
+    const floats = this.floatsOf(cell);
+    const at = (cell & CHUNK_MASK) * ROW_FLOATS;
+    const isPut = !this.isTombstone(row);
+    out.createRevision = isPut ? (floats[at + CREATE] as number) : 0;
+    out.modRevision = isPut ? (floats[at + REVISION] as number) : this.revisionOf(row);
+    out.version = isPut ? (floats[at + VERSION] as number) : 0;
     out.lease = this.leaseOf(row);
+  }
+
+  /**
+   * Brings `rows[from, end)` into the processor's cache. The order of keys is not that of memory, so a walk would wait for each row,
+   * longer than it works on it. In a loop this short, the waits overlap.
+   */
+  prefetchRows(rows: Uint32Array, from: number, end: number): void {
+    let read = 0;
+    for (let i = from; i < end; i++) {
+      read |= this.touch(rows[i] as Row);
+    }
+    this.prefetched = read;
+  }
+
+  /** The same with the version before each one that is newer than `revision`. */
+  prefetchPast(rows: Uint32Array, length: number, revision: number): void {
+    this.prefetchRows(rows, 0, length);
+    let read = 0;
+    for (let i = 0; i < length; i++) {
+      const row = rows[i] as Row;
+      read |= this.float(row, REVISION) > revision ? this.touch(this.word(row, PREVIOUS)) : 0;
+    }
+    this.prefetched = read;
+  }
+
+  /** The same with the start of their records. NO_ROW may be among them. */
+  prefetchRecords(rows: Uint32Array, from: number, end: number): void {
+    this.prefetchRows(rows, from, end);
+    let read = 0;
+    for (let i = from; i < end; i++) {
+      const row = rows[i] as Row;
+      const { bytes } = this.slab.pageAt(this.word(row, PAGE));
+      const offset = this.word(row, OFFSET);
+      const stop = Math.min(offset + PREFETCHED_BYTES, bytes.length);
+      for (let at = offset; at < stop; at += LINE_BYTES) {
+        read |= bytes[at] as number;
+      }
+    }
+    this.prefetched = read;
   }
 
   keyOf(row: Row): Uint8Array {
@@ -275,17 +329,11 @@ export class Versions {
 
   /** As `compareBytes` on two keys, without a copy. */
   compareKeys(a: Row, b: Row): number {
-    this.open(a);
-    const { bytes, keyFrom, keyLength } = this;
-    this.open(b);
-    const shared = Math.min(keyLength, this.keyLength);
-    for (let i = 0; i < shared; i++) {
-      const difference = (bytes[keyFrom + i] as number) - (this.bytes[this.keyFrom + i] as number);
-      if (difference !== 0) {
-        return difference;
-      }
-    }
-    return keyLength - this.keyLength;
+    return compareSpans(this.keyIn(a, this.left), this.keyIn(b, this.right));
+  }
+
+  compareValues(a: Row, b: Row): number {
+    return compareSpans(this.valueIn(a, this.left), this.valueIn(b, this.right));
   }
 
   /** Whether the record at `page`, `offset` is the one that `row` owns: else it was freed. */
@@ -315,6 +363,28 @@ export class Versions {
     const base = (cell & CHUNK_MASK) * ROW_WORDS;
     this.wordsOf(cell).fill(0, base + LEASE_LOW, base + LEASE_HIGH + 1);
     this.hash(row);
+  }
+
+  private keyIn(row: Row, span: Span): Span {
+    this.open(row);
+    span.bytes = this.bytes;
+    span.from = this.keyFrom;
+    span.end = this.keyFrom + this.keyLength;
+    return span;
+  }
+
+  private valueIn(row: Row, span: Span): Span {
+    span.from = this.keyIn(row, span).end;
+    span.end += this.valueLength;
+    return span;
+  }
+
+  /** Reads both ends of a row, since an array need not begin at a cache line. */
+  private touch(row: Row): number {
+    const cell = this.cellOf(row);
+    const words = this.wordsOf(cell);
+    const base = (cell & CHUNK_MASK) * ROW_WORDS;
+    return (words[base] as number) | (words[base + ROW_WORDS - 1] as number);
   }
 
   private hash(row: Row): void {
