@@ -13,7 +13,8 @@ export class PairsHash {
     const { hasher } = this;
     hasher.word(crc32(bytes.subarray(keyFrom, valueEnd))).word(valueFrom - keyFrom);
     hasher.number(createRevision).number(modRevision).number(version);
-    hasher.word(Number(lease >> 32n)).word(Number(BigInt.asIntN(32, lease)));
+    const hasLease = lease !== 0n; // arithmetic on a bigint allocates
+    hasher.word(hasLease ? Number(lease >> 32n) : 0).word(hasLease ? Number(BigInt.asIntN(32, lease)) : 0);
   }
 
   end(): number {
