@@ -38,12 +38,15 @@ export class FieldReader {
   /** The nesting depth of the current message. */
   depth = 0;
 
-  begin(input: Uint8Array): this {
-    this.input = input;
-    this.buffer = input.buffer;
-    this.offset = input.byteOffset;
-    this.at = 0;
-    this.end = input.length;
+  /** The message is `input[from, end)`. */
+  begin(input: Uint8Array, from = 0, end = input.length): this {
+    if (input !== this.input) {
+      this.input = input;
+      this.buffer = input.buffer;
+      this.offset = input.byteOffset;
+    }
+    this.at = from;
+    this.end = end;
     this.depth = 0;
     return this;
   }

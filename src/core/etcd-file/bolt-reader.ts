@@ -2,7 +2,8 @@
  * Reads a bbolt database page by page, and throws MalformedBytes where it is damaged. It trusts no number in the file: each page is read
  * at most once and no two entries share bytes, so the work is linear in the file's size.
  */
-import { ByteReader, byteString, compareBytes, MalformedBytes } from "../../base/bytes.js";
+import { ByteReader, byteString, MalformedBytes } from "../../base/bytes.js";
+import { compareSpans, type Span } from "../../base/native.js";
 import {
   BUCKET_FLAG,
   BUCKET_HEAD_BYTES,
@@ -30,10 +31,34 @@ const READ_AHEAD = 32;
 const BUCKETS_MAX = 1024;
 
 type Meta = { readonly pageBytes: number; readonly root: number; readonly pages: number; readonly transaction: bigint };
-type LeafEntry = Entry & { readonly isBucket: boolean };
 type Node = { readonly entries: readonly LeafEntry[]; readonly children: readonly number[] };
 /** A branch on the way down: the children that were not asked for yet, and those that were read ahead. Both end with the next one. */
 type Level = { readonly unread: number[]; nodes: Node[] };
+
+/** An entry where it lies in its page. As a span it is its key. Views are made only on demand, since they cost more than reading it. */
+export class LeafEntry implements Entry, Span {
+  readonly bytes: Uint8Array;
+  readonly from: number;
+  /** The value begins where the key ends. */
+  readonly end: number;
+  readonly valueEnd: number;
+  isBucket = false;
+
+  constructor(bytes: Uint8Array, from: number, end: number, valueEnd: number) {
+    this.bytes = bytes;
+    this.from = from;
+    this.end = end;
+    this.valueEnd = valueEnd;
+  }
+
+  get key(): Uint8Array {
+    return this.bytes.subarray(this.from, this.end);
+  }
+
+  get value(): Uint8Array {
+    return this.bytes.subarray(this.end, this.valueEnd);
+  }
+}
 
 /** Whether the file begins like a bbolt database. */
 export async function isBolt(read: ReadAt): Promise<boolean> {
@@ -83,7 +108,7 @@ export class BoltReader {
   }
 
   /** The entries of a bucket in the order of their keys, some leaves at a time; none if it is missing. A bucket can be read once. */
-  async *leavesOf(name: string): AsyncGenerator<readonly Entry[], void> {
+  async *leavesOf(name: string): AsyncGenerator<readonly LeafEntry[], void> {
     const bucket = this.buckets.get(name);
     if (bucket !== undefined) {
       const head = new ByteReader(new ByteReader(bucket).raw(BUCKET_HEAD_BYTES));
@@ -94,17 +119,12 @@ export class BoltReader {
 
   private async *leavesBelow(root: Node): AsyncGenerator<readonly LeafEntry[], void> {
     const path: Level[] = [{ unread: [], nodes: [root] }];
-    let lastKey: Uint8Array | undefined;
+    let last: LeafEntry | undefined;
     for (let node = await this.nextOn(path); node !== undefined; node = await this.nextOn(path)) {
       if (node.children.length > 0 && path.push({ unread: node.children.toReversed(), nodes: [] }) > DEPTH_MAX) {
         throw new MalformedBytes(`a tree is deeper than ${DEPTH_MAX} pages`);
       }
-      for (const { key } of node.entries) {
-        if (lastKey !== undefined && compareBytes(lastKey, key) >= 0) {
-          throw new MalformedBytes("the keys of a bucket are out of order");
-        }
-        lastKey = key;
-      }
+      last = checkOrder(last, node.entries);
       yield node.entries;
     }
   }
@@ -154,6 +174,18 @@ export class BoltReader {
     }
     this.seen[at] = bits | bit;
   }
+}
+
+/** Returns the last entry so far. */
+function checkOrder(before: LeafEntry | undefined, entries: readonly LeafEntry[]): LeafEntry | undefined {
+  let last = before;
+  for (const entry of entries) {
+    if (last !== undefined && compareSpans(last, entry) >= 0) {
+      throw new MalformedBytes("the keys of a bucket are out of order");
+    }
+    last = entry;
+  }
+  return last;
 }
 
 /** Makes one leaf of several, which saves an await for each. `nodes` end with the first. */
@@ -227,11 +259,9 @@ function nodeOf(bytes: Uint8Array, place: string): Node {
     }
     dataEnd = valueEnd;
     if (kind === PAGE_KIND.leaf) {
-      entries.push({
-        key: bytes.subarray(keyFrom, valueFrom),
-        value: bytes.subarray(valueFrom, valueEnd),
-        isBucket: flags === BUCKET_FLAG,
-      });
+      const entry = new LeafEntry(reader.input, keyFrom, valueFrom, valueEnd);
+      entry.isBucket = flags === BUCKET_FLAG;
+      entries.push(entry);
     } else {
       children.push(reader.u64());
     }

@@ -1,10 +1,12 @@
 /**
  * Writes a bbolt database as a stream, holding only one unfinished page for each level of a tree. A page follows the pages below it.
  * The meta pages come first, but name the last page: so the buckets are gone through twice, to measure and to write.
+ * Measuring needs only the lengths of the entries.
  */
 
 import { assert } from "../../base/assert.js";
 import { ByteWriter, EMPTY_BYTES } from "../../base/bytes.js";
+import { FieldWriter } from "../../base/field-writer.js";
 import { SLICE_UNITS } from "../../base/slices.js";
 import { utf8Encode } from "../../base/utf8.js";
 import {
@@ -25,10 +27,19 @@ export const PAGE_BYTES = 4096;
 const EMPTY_SHARE_MAX = 1 / 8;
 /** bbolt panics when it deletes below a branch with fewer children. */
 const CHILDREN_MIN = 2;
-const BYTES_A_UNIT = 256;
+/** The work for an entry, and the bytes that are written in one unit. */
+const ENTRY_UNITS = 0.5;
+const BYTES_A_UNIT = 384;
+
+/** An entry whose lengths are known before its bytes. `write` writes the key, and then the value. */
+export type Item = { readonly keyBytes: number; readonly valueBytes: number; write(writer: FieldWriter): void };
+
+export function itemOf({ key, value }: Entry): Item {
+  return { keyBytes: key.length, valueBytes: value.length, write: (writer) => writer.copy(key).copy(value) };
+}
 
 /** Names in ascending order, with their entries in ascending order. An entry is valid until the next, and undefined is a pause. */
-export type Buckets = Iterable<readonly [name: string, entries: Iterable<Entry | undefined>]>;
+export type Buckets = Iterable<readonly [name: string, entries: Iterable<Item | undefined>]>;
 
 /** A node, as its parent names it. */
 type Child = { readonly key: Uint8Array; readonly page: number };
@@ -61,7 +72,7 @@ export function* writeBolt(buckets: Buckets, pageCount: number): Generator<Uint8
 
 /** The last page is the root, which lists the buckets. */
 function* layOut(buckets: Buckets, pages: Pages): Generator<undefined, void> {
-  const root = new Node(BUCKET_FLAG);
+  const root = new Node(pages.isWritten, BUCKET_FLAG);
   let units = 0;
   for (const [name, entries] of buckets) {
     const tree = new Tree(pages);
@@ -72,7 +83,7 @@ function* layOut(buckets: Buckets, pages: Pages): Generator<undefined, void> {
         yield;
       }
     }
-    root.add({ key: utf8Encode(name), value: new ByteWriter().u64(tree.finish()).u64(0).finish() });
+    root.add(itemOf({ key: utf8Encode(name), value: new ByteWriter().u64(tree.finish()).u64(0).finish() }));
   }
   assert(root.bytes <= PAGE_BYTES, "the names of the buckets fit a page");
   pages.place(root, PAGE_KIND.leaf);
@@ -82,10 +93,14 @@ function* layOut(buckets: Buckets, pages: Pages): Generator<undefined, void> {
 class Node {
   /** Key length, and value length or child page, of each entry. */
   readonly numbers: number[] = [];
-  readonly data = new ByteWriter();
+  /** Keys and values; undefined if the node is only measured. */
+  readonly data: FieldWriter | undefined;
   readonly flags: number;
+  /** With its header and elements. */
+  bytes: number = PAGE_HEAD_BYTES;
 
-  constructor(flags = 0) {
+  constructor(isWritten: boolean, flags = 0) {
+    this.data = isWritten ? new FieldWriter() : undefined;
     this.flags = flags;
   }
 
@@ -93,13 +108,30 @@ class Node {
     return this.numbers.length / 2;
   }
 
-  get bytes(): number {
-    return PAGE_HEAD_BYTES + this.count * ELEMENT_BYTES + this.data.length;
+  add(item: Item, number = item.valueBytes): void {
+    const { data } = this;
+    const length = item.keyBytes + item.valueBytes;
+    this.numbers.push(item.keyBytes, number);
+    this.bytes += ELEMENT_BYTES + length;
+    if (data !== undefined) {
+      const end = data.at + length;
+      if (end > data.bytes.length) {
+        const before = data.written();
+        data.begin(new Uint8Array(2 * end)).copy(before);
+      }
+      item.write(data);
+      assert(data.at === end, "an item has the length that it names");
+    }
   }
 
-  add({ key, value }: Entry, number = value.length): void {
-    this.numbers.push(key.length, number);
-    this.data.raw(key).raw(value);
+  /** Empties the node, and returns its first key. That of a measured node has only the right length. */
+  clear(): Uint8Array {
+    const keyBytes = this.numbers[0] ?? 0;
+    const key = this.data?.bytes.slice(0, keyBytes) ?? new Uint8Array(keyBytes);
+    this.numbers.length = 0;
+    this.bytes = PAGE_HEAD_BYTES;
+    this.data?.begin(this.data.bytes);
+    return key;
   }
 
   writeElements(out: ByteWriter, kind: number): void {
@@ -126,41 +158,43 @@ class Pages {
     this.out = out;
   }
 
+  get isWritten(): boolean {
+    return this.out !== undefined;
+  }
+
   /** Gives `node` its pages, and empties it. */
   place(node: Node, kind: number): Child {
     const { out, count: page } = this;
     const pages = Math.ceil(node.bytes / PAGE_BYTES);
-    const data = node.data.finish();
-    if (out !== undefined) {
+    if (out !== undefined && node.data !== undefined) {
       out.u64(page).u32(kind | (node.count << 16));
       out.u32(pages - 1);
       node.writeElements(out, kind);
-      out.raw(data).zeros(pages * PAGE_BYTES - node.bytes);
+      out.raw(node.data.written()).zeros(pages * PAGE_BYTES - node.bytes);
     }
-    const key = data.slice(0, node.numbers[0] ?? 0);
     this.count += pages;
-    node.numbers.length = 0;
-    node.data.rewind();
-    return { key, page };
+    return { key: node.clear(), page };
   }
 }
 
 /** The tree of one bucket, built from the left. */
 class Tree {
   private readonly pages: Pages;
-  private readonly leaf = new Node();
-  private readonly branch = new Node();
+  private readonly leaf: Node;
+  private readonly branch: Node;
   /** The nodes that have no parent yet, by height. */
   private readonly orphans: { readonly children: Child[]; bytes: number }[] = [];
 
   constructor(pages: Pages) {
     this.pages = pages;
+    this.leaf = new Node(pages.isWritten);
+    this.branch = new Node(pages.isWritten);
   }
 
   /** Returns the work done. */
-  add(entry: Entry): number {
+  add(item: Item): number {
     const { leaf } = this;
-    const bytes = ELEMENT_BYTES + entry.key.length + entry.value.length;
+    const bytes = ELEMENT_BYTES + item.keyBytes + item.valueBytes;
     const size = Math.ceil(leaf.bytes / PAGE_BYTES) * PAGE_BYTES;
     if (leaf.bytes + bytes > size && size - leaf.bytes <= size * EMPTY_SHARE_MAX) {
       let child: Child | undefined = this.pages.place(leaf, PAGE_KIND.leaf);
@@ -168,8 +202,8 @@ class Tree {
         child = this.adopt(child, height);
       }
     }
-    leaf.add(entry);
-    return 1 + bytes / BYTES_A_UNIT;
+    leaf.add(item);
+    return ENTRY_UNITS + (this.pages.isWritten ? bytes / BYTES_A_UNIT : 0);
   }
 
   /** Returns the root page. */
@@ -195,7 +229,7 @@ class Tree {
 
   private placeBranch(children: readonly Child[]): Child {
     for (const { key, page } of children) {
-      this.branch.add({ key, value: EMPTY_BYTES }, page);
+      this.branch.add(itemOf({ key, value: EMPTY_BYTES }), page);
     }
     return this.pages.place(this.branch, PAGE_KIND.branch);
   }

@@ -2,9 +2,8 @@
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { utf8Encode } from "../../base/utf8.js";
 import type { HistoryImage } from "../kv/kv-store.js";
-import { EMPTY_REVISION } from "../kv/model.js";
 import type { Entry } from "./bolt-format.js";
-import { type Buckets, measureBolt, PAGE_BYTES, writeBolt } from "./bolt-writer.js";
+import { type Buckets, type Item, itemOf, measureBolt, PAGE_BYTES, writeBolt } from "./bolt-writer.js";
 import {
   AUTH_ENABLED,
   AUTH_REVISION,
@@ -12,15 +11,15 @@ import {
   type BucketName,
   COMPACTION_MARKS,
   FENCED_AT,
+  VersionItem,
   writeLease,
   writeNumber,
   writeRole,
   writeStamp,
   writeUser,
-  writeVersion,
 } from "./records.js";
 
-type Entries = Iterable<Entry | undefined>;
+type Entries = Iterable<Item | undefined>;
 
 /** Each step is about a millisecond of work. A piece may be empty, and is valid until the next. */
 export type ExportedFile = { readonly bytes: number; readonly pieces: Iterable<Uint8Array> };
@@ -40,7 +39,7 @@ function bucketsOf(image: HistoryImage): Buckets {
     auth: [
       { key: utf8Encode(AUTH_ENABLED), value: Uint8Array.of(Number(users.isEnabled)) },
       { key: utf8Encode(AUTH_REVISION), value: writeNumber(users.revision) },
-    ],
+    ].map(itemOf),
     authRoles: entriesOf(users.roles, writeRole),
     authUsers: entriesOf(users.users, writeUser),
     key: historyOf(image),
@@ -48,27 +47,29 @@ function bucketsOf(image: HistoryImage): Buckets {
     meta: [
       ...(compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark }))),
       ...(image.isFenced ? [{ key: utf8Encode(FENCED_AT), value: writeNumber(revision) }] : []),
-    ],
+    ].map(itemOf),
   };
   return BUCKETS.map((name) => [name, filled[name] ?? []]);
 }
 
 function* entriesOf<T>(items: Iterable<T | undefined>, write: (item: T) => Entry): Entries {
   for (const item of items) {
-    yield item === undefined ? undefined : write(item);
+    yield item === undefined ? undefined : itemOf(write(item));
   }
 }
 
 function* historyOf(image: HistoryImage): Entries {
-  const scratch = new Uint8Array(64 * 1024);
-  let last = { revision: EMPTY_REVISION as number, position: -1, isDeletion: false };
-  yield* entriesOf(image.versions(), (pair) => {
-    const position = pair.modRevision === last.revision ? last.position + 1 : 0;
-    last = { revision: pair.modRevision, position, isDeletion: pair.version === 0 };
-    return { key: writeStamp(last), value: writeVersion(pair, scratch) };
-  });
+  const item = new VersionItem();
+  for (const list of image.slices()) {
+    for (let index = 0; index < list.length; index++) {
+      yield item.moveTo(list, index);
+    }
+    if (list.length === 0) {
+      yield;
+    }
+  }
   // etcd's tools take the revision from the last entry. After a jump of revisions they write such an empty one themselves.
-  if (last.revision < image.revision) {
-    yield { key: writeStamp({ revision: image.revision, position: 0, isDeletion: false }), value: EMPTY_BYTES };
+  if (item.revision < image.revision) {
+    yield itemOf({ key: writeStamp({ revision: image.revision, position: 0, isDeletion: false }), value: EMPTY_BYTES });
   }
 }

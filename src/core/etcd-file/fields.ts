@@ -1,4 +1,5 @@
 /** The values in etcd's file as protobuf messages. Unlike generated code, the reader refuses a field of the wrong wire type. */
+import { assert } from "../../base/assert.js";
 import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { bytesTag, FieldReader, numberTag } from "../../base/field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../base/field-writer.js";
@@ -7,20 +8,28 @@ import { uncleared } from "../../base/native.js";
 const reader = new FieldReader();
 const writer = new FieldWriter();
 
+/** Nobody asks for a field with a higher number. */
+const FIELDS_END = 16;
+
+type FieldValue = number | bigint | Uint8Array;
+
 /** The fields of one message. Those that nobody asks for are ignored, since a later etcd may add some. Throws MalformedBytes. */
 export class Fields {
-  private readonly ids: number[] = [];
-  private readonly values: (number | bigint | Uint8Array)[] = [];
+  /** The last value of each field below FIELDS_END. */
+  private readonly values = new Array<FieldValue | undefined>(FIELDS_END);
+  private readonly input: Uint8Array;
+  private readonly from: number;
+  private readonly end: number;
 
-  constructor(message: Uint8Array) {
-    for (reader.begin(message); reader.next(); ) {
-      const { tag, field } = reader;
-      this.ids.push(field);
-      if (tag === numberTag(field) || tag === bytesTag(field)) {
-        this.values.push(tag === numberTag(field) ? reader.exact() : reader.bytes());
-      } else {
-        reader.skip();
-        this.values.push(EMPTY_BYTES); // kept, so that it is refused where a number is asked for
+  constructor(input: Uint8Array, from = 0, end = input.length) {
+    this.input = input;
+    this.from = from;
+    this.end = end;
+    for (reader.begin(input, from, end); reader.next(); ) {
+      const { field } = reader;
+      const value = readValue();
+      if (field < FIELDS_END) {
+        this.values[field] = value;
       }
     }
   }
@@ -31,11 +40,19 @@ export class Fields {
   }
 
   repeated(id: number): Uint8Array[] {
-    return this.values.filter((_, at) => this.ids[at] === id).map(asBytes);
+    const list: Uint8Array[] = [];
+    for (reader.begin(this.input, this.from, this.end); reader.next(); ) {
+      const value = readValue();
+      if (reader.field === id) {
+        list.push(asBytes(value));
+      }
+    }
+    return list;
   }
 
   int64(id: number): bigint {
-    return BigInt(this.exact(id));
+    const value = this.exact(id);
+    return value === 0 ? 0n : BigInt(value);
   }
 
   /** A whole number from 0 to `most`; `what` names it in the error. */
@@ -48,25 +65,30 @@ export class Fields {
   }
 
   private exact(id: number): number | bigint {
-    const value = this.last(id) ?? 0n;
-    if (value instanceof Uint8Array) {
+    const value = this.last(id) ?? 0;
+    if (typeof value === "object") {
       throw new MalformedBytes(`field ${id} of a record is no number`);
     }
     return value;
   }
 
-  private last(id: number): number | bigint | Uint8Array | undefined {
-    for (let at = this.ids.length - 1; at >= 0; at--) {
-      if (this.ids[at] === id) {
-        return this.values[at];
-      }
-    }
-    return undefined;
+  private last(id: number): FieldValue | undefined {
+    assert(id < FIELDS_END, "the field is kept");
+    return this.values[id];
   }
 }
 
-function asBytes(value: number | bigint | Uint8Array): Uint8Array {
-  if (!(value instanceof Uint8Array)) {
+function readValue(): FieldValue {
+  const { tag, field } = reader;
+  if (tag === numberTag(field) || tag === bytesTag(field)) {
+    return tag === numberTag(field) ? reader.exact() : reader.bytes();
+  }
+  reader.skip();
+  return EMPTY_BYTES; // so that it is refused where a number is asked for
+}
+
+function asBytes(value: FieldValue): Uint8Array {
+  if (typeof value !== "object") {
     throw new MalformedBytes("a record has a number in place of bytes");
   }
   return value;

@@ -12,7 +12,8 @@ import { EMPTY_REVISION, type Pair } from "../kv/model.js";
 import type { HistoryLoad } from "../kv/snapshot/history-load.js";
 import { Store } from "../kv/store.js";
 import type { Entry } from "./bolt-format.js";
-import type { BoltReader } from "./bolt-reader.js";
+import type { BoltReader, LeafEntry } from "./bolt-reader.js";
+import { Census } from "./census.js";
 import {
   AUTH_ENABLED,
   AUTH_REVISION,
@@ -52,11 +53,16 @@ export type Marks = {
 };
 
 /** `missingRevision`: the first revision after the last compaction that has lost writes. etcd leaves no such gap. */
-export type Imported = Marks & {
-  readonly store: KvStore;
+export type Findings = {
+  readonly liveBytes: number;
   readonly warnings: readonly string[];
   readonly missingRevision: number | undefined;
 };
+
+export type Imported = Findings & Marks & { readonly store: KvStore };
+
+/** What the store of a file would have. */
+export type Surveyed = Findings & { readonly revision: number; readonly keys: number };
 
 /** Takes the leases of a database, and then its versions. */
 export type Load = Pick<HistoryLoad, "addLease" | "addVersion" | "memoryBytes">;
@@ -66,8 +72,19 @@ export async function importStore(bolt: BoltReader, options: ImportOptions): Pro
   const { users, warnings, missingRevision, marks, ...revisions } = await readDatabase(bolt, load, options);
   const { store, orphans } = load.finish(revisions);
   store.loadUsers(users);
-  const orphaned = `The leases of ${orphans} keys are not in the file. As in etcd, these keys stay until they are deleted.`;
-  return { store, warnings: orphans > 0 ? [orphaned, ...warnings] : warnings, missingRevision, ...marks };
+  return { store, liveBytes: store.liveBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision, ...marks };
+}
+
+/** Checks all that `importStore` does, and builds no store. */
+export async function surveyStore(bolt: BoltReader, options: ImportOptions): Promise<Surveyed> {
+  const census = new Census();
+  const { revision, warnings, missingRevision } = await readDatabase(bolt, census, options);
+  const { keys, liveBytes, orphans } = census;
+  return { revision, keys, liveBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision };
+}
+
+function orphanWarnings(orphans: number): readonly string[] {
+  return orphans > 0 ? [`The leases of ${orphans} keys are not in the file. As in etcd, these keys stay until they are deleted.`] : [];
 }
 
 /** The release that the file names. Empty if etcd before 3.6, or Synod, has written it. */
@@ -154,23 +171,25 @@ async function loadHistory(
   let last = { revision: 0, position: 0 };
   let lastWrite = 0;
   let missingRevision: number | undefined;
-  for await (const entries of bolt.leavesOf("key")) {
-    for (const { key, value } of entries) {
-      const stamp = readStamp(key);
-      const pair = checkSize(readVersion({ ...stamp, revision: checkRevision(stamp.revision) }, value));
-      const next = Math.max(last.revision, mark, EMPTY_REVISION) + 1;
-      const follows =
-        stamp.position === 0 ? stamp.revision === next : stamp.revision === last.revision && stamp.position === last.position + 1;
-      if (stamp.revision === 0) {
-        throw new MalformedBytes("a write has revision 0");
-      }
-      if (pair.key.length > 0) {
-        missingRevision ??= follows || stamp.revision <= mark ? undefined : Math.min(stamp.revision, next);
-        load.addVersion(pair);
-        lastWrite = stamp.revision;
-      }
-      last = stamp;
+  const add = (entry: LeafEntry): void => {
+    const stamp = readStamp(entry.bytes, entry.from, entry.end);
+    checkRevision(stamp.revision);
+    const pair = checkSize(readVersion(stamp, entry));
+    const next = Math.max(last.revision, mark, EMPTY_REVISION) + 1;
+    const follows =
+      stamp.position === 0 ? stamp.revision === next : stamp.revision === last.revision && stamp.position === last.position + 1;
+    if (stamp.revision === 0) {
+      throw new MalformedBytes("a write has revision 0");
     }
+    if (pair.key.length > 0) {
+      missingRevision ??= follows || stamp.revision <= mark ? undefined : Math.min(stamp.revision, next);
+      load.addVersion(pair);
+      lastWrite = stamp.revision;
+    }
+    last = stamp;
+  };
+  for await (const entries of bolt.leavesOf("key")) {
+    entries.forEach(add);
     if (load.memoryBytes > memoryBytesMax) {
       const remedy = "Use a machine with more memory. If much of the file is history, compact etcd and save a new snapshot.";
       throw new EtcdFileRefused(`its data need more than the ${formatBytes(memoryBytesMax)} of memory that a store can have here`, remedy);
@@ -189,8 +208,8 @@ function checkRevision(revision: number): number {
 
 function checkSize(pair: Pair): Pair {
   const { key, value, modRevision } = pair;
-  const [what, bytes, most] = key.length > KEY_BYTES_MAX ? ["key", key.length, KEY_BYTES_MAX] : ["value", value.length, VALUE_BYTES_MAX];
-  if (bytes > most) {
+  if (key.length > KEY_BYTES_MAX || value.length > VALUE_BYTES_MAX) {
+    const [what, bytes, most] = key.length > KEY_BYTES_MAX ? ["key", key.length, KEY_BYTES_MAX] : ["value", value.length, VALUE_BYTES_MAX];
     const finding = `revision ${modRevision} wrote a ${what} of ${bytes} bytes, and Synod holds at most ${most}`;
     throw new EtcdFileRefused(finding, "Delete that key in etcd, compact past the deletion, and save a new snapshot.");
   }

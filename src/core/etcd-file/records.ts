@@ -4,12 +4,16 @@
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import { FENCE_ID } from "../../base/fence.js";
+import type { FieldWriter } from "../../base/field-writer.js";
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
 import type { Account, Permission, Role } from "../kv/auth/model.js";
 import type { PortableLease } from "../kv/kv-store.js";
 import { LEASE_TTL_SECONDS_MAX } from "../kv/limits.js";
-import { leaseId, type Pair, revision } from "../kv/model.js";
+import { EMPTY_REVISION, leaseId, newFound, type Pair, type PairList, revision } from "../kv/model.js";
+import { pairBytes, writePairFields } from "../kv/pair-fields.js";
 import type { Entry } from "./bolt-format.js";
+import type { LeafEntry } from "./bolt-reader.js";
+import type { Item } from "./bolt-writer.js";
 import { encodeFields, Fields } from "./fields.js";
 
 /** In ascending order. */
@@ -48,20 +52,26 @@ const DELETION = 0x74;
 const PERMISSION_TYPES = ["read", "write", "readwrite"] as const;
 const ALARM_CORRUPT = 2n;
 
-export function writeStamp({ revision, position, isDeletion }: Stamp): Uint8Array {
-  const bytes = new Uint8Array(STAMP_BYTES + Number(isDeletion));
-  putNumber(bytes, 0, revision);
-  bytes[8] = SEPARATOR;
-  putNumber(bytes, 9, position);
-  return bytes.fill(DELETION, STAMP_BYTES);
+export function writeStamp(stamp: Stamp): Uint8Array {
+  return putStamp(new Uint8Array(STAMP_BYTES + Number(stamp.isDeletion)), 0, stamp);
 }
 
-export function readStamp(bytes: Uint8Array): Stamp {
-  const isDeletion = bytes[STAMP_BYTES] === DELETION;
-  if (bytes.length !== STAMP_BYTES + Number(isDeletion) || bytes[8] !== SEPARATOR) {
+function putStamp(bytes: Uint8Array, from: number, { revision, position, isDeletion }: Stamp): Uint8Array {
+  putNumber(bytes, from, revision);
+  bytes[from + 8] = SEPARATOR;
+  putNumber(bytes, from + 9, position);
+  if (isDeletion) {
+    bytes[from + STAMP_BYTES] = DELETION;
+  }
+  return bytes;
+}
+
+export function readStamp(bytes: Uint8Array, from = 0, end = bytes.length): Stamp {
+  const isDeletion = end - from > STAMP_BYTES && bytes[from + STAMP_BYTES] === DELETION;
+  if (end - from !== STAMP_BYTES + Number(isDeletion) || bytes[from + 8] !== SEPARATOR) {
     throw new MalformedBytes("a revision has a wrong form");
   }
-  return { revision: readNumber(bytes), position: readNumber(bytes, 9), isDeletion };
+  return { revision: readNumber(bytes, from), position: readNumber(bytes, from + 9), isDeletion };
 }
 
 export function writeNumber(value: number): Uint8Array {
@@ -69,8 +79,11 @@ export function writeNumber(value: number): Uint8Array {
 }
 
 function putNumber(bytes: Uint8Array, from: number, value: number): Uint8Array {
-  for (let at = from + 7, rest = value; rest > 0; at--, rest = Math.floor(rest / 256)) {
-    bytes[at] = rest % 256;
+  const high = Math.floor(value / 2 ** 32);
+  for (let at = 0; at < 4; at++) {
+    const shift = 24 - 8 * at;
+    bytes[from + at] = high >>> shift;
+    bytes[from + 4 + at] = value >>> shift;
   }
   return bytes;
 }
@@ -88,14 +101,44 @@ export function readNumber(bytes: Uint8Array, from = 0): number {
 }
 
 /** A deletion has version 0, and holds only its key. */
-export function writeVersion(pair: Pair, scratch?: Uint8Array): Uint8Array {
+export function writeVersion(pair: Pair): Uint8Array {
   const { key, createRevision, modRevision, version, value, lease } = pair;
-  return encodeFields(version === 0 ? [key] : [key, createRevision, modRevision, version, value, lease], scratch);
+  return encodeFields(version === 0 ? [key] : [key, createRevision, modRevision, version, value, lease]);
 }
 
-/** Key and value are views of `bytes`. The key is empty in an entry that only holds the revision. */
-export function readVersion(stamp: Stamp, bytes: Uint8Array): Pair {
-  const fields = new Fields(bytes);
+/** The entry of one version after another, in their order. It is written from the store's own bytes, as `writeVersion` would. */
+export class VersionItem implements Item, Stamp {
+  revision: number = EMPTY_REVISION;
+  position = -1;
+  isDeletion = false;
+  keyBytes = 0;
+  valueBytes = 0;
+  private readonly found = newFound();
+
+  moveTo(list: PairList, index: number): this {
+    const { found } = this;
+    list.find(index, found);
+    this.position = found.modRevision === this.revision ? this.position + 1 : 0;
+    this.revision = found.modRevision;
+    this.isDeletion = found.version === 0;
+    if (this.isDeletion) {
+      found.modRevision = 0;
+    }
+    this.keyBytes = STAMP_BYTES + Number(this.isDeletion);
+    this.valueBytes = pairBytes(found);
+    return this;
+  }
+
+  write(writer: FieldWriter): void {
+    putStamp(writer.bytes, writer.at, this);
+    writer.at += this.keyBytes;
+    writePairFields(writer, this.found);
+  }
+}
+
+/** Key and value are views of the entry. The key is empty in an entry that only holds the revision. */
+export function readVersion(stamp: Stamp, { bytes, end, valueEnd }: LeafEntry): Pair {
+  const fields = new Fields(bytes, end, valueEnd);
   const pair = {
     key: fields.bytes(1),
     createRevision: revision(fields.upTo(2, stamp.revision, "the creation of a key")),

@@ -17,11 +17,25 @@ import { randomCommand } from "../kv/testing/generate.js";
 import { bytes, chunksOf, eventsOf, keysOfLease, leasesOf, put, restoreFrom, run } from "../kv/testing/kit.js";
 import { manage, randomChange, runAs } from "../kv/testing/users.js";
 import type { Entry } from "./bolt-format.js";
-import { storageVersionOf } from "./import.js";
+import { type Imported, storageVersionOf, surveyStore } from "./import.js";
 import { EtcdFileRefused, writeLease, writeStamp, writeUser, writeVersion } from "./records.js";
-import { boltOf, fileOf, importOf, openBolt } from "./testing/files.js";
+import { boltOf, fileOf, importOf as loadOf, openBolt } from "./testing/files.js";
 
 const SEEDS = sized({ short: 6, full: 20 });
+
+/** Imports a file, and checks that a survey of it finds the same, or fails with the same error. */
+async function importOf(file: Uint8Array, memoryBytesMax = Number.POSITIVE_INFINITY): Promise<Imported> {
+  const surveyed = await openBolt(file)
+    .then((bolt) => surveyStore(bolt, { memoryBytesMax, onLeaf: () => {} }))
+    .catch(String);
+  const loading = loadOf(file, memoryBytesMax);
+  const factsOf = ({ store, warnings, missingRevision }: Imported) => {
+    const { revision, keys, liveBytes } = store.stats();
+    return { revision, keys, liveBytes, warnings, missingRevision };
+  };
+  assert.deepEqual(surveyed, await loading.then(factsOf, String));
+  return loading;
+}
 
 function churn(store: KvStore, prng: Prng, commands: number): void {
   for (let i = 0; i < commands; i++) {
@@ -89,6 +103,27 @@ test("a store comes back as it was when its export began", async () => {
     store.maintain(1e9);
     assert.deepEqual(store.pins, [], "a closed image keeps nothing");
   }
+});
+
+test("a file has each version as `writeVersion` encodes it", async () => {
+  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+    const store = randomStore(seedPrng(seed));
+    const wanted = Array.from(store.openHistoryImage().versions(), (pair) => (pair ? [writeVersion(pair)] : [])).flat();
+    const found: Uint8Array[] = [];
+    for await (const entries of (await openBolt(fileOf(store))).leavesOf("key")) {
+      found.push(...entries.map(({ value }) => value).filter(({ length }) => length > 0));
+    }
+    assert.deepEqual(found, wanted, `seed ${seed}`);
+  }
+});
+
+test("a survey counts thousands of keys, and its estimate of the memory is near the store's", async () => {
+  const key = Array.from({ length: 9000 }, (_, i) => write(2 + i, `key/${(i * 7919) % 7000}`, { version: i % 5 === 4 ? 0 : 1 }));
+  const file = boltOf({ key, meta: [] });
+  const { memoryBytes } = (await importOf(file)).store;
+  const surveyWithin = async (memoryBytesMax: number) => surveyStore(await openBolt(file), { memoryBytesMax, onLeaf: () => {} });
+  await surveyWithin(1.3 * memoryBytes);
+  await assert.rejects(surveyWithin(0.7 * memoryBytes), /need more than/);
 });
 
 test("thousands of keys and leases are sorted in slices, while they are deleted and compacted", SLOW, async () => {

@@ -105,6 +105,8 @@ export interface HistoryImage {
   readonly isFenced: boolean;
   /** All retained versions by their revisions. A deletion has version 0. Key and value are the store's own bytes. */
   versions(): Iterable<Pair | undefined>;
+  /** The same without an object for each. A list is a slice of work, may be empty, and is valid until the next. */
+  slices(): Iterable<PairList>;
   /** By their ids, as unsigned numbers. */
   leases(): Iterable<PortableLease | undefined>;
   close(): void;

@@ -59,8 +59,8 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
     try {
       const bytes = await file.size();
       if (await isBolt((position, length) => file.read(position, length))) {
-        const { store, ...found } = await openEtcdSnapshot(file, options);
-        return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, ...found };
+        const { store, isFenced, isBumped, isVerified, warnings } = await openEtcdSnapshot(file, options);
+        return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, isFenced, isBumped, isVerified, warnings };
       }
       const meta = await readMeta(file, path);
       const torn = new TornSessions();

@@ -2,10 +2,9 @@
 import { equalBytes, MalformedBytes } from "../../base/bytes.js";
 import { sha256 } from "../../base/native.js";
 import { formatBytes } from "../../base/quantities.js";
-import { BoltReader } from "../etcd-file/bolt-reader.js";
-import { importStore, type Marks, storageVersionOf } from "../etcd-file/import.js";
+import { BoltReader, isBolt } from "../etcd-file/bolt-reader.js";
+import { type Findings, type Imported, type ImportOptions, importStore, storageVersionOf, surveyStore } from "../etcd-file/import.js";
 import { statusHashOf } from "../etcd-file/status-hash.js";
-import type { KvStore } from "../kv/kv-store.js";
 import { QUOTA_BYTES_DEFAULT } from "../kv/limits.js";
 import type { File, FileSystem } from "../ports/file.js";
 import { dataBytesWithin, pageBytesFor, storeBytesWithin } from "../server/terms/memory.js";
@@ -31,10 +30,16 @@ export type OpenOptions = {
 };
 
 /** Rejects with MalformedBytes, EtcdFileRefused, or an error of the file. */
-export async function openEtcdSnapshot(
+export function openEtcdSnapshot(file: File, options: OpenOptions): Promise<Imported & { readonly isVerified: boolean }> {
+  return readChecked(file, options, importStore);
+}
+
+/** Runs `read` on the database, and checks the file's checksum meanwhile. */
+async function readChecked<T extends Findings>(
   file: File,
   options: OpenOptions,
-): Promise<Marks & { readonly store: KvStore; readonly isVerified: boolean; readonly warnings: string[] }> {
+  read: (bolt: BoltReader, options: ImportOptions) => Promise<T>,
+): Promise<T & { readonly isVerified: boolean }> {
   const { onProgress = () => {}, memoryBytesMax = Number.POSITIVE_INFINITY } = options;
   const size = await file.size();
   const bolt = await BoltReader.open((position, length) => file.read(position, length), size);
@@ -53,7 +58,7 @@ export async function openEtcdSnapshot(
     }
   };
   const checking = check();
-  const importing = importStore(bolt, {
+  const importing = read(bolt, {
     memoryBytesMax: pageBytesFor(storeBytesWithin(memoryBytesMax)),
     onLeaf: () => onProgress(bolt.bytesRead, size),
   });
@@ -66,27 +71,39 @@ export async function openEtcdSnapshot(
     distrust(`writes of revision ${imported.missingRevision} are missing`);
   }
   onProgress(size, size);
-  const { store, isFenced, isBumped } = imported;
   return {
-    store,
-    isFenced,
-    isBumped,
+    ...imported,
     isVerified: warnings.length === 0,
-    warnings: [...warnings, ...imported.warnings, ...sizeWarnings(store.liveBytes, memoryBytesMax)],
+    warnings: [...warnings, ...imported.warnings, ...sizeWarnings(imported.liveBytes, memoryBytesMax)],
   };
 }
 
-/** The hash, size and version that etcd's `snapshot status` shows. */
+/** What etcd's `snapshot status` shows. */
+export type SnapshotStatus = {
+  readonly hash: number;
+  readonly revision: number;
+  readonly keys: number;
+  readonly bytes: number;
+  readonly version: string;
+  readonly warnings: readonly string[];
+};
+
+/** Rejects as `openEtcdSnapshot` does, but builds no store. Undefined if the file is not in etcd's format. */
 export async function statusOfEtcdSnapshot(
   fileSystem: FileSystem,
   path: string,
-): Promise<{ readonly hash: number; readonly bytes: number; readonly version: string }> {
+  options: OpenOptions,
+): Promise<SnapshotStatus | undefined> {
   const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
   try {
+    if (!(await isBolt((position, length) => file.read(position, length)))) {
+      return undefined;
+    }
+    const { revision, keys, warnings } = await readChecked(file, options, surveyStore);
     // A reader gives each page only once.
     const open = async (): Promise<BoltReader> => BoltReader.open((position, length) => file.read(position, length), await file.size());
     const bolt = await open();
-    return { hash: await statusHashOf(bolt), bytes: bolt.bytes, version: await storageVersionOf(await open()) };
+    return { hash: await statusHashOf(bolt), revision, keys, bytes: bolt.bytes, version: await storageVersionOf(await open()), warnings };
   } finally {
     await file.close();
   }

@@ -5,7 +5,7 @@
 import { hash64, lowWord } from "../../base/hash64.js";
 import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../../core/kv/limits.js";
 import { aboutBackup, type OpenedBackup, openBackup, restoreBackup } from "../../core/offline/backup-file.js";
-import { type OpenOptions, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.js";
+import { type OpenOptions, type SnapshotStatus, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.js";
 import { prepareRecovery, type Recovery, type Tools } from "../../core/offline/forced-recovery.js";
 import { recoveryReport } from "../../core/offline/recovery-report.js";
 import { type FounderOptions, type RestoredFounder, restoreFounder } from "../../core/offline/restored-founder.js";
@@ -90,17 +90,16 @@ async function inspect({ fileSystem }: Tools, path: string, options: OpenOptions
   return factsOf(await openBackup(fileSystem, path, { memoryBytesMax: machineMemoryBytes(), ...options }));
 }
 
-/** `inspectBackup` with a hash of 32 bits: etcd's for a file in its format, and otherwise half of the state hash. */
-export function inspectSnapshot(
-  path: string,
-  options: Reading,
-): Promise<BackupFacts & { readonly hash: number; readonly version: string }> {
+/** The status of a file in etcd's format. A backup of Synod is loaded, and its hash is half of the state hash. */
+export function inspectSnapshot(path: string, options: Reading): Promise<SnapshotStatus> {
   return withTools({ ...options, input: path }, async (tools) => {
-    const facts = await inspect(tools, path, options);
-    if (facts.kind === "synod") {
-      return { ...facts, hash: lowWord(hash64(facts.stateHash)) >>> 0, version: "" };
+    const limited = { memoryBytesMax: machineMemoryBytes(), ...options };
+    const status = await aboutBackup(path, () => statusOfEtcdSnapshot(tools.fileSystem, path, limited));
+    if (status !== undefined) {
+      return status;
     }
-    return { ...facts, ...(await aboutBackup(path, () => statusOfEtcdSnapshot(tools.fileSystem, path))) };
+    const facts = await inspect(tools, path, options);
+    return { ...facts, hash: lowWord(hash64(facts.stateHash)) >>> 0, version: "" };
   });
 }
 

@@ -1,8 +1,9 @@
 /** Pairs, keys and events of the store as the items of long answers. A long value is spread over pieces, and found anew for each. */
 
-import { fieldBytes, int64Bytes, numberBytes } from "../../../base/field-writer.js";
-import { type Found, newFound, type PairList } from "../../../core/kv/model.js";
-import { EVENT, PAIR, writeFound } from "./pair-codec.js";
+import { fieldBytes, numberBytes } from "../../../base/field-writer.js";
+import { newFound, type PairList } from "../../../core/kv/model.js";
+import { PAIR, pairBytes } from "../../../core/kv/pair-fields.js";
+import { EVENT, writeFound } from "./pair-codec.js";
 import type { Form } from "./parts.js";
 import { piece, WHOLE_BYTES_MAX, type Writing } from "./piece.js";
 
@@ -59,11 +60,6 @@ export function eventsIn(field: number): Form {
 
 function pairFieldBytes(list: PairList, index: number): number {
   return list.find(index, found) ? fieldBytes(pairBytes(found)) : 0;
-}
-
-function pairBytes({ keyFrom, valueFrom, valueEnd, createRevision, modRevision, version, lease }: Found): number {
-  const numbers = numberBytes(createRevision) + numberBytes(modRevision) + numberBytes(version) + int64Bytes(lease);
-  return fieldBytes(valueFrom - keyFrom) + numbers + (valueEnd > valueFrom ? fieldBytes(valueEnd - valueFrom) : 0);
 }
 
 function writePair(field: number, list: PairList, index: number): Writing | undefined {

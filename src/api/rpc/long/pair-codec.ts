@@ -2,9 +2,8 @@
 
 import { FIELD_BYTES_MAX, type FieldWriter } from "../../../base/field-writer.js";
 import type { Found, Pair } from "../../../core/kv/model.js";
+import { PAIR, writePairFields } from "../../../core/kv/pair-fields.js";
 
-/** The fields of mvccpb.KeyValue. */
-export const PAIR = { key: 1, createRevision: 2, modRevision: 3, version: 4, value: 5, lease: 6 } as const;
 const { key: KEY, createRevision: CREATE_REVISION, modRevision: MOD_REVISION, version: VERSION, value: VALUE, lease: LEASE } = PAIR;
 /** The fields of mvccpb.Event, and the type of a deletion. */
 export const EVENT = { type: 1, pair: 2, previous: 3, deleteType: 1 } as const;
@@ -15,10 +14,8 @@ const PAIR_OVERHEAD = 16;
 
 /** A pair of the store as a message in `field`. */
 export function writeFound(writer: FieldWriter, field: number, found: Found): void {
-  const { bytes, keyFrom, valueFrom, valueEnd } = found;
-  const mark = writer.open(field, PAIR_OVERHEAD + valueEnd - keyFrom);
-  writer.slice(KEY, bytes, keyFrom, valueFrom).number(CREATE_REVISION, found.createRevision).number(MOD_REVISION, found.modRevision);
-  writer.number(VERSION, found.version).slice(VALUE, bytes, valueFrom, valueEnd).int64(LEASE, found.lease).close(mark);
+  const mark = writer.open(field, PAIR_OVERHEAD + found.valueEnd - found.keyFrom);
+  writePairFields(writer, found).close(mark);
 }
 
 /** The room that `writePair` needs at most. */

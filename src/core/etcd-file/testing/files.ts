@@ -3,7 +3,7 @@ import { concatBytes } from "../../../base/bytes.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { Entry } from "../bolt-format.js";
 import { BoltReader } from "../bolt-reader.js";
-import { measureBolt, writeBolt } from "../bolt-writer.js";
+import { itemOf, measureBolt, writeBolt } from "../bolt-writer.js";
 import { exportStore } from "../export.js";
 import { type Imported, importStore } from "../import.js";
 
@@ -28,7 +28,7 @@ const nothing = (): void => {};
 
 /** A database of these buckets, whose names and entries must be in order. */
 export function boltOf(buckets: Readonly<Record<string, readonly Entry[]>>): Uint8Array {
-  const list = Object.entries(buckets);
+  const list = Object.entries(buckets).map(([name, entries]) => [name, entries.map(itemOf)] as const);
   return joined(writeBolt(list, resultOf(measureBolt(list), nothing)), nothing);
 }
 

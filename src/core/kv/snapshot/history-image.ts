@@ -9,7 +9,9 @@ import type { HistoryImage, PortableLease } from "../kv-store.js";
 import { LEASE_TIMING, secondsPassed } from "../leases/beats.js";
 import type { Lease, LeaseImage } from "../leases/lease-table.js";
 import { FIRST_KEY, OPEN_END, type Pair, revision } from "../model.js";
+import { eachPair } from "../operations/reply-pairs.js";
 import type { Mvcc } from "../versions/mvcc.js";
+import { Rows } from "../versions/rows.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 
 /** Items, with undefined for each pause. */
@@ -26,20 +28,37 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
   let leaseOrder: Uint32Array | undefined;
   const leases: Lease[] = [];
   const idOf = (at: number): bigint => BigInt.asUintN(64, (leases[at] as Lease).id);
+  function* slices(): Generator<Rows, void> {
+    const rows = new Rows(mvcc);
+    if (oldRows === undefined) {
+      // etcd's hash covers the order within a revision. Rows differ between servers, so it is that of the keys: the sort is stable.
+      const sorting = sorted(rowsAt(mvcc, oldestRevision, compactedRevision), orderBy(versions, "mod"));
+      for (let step = sorting.next(); oldRows === undefined; step = sorting.next()) {
+        oldRows = step.value;
+        yield rows;
+      }
+    }
+    const count = oldRows.length + eventEnd - eventFrom;
+    for (let at = 0; at < count; at++) {
+      rows.add(at < oldRows.length ? (oldRows[at] as Row) : log.at(eventFrom + at - oldRows.length));
+      if (rows.length === SLICE_UNITS) {
+        yield rows;
+        rows.clear();
+      }
+    }
+    yield rows;
+  }
   return {
     pin,
     revision: revision(mvcc.visibleRevision),
     compactedRevision: revision(compactedRevision),
     users: listUsers(auth),
     isFenced,
+    slices,
     *versions(): Paced<Pair> {
-      // etcd's hash covers the order within a revision. Rows differ between servers, so it is that of the keys: the sort is stable.
-      oldRows ??= yield* sorted(rowsAt(mvcc, oldestRevision, compactedRevision), orderBy(versions, "mod"));
-      for (const row of oldRows) {
-        yield mvcc.lentPairOf(row);
-      }
-      for (let position = eventFrom; position < eventEnd; position++) {
-        yield mvcc.lentPairOf(log.at(position));
+      for (const list of slices()) {
+        yield* eachPair([], { list });
+        yield;
       }
     },
     *leases(): Paced<PortableLease> {
@@ -61,7 +80,7 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
 /** The version of each key that existed at revision `at`, if it was written by revision `writtenLast`. */
 function* rowsAt(mvcc: Mvcc, at: number, writtenLast: number): Paced<Row> {
   const cursor = new IndexCursor(mvcc.index, FIRST_KEY, OPEN_END);
-  for (let isDone = at === 0; !isDone; ) {
+  for (let isDone = writtenLast === 0; !isDone; ) {
     const newest: Row[] = [];
     cursor.resume();
     while (newest.length < SLICE_UNITS && newest.at(-1) !== NO_ROW) {
