@@ -110,7 +110,8 @@ function writeBase64(writer: MessageWriter, { tag }: Field, text: string): boole
   const values = writer.reserve(length);
   const from = values.at;
   values.varint(tag).varint(length);
-  const isWhole = Buffer.from(values.bytes.buffer, values.at, length).write(text, "base64") === length;
+  const { buffer, byteOffset } = values.bytes;
+  const isWhole = Buffer.from(buffer, byteOffset + values.at, length).write(text, "base64") === length;
   values.at = isWhole ? values.at + length : from;
   return isWhole;
 }

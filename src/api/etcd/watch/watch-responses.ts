@@ -19,8 +19,6 @@ import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.js";
 import { writeEvents } from "./event-codec.js";
 import { type CopyRoom, SharedEvents } from "./shared-events.js";
 
-/** A field of WatchResponse. */
-const WATCH_ID = 2;
 /** A copy is made in one go, so it may take only as many events to read as fit into a few milliseconds. */
 const COPY_READS_MAX = 32_768;
 
@@ -42,7 +40,6 @@ export type Addressee = {
 };
 
 const writer = new FieldWriter();
-const idScratch = new Uint8Array(FIELD_BYTES_MAX);
 
 export class WatchResponses {
   private readonly server: Pick<Server, "identity" | "clock">;
@@ -139,7 +136,7 @@ export class WatchResponses {
 
 /** The bytes that a watcher's id adds to a response. */
 export function idBytes(watchId: bigint): Uint8Array {
-  return writer.begin(idScratch).int64(WATCH_ID, watchId).written().slice();
+  return encode(WatchResponseSchema, { watchId });
 }
 
 function bytesMaxOf({ count, pairBytes, withPrevious }: Events): number {
