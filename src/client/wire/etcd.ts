@@ -1,5 +1,5 @@
 /** The messages and methods of etcd's v3 API that the client uses. proto/etcd explains each field, and a test compares the two. */
-import { type Decoded, type Init, message, method } from "./protobuf.js";
+import { type Decoded, type Init, message, method, type Reader, ZERO } from "./protobuf.js";
 
 /** The values of `RangeRequest.sortOrder`. */
 export const SORT_ORDER = { none: 0, ascend: 1, descend: 2 } as const;
@@ -23,15 +23,42 @@ export type ResponseHeader = Decoded<typeof ResponseHeader>;
 export const header = [1, ResponseHeader] as const;
 export const Empty = message({});
 
-export const KeyValue = message({
-  key: [1, "bytes"],
-  createRevision: [2, "number"],
-  modRevision: [3, "number"],
-  version: [4, "number"],
-  value: [5, "bytes"],
-  lease: [6, "int64"],
-});
+export const KeyValue = message(
+  {
+    key: [1, "bytes"],
+    createRevision: [2, "number"],
+    modRevision: [3, "number"],
+    version: [4, "number"],
+    value: [5, "bytes"],
+    lease: [6, "int64"],
+  },
+  readKeyValue,
+);
 export type KeyValue = Decoded<typeof KeyValue>;
+
+/** Long answers consist of pairs. A tag is eight times the field's number, and two more for bytes. */
+function readKeyValue(reader: Reader, end: number) {
+  const pair = { key: ZERO.bytes, createRevision: 0, modRevision: 0, version: 0, value: ZERO.bytes, lease: ZERO.int64 };
+  while (reader.isBefore(end)) {
+    const tag = reader.number();
+    if (tag === 1 * 8 + 2) {
+      pair.key = reader.delimited();
+    } else if (tag === 2 * 8) {
+      pair.createRevision = reader.number();
+    } else if (tag === 3 * 8) {
+      pair.modRevision = reader.number();
+    } else if (tag === 4 * 8) {
+      pair.version = reader.number();
+    } else if (tag === 5 * 8 + 2) {
+      pair.value = reader.delimited();
+    } else if (tag === 6 * 8) {
+      pair.lease = reader.value("int64") as bigint;
+    } else {
+      reader.skip(tag);
+    }
+  }
+  return pair;
+}
 
 export const RangeRequest = message({
   key: [1, "bytes"],

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescField, type DescMessage, fromBinary, ScalarType, toBinary } from "@bufbuild/protobuf";
-import { file_etcd_rpc } from "../../api/gen/etcd/rpc_pb.js";
+import { file_etcd_rpc, RangeResponseSchema } from "../../api/gen/etcd/rpc_pb.js";
 import { KeyValueStore } from "../../api/gen/keyvaluestore_pb.js";
 import { fc } from "../../base/testing/fast-check.js";
 import { pathOf } from "../../grpc/terms/path.js";
-import { Auth, Cluster, KV, Lease, Maintenance, RangeResponse, TxnResponse, Watch } from "./etcd.js";
-import { decode, encode, type Message } from "./protobuf.js";
+import { Auth, Cluster, KeyValue, KV, Lease, Maintenance, RangeResponse, TxnResponse, Watch } from "./etcd.js";
+import { decode, encode, type Message, message } from "./protobuf.js";
 import { Sessions } from "./sessions.js";
 
 /** The same value for our codec and for protobuf-es. */
@@ -92,4 +92,38 @@ test("a message that is cut short is refused, and no damage makes the reader han
       assert.match(String(error), /^RangeError: a (field|number) /);
     }
   }
+});
+
+/** Answers with pairs, joined so that other fields lie between these, and then damaged at up to two places. */
+const damagedRanges = fc
+  .tuple(
+    fc.array(messages(RangeResponse, RangeResponseSchema), { maxLength: 3 }),
+    fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 }),
+  )
+  .map(([answers, damages]) => {
+    const bytes = Buffer.concat(answers.map(({ ours }) => encode(RangeResponse, ours)));
+    for (const [at, byte] of damages) {
+      bytes[at % bytes.length] = byte;
+    }
+    return bytes;
+  });
+
+test("pairs are read by hand, and lazily, as by their table; damage is found before a lazy list is iterated", () => {
+  const ByTable = message({ ...RangeResponse.fields, kvs: [2, message(KeyValue.fields), "repeated"] });
+  const Lazy = message({ ...RangeResponse.fields, kvs: [2, KeyValue, "lazy"] });
+  const property = fc.property(damagedRanges, (bytes) => {
+    let expected: RangeResponse;
+    try {
+      expected = decode(ByTable, bytes);
+    } catch {
+      assert.throws(() => decode(RangeResponse, bytes), RangeError);
+      assert.throws(() => decode(Lazy, bytes), RangeError);
+      return;
+    }
+    assert.deepEqual(decode(RangeResponse, bytes), expected);
+    const lazy = decode(Lazy, bytes);
+    assert.deepEqual({ ...lazy, kvs: [...lazy.kvs] }, expected);
+    assert.deepEqual(decode(RangeResponse, Buffer.from(encode(Lazy, { kvs: lazy.kvs }))).kvs, expected.kvs);
+  });
+  fc.assert(property, { numRuns: 1000 });
 });
