@@ -20,8 +20,8 @@ const PAIR_BYTES = 32;
 /** Only stale reads need more than `read`. */
 type Reader = Pick<Caller, "read"> & Partial<Pick<Caller, "at" | "endpoints">>;
 
-/** Some pairs of a range, and the revision at which they were read. */
-export type Page = { readonly pairs: readonly KeyValue[]; readonly revision: number };
+/** Some pairs of a range, the revision at which they were read, and whether the range has more. */
+export type Page = { readonly pairs: readonly KeyValue[]; readonly revision: number; readonly more: boolean };
 
 /** One Range call with the user's options. */
 export function readRange(caller: Reader, request: RangeRequest, options: ReadOptions & CallOptions): Promise<RangeResponse> {
@@ -60,7 +60,7 @@ export async function* readPages(
     const { kvs, more, header } = await readPage(caller, request, Math.min(left, pageKeys), options);
     const revision = request.revision ?? options.at ?? header.revision;
     const pairs = kvs.filter(isWanted);
-    yield { pairs, revision };
+    yield { pairs, revision, more };
     const last = kvs.at(-1)?.key;
     if (!more || last === undefined) {
       return;

@@ -13,7 +13,7 @@ import { Scope } from "../scope.js";
 import { LiveMap } from "../watch/live-map.js";
 import { Mirror } from "../watch/mirror.js";
 import { createdAt } from "../wire/compares.js";
-import { type KeyValue, KV } from "../wire/etcd.js";
+import { KV } from "../wire/etcd.js";
 import { plannerOf, runPlan, type ScopeOf, unchanged } from "./plan.js";
 import { type Page, pagesOf, readHistory, readPages, readRange } from "./reads.js";
 import { transact } from "./transact.js";
@@ -91,9 +91,13 @@ export class View<V> implements Api.Store<V> {
   }
 
   async getAll(range = ALL, options: Api.ListOptions = {}): Promise<Map<string, V>> {
-    const read = () => this.#values(range, { ...checked(LIST, options), ...boundsOf(options) });
-    const itemOf = (pair: KeyValue) => [this.#scope.nameOf(pair.key), this.#scope.decode(pair)] as const;
-    return new Map(await pagesOf(read, itemOf).toArray());
+    const values = new Map<string, V>();
+    for await (const { pairs } of this.#values(range, { ...checked(LIST, options), ...boundsOf(options) })) {
+      for (const pair of pairs) {
+        values.set(this.#scope.nameOf(pair.key), this.#scope.decode(pair));
+      }
+    }
+    return values;
   }
 
   async count(range = ALL, options: Api.ReadOptions = {}): Promise<number> {
@@ -110,15 +114,12 @@ export class View<V> implements Api.Store<V> {
     const { watches, closing } = scope.core;
     const startRevision = (checkWhole("after", after, 0) ?? -1) + 1;
     const follow = watches.prepare({ ...scope.keyOrSpan(what), startRevision, prevKv: previous === true }, boundsOf({ signal }));
-    async function* changes(stop: AbortSignal): AsyncGenerator<Api.Change<V>> {
-      const isShown = scope.eventFilter();
-      for await (const { events } of follow({ signal: stop, isResumed: after !== undefined })) {
-        for (const change of scope.changesOf(events.filter(isShown))) {
-          yield change;
-        }
-      }
-    }
-    return stoppable(changes, { signal, closing });
+    const isShown = scope.eventFilter();
+    return stoppable(
+      (stop) => follow({ signal: stop, isResumed: after !== undefined }),
+      ({ events }) => scope.changesOf(events.filter(isShown)),
+      { signal, closing },
+    );
   }
 
   async live(range = ALL, options: Api.RequestOptions = {}): Promise<Api.Live<V>> {
@@ -186,7 +187,7 @@ export class View<V> implements Api.Store<V> {
   }
 
   #loop<T>(generate: (stop: AbortSignal) => AsyncIterable<T>, options: Api.RequestOptions): AsyncIterable<T> {
-    return stoppable(generate, { signal: boundsOf(options).signal, closing: this.#scope.core.closing });
+    return stoppable(generate, (item) => [item], { signal: boundsOf(options).signal, closing: this.#scope.core.closing });
   }
 
   readonly #scopeOf: ScopeOf = (view) => {

@@ -7,7 +7,12 @@ export class LiveMap<V> extends Map<string, V> implements Live<V> {
   readonly #mirror: Mirror<V>;
 
   constructor(mirror: Mirror<V>) {
-    super([...mirror.entries.values()].flatMap((entry) => (entry === undefined ? [] : [[entry.key, entry.value] as const])));
+    super();
+    for (const entry of mirror.entries.values()) {
+      if (entry !== undefined) {
+        this.set(entry.key, entry.value);
+      }
+    }
     this.#mirror = mirror;
     mirror.listeners.add((changes) => {
       for (const change of changes) {

@@ -17,8 +17,11 @@ import { idOf, type Span } from "../wire/keys.js";
 /** Called after each step of the mirror. A step that only met refused values has no changes. */
 type Listener<V> = (changes: ReadonlyArray<Change<V>>) => void;
 /** `isOld`: the read took longer than `silenceMs`, so it may have spanned an outage that no watch stream saw. */
-type Snapshot = { readonly pairs: ReadonlyMap<string, KeyValue>; readonly revision: number; readonly isOld: boolean };
+type Snapshot = { readonly pairs: readonly KeyValue[]; readonly revision: number; readonly isOld: boolean };
 type Wait = Bounds & Pick<CallOptions, "isBackground">;
+
+/** Loaded by the first mirror, since most programs have none. */
+let zlib: typeof import("node:zlib") | undefined;
 
 export class Mirror<V> {
   /** By `idOf` the key. Each has its last value that the codec took, or undefined if there was none. */
@@ -42,7 +45,7 @@ export class Mirror<V> {
     this.scope = scope;
     this.span = span;
     this.revision = revision;
-    for (const pair of pairs.values()) {
+    for (const pair of pairs) {
       this.put(pair);
     }
     this.stop = linkedTo(scope.core.closing);
@@ -211,8 +214,9 @@ export class Mirror<V> {
     if (isOvertaken) {
       return this.advance(this.revision, []);
     }
-    const written = [...pairs].flatMap(([id, pair]) => (this.stamps.get(id) === stampOf(pair) ? [] : pair));
-    const gone = [...this.entries.keys()].filter((id) => !pairs.has(id));
+    const written = pairs.filter((pair) => this.stamps.get(idOf(pair.key)) !== stampOf(pair));
+    const ids = new Set(pairs.map(({ key }) => idOf(key)));
+    const gone = [...this.entries.keys()].filter((id) => !ids.has(id));
     const puts = written.sort((a, b) => a.modRevision - b.modRevision).flatMap((pair) => this.put(pair));
     this.advance(revision, [...puts, ...gone.flatMap((id) => this.delete(id, revision))]);
   }
@@ -257,16 +261,17 @@ export class Mirror<V> {
 }
 
 function stampOf({ modRevision, value }: KeyValue): string {
-  return `${modRevision} ${process.getBuiltinModule("node:zlib").crc32(value)}`;
+  zlib ??= process.getBuiltinModule("node:zlib");
+  return `${modRevision} ${zlib.crc32(value)}`;
 }
 
 async function readSnapshot<V>({ core }: Scope<V>, span: Required<Span>, options: CallOptions): Promise<Snapshot> {
   const freshUntil = expiryIn(core.caller.settings.silenceMs);
-  const snapshot = { pairs: new Map<string, KeyValue>(), revision: 0 };
+  const snapshot = { pairs: [] as KeyValue[], revision: 0 };
   for await (const { pairs, revision } of readPages(core.caller, span, options)) {
     snapshot.revision = revision;
     for (const pair of pairs) {
-      snapshot.pairs.set(idOf(pair.key), pair);
+      snapshot.pairs.push(pair);
     }
   }
   return { ...snapshot, isOld: isPast(freshUntil) };
