@@ -10,7 +10,6 @@ import { confirm } from "../client/hold/lock.js";
 import { OLDEST, queueOf } from "../client/hold/queue.js";
 import { Scope } from "../client/scope.js";
 import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.js";
-import { KV } from "../client/wire/etcd.js";
 import type { Span } from "../client/wire/keys.js";
 import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.js";
 import { isSet, numberFlag } from "../terminal/flags.js";
@@ -20,6 +19,7 @@ import { interruption } from "../terminal/signals.js";
 import { explainRequest } from "./common/connect/failures.js";
 import { isClusterRefusal } from "./common/connect/refusals.js";
 import { type Job, storeCommand } from "./common/job.js";
+import { LazyKV } from "./common/wire.js";
 import { FORMATS, rangeResult } from "./keys/results.js";
 
 /** The defaults of etcdctl. */
@@ -96,7 +96,7 @@ export const elect = storeCommand({
 /** Prints our key, then waits until it is lost or the user interrupts. */
 async function hold({ caller, flags, show }: Job, held: Lock, interrupted: AbortSignal): Promise<number> {
   const bounds = { endsAt: NEVER, signal: linkedTo(held.signal, interrupted).signal };
-  await keepAlive(insist(() => caller.read(KV.range, { key: held.keyBytes }, bounds), bounds)).then(
+  await keepAlive(insist(() => caller.read(LazyKV.range, { key: held.keyBytes }, bounds), bounds)).then(
     (answer) => show(rangeResult(answer, flags)),
     (error: unknown) => (bounds.signal.aborted ? undefined : Promise.reject(error)),
   );
@@ -107,12 +107,13 @@ async function hold({ caller, flags, show }: Job, held: Lock, interrupted: Abort
 /** Reads the leader after each change of the queue. Unlike the library's `leaders`, it ends when the store refuses it. */
 async function listen({ caller, client: { core }, flags, show }: Job, name: string, signal: AbortSignal): Promise<never> {
   const queue = queueOf(new Scope(core, EMPTY_BYTES, bytes), name);
-  const read = () => caller.read(KV.range, { ...queue, ...OLDEST }, { signal });
+  const read = () => caller.read(LazyKV.range, { ...queue, ...OLDEST }, { signal });
   let shownRevision = 0;
   for (let answer = await read(); ; answer = await insist(read, { endsAt: NEVER, signal })) {
     const { header, kvs } = answer;
-    if (kvs[0] !== undefined && kvs[0].modRevision !== shownRevision) {
-      shownRevision = kvs[0].modRevision;
+    const [leader] = kvs;
+    if (leader !== undefined && leader.modRevision !== shownRevision) {
+      shownRevision = leader.modRevision;
       await show(rangeResult({ header, kvs, more: false, count: 0 }, flags));
     }
     await untilChanged(core, { ...queue, startRevision: header.revision + 1 }, signal);

@@ -44,13 +44,14 @@ export function splitWords(line: string, { unquote, bareWord, hasComments }: Dia
 
 /** The offset after the quote that closes the one at `from`. A regular expression would overflow the stack on a long string. */
 export function quoteEnd(text: string, from: number): number | undefined {
-  const quote = text[from];
-  for (let at = from + 1; at < text.length; at++) {
-    if (text[at] === quote) {
-      return at + 1;
+  const quote = text.charAt(from);
+  for (let at = text.indexOf(quote, from + 1); at >= 0; at = text.indexOf(quote, at + 1)) {
+    let backslashes = 0;
+    while (quote === '"' && text[at - 1 - backslashes] === "\\") {
+      backslashes++;
     }
-    if (text[at] === "\\" && quote === '"') {
-      at++;
+    if (backslashes % 2 === 0) {
+      return at + 1;
     }
   }
   return undefined;

@@ -13,14 +13,22 @@ export const DRY_RUN_FLAG = { "--dry-run": "show the changes without making them
 
 /** `+ key = new`, `~ key = old → new` or `- key = old`, in colour on a terminal. */
 export function changeLine({ key, before, after }: Change): Painted {
-  const [sign, colour] =
-    after === undefined ? (["-", "red"] as const) : before === undefined ? (["+", "green"] as const) : (["~", "yellow"] as const);
-  const values = [before, after].filter((value) => value !== undefined).map(printable);
-  const head = painter(process.stdout, process.env)(`${sign} ${printable(key)}`, colour);
-  return { painted: `${head}${values.length > 0 ? " = " : ""}${values.join(" → ")}` };
+  const paint = painter(process.stdout, process.env);
+  if (after === undefined) {
+    return { painted: paint(`- ${printable(key)}`, "red") + (before === undefined ? "" : ` = ${printable(before)}`) };
+  }
+  if (before === undefined) {
+    return { painted: `${paint(`+ ${printable(key)}`, "green")} = ${printable(after)}` };
+  }
+  return { painted: `${paint(`~ ${printable(key)}`, "yellow")} = ${printable(before)} → ${printable(after)}` };
 }
 
-/** Prints the result of a --dry-run. */
-export async function showDryRun(changes: Iterable<Change> | AsyncIterable<Change>): Promise<void> {
-  note(`Dry run: ${counted(await printEach(changes, changeLine), "key")} would change.`);
+/** Prints the result of a --dry-run, which may come in pages. */
+export async function showDryRun(changes: readonly Change[] | AsyncIterable<readonly Change[]>): Promise<void> {
+  let count = 0;
+  for await (const page of Symbol.asyncIterator in changes ? changes : [changes]) {
+    await printEach(page, changeLine);
+    count += page.length;
+  }
+  note(`Dry run: ${counted(count, "key")} would change.`);
 }

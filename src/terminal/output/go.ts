@@ -19,23 +19,64 @@ const WIRE_NAMES: Readonly<Record<string, string>> = {
   responseDeleteRange: "ResponseDeleteRange",
 };
 
+/** A list of any length for `goJson` and `goMessage`. `jsonOf` gives the JSON of an item, when that is printed. */
+export class JsonList<T> {
+  readonly items: Iterable<T>;
+  readonly jsonOf: (item: T) => string;
+
+  constructor(items: Iterable<T>, jsonOf: (item: T) => string) {
+    this.items = items;
+    this.jsonOf = jsonOf;
+  }
+}
+
 /** JSON with bigints as bare numbers and bytes in base64. */
 export function goJson(value: unknown): string {
+  return isMessage(value) ? Array.from(goJsonParts(value)).join("") : scalarJson(value);
+}
+
+/** The text of `goJson` in parts, none of which has more than one item of a list. */
+export function* goJsonParts(value: unknown): Generator<string, void> {
+  let comma = "";
+  if (value instanceof JsonList) {
+    yield "[";
+    for (const item of value.items) {
+      yield comma + value.jsonOf(item);
+      comma = ",";
+    }
+    yield "]";
+  } else if (Array.isArray(value)) {
+    yield "[";
+    for (const item of value) {
+      yield comma;
+      yield* goJsonParts(item);
+      comma = ",";
+    }
+    yield "]";
+  } else if (isMessage(value)) {
+    yield "{";
+    for (const [name, item] of Object.entries(value).filter(([, one]) => one !== undefined)) {
+      yield `${comma}"${name}":`;
+      yield* goJsonParts(item);
+      comma = ",";
+    }
+    yield "}";
+  } else {
+    yield scalarJson(value);
+  }
+}
+
+function scalarJson(value: unknown): string {
   if (value instanceof Uint8Array) {
     return `"${viewOf(value).toString("base64")}"`;
-  }
-  if (Array.isArray(value)) {
-    return `[${value.map(goJson)}]`;
-  }
-  if (isMessage(value)) {
-    return `{${Object.entries(value).flatMap(([name, item]) => (item === undefined ? [] : `"${name}":${goJson(item)}`))}}`;
   }
   return typeof value === "bigint" ? String(value) : JSON.stringify(value);
 }
 
 /** A decoded message as Go has it: with etcd's field names, and without empty fields. `names` applies to the top level only. */
 export function goMessage(message: object, names = WIRE_NAMES): object {
-  const convert = (value: unknown): unknown => (Array.isArray(value) ? value.map(convert) : isMessage(value) ? goMessage(value) : value);
+  const convert = (value: unknown): unknown =>
+    Array.isArray(value) ? value.map(convert) : isMessage(value) && !(value instanceof JsonList) ? goMessage(value) : value;
   const entries = Object.entries(message).map(([name, value]) => [names[name] ?? name, convert(value)] as const);
   return Object.fromEntries(entries.filter(([, value]) => !isEmpty(value)));
 }
@@ -72,5 +113,8 @@ function isMessage(value: unknown): value is object {
 }
 
 function isEmpty(value: unknown): boolean {
+  if (value instanceof JsonList) {
+    return value.items[Symbol.iterator]().next().done === true;
+  }
   return value instanceof Uint8Array ? value.length === 0 : isMessage(value) ? Object.keys(value).length === 0 : !value;
 }

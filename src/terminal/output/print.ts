@@ -1,14 +1,16 @@
 /** Writes results to stdout and remarks to stderr. A pipe gets the exact bytes of keys and values; a terminal gets harmless text. */
-import { goJson } from "./go.js";
+import { chain } from "../../base/iterables.js";
+import { goJsonParts } from "./go.js";
+import { Piece } from "./piece.js";
 import { writeStdout } from "./stdout.js";
 import { MARKS } from "./table.js";
 import { bytesOf, harmless, textOf } from "./text.js";
 
-const LINE_END = Buffer.from("\n");
-
-/** `printEach` writes once it has this much. */
+/** Output is written once there is this much. */
 const PIECE_BYTES = 64 * 1024;
 
+/** Remembered, since `process.stdout` is a getter that takes as long as printing a line. */
+let isTerminal: boolean | undefined;
 let lastNote: Promise<unknown> = Promise.resolve();
 
 /** A line of output, without its end. */
@@ -18,10 +20,10 @@ export type Painted = { readonly painted: string };
 
 /** A result in each format of --write-out that its command offers. */
 export type Result = {
-  readonly simple: () => readonly Line[];
+  readonly simple: () => Iterable<Line>;
   /** A value for `goJson`. */
   readonly json?: () => unknown;
-  readonly fields?: () => readonly Line[];
+  readonly fields?: () => Iterable<Line>;
   readonly table?: () => readonly Line[] | Promise<readonly Line[]>;
   readonly protobuf?: () => Uint8Array;
 };
@@ -32,32 +34,60 @@ export async function show(result: Result, format: string | undefined): Promise<
     return writeStdout(bytesFor(process.stdout, result.protobuf()));
   }
   if (format === "json" && result.json !== undefined) {
-    return print([goJson(result.json())]);
+    return printJson(result.json());
   }
   return print((format === "fields" || format === "table" ? await result[format]?.() : undefined) ?? result.simple());
 }
 
 /** Resolves when the reader has taken the lines, so a slow reader slows the command down. */
-export function print(lines: readonly Line[]): Promise<void> {
-  return writeStdout(Buffer.concat(lines.flatMap((line) => [bytesFor(process.stdout, line), LINE_END])));
+export function print(lines: Iterable<Line>): Promise<void> {
+  return printWith(lines, addLine);
 }
 
-/** Prints a line for each item, without holding them all. Gives their number. */
-export async function printEach<T>(items: Iterable<T> | AsyncIterable<T>, lineOf: (item: T) => Line): Promise<number> {
-  const pieces: Uint8Array[] = [];
-  let [count, bytes] = [0, 0];
-  for await (const item of items) {
-    const line = bytesFor(process.stdout, lineOf(item));
-    pieces.push(line, LINE_END);
-    count++;
-    bytes += line.length;
-    if (bytes >= PIECE_BYTES) {
-      await writeStdout(Buffer.concat(pieces.splice(0)));
-      bytes = 0;
-    }
+/** Prints `goJson` of a value as one line, without holding all of it. */
+export function printJson(value: unknown): Promise<void> {
+  return printWith(chain([goJsonParts(value), ["\n"]]), addPart);
+}
+
+/** Prints a line for each item, and makes it only then. */
+export function printEach<T>(items: Iterable<T>, lineOf: (item: T) => Line): Promise<void> {
+  return printWith(items, (piece, item) => addLine(piece, lineOf(item)));
+}
+
+/** Prints the bytes that `add` appends for each item. They reach a terminal as they are, so `add` must escape the data. */
+export async function printWith<T>(items: Iterable<T>, add: (piece: Piece, item: T) => void): Promise<void> {
+  const piece = new Piece();
+  const rest = items[Symbol.iterator]();
+  for (let hasMore = true; hasMore; ) {
+    hasMore = fill(piece, rest, add);
+    await writeStdout(piece.take());
   }
-  await writeStdout(Buffer.concat(pieces));
-  return count;
+}
+
+/** Adds items until the piece is full. False once there are no more. */
+function fill<T>(piece: Piece, items: Iterator<T>, add: (piece: Piece, item: T) => void): boolean {
+  while (piece.length < PIECE_BYTES) {
+    const next = items.next();
+    if (next.done === true) {
+      return false;
+    }
+    add(piece, next.value);
+  }
+  return true;
+}
+
+function addLine(piece: Piece, line: Line): void {
+  addPart(piece, line);
+  piece.endLine();
+}
+
+function addPart(piece: Piece, part: Line): void {
+  isTerminal ??= process.stdout.isTTY === true;
+  piece.add(isTerminal ? bytesFor(process.stdout, part) : isPainted(part) ? part.painted : part);
+}
+
+function isPainted(line: Line): line is Painted {
+  return typeof line === "object" && !(line instanceof Uint8Array);
 }
 
 /** `line` as `stream` may get it. */
@@ -65,7 +95,7 @@ export function bytesFor({ isTTY }: { readonly isTTY?: boolean }, line: Line): U
   if (typeof line === "string") {
     return bytesOf(isTTY === true ? harmless(line) : line);
   }
-  if ("painted" in line) {
+  if (isPainted(line)) {
     const parts = isTTY === true ? line.painted.split(MARKS).map((part, at) => (at % 2 === 0 ? harmless(part) : part)) : [line.painted];
     return Buffer.from(parts.join(""));
   }

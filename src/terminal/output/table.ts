@@ -36,7 +36,7 @@ export function renderTable(header: readonly string[], rows: Rows, right: readon
 /** As `renderTable`, for users' text, whose characters may take two columns or none. ASCII needs no library to be measured. */
 export async function renderTextTable(header: readonly string[], rows: Rows, right: readonly number[] = []): Promise<string> {
   const isAscii = [header, ...rows].every((row) => row.every((cell) => !/[^ -~]/.test(cell)));
-  return renderTable(header, rows, right, isAscii ? width : (await import("string-width")).default);
+  return renderTable(header, rows, right, isAscii ? (text) => text.length : (await import("string-width")).default);
 }
 
 /** Columns that `text` takes on a terminal if each character takes one, marks of colour not counted. */

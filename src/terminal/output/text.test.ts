@@ -3,7 +3,8 @@ import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { isUtf8 } from "node:buffer";
 import { test } from "node:test";
 import { fc } from "../../base/testing/fast-check.js";
-import { bytesOf, harmless, printable, quote, textOf, unquote } from "./text.js";
+import { Piece } from "./piece.js";
+import { bytesOf, harmless, hexOf, printable, printableBytes, quote, textOf, unquote } from "./text.js";
 
 const characters = fc.string({ unit: "binary" }).map((text) => Buffer.from(text));
 const mixtures = fc.array(fc.oneof(fc.uint8Array(), characters)).map((parts) => Buffer.concat(parts));
@@ -17,6 +18,30 @@ test("property: no byte is lost, and no control character is shown", () => {
       doesNotMatch(printable(text), /\p{C}/u);
     }),
   );
+});
+
+test("property: bytes are printed as their text is, and in hex as by Node", () => {
+  const ascii = fc.array(fc.constantFrom(0x1f, 0x20, 0x21, 0x7e, 0x7f), { maxLength: 4 }).map((codes) => Buffer.from(codes));
+  const property = fc.property(fc.oneof(mixtures, ascii), (bytes) => {
+    deepEqual(Buffer.from(printableBytes(bytes)), Buffer.from(printable(textOf(bytes))));
+    equal(hexOf(bytes), bytes.toString("hex").replace(/../g, "\\x$&"));
+  });
+  fc.assert(property, { numRuns: 1000 });
+});
+
+test("property: a piece has the bytes of its parts, however it grows, and also when it is used again", () => {
+  const repeated = fc.tuple(mixtures, fc.constantFrom(1, 10, 3000)).map(([bytes, times]) => Buffer.concat(Array(times).fill(bytes)));
+  const piece = new Piece();
+  const property = fc.property(fc.array(fc.tuple(repeated, fc.boolean()), { maxLength: 5 }), (parts) => {
+    for (const one of [piece, new Piece()]) {
+      for (const [bytes, isText] of parts) {
+        one.add(isText ? textOf(bytes) : bytes);
+        one.endLine();
+      }
+      equal(one.take().equals(Buffer.concat(parts.flatMap(([bytes]) => [bytes, Buffer.from("\n")]))), true);
+    }
+  });
+  fc.assert(property);
 });
 
 test("valid characters stay readable beside stray bytes", () => {

@@ -14,12 +14,21 @@ const CODE_MIN = [0, 0x80, 0x800, 0x10000];
 const ESCAPED = '\x07\b\f\n\r\t\v"\\';
 const LETTERS = 'abfnrtv"\\';
 
+/** No escaper changes text without these. They are found faster than classes of Unicode, and the pattern is compiled faster. */
+const NOT_PLAIN = /[^ -~]/;
+const HEX_DIGITS = Buffer.from("0123456789abcdef");
+const HEX_BYTES = 4;
+const SPACE = 0x20;
+const TILDE = 0x7e;
+const BACKSLASH = 0x5c;
+const LETTER_X = 0x78;
+
 /** The longest escape for one unit of UTF-16, as in `\u2028`. */
 const ESCAPE_UNITS_MAX = 6;
 
 /** The same memory with Buffer's methods. */
 export function viewOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** The text of `bytes`. */
@@ -71,7 +80,7 @@ function textOfUnits(units: Uint16Array, length: number): string {
 
 /** The inverse of `textOf`. */
 export function bytesOf(text: string): Uint8Array {
-  if (!STRAY.test(text)) {
+  if (text.isWellFormed()) {
     return Buffer.from(text);
   }
   // Each stray byte is first encoded as U+FFFD, and then takes the place of those three bytes.
@@ -98,12 +107,31 @@ export function strayAt(text: string): number {
 
 /** Every byte as `\x41`. */
 export function hexOf(bytes: Uint8Array): string {
-  return viewOf(bytes).toString("hex").replace(/../g, "\\x$&");
+  const result = Buffer.allocUnsafe(HEX_BYTES * bytes.length);
+  for (let at = 0, to = 0; at < bytes.length; at++) {
+    const byte = bytes[at] as number;
+    result[to++] = BACKSLASH;
+    result[to++] = LETTER_X;
+    result[to++] = HEX_DIGITS[byte >> 4] as number;
+    result[to++] = HEX_DIGITS[byte & 0xf] as number;
+  }
+  return result.toString("latin1");
 }
 
 /** A key or value on one line, with all that is invisible escaped. That includes a space at either end. */
 export function printable(text: string): string {
-  return escapeInvisible(text).replace(/^ | $/g, "\\x20");
+  const escaped = escapeInvisible(text);
+  return text.startsWith(" ") || text.endsWith(" ") ? escaped.replace(/^ | $/g, "\\x20") : escaped;
+}
+
+/** `printable` of the text of `bytes`. Where that changes nothing, as for most ASCII, they are not decoded. */
+export function printableBytes(bytes: Uint8Array): string | Uint8Array {
+  let isPlain = bytes[0] !== SPACE && bytes[bytes.length - 1] !== SPACE;
+  for (let at = 0; isPlain && at < bytes.length; at++) {
+    const byte = bytes[at] as number;
+    isPlain = byte >= SPACE && byte <= TILDE;
+  }
+  return isPlain ? bytes : printable(textOf(bytes));
 }
 
 /** Escapes only what could send commands to a terminal, or hide or reorder its text. Line ends and tabs stay. */
@@ -135,7 +163,7 @@ const escapeHarmful = escaper(/(?![\r\n\t])[\p{Cc}\p{Cs}\p{Bidi_C}\p{Zl}\p{Zp}]/
 function escaper(pattern: RegExp): (text: string) => string {
   let known: Array<string | undefined> | undefined;
   return (text) => {
-    if (!pattern.test(text)) {
+    if (!NOT_PLAIN.test(text) || !pattern.test(text)) {
       return text;
     }
     known ??= new Array(0x10000);

@@ -1,5 +1,16 @@
 /** The methods of etcd's API that only the command line calls, such as users and upkeep. The library must never import this file. */
-import { Empty, header, Member, RangeRequest, RangeResponse } from "../../client/wire/etcd.js";
+import {
+  DeleteRangeResponse,
+  Empty,
+  header,
+  KeyValue,
+  KV,
+  Member,
+  RangeRequest,
+  RangeResponse,
+  ResponseOp,
+  TxnResponse,
+} from "../../client/wire/etcd.js";
 import { type Decoded, type Message, message, method } from "../../client/wire/protobuf.js";
 
 /** The names of `Permission.permType`, in the order of their numbers. */
@@ -50,8 +61,30 @@ export const Roles = {
   revokePermission: auth("RoleRevokePermission", message({ name, key: [2, "bytes"], rangeEnd: [3, "bytes"] }), Done),
 };
 
+export const LazyRange = message({ ...RangeResponse.fields, kvs: [2, KeyValue, "lazy"] });
+export type LazyRange = Decoded<typeof LazyRange>;
+export const LazyDeletion = message({ ...DeleteRangeResponse.fields, prevKvs: [3, KeyValue, "lazy"] });
+export type LazyDeletion = Decoded<typeof LazyDeletion>;
+const LazyOp = message({
+  ...ResponseOp.fields,
+  responseRange: [1, LazyRange, "optional"],
+  responseDeleteRange: [3, LazyDeletion, "optional"],
+});
+export const LazyTxn = message({ ...TxnResponse.fields, responses: [3, LazyOp, "repeated"] });
+export type LazyTxn = Decoded<typeof LazyTxn>;
+
+/** The calls of `KV` for answers that may have all keys of the store. Each pair is decoded when it is printed. */
+export const LazyKV = {
+  range: method(KV.range.path, KV.range.request, LazyRange),
+  deleteRange: method(KV.deleteRange.path, KV.deleteRange.request, LazyDeletion),
+  txn: method(KV.txn.path, KV.txn.request, LazyTxn),
+};
+
+/** A transaction whose responses are of no interest, and are not decoded. */
+export const blindTxn = method(KV.txn.path, KV.txn.request, Done);
+
 /** A range in parts. Only the last has the header, `more` and `count`. */
-export const rangeStream = method("/etcdserverpb.KV/RangeStream", RangeRequest, message({ rangeResponse: [1, RangeResponse] }));
+export const rangeStream = method("/etcdserverpb.KV/RangeStream", RangeRequest, message({ rangeResponse: [1, LazyRange] }));
 
 /** One member's alarm. */
 export const Alarm = message({ memberID: [1, "uint64"], alarm: [2, "number"] });

@@ -3,17 +3,24 @@
 import { counted } from "../../base/quantities.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { readPages } from "../../client/store/reads.js";
-import { KV, type RangeResponse } from "../../client/wire/etcd.js";
+import { type KeyValue, KV } from "../../client/wire/etcd.js";
 import { FIRST_KEY, prefixSpan } from "../../client/wire/keys.js";
-import { isSet, numberFlag } from "../../terminal/flags.js";
-import { note, print } from "../../terminal/output/print.js";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
+import { note, print, printWith } from "../../terminal/output/print.js";
 import { renderTextTable } from "../../terminal/output/table.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { storeCommand } from "../common/job.js";
-import type { Values } from "./changes.js";
+import { KeyTree } from "./key-tree.js";
 import { partsOf, type Spans, withinRights } from "./readable.js";
 
-const PAGE_KEYS = 500;
+/** The two calls that skip a folder take about as long as reading this many keys. */
+const SKIP_KEYS = 2000;
+/** At first, a folder is skipped once this many of its keys were read. Each skip that has not paid multiplies the number. */
+const LARGE_KEYS_FIRST = 100;
+const LARGE_KEYS_STEP = 8;
+/** Keys without values are short, and the objects of a longer page would outlive a collection. */
+const LEVEL_PAGE_BYTES = 256 * 1024;
+const SLASH = 0x2f;
 const PREFIX = { "[prefix]": "the beginning of the keys, such as app/ (default: all keys)" };
 /** The flag of commands that can read the past. */
 export const REV_FLAG = { "--rev <revision>": "read the store as it was at this revision" };
@@ -27,7 +34,7 @@ export const ls = storeCommand({
   formats: ["simple", "json"],
   async run({ args: [prefix = ""], flags, caller, show }) {
     const level = await readLevel(caller, prefix, { at: numberFlag(flags, "rev", 1), onNarrowed: noteNarrowed });
-    const lines = await levelLines(level, prefix);
+    const lines = textFlag(flags, "writeOut") === "json" ? [] : await levelLines(level, prefix);
     await show({
       simple: () => lines,
       json: () => Array.from(level, ([path, count]) => (isFolder(path, prefix) ? { prefix: path, count } : { key: path })),
@@ -51,10 +58,10 @@ export const tree = storeCommand({
   args: PREFIX,
   flags: { ...REV_FLAG, "--keys-only": "leave out the values" },
   async run({ args: [prefix = ""], flags, caller }) {
-    const keysOnly = isSet(flags, "keysOnly");
-    const read = (spans: Spans): Promise<Values> => readValuesIn(caller, spans, keysOnly, numberFlag(flags, "rev", 1));
-    const values = await withinRights(caller, prefixSpan(bytesOf(prefix)), read, noteNarrowed);
-    await print([...treeLines(treeOf(values, folderOf(prefix)), !keysOnly), counted(values.size, "key")]);
+    const read = (spans: Spans): Promise<KeyTree> => readTree(caller, prefix, spans, flags);
+    const keys = await withinRights(caller, prefixSpan(bytesOf(prefix)), read, noteNarrowed);
+    await printWith(...keys.lines());
+    await print([counted(keys.keyCount, "key")]);
   },
 });
 
@@ -70,48 +77,77 @@ export function readLevel(caller: Caller, prefix: string, options: LevelOptions)
 
 async function readLevelIn(caller: Caller, prefix: string, spans: Spans, options: LevelOptions): Promise<Map<string, number>> {
   const { enough = Number.POSITIVE_INFINITY, signal } = options;
+  const prefixBytes = bytesOf(prefix).length;
   const level = new Map<string, number>();
-  const add = (path: string, count: number): void => void level.set(path, (level.get(path) ?? 0) + count);
-  let revision = options.at;
-  for (const span of spans) {
-    for (let rest: Spans[number] | undefined = span; rest !== undefined && level.size < enough; ) {
-      const { header, kvs, more }: RangeResponse = await caller.read(
-        KV.range,
-        { ...rest, revision, keysOnly: true, limit: PAGE_KEYS },
-        { signal },
-      );
-      revision ??= header.revision;
-      const paths = kvs.map(({ key }) => textOf(key)).map((key) => key.slice(0, key.indexOf("/", prefix.length) + 1) || key);
-      for (const path of paths) {
-        add(path, 1);
-      }
-      const [last, lastKey] = [paths.at(-1), kvs.at(-1)?.key];
-      if (!more || last === undefined || lastKey === undefined) {
+  let { at } = options;
+  let largeKeys = LARGE_KEYS_FIRST;
+  const open = spans.toReversed();
+  for (let span = open.pop(); span !== undefined && level.size < enough; span = open.pop()) {
+    for await (const { pairs, revision, more } of readPages(
+      caller,
+      { ...span, keysOnly: true },
+      { at, signal, pageBytes: LEVEL_PAGE_BYTES },
+    )) {
+      at = revision;
+      const path = countInto(level, pairs, prefixBytes);
+      const lastKey = pairs.at(-1)?.key;
+      const seen = level.get(path) ?? 0;
+      if (more && lastKey !== undefined && seen >= largeKeys) {
+        const { rangeEnd } = prefixSpan(bytesOf(path));
+        const [skipped] = partsOf(span, [{ key: Buffer.concat([lastKey, FIRST_KEY]), rangeEnd }]);
+        const count =
+          skipped === undefined ? 0 : (await caller.read(KV.range, { ...skipped, revision, countOnly: true }, { signal })).count;
+        level.set(path, seen + count);
+        largeKeys *= count < SKIP_KEYS ? LARGE_KEYS_STEP : 1;
+        open.push(...partsOf(span, [{ key: rangeEnd, rangeEnd: FIRST_KEY }]));
         break;
       }
-      const next = Buffer.concat([lastKey, FIRST_KEY]);
-      const end = isFolder(last, prefix) ? prefixSpan(bytesOf(last)).rangeEnd : next;
-      for (const skipped of partsOf(span, [{ key: next, rangeEnd: end }])) {
-        add(last, (await caller.read(KV.range, { ...skipped, revision, countOnly: true }, { signal })).count);
+      if (level.size >= enough) {
+        return level;
       }
-      [rest] = partsOf(span, [{ key: end, rangeEnd: FIRST_KEY }]);
     }
   }
   return level;
 }
 
-async function readValuesIn(caller: Caller, spans: Spans, keysOnly: boolean, at: number | undefined): Promise<Values> {
-  const values = new Map<string, string>();
-  let revision = at;
+/** Counts each key under its own path or that of its folder, and gives the last path. */
+function countInto(level: Map<string, number>, pairs: readonly KeyValue[], prefixBytes: number): string {
+  let path = "";
+  for (let at = 0; at < pairs.length; ) {
+    const from = at++;
+    const { key } = pairs[from] as KeyValue;
+    const folderBytes = key.indexOf(SLASH, prefixBytes) + 1;
+    const name = folderBytes === 0 ? key : key.subarray(0, folderBytes);
+    while (folderBytes > 0 && at < pairs.length && startsWith((pairs[at] as KeyValue).key, name)) {
+      at++;
+    }
+    path = textOf(name);
+    level.set(path, (level.get(path) ?? 0) + at - from);
+  }
+  return path;
+}
+
+function startsWith(key: Uint8Array, start: Uint8Array): boolean {
+  let at = 0;
+  while (at < start.length && key[at] === start[at]) {
+    at++;
+  }
+  return at === start.length;
+}
+
+async function readTree(caller: Caller, prefix: string, spans: Spans, flags: Flags): Promise<KeyTree> {
+  const keysOnly = isSet(flags, "keysOnly");
+  const keys = new KeyTree(bytesOf(folderOf(prefix)));
+  let at = numberFlag(flags, "rev", 1);
   for (const span of spans) {
-    for await (const page of readPages(caller, { ...span, keysOnly }, { at: revision })) {
-      revision = page.revision;
-      for (const { key, value } of page.pairs) {
-        values.set(textOf(key), textOf(value));
+    for await (const { pairs, revision } of readPages(caller, { ...span, keysOnly }, { at })) {
+      at = revision;
+      for (const { key, value } of pairs) {
+        keys.add(key, keysOnly ? undefined : value);
       }
     }
   }
-  return values;
+  return keys;
 }
 
 /** The remark on a listing that leaves keys out. */
@@ -130,32 +166,4 @@ function isFolder(path: string, prefix: string): boolean {
 /** The prefix up to its last slash. Names are shown without it. */
 function folderOf(prefix: string): string {
   return prefix.slice(0, prefix.lastIndexOf("/") + 1);
-}
-
-/** A key, a folder, or both if a key ends with a slash. */
-type Node = { readonly name: string; value?: string; readonly children: Map<string, Node> };
-
-function treeOf(values: Values, folder: string): Node {
-  const root: Node = { name: folder || ".", children: new Map() };
-  for (const [key, value] of values) {
-    let node = root;
-    for (const name of key.slice(folder.length).match(/[^/]*\/|[^/]+/g) ?? []) {
-      const child = node.children.get(name) ?? { name, children: new Map() };
-      node.children.set(name, child);
-      node = child;
-    }
-    node.value = value;
-  }
-  return root;
-}
-
-function* treeLines(root: Node, showsValues: boolean): Generator<string> {
-  const open = [{ node: root, branch: "", indent: "" }];
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
-    const { node, branch, indent } = next;
-    yield branch + printable(node.name) + (showsValues && node.value !== undefined ? ` = ${printable(node.value)}` : "");
-    for (const [fromEnd, child] of [...node.children.values()].reverse().entries()) {
-      open.push({ node: child, branch: indent + (fromEnd === 0 ? "└─ " : "├─ "), indent: indent + (fromEnd === 0 ? "   " : "│  ") });
-    }
-  }
 }

@@ -1,13 +1,12 @@
 /** Reads many keys, compares them with the values that they should have, and writes the difference. It must never write an unchanged key. */
 
-import type { Pages } from "../../client/api.js";
+import { compareBytes } from "../../base/compare-bytes.js";
 import type { Caller } from "../../client/calls/caller.js";
-import { pagesOf, readPages } from "../../client/store/reads.js";
+import { type Page, pagesOf, readPages } from "../../client/store/reads.js";
 import type { KeyValue, RequestOp } from "../../client/wire/etcd.js";
-import { idOf, type Span } from "../../client/wire/keys.js";
+import type { Span } from "../../client/wire/keys.js";
 import type { Change } from "../../terminal/output/change.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
-import { paired } from "../compare/differences.js";
 
 /** By default a server takes 128 requests and 1.5 MiB in one transaction. */
 const BATCH_KEYS_MAX = 128;
@@ -21,26 +20,82 @@ export type Values = ReadonlyMap<string, string>;
 /** A key at two revisions. Undefined means absent. */
 export type Versions = { readonly key: string; readonly before: KeyValue | undefined; readonly after: KeyValue | undefined };
 
-/** The pairs of a span at one revision, `at` or the newest, as `itemOf` gives them. Only one page is in memory at a time. */
-export function readEach<T>(caller: Caller, span: Required<Span>, itemOf: (pair: KeyValue) => T, at?: number): Pages<T> {
-  return pagesOf(() => readPages(caller, span, { at }), itemOf);
-}
-
 /** All pairs of a span at the newest revision. */
 export async function readPairs(caller: Caller, span: Required<Span>): Promise<Pairs> {
-  return new Map(await readEach(caller, span, (pair) => [textOf(pair.key), pair] as const).toArray());
+  const read = (): AsyncIterable<Page> => readPages(caller, span, {});
+  return new Map(await pagesOf(read, (pair) => [textOf(pair.key), pair] as const).toArray());
 }
 
-/** The keys whose values differ between two revisions, in order. Undefined is the newest. */
+/** What a deletion of the span would change, page by page. */
+export async function* readDeletions(caller: Caller, span: Required<Span>): AsyncGenerator<readonly Change[], void> {
+  for await (const { pairs } of readPages(caller, span, {})) {
+    yield pairs.map(({ key, value }) => ({ key: textOf(key), before: textOf(value) }));
+  }
+}
+
+/** The keys whose values differ between two revisions, in order and page by page. Undefined is the newest. */
 export async function* readDifferences(
   caller: Caller,
   span: Required<Span>,
   [from, to]: ReadonlyArray<number | undefined>,
-): AsyncGenerator<Versions, void> {
-  const read = (at: number | undefined) => readEach(caller, span, (pair) => ({ key: idOf(pair.key), pair }), at)[Symbol.asyncIterator]();
-  for await (const [id, one, other] of paired(read(from), read(to))) {
-    if (one === undefined || other === undefined || Buffer.compare(one.pair.value, other.pair.value) !== 0) {
-      yield { key: textOf(Buffer.from(id, "latin1")), before: one?.pair, after: other?.pair };
+): AsyncGenerator<readonly Versions[], void> {
+  const earlier = new PageCursor(readPages(caller, span, { at: from }));
+  const later = new PageCursor(readPages(caller, span, { at: to }));
+  while (earlier.needsPage || later.needsPage) {
+    await earlier.fill();
+    await later.fill();
+    yield takeDifferences(earlier, later);
+  }
+}
+
+/** Goes on until one side needs its next page, or both have ended. */
+function takeDifferences(earlier: PageCursor, later: PageCursor): readonly Versions[] {
+  const differences: Versions[] = [];
+  while (!earlier.needsPage && !later.needsPage) {
+    const [one, other] = [earlier.pair, later.pair];
+    const order = one === undefined ? 1 : other === undefined ? -1 : compareBytes(one.key, other.key);
+    const before = order <= 0 ? earlier.take() : undefined;
+    const after = order >= 0 ? later.take() : undefined;
+    const pair = before ?? after;
+    if (pair === undefined) {
+      break;
+    }
+    if (before === undefined || after === undefined || Buffer.compare(before.value, after.value) !== 0) {
+      differences.push({ key: textOf(pair.key), before, after });
+    }
+  }
+  return differences;
+}
+
+/** A position in a range that is read in pages. */
+class PageCursor {
+  private readonly pages: AsyncIterator<Page, void>;
+  private pairs: readonly KeyValue[] = [];
+  private at = 0;
+  private hasEnded = false;
+
+  constructor(pages: AsyncIterator<Page, void>) {
+    this.pages = pages;
+  }
+
+  get needsPage(): boolean {
+    return this.pair === undefined && !this.hasEnded;
+  }
+
+  get pair(): KeyValue | undefined {
+    return this.pairs[this.at];
+  }
+
+  take(): KeyValue | undefined {
+    return this.pairs[this.at++];
+  }
+
+  async fill(): Promise<void> {
+    if (this.needsPage) {
+      const { done, value } = await this.pages.next();
+      this.hasEnded = done === true;
+      this.pairs = done === true ? [] : value.pairs;
+      this.at = 0;
     }
   }
 }

@@ -3,11 +3,13 @@ import { formatBytes } from "../../base/quantities.js";
 import { badInput, type CliError } from "../../terminal/errors.js";
 import { decodeText, lineFinder } from "../../terminal/input/decode.js";
 import { quoteEnd } from "../../terminal/input/words.js";
-import { bytesOf, printable, strayAt, textOf } from "../../terminal/output/text.js";
+import { Piece } from "../../terminal/output/piece.js";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import type { Values } from "./changes.js";
-import { jsonString } from "./json-string.js";
+import { addJsonString } from "./json-string.js";
 
-type Entry = { readonly key: string; readonly value: string; readonly line: () => number };
+/** `lineOf(place)` is its line, which is looked for only if it is needed. */
+type Entry = { readonly key: string; readonly value: string; readonly place: number; readonly lineOf: (place: number) => number };
 
 const HINT = 'KEY: VALUE\non each line, or a JSON object; put quotes around a value that is itself a list or YAML: "[1, 2]"';
 /** The library reads about 1 MB in a second. Files in the form of `export` do not need it. Characters. */
@@ -20,16 +22,22 @@ const GAP = String.raw`\s*(?:(?:#[^\n]*|---(?=[ \t]*$))\s*)*`;
 const JSON_FORM = [/\s*\{\s*/y, /\s*,\s*/y, /\s*\}\s*/y] as const;
 const LINE_FORM = [new RegExp(GAP, "my"), new RegExp(String.raw`[ \t]*(?:,[ \t]*|\n${GAP})`, "my"), new RegExp(GAP, "my")] as const;
 const AFTER_KEY = bytesOf(": ");
+/** A string that means what it says. */
+const PLAIN_STRING = /"[ !#-[\]-\uffff]*"/y;
 const COLON = /\s*:\s*/y;
 
-/** The line of one key, without the comma of JSON. */
-export function documentBytes(key: Uint8Array, value: Uint8Array): Uint8Array {
-  return Buffer.concat([jsonString(key), AFTER_KEY, jsonString(value)]);
+/** Appends the line of one key, without its end, the comma of JSON and the key's prefix. */
+export function addDocumentLine(piece: Piece, key: Uint8Array, value: Uint8Array, prefixBytes = 0): void {
+  addJsonString(piece, key, prefixBytes);
+  piece.add(AFTER_KEY);
+  addJsonString(piece, value);
 }
 
-/** As `documentBytes`, for text. */
+/** As `addDocumentLine`, for text. */
 export function documentLine(key: string, value: string): string {
-  return textOf(documentBytes(bytesOf(key), bytesOf(value)));
+  const piece = new Piece();
+  addDocumentLine(piece, bytesOf(key), bytesOf(value));
+  return textOf(piece.take());
 }
 
 /** Puts `prefix` before each key. Undefined if the file is blank. Throws a `CliError` that names the wrong line. */
@@ -43,10 +51,11 @@ export async function readDocument(file: Uint8Array, prefix: string, warn: (sent
   const values = new Map<string, string>();
   for (const entry of entries) {
     const key = storedText(prefix + entry.key, entry);
-    if (values.has(key)) {
-      warn(`line ${entry.line()} repeats the key '${printable(key)}'; the last value counts`);
-    }
+    const { size } = values;
     values.set(key, storedText(entry.value, entry));
+    if (values.size === size) {
+      warn(`line ${entry.lineOf(entry.place)} repeats the key '${printable(key)}'; the last value counts`);
+    }
   }
   return values;
 }
@@ -67,6 +76,9 @@ function exportedEntries(text: string): readonly Entry[] | number {
   };
   const string = (): string | undefined => {
     const from = at;
+    if (skip(PLAIN_STRING)) {
+      return text.slice(from + 1, at - 1);
+    }
     at = (text[at] === '"' && quoteEnd(text, at)) || at;
     try {
       return JSON.parse(text.slice(from, at));
@@ -88,7 +100,7 @@ function exportedEntries(text: string): readonly Entry[] | number {
       const problem = `the keys up to here fill the ${formatBytes(heapBytes)} of memory that Node gives this command`;
       throw wrongLine(lineAt(from), problem, "several smaller files, or more memory with NODE_OPTIONS=--max-old-space-size=MEGABYTES");
     }
-    entries.push({ key, value, line: () => lineAt(from) });
+    entries.push({ key, value, place: from, lineOf: lineAt });
   }
   return skip(closing) && at === text.length ? entries : lineAt(at);
 }
@@ -107,7 +119,7 @@ async function yamlEntries(text: string, firstOtherLine: number): Promise<readon
         if (Array.isArray(value)) {
           throw wrongLine(line, `the value of '${printable(key)}' is a list; expected text`);
         }
-        return { key, value: value.text, line: () => line };
+        return { key, value: value.text, place: line, lineOf: (place: number) => place };
       });
   } catch (error) {
     throw error instanceof YamlError ? wrongLine(error.line, error.message) : error;
@@ -115,11 +127,14 @@ async function yamlEntries(text: string, firstOtherLine: number): Promise<readon
 }
 
 /** `text` as `textOf` would give it after it was stored, so that equal bytes compare as equal. */
-function storedText(text: string, { line }: Entry): string {
-  if (/[\ud800-\udc7f\udd00-\udfff]/u.test(text)) {
-    throw wrongLine(line(), "an escape stands for half of a character", "both halves, as in \\ud83d\\ude00");
+function storedText(text: string, { place, lineOf }: Entry): string {
+  if (text.isWellFormed()) {
+    return text;
   }
-  return strayAt(text) < 0 ? text : textOf(bytesOf(text));
+  if (/[\ud800-\udc7f\udd00-\udfff]/u.test(text)) {
+    throw wrongLine(lineOf(place), "an escape stands for half of a character", "both halves, as in \\ud83d\\ude00");
+  }
+  return textOf(bytesOf(text));
 }
 
 function wrongLine(line: number, problem: string, hint = HINT): CliError {

@@ -7,8 +7,8 @@ import { shellWord } from "../../terminal/as-typed.js";
 import { badArgument, type CliError, refusal } from "../../terminal/errors.js";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
 import { type Change, changeLine, DRY_RUN_FLAG } from "../../terminal/output/change.js";
-import { goJson } from "../../terminal/output/go.js";
-import { note, print, printEach } from "../../terminal/output/print.js";
+import { JsonList } from "../../terminal/output/go.js";
+import { note, printEach, printJson } from "../../terminal/output/print.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { explainRequest } from "../common/connect/failures.js";
 import { flagsAgain } from "../common/connect/flags-again.js";
@@ -60,14 +60,16 @@ export const diff = storeCommand({
     const span = prefixSpan(bytesOf(prefix));
     const differences = readDifferences(caller, span, [requiredRevision(flags), numberFlag(flags, "to", 1)]);
     if (textFlag(flags, "writeOut") === "simple") {
-      await printEach(differences, (versions) => changeLine(changeOf(versions)));
+      for await (const page of differences) {
+        await printEach(page, (versions) => changeLine(changeOf(versions)));
+      }
       return;
     }
-    const changes: Change[] = [];
-    for await (const versions of differences) {
-      changes.push(changeOf(versions));
+    const pages: Array<readonly Change[]> = [];
+    for await (const page of differences) {
+      pages.push(page.map(changeOf));
     }
-    await print([goJson(changes)]);
+    await printJson(new JsonList(pages.flat(), (change) => JSON.stringify(change)));
   },
 });
 
@@ -108,16 +110,18 @@ async function revisionsOf(job: Job): Promise<ReadonlyArray<number | undefined>>
 /** A key with a lease belongs to its holder. A restored lock would never be released, and a deleted one would get a second holder. */
 async function revertBetween(job: Job, revisions: ReadonlyArray<number | undefined>): Promise<void> {
   const edits: Edit[] = [];
-  for await (const versions of readDifferences(job.caller, spanOf(job), revisions)) {
-    const { key, before, after } = versions;
-    if (!before?.lease && !after?.lease) {
-      edits.push({ ...changeOf(versions), seenRevision: before?.modRevision ?? 0 });
-    } else if (isSet(job.flags, "prefix")) {
-      note(`Left alone, with a lease then or now: ${printable(key)}`);
-    } else {
-      const get = `synod get${flagsAgain(settingLookup(job.flags, process.env))}`;
-      const hint = `${get} --rev ${revisions[1]} -- ${shellWord(key)}\nshows the earlier value, which you can put yourself`;
-      throw refusal(`the key '${key}' had or has a lease, as a lock does; nothing was written`, hint);
+  for await (const page of readDifferences(job.caller, spanOf(job), revisions)) {
+    for (const versions of page) {
+      const { key, before, after } = versions;
+      if (!before?.lease && !after?.lease) {
+        edits.push({ ...changeOf(versions), seenRevision: before?.modRevision ?? 0 });
+      } else if (isSet(job.flags, "prefix")) {
+        note(`Left alone, with a lease then or now: ${printable(key)}`);
+      } else {
+        const get = `synod get${flagsAgain(settingLookup(job.flags, process.env))}`;
+        const hint = `${get} --rev ${revisions[1]} -- ${shellWord(key)}\nshows the earlier value, which you can put yourself`;
+        throw refusal(`the key '${key}' had or has a lease, as a lock does; nothing was written`, hint);
+      }
     }
   }
   await writeIfUnchanged(job, edits);

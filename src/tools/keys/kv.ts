@@ -2,16 +2,16 @@
 import type { Caller } from "../../client/calls/caller.js";
 import { streamFromAny } from "../../client/calls/read-stream.js";
 import { StoreError } from "../../client/error.js";
-import { KV, type RangeRequest, type RangeResponse } from "../../client/wire/etcd.js";
+import { KeyValue, KV, type RangeRequest } from "../../client/wire/etcd.js";
+import { LazyList } from "../../client/wire/protobuf.js";
 import { badArgument } from "../../terminal/errors.js";
 import { isSet, textFlag, wholeNumber } from "../../terminal/flags.js";
 import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { note, print } from "../../terminal/output/print.js";
-import { textOf } from "../../terminal/output/text.js";
 import { claimStdin, readLine, readStdin } from "../../terminal/stdin.js";
 import { storeCommand } from "../common/job.js";
-import { rangeStream } from "../common/wire.js";
-import { readEach } from "./changes.js";
+import { LazyKV, type LazyRange, rangeStream } from "../common/wire.js";
+import { readDeletions } from "./changes.js";
 import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.js";
 import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.js";
 import { readTxn } from "./txn-text.js";
@@ -33,7 +33,7 @@ export const get = storeCommand({
       throw badArgument("--print-value-only works only with --write-out simple", "the command with one of the two flags");
     }
     const request = rangeOf({ args, flags });
-    const response = await (isSet(flags, "stream") ? readInParts(caller, request) : caller.read(KV.range, request));
+    const response = await (isSet(flags, "stream") ? readInParts(caller, request) : caller.read(LazyKV.range, request));
     await show(rangeResult(response, flags));
     if (response.count === 0 && process.stdout.isTTY && !connection.isEtcdctl && !isSet(flags, "countOnly")) {
       note("Key not found.");
@@ -42,8 +42,8 @@ export const get = storeCommand({
 });
 
 /** The last part has all but the pairs of the others. */
-async function readInParts(caller: Caller, request: RangeRequest): Promise<RangeResponse> {
-  const parts: RangeResponse[] = [];
+async function readInParts(caller: Caller, request: RangeRequest): Promise<LazyRange> {
+  const parts: LazyRange[] = [];
   for await (const { rangeResponse } of streamFromAny(caller, rangeStream, request, { silenceMs: caller.settings.timeoutMs })) {
     parts.push(rangeResponse);
   }
@@ -51,7 +51,13 @@ async function readInParts(caller: Caller, request: RangeRequest): Promise<Range
   if (last === undefined) {
     throw new StoreError(`${caller.endpoint} ended the stream without an answer`, { code: "internal" });
   }
-  return { ...last, kvs: parts.flatMap(({ kvs }) => kvs) };
+  return {
+    ...last,
+    kvs: new LazyList(
+      KeyValue,
+      parts.flatMap(({ kvs }) => kvs.runs),
+    ),
+  };
 }
 
 /** A value from stdin keeps its trailing newline. */
@@ -77,9 +83,9 @@ export const del = storeCommand({
   formats: [...FORMATS, "table"],
   async run({ args, flags, caller, show }) {
     if (isSet(flags, "dryRun")) {
-      await showDryRun(readEach(caller, spanOf({ args, flags }), ({ key, value }) => ({ key: textOf(key), before: textOf(value) })));
+      await showDryRun(readDeletions(caller, spanOf({ args, flags })));
     } else {
-      await show(withTable(deleteResult(await caller.write(KV.deleteRange, deleteOf({ args, flags })), flags), caller.endpoint));
+      await show(withTable(deleteResult(await caller.write(LazyKV.deleteRange, deleteOf({ args, flags })), flags), caller.endpoint));
     }
   },
 });
@@ -108,7 +114,7 @@ Requests: get, put and del with their flags.`,
     const request = await readTxn(readLine, (heading) =>
       isSet(flags, "interactive") ? print([heading]) : process.stdin.isTTY && note(heading),
     );
-    await show(txnResult(await caller.write(KV.txn, request), flags));
+    await show(txnResult(await caller.write(LazyKV.txn, request), flags));
   },
 });
 

@@ -1,22 +1,26 @@
 /** `export` and `import`. An import must never delete a key, and never write before all of its input was understood. */
 
+import { present } from "../../base/assert.js";
 import { counted } from "../../base/quantities.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { readPages } from "../../client/store/reads.js";
-import { KV } from "../../client/wire/etcd.js";
-import { FIRST_KEY, prefixSpan, spanBetween } from "../../client/wire/keys.js";
+import { FIRST_KEY, prefixSpan, type Span, spanBetween } from "../../client/wire/keys.js";
 import { badInput } from "../../terminal/errors.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
 import { readData } from "../../terminal/input/file.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { type Line, note, print, printEach, warn } from "../../terminal/output/print.js";
+import { note, print, printEach, printWith, warn } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { readStdin } from "../../terminal/stdin.js";
 import { storeCommand } from "../common/job.js";
+import { blindTxn } from "../common/wire.js";
 import { REV_FLAG } from "./browse.js";
-import { batchesOf, readEach, requestFor, type Values } from "./changes.js";
-import { documentBytes, readDocument } from "./document.js";
+import { batchesOf, requestFor, type Values } from "./changes.js";
+import { addDocumentLine, readDocument } from "./document.js";
+
+/** Text without these sorts as its bytes do. */
+const UNUSUAL = /[\ud800-\uffff]/;
 
 const NOTES = `
 Keys in the file are relative to the prefix. Leases and revisions are not part of it. So keys with a lease, such as
@@ -26,6 +30,15 @@ Examples:
   synod export app/ > app.json
   synod import app/ app.json --dry-run
   synod export app/ | synod import copy-of-app/`;
+
+/**
+ * What an export has before its first line, between two, and after the last; what it is without keys, since import refuses an empty file;
+ * and how it ends after a failure. A part of the lines would be valid YAML, so a failure adds one that is not.
+ */
+const FORMS = {
+  json: { opening: "{\n  ", separator: ",\n  ", closing: "\n}", empty: "{\n}", failed: "," },
+  yaml: { opening: "", separator: "\n", closing: "", empty: "{}", failed: '\n"the export has failed here' },
+};
 
 /** Prints page by page, so the keys need not fit into memory. */
 export const exportKeys = storeCommand({
@@ -40,52 +53,30 @@ export const exportKeys = storeCommand({
   notes: NOTES,
   async run({ args: [prefix = ""], flags, caller }) {
     const isJson = oneOf(textFlag(flags, "output") ?? "json", "--output", ["json", "yaml"]) === "json";
+    const form = isJson ? FORMS.json : FORMS.yaml;
+    const separator = bytesOf(form.separator);
     const start = bytesOf(prefix);
-    let leftOut = 0;
-    async function* lines(): AsyncGenerator<Uint8Array, void> {
+    const withLeased = isSet(flags, "withLeased");
+    let [printed, leftOut] = [0, 0];
+    try {
       for await (const { pairs } of readPages(caller, prefixSpan(start), { at: numberFlag(flags, "rev", 1) })) {
-        for (const { key, value, lease } of pairs) {
-          if (lease === 0n || isSet(flags, "withLeased")) {
-            yield documentBytes(key.subarray(start.length), value);
-          } else {
-            leftOut++;
-          }
-        }
+        const wanted = withLeased ? pairs : pairs.filter(({ lease }) => lease === 0n);
+        leftOut += pairs.length - wanted.length;
+        await printWith(wanted, (piece, { key, value }) => {
+          piece.add(printed++ === 0 ? form.opening : separator);
+          addDocumentLine(piece, key, value, start.length);
+        });
       }
+    } catch (error) {
+      await print(printed > 0 ? [form.failed] : []);
+      throw error;
     }
-    await printEach(isJson ? asObject(lines()) : asYaml(lines()), (line) => line);
+    await print([printed > 0 ? form.closing : form.empty]);
     if (leftOut > 0) {
       note(`Left out ${counted(leftOut, "key")} with a lease. --with-leased exports such keys, but their copies never expire.`);
     }
   },
 });
-
-/** A part of the lines would be valid YAML, so a failure adds one that is not. */
-async function* asYaml(lines: AsyncIterable<Uint8Array>): AsyncGenerator<Line, void> {
-  let hasBegun = false;
-  try {
-    for await (const line of lines) {
-      hasBegun = true;
-      yield line;
-    }
-  } catch (error) {
-    await print(hasBegun ? ['"the export has failed here'] : []);
-    throw error;
-  }
-  if (!hasBegun) {
-    yield "{}"; // import refuses an empty file
-  }
-}
-
-async function* asObject(lines: AsyncIterable<Uint8Array>): AsyncGenerator<Line, void> {
-  const [indent, comma] = [bytesOf("  "), bytesOf(",")];
-  let last: Uint8Array | undefined; // held back until it is known whether a comma follows
-  for await (const line of lines) {
-    yield last === undefined ? "{" : Buffer.concat([indent, last, comma]);
-    last = line;
-  }
-  yield* [last === undefined ? "{" : Buffer.concat([indent, last]), "}"];
-}
 
 /** Writes only the keys that differ, so a second run completes an interrupted one. */
 export const importKeys = storeCommand({
@@ -111,7 +102,7 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
     }
     let written = 0;
     for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after))) {
-      await caller.write(KV.txn, { success: batch.map((change) => requestFor(change)) });
+      await caller.write(blindTxn, { success: batch.map((change) => requestFor(change)) });
       written += batch.length;
       ifStdoutFails(written === changes.length ? undefined : `the import stopped after ${written} of ${counted(changes.length, "key")}`);
       await printEach(batch, changeLine);
@@ -126,26 +117,45 @@ type Plan = { readonly changes: readonly Change[]; readonly leftAlone: number };
 
 /** Reads from the first wanted key to the last, and keeps only the values that change. */
 async function changesTo(wanted: Values, caller: Caller, withLeased: boolean): Promise<Plan> {
-  const changes = new Map<string, Change>([...wanted.keys()].sort().map((key) => [key, { key, after: wanted.get(key) }]));
-  const keys = Array.from(changes.keys(), bytesOf).sort(Buffer.compare);
-  const [first, last] = [keys[0], keys.at(-1)];
-  if (first === undefined || last === undefined) {
+  const all: Change[] = [];
+  wanted.forEach((after, key) => void all.push({ key, after }));
+  all.sort((a, b) => (a.key < b.key ? -1 : 1));
+  if (all.length === 0) {
     return { changes: [], leftAlone: 0 };
   }
+  const replaced = new Map<string, string>();
+  const kept = new Set<string>();
   let leftAlone = 0;
-  for await (const pair of readEach(caller, spanBetween(first, Buffer.concat([last, FIRST_KEY])), (one) => one)) {
-    const key = textOf(pair.key);
-    const after = wanted.get(key);
-    const before = after === undefined ? undefined : textOf(pair.value);
-    if (before === after) {
-      changes.delete(key);
-    } else if (pair.lease !== 0n && !withLeased) {
-      changes.delete(key);
-      leftAlone++;
-      note(`Left alone, with a lease: ${printable(key)}`);
-    } else {
-      changes.set(key, { key, before, after });
+  for await (const { pairs } of readPages(caller, spanAround(all.map(({ key }) => key)), {})) {
+    for (const pair of pairs) {
+      const key = textOf(pair.key);
+      const after = wanted.get(key);
+      if (after === undefined) {
+        continue;
+      }
+      const before = textOf(pair.value);
+      if (before === after) {
+        kept.add(key);
+      } else if (pair.lease !== 0n && !withLeased) {
+        kept.add(key);
+        leftAlone++;
+        note(`Left alone, with a lease: ${printable(key)}`);
+      } else {
+        replaced.set(key, before);
+      }
     }
   }
-  return { changes: [...changes.values()], leftAlone };
+  const changes = all
+    .filter(({ key }) => !kept.has(key))
+    .map((one) => (replaced.has(one.key) ? { ...one, before: replaced.get(one.key) } : one));
+  return { changes, leftAlone };
+}
+
+/** The least span with all of the sorted `keys`. */
+function spanAround(keys: readonly string[]): Required<Span> {
+  const unusual = keys.filter((key) => UNUSUAL.test(key));
+  const isUsual = (key: string): boolean => !UNUSUAL.test(key);
+  const candidates = [keys.find(isUsual), keys.findLast(isUsual), ...unusual].filter((key) => key !== undefined);
+  const ends = candidates.map(bytesOf).sort(Buffer.compare);
+  return spanBetween(present(ends[0], "there is a key"), Buffer.concat([present(ends.at(-1), "there is a key"), FIRST_KEY]));
 }

@@ -30,6 +30,8 @@ const WATCH = {
   },
 };
 
+let lastPrint: Promise<void> = Promise.resolve();
+
 /** Ends only by a signal or an error. */
 export const watch = storeCommand({
   name: "watch",
@@ -71,19 +73,25 @@ async function follow(job: Job, { args, flags, afterDashes }: Input, takeQuestio
   try {
     for await (const response of job.client.core.watches.follow(request, { wantsProgress })) {
       if (response.events.length === 0) {
-        await print([`progress notify: ${response.header.revision}`]);
+        await inTurn(() => print([`progress notify: ${response.header.revision}`]));
       }
-      await (isReadable ? print(response.events.map(readableLine)) : job.show(watchResult(response, job.flags)));
+      await inTurn(() => (isReadable ? print(response.events.map(readableLine)) : job.show(watchResult(response, job.flags))));
       if (afterDashes.length > 0) {
         await runForEach(response, afterDashes);
       }
     }
   } catch (error) {
     if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted")) {
-      await job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags));
+      await inTurn(() => job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags)));
     }
     throw error instanceof StoreError && !isPassing(error) && !isRefusedByAll(error) ? endedByServer(error) : error;
   }
+}
+
+/** A long response is printed in pieces, and those of several watches must not mix. */
+function inTurn(printOne: () => Promise<void>): Promise<void> {
+  lastPrint = lastPrint.then(printOne);
+  return lastPrint;
 }
 
 function argsFromVariables(): readonly string[] {

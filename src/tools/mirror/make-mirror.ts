@@ -4,7 +4,7 @@ import type { Caller } from "../../client/calls/caller.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { type Page, readPages } from "../../client/store/reads.js";
 import { insist, keepAlive, NEVER } from "../../client/waiting.js";
-import { type Event, type KeyValue, KV } from "../../client/wire/etcd.js";
+import type { Event, KeyValue } from "../../client/wire/etcd.js";
 import { prefixSpan } from "../../client/wire/keys.js";
 import { badArgument } from "../../terminal/errors.js";
 import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
@@ -14,6 +14,7 @@ import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.js";
 import { storeCommand } from "../common/job.js";
+import { blindTxn } from "../common/wire.js";
 import { batchesOf } from "../keys/changes.js";
 import { Copier, type Write } from "./copier.js";
 
@@ -79,7 +80,7 @@ export const makeMirror = storeCommand({
     let written = 0;
     const write = async (writes: readonly Write[]): Promise<void> => {
       for (const batch of batchesOf(writes, ({ key, value }) => key.length + (value?.length ?? 0), keysMax)) {
-        await writer.write(KV.txn, {
+        await writer.write(blindTxn, {
           success: batch.map((one) => (one.value === undefined ? { requestDeleteRange: one } : { requestPut: one })),
         });
         written += batch.length;
@@ -102,9 +103,9 @@ export const makeMirror = storeCommand({
   },
 });
 
-async function* asChanges(pages: AsyncIterable<Page>, copier: Copier): AsyncGenerator<Change, void> {
+async function* asChanges(pages: AsyncIterable<Page>, copier: Copier): AsyncGenerator<readonly Change[], void> {
   for await (const { pairs } of pages) {
-    yield* pairs.flatMap((pair) => copier.ofPair(pair)).map(({ key, value }) => ({ key: textOf(key), after: value && textOf(value) }));
+    yield pairs.flatMap((pair) => copier.ofPair(pair)).map(({ key, value }) => ({ key: textOf(key), after: value && textOf(value) }));
   }
 }
 
