@@ -10,7 +10,7 @@ export type Pace = {
   readonly turnMs: number;
   /** Synod first does a row's own work for this long, while Node compiles its code. etcd gets a quarter of it. */
   readonly warmUpMs: number;
-  /** The same on new servers, and in rows of small calls until `WARM_CALLS` are done. */
+  /** The same on new servers, and in rows of small calls until `WARM_CALLS` are done. If both hold, it counts twice. */
   readonly longWarmUpMs: number;
   /** A turn's CPU time counts for this long after its last answer. That covers etcd's commit, which comes every 100 ms. */
   readonly tailMs: number;
@@ -62,8 +62,9 @@ class Runner {
     const share = this.visit.system.kind === "etcd" && via !== "library" ? ETCD_WARM_UP_SHARE : 1;
     const from = performance.now();
     const goesOn = (): boolean => {
-      const isLong = isCold || (width > 1 && this.operations < WARM_CALLS);
-      return performance.now() - from < share * (isLong ? longWarmUpMs : warmUpMs);
+      const lacksCalls = width > 1 && this.operations < WARM_CALLS;
+      const longMs = longWarmUpMs * (Number(isCold) + Number(lacksCalls));
+      return performance.now() - from < share * Math.max(warmUpMs, longMs);
     };
     do {
       await this.before?.();
