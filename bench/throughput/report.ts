@@ -153,7 +153,7 @@ function chart(run: Run): string {
 
 /** The cost of a start over that of Node.js alone, if the run has that row. */
 function startText({ results }: Run): string[] {
-  const rounds = results.find(({ row }) => row.judged.figure === "startCpuMs")?.figures[0] ?? [];
+  const rounds = results.find(({ row }) => row.kind === "restart" && row.judged.figure === "startCpuMs")?.figures[0] ?? [];
   if (rounds.length === 0) {
     return [];
   }

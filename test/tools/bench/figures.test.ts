@@ -112,6 +112,11 @@ test("each runtime has its table against etcd, in which a lost row names etcd", 
   assert.match(passage(runOfThree()), /Node 20.*5 ms of CPU to start, and Synod \*\*4.0x.*Node 24.*Synod \*\*6.0x/s);
 });
 
+test("an API server's start is not compared with that of Node.js alone", () => {
+  const run = runOfThree();
+  assert.doesNotMatch(passage({ ...run, results: run.results.filter(({ row }) => row === API_SERVER) }), /Node alone/);
+});
+
 test("the manual has the first runtime in full, and the ratio of the second", () => {
   const text = publishedTable(runOfThree(), "production");
   assert.ok(text.includes("| Synod on Node 20 / etcd | median of ratios | range | better | ratio on Node 24 |"), text);
