@@ -21,7 +21,7 @@ const TRIAL_SHARE = 0.02;
 
 const HELP = `Usage: npm run bench -- wide [options]
 
-Measures the CPU time for an operation of every feature, beside etcd 3.7, in about 10 minutes.
+Measures the CPU time for an operation of every feature, beside etcd 3.7, in 10 to 15 minutes.
 
   --rows PATTERN   only the rows whose name matches this regular expression
   --list           print the names of the rows
