@@ -160,9 +160,9 @@ const PAXOS_CALLS: readonly Call[] = [
   [
     "a peer of another protocol version",
     EXCHANGE,
-    peer({ ...HELLO, peerVersion: 99 }),
+    peer({ ...HELLO, peerVersion: 50 }),
     "FAILED_PRECONDITION",
-    /version 99, this server speaks \d/,
+    /version 50, this server speaks \d/,
   ],
 ];
 
