@@ -9,6 +9,7 @@ import { ByteWriter, EMPTY_BYTES } from "../../base/bytes.js";
 import { FieldWriter } from "../../base/field-writer.js";
 import { SLICE_UNITS } from "../../base/slices.js";
 import { utf8Encode } from "../../base/utf8.js";
+import type { Budget } from "../kv/operations/budget.js";
 import {
   BUCKET_FLAG,
   ELEMENT_BYTES,
@@ -38,8 +39,11 @@ export function itemOf({ key, value }: Entry): Item {
   return { keyBytes: key.length, valueBytes: value.length, write: (writer) => writer.copy(key).copy(value) };
 }
 
-/** Names in ascending order, with their entries in ascending order. An entry is valid until the next, and undefined is a pause. */
-export type Buckets = Iterable<readonly [name: string, entries: Iterable<Item | undefined>]>;
+/** Items that follow each other; none for a pause. Each is asked for once, in order, and is valid until the next. */
+export type Items = { readonly length: number; at(index: number): Item | undefined };
+
+/** Names in ascending order, with their entries in ascending order. */
+export type Buckets = Iterable<readonly [name: string, entries: Iterable<Items>]>;
 
 /** A node, as its parent names it. */
 type Child = { readonly key: Uint8Array; readonly page: number };
@@ -73,15 +77,18 @@ export function* writeBolt(buckets: Buckets, pageCount: number): Generator<Uint8
 /** The last page is the root, which lists the buckets. */
 function* layOut(buckets: Buckets, pages: Pages): Generator<undefined, void> {
   const root = new Node(pages.isWritten, BUCKET_FLAG);
-  let units = 0;
+  const budget = { left: SLICE_UNITS };
   for (const [name, entries] of buckets) {
     const tree = new Tree(pages);
-    for (const entry of entries) {
-      units += entry === undefined ? SLICE_UNITS : tree.add(entry);
-      if (units >= SLICE_UNITS) {
-        units = 0;
-        yield;
-      }
+    for (const items of entries) {
+      let done = 0;
+      do {
+        done = tree.addSome(items, done, budget);
+        if (budget.left <= 0 || items.length === 0) {
+          budget.left = SLICE_UNITS;
+          yield;
+        }
+      } while (done < items.length);
     }
     root.add(itemOf({ key: utf8Encode(name), value: new ByteWriter().u64(tree.finish()).u64(0).finish() }));
   }
@@ -191,8 +198,17 @@ class Tree {
     this.branch = new Node(pages.isWritten);
   }
 
+  /** Adds the items from `from` on, until the budget is used up. Returns the index of the next. */
+  addSome(items: Items, from: number, budget: Budget): number {
+    let index = from;
+    while (index < items.length && budget.left > 0) {
+      budget.left -= this.add(items.at(index++) as Item);
+    }
+    return index;
+  }
+
   /** Returns the work done. */
-  add(item: Item): number {
+  private add(item: Item): number {
     const { leaf } = this;
     const bytes = ELEMENT_BYTES + item.keyBytes + item.valueBytes;
     const size = Math.ceil(leaf.bytes / PAGE_BYTES) * PAGE_BYTES;

@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from "../../base/bytes.js";
 import { utf8Encode } from "../../base/utf8.js";
 import type { HistoryImage } from "../kv/kv-store.js";
 import type { Entry } from "./bolt-format.js";
-import { type Buckets, type Item, itemOf, measureBolt, PAGE_BYTES, writeBolt } from "./bolt-writer.js";
+import { type Buckets, type Items, itemOf, measureBolt, PAGE_BYTES, writeBolt } from "./bolt-writer.js";
 import {
   AUTH_ENABLED,
   AUTH_REVISION,
@@ -19,7 +19,7 @@ import {
   writeUser,
 } from "./records.js";
 
-type Entries = Iterable<Item | undefined>;
+type Entries = Iterable<Items>;
 
 /** Each step is about a millisecond of work. A piece may be empty, and is valid until the next. */
 export type ExportedFile = { readonly bytes: number; readonly pieces: Iterable<Uint8Array> };
@@ -35,41 +35,38 @@ function bucketsOf(image: HistoryImage): Buckets {
   const { users, revision, compactedRevision } = image;
   // etcd keeps the events at its mark, and Synod drops those at its compacted revision. A mark above the revision would raise that.
   const mark = writeStamp({ revision: Math.min(compactedRevision + 1, revision), position: 0, isDeletion: false });
+  const auth = [
+    { key: utf8Encode(AUTH_ENABLED), value: Uint8Array.of(Number(users.isEnabled)) },
+    { key: utf8Encode(AUTH_REVISION), value: writeNumber(users.revision) },
+  ];
+  const meta = [
+    ...(compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark }))),
+    ...(image.isFenced ? [{ key: utf8Encode(FENCED_AT), value: writeNumber(revision) }] : []),
+  ];
   const filled: Partial<Record<BucketName, Entries>> = {
-    auth: [
-      { key: utf8Encode(AUTH_ENABLED), value: Uint8Array.of(Number(users.isEnabled)) },
-      { key: utf8Encode(AUTH_REVISION), value: writeNumber(users.revision) },
-    ].map(itemOf),
+    auth: [auth.map(itemOf)],
     authRoles: entriesOf(users.roles, writeRole),
     authUsers: entriesOf(users.users, writeUser),
     key: historyOf(image),
     lease: entriesOf(image.leases(), writeLease),
-    meta: [
-      ...(compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark }))),
-      ...(image.isFenced ? [{ key: utf8Encode(FENCED_AT), value: writeNumber(revision) }] : []),
-    ].map(itemOf),
+    meta: [meta.map(itemOf)],
   };
   return BUCKETS.map((name) => [name, filled[name] ?? []]);
 }
 
 function* entriesOf<T>(items: Iterable<T | undefined>, write: (item: T) => Entry): Entries {
   for (const item of items) {
-    yield item === undefined ? undefined : itemOf(write(item));
+    yield item === undefined ? [] : [itemOf(write(item))];
   }
 }
 
 function* historyOf(image: HistoryImage): Entries {
   const item = new VersionItem();
   for (const list of image.slices()) {
-    for (let index = 0; index < list.length; index++) {
-      yield item.moveTo(list, index);
-    }
-    if (list.length === 0) {
-      yield;
-    }
+    yield { length: list.length, at: (index) => item.moveTo(list, index) };
   }
   // etcd's tools take the revision from the last entry. After a jump of revisions they write such an empty one themselves.
   if (item.revision < image.revision) {
-    yield itemOf({ key: writeStamp({ revision: image.revision, position: 0, isDeletion: false }), value: EMPTY_BYTES });
+    yield [itemOf({ key: writeStamp({ revision: image.revision, position: 0, isDeletion: false }), value: EMPTY_BYTES })];
   }
 }

@@ -9,7 +9,7 @@ const reader = new FieldReader();
 const writer = new FieldWriter();
 
 /** Nobody asks for a field with a higher number. */
-const FIELDS_END = 16;
+const FIELDS_END = 8;
 
 type FieldValue = number | bigint | Uint8Array;
 

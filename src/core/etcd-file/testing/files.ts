@@ -28,7 +28,7 @@ const nothing = (): void => {};
 
 /** A database of these buckets, whose names and entries must be in order. */
 export function boltOf(buckets: Readonly<Record<string, readonly Entry[]>>): Uint8Array {
-  const list = Object.entries(buckets).map(([name, entries]) => [name, entries.map(itemOf)] as const);
+  const list = Object.entries(buckets).map(([name, entries]) => [name, [entries.map(itemOf)]] as const);
   return joined(writeBolt(list, resultOf(measureBolt(list), nothing)), nothing);
 }
 
