@@ -96,17 +96,17 @@ const COMPARED_BY_HAND_BYTES = 32;
 
 /** As `compareBytes`, without making a view. */
 export function compareSpans(a: Span, b: Span): number {
-  const shared = Math.min(a.end - a.from, b.end - b.from);
+  const { bytes: aBytes, from: aFrom } = a;
+  const { bytes: bBytes, from: bFrom } = b;
+  const shared = Math.min(a.end - aFrom, b.end - bFrom);
   const byHand = Math.min(shared, COMPARED_BY_HAND_BYTES);
   for (let i = 0; i < byHand; i++) {
-    const difference = (a.bytes[a.from + i] as number) - (b.bytes[b.from + i] as number);
+    const difference = (aBytes[aFrom + i] as number) - (bBytes[bFrom + i] as number);
     if (difference !== 0) {
       return difference;
     }
   }
-  return byHand === shared
-    ? a.end - a.from - (b.end - b.from)
-    : Buffer.prototype.compare.call(a.bytes, b.bytes, b.from, b.end, a.from, a.end);
+  return byHand === shared ? a.end - aFrom - (b.end - bFrom) : Buffer.prototype.compare.call(aBytes, bBytes, bFrom, b.end, aFrom, a.end);
 }
 
 export const isUtf8: (bytes: Uint8Array) => boolean = process.getBuiltinModule("node:buffer").isUtf8;

@@ -1,7 +1,8 @@
 /** Snapshot of etcd's Maintenance service. Its blobs add up to a file in etcd's format, and its SHA-256. */
 
 import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { sha256 } from "../../../base/native.js";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
+import { sha256, uncleared } from "../../../base/native.js";
 import { exportStore } from "../../../core/etcd-file/export.js";
 import type { HistoryImage } from "../../../core/kv/kv-store.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../../../core/kv/limits.js";
@@ -81,9 +82,15 @@ function* responsesOf(blobs: Blobs, revision: Revision, server: SnapshotBackend)
       // An estimate must not reach 0, because some clients stop reading there.
       left = blob.bytesLeft ?? Math.max(1, left - blob.bytes.length);
     }
-    yield blob && encode(SnapshotResponseSchema, { ...fields, blob: blob.bytes, remainingBytes: BigInt(left) });
+    yield blob && withBlob(encode(SnapshotResponseSchema, { ...fields, remainingBytes: BigInt(left) }), blob.bytes);
   }
   yield encode(SnapshotResponseSchema, { ...fields, blob: checksum.digest() });
+}
+
+/** Adds the blob to an encoded response. The codec would copy it twice, each time into new memory. */
+function withBlob(response: Uint8Array, blob: Uint8Array): Uint8Array {
+  const writer = new FieldWriter().begin(uncleared(response.length + FIELD_BYTES_MAX + blob.length));
+  return writer.copy(response).slice(SnapshotResponseSchema.field.blob.number, blob).written();
 }
 
 function* inEtcdFormat(image: HistoryImage): Blobs {
