@@ -1,6 +1,6 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
 import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
-import type { TLSSocket } from "node:tls";
+import type { SecureContext, SecureContextOptions, TLSSocket } from "node:tls";
 import { isLoopback, socketPathOf } from "../../base/address.js";
 import { commonNameOf, hostNamesOf, namesHost } from "./certificate.js";
 import { certificatesIn, shownOn, verify } from "./chain.js";
@@ -46,6 +46,20 @@ const SECRET_INDEXES = new WeakMap<readonly Secret[], Map<string, number>>();
 /** Loaded on demand: Node's TLS takes longer to load than the whole npm client. */
 const tls = () => process.getBuiltinModule("node:tls");
 
+let lastContext: { readonly text: string; readonly context: SecureContext } | undefined;
+
+/**
+ * Making a context takes longer than a handshake, and a server dials a member that is down again and again. So the last one is used again,
+ * unless it rests on Node's own authorities, which a program may change.
+ */
+function contextFor(options: SecureContextOptions): SecureContext {
+  const text = JSON.stringify(options);
+  if (lastContext?.text !== text || options.ca === undefined) {
+    lastContext = { text, context: tls().createSecureContext(options) };
+  }
+  return lastContext.context;
+}
+
 let usualAuthorities: (() => readonly string[]) | undefined;
 
 /** For a program that owns its process: the authorities of a connection without `ca`, in place of Node's. */
@@ -78,7 +92,7 @@ function withCertificate(target: Target, security: Security & { readonly kind: "
   const offer = { minVersion, maxVersion, ciphers: policy && ciphersOf(policy) };
   const usual = ca === undefined && !trustsAnyone ? usualAuthorities?.().slice() : undefined;
   const trust = { ca: ca ?? usual, allowPartialTrustChain: ca !== undefined }; // each certificate in `ca` is an anchor, as in Go
-  const options = { ...target, ...offer, ...trust, servername, ...own, ALPNProtocols: ["h2"] };
+  const options = { ...target, secureContext: contextFor({ ...offer, ...trust, ...own }), servername, ALPNProtocols: ["h2"] };
   const socket = explained(tls().connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined }), (error) =>
     DISCONNECTED.test(error.message) ? { code: CLOSED_EARLY, text: HUNG_UP } : handshakeProblem(error),
   );
@@ -129,13 +143,16 @@ function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolic
   const index = indexes.get(address) ?? (policy.minVersion === "TLSv1.3" ? 0 : undefined);
   const version = index === undefined ? "TLSv1.2" : "TLSv1.3";
   let difference: HandshakeProblem | undefined;
-  const socket = tls().connect({
-    ...target,
+  const secureContext = contextFor({
     ca: [], // otherwise Node parses all public authorities, and one of their certificates could stand in for the secret
     ciphers: index === undefined ? SECRET_CIPHER : SECRET_SUITES_OF_TLS_13,
-    rejectUnauthorized: true,
     minVersion: version,
     maxVersion: version,
+  });
+  const socket = tls().connect({
+    ...target,
+    secureContext,
+    rejectUnauthorized: true,
     ALPNProtocols: ["h2"],
     checkServerIdentity: () => undefined, // the secret is its proof
     pskCallback: (known) => {
