@@ -15,7 +15,7 @@ const CHECKSUM_BYTES = 32;
 /** It stays in the processor's cache between the read and the checksum. */
 const BLOCK_BYTES = 256 * 1024;
 /** Less is hashed sooner than a thread starts. */
-const THREAD_BYTES_MIN = 32 * 1024 * 1024;
+const THREAD_BYTES_MIN = 96 * 1024 * 1024;
 
 export const NO_CHECKSUM =
   "The file has no checksum, like the member/snap/db of a stopped etcd. Such a file may be behind etcd's log, and lack the last " +

@@ -18,7 +18,7 @@ test("a large snapshot is taken, and one wrong byte anywhere is told as a wrong 
     return inspectBackup(join(folder, "db"), {});
   };
   const store = Store.empty();
-  for (let i = 0; i < 33; i++) {
+  for (let i = 0; i < 97; i++) {
     put(store, `key ${i}`, "x".repeat(2 ** 20));
   }
   const database = fileOf(store);
@@ -26,7 +26,7 @@ test("a large snapshot is taken, and one wrong byte anywhere is told as a wrong 
   let threads = 0;
   process.once("worker", (worker) => worker.once("message", () => threads++));
   const { keys, isVerified } = await inspect(snapshot);
-  assert.deepEqual([keys, isVerified, threads], [33, true, 1]);
+  assert.deepEqual([keys, isVerified, threads], [97, true, 1]);
   // The first of these also fails the import, and sooner.
   for (const at of [snapshot.indexOf("key 0") - 1, snapshot.lastIndexOf("xxxx"), database.length - 1]) {
     await assert.rejects(inspect(Buffer.from(snapshot).fill(0xff, at, at + 1)), /does not match its checksum/, `byte ${at}`);
