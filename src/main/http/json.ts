@@ -10,9 +10,10 @@ const TOKENS_AN_OPERATION = 40;
 const DEPTH_MAX = 500;
 /** A whole number that a double may not hold. As a string it is read exactly. */
 const LONG_NUMBER = /^-?[1-9]\d{15,}$/;
-const NUMBER = /-?\d[\d.eE+-]*/y;
-/** A number begins with a character between these. */
-const [MINUS, NINE] = [0x2d, 0x39];
+/** A number, a bracket, a comma, or the first quote of a string. */
+const TOKEN = /["[\]{},]|-?\d[\d.eE+-]*/g;
+/** An unterminated string extends to the end of the text. */
+const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"?/sy;
 
 /** The bytes of the message that `text` describes. Throws an Error that says what is wrong; fields that we do not know are ignored. */
 export function bytesOfJson(schema: DescMessage, text: string, maxTxnOps = 0): Uint8Array {
@@ -32,14 +33,11 @@ function messageOf(schema: DescMessage, text: string): Uint8Array {
 function valuesIn(text: string, tokensMax: number): readonly string[] {
   const values: string[] = [];
   let [count, depth, read, readEnd] = [0, 0, "", 0];
-  for (let at = 0, end = 0; at < text.length; at = Math.max(end, at + 1)) {
-    end = tokenEnd(text, at);
-    if (end === at) {
-      continue;
-    }
-    const first = text[at];
-    const isClosing = depth > 0 && (first === "}" || first === "]");
-    depth += isClosing ? -1 : Number(first === "{" || first === "[");
+  for (let match = tokenFrom(text, 0), end = 0; match !== null; match = tokenFrom(text, end)) {
+    const { 0: token, index: at } = match;
+    end = token === '"' ? stringEnd(text, at) : at + token.length;
+    const isClosing = depth > 0 && (token === "}" || token === "]");
+    depth += isClosing ? -1 : Number(token === "{" || token === "[");
     if (!isClosing && ++count > tokensMax) {
       throw new Error("The request has too many names and values for JSON. Send it in parts, or use gRPC.");
     }
@@ -49,8 +47,8 @@ function valuesIn(text: string, tokensMax: number): readonly string[] {
     if (isClosing && depth === 0) {
       values.push(read + text.slice(readEnd, end));
       [read, readEnd] = ["", end];
-    } else if (first !== '"' && end > at + 1 && LONG_NUMBER.test(text.slice(at, end))) {
-      read += `${text.slice(readEnd, at)}"${text.slice(at, end)}"`;
+    } else if (token.length > 1 && LONG_NUMBER.test(token)) {
+      read += `${text.slice(readEnd, at)}"${token}"`;
       readEnd = end;
     }
   }
@@ -58,30 +56,19 @@ function valuesIn(text: string, tokensMax: number): readonly string[] {
   return values.length > 0 && rest.trim() === "" ? values : [...values, rest];
 }
 
-/** The end of the string, number, bracket or comma that begins at `at`; else `at`. */
-function tokenEnd(text: string, at: number): number {
-  const first = text.charAt(at);
-  if (first === '"') {
-    return stringEnd(text, at);
-  }
-  if (first === "{" || first === "}" || first === "[" || first === "]" || first === ",") {
-    return at + 1;
-  }
-  const code = text.charCodeAt(at);
-  NUMBER.lastIndex = at;
-  return code >= MINUS && code <= NINE && NUMBER.test(text) ? NUMBER.lastIndex : at;
+/** What lies between tokens counts towards no bound, and may be megabytes. A search passes it several times faster than a loop. */
+function tokenFrom(text: string, from: number): RegExpExecArray | null {
+  TOKEN.lastIndex = from;
+  return TOKEN.exec(text);
 }
 
-/** A string ends at the first quote with an even number of backslashes before it, or else with the text. */
+/** Most strings end at the next quote, and a search for that is much faster than the pattern. */
 function stringEnd(text: string, from: number): number {
-  for (let quote = text.indexOf('"', from + 1); quote >= 0; quote = text.indexOf('"', quote + 1)) {
-    let backslashes = 0;
-    while (text[quote - backslashes - 1] === "\\") {
-      backslashes++;
-    }
-    if (backslashes % 2 === 0) {
-      return quote + 1;
-    }
+  const quote = text.indexOf('"', from + 1);
+  if (quote >= 0 && text[quote - 1] !== "\\") {
+    return quote + 1;
   }
-  return text.length;
+  STRING.lastIndex = from;
+  STRING.test(text);
+  return STRING.lastIndex;
 }
