@@ -9,7 +9,7 @@ import { Trial } from "../gen/trial_pb.js";
 import { type Rpc, raw } from "../rpc/rpc.js";
 import type { ApiError } from "../rpc/terms/synod-errors.js";
 
-/** Passes the named method on to be answered. `message` is copied before this returns. */
+/** Passes the named method on to be answered. It may keep `message`. */
 export type TrialCall = (method: string, message: Uint8Array) => Promise<Uint8Array | ApiError>;
 
 const FROM_ELSEWHERE = "Only programs on the machine of the cluster may break it: open the page there, at 127.0.0.1.";
