@@ -90,7 +90,7 @@ export class RangeWork implements RangeScan {
   private readonly pairs: Pair[] = [];
   /** Whether the rest of the keys are only counted. */
   private isCounting: boolean;
-  /** Whether the walk is over. */
+  /** Whether the walk is over: it has reached the end, or the count was remembered. */
   private isCounted = false;
   private count = 0;
   /** The pairs that have passed the filters so far. Unless the read sorts, it ends one above the limit. */
@@ -202,6 +202,7 @@ export class RangeWork implements RangeScan {
       const existing = mvcc.keepExisting(step, length, at);
       const visited = this.visitAll(existing, sorted);
       if (budget.left <= 0) {
+        // The next slice reads again what this one has not visited.
         cursor.park(mvcc.versions.keyOf(visited < existing ? (step[visited - 1] as Row) : last));
         return;
       }
@@ -221,7 +222,9 @@ export class RangeWork implements RangeScan {
         return visited;
       }
     }
-    this.count += this.isCounted ? 0 : length - visited;
+    if (!this.isCounted) {
+      this.count += length - visited; // the rest is only counted
+    }
     return length;
   }
 

@@ -31,12 +31,13 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
   function* slices(): Generator<Rows, void> {
     const rows = new Rows(mvcc);
     if (oldRows === undefined) {
-      // etcd's hash covers the order within a revision. Rows differ between servers, so it is that of the keys: the sort is stable.
+      // etcd's hash covers the order within a revision, so all servers need the same. The sort is stable, and keeps that of the keys.
       const sorting = sorted(rowsAt(mvcc, oldestRevision, compactedRevision), orderBy(versions, "mod"));
-      for (let step = sorting.next(); oldRows === undefined; step = sorting.next()) {
-        oldRows = step.value;
-        yield rows;
+      let step = sorting.next();
+      for (; step.done !== true; step = sorting.next()) {
+        yield rows; // still empty: a pause
       }
+      oldRows = step.value;
     }
     const count = oldRows.length + eventEnd - eventFrom;
     for (let at = 0; at < count; at++) {
