@@ -15,9 +15,8 @@ import { partsOf, type Spans, withinRights } from "./readable.js";
 
 /** The two calls that skip a folder take about as long as reading this many keys. */
 const SKIP_KEYS = 2000;
-/** At first, a folder is skipped once this many of its keys were read. Each skip that has not paid multiplies the number. */
+/** A folder is skipped once this many of its keys were read. After a skip that has not paid, it takes `SKIP_KEYS`. */
 const LARGE_KEYS_FIRST = 100;
-const LARGE_KEYS_STEP = 8;
 /** Keys without values are short, and the objects of a longer page would outlive a collection. */
 const LEVEL_PAGE_BYTES = 256 * 1024;
 const SLASH = 0x2f;
@@ -83,11 +82,8 @@ async function readLevelIn(caller: Caller, prefix: string, spans: Spans, options
   let largeKeys = LARGE_KEYS_FIRST;
   const open = spans.toReversed();
   for (let span = open.pop(); span !== undefined && level.size < enough; span = open.pop()) {
-    for await (const { pairs, revision, more } of readPages(
-      caller,
-      { ...span, keysOnly: true },
-      { at, signal, pageBytes: LEVEL_PAGE_BYTES },
-    )) {
+    const pages = readPages(caller, { ...span, keysOnly: true }, { at, signal, pageBytes: LEVEL_PAGE_BYTES });
+    for await (const { pairs, revision, more } of pages) {
       at = revision;
       const path = countInto(level, pairs, prefixBytes);
       const lastKey = pairs.at(-1)?.key;
@@ -98,7 +94,7 @@ async function readLevelIn(caller: Caller, prefix: string, spans: Spans, options
         const count =
           skipped === undefined ? 0 : (await caller.read(KV.range, { ...skipped, revision, countOnly: true }, { signal })).count;
         level.set(path, seen + count);
-        largeKeys *= count < SKIP_KEYS ? LARGE_KEYS_STEP : 1;
+        largeKeys = count < SKIP_KEYS ? SKIP_KEYS : largeKeys;
         open.push(...partsOf(span, [{ key: rangeEnd, rangeEnd: FIRST_KEY }]));
         break;
       }
