@@ -41,8 +41,14 @@ export const watch = storeCommand({
   flags: { ...WATCH.flags, "-i, --interactive": "start a watch for each line 'watch KEY' on stdin", ...HEX_FLAG },
   formats: ["auto", ...FORMATS, "readable"],
   notes: "By default, a terminal gets one line for each change (-w readable), and a pipe gets etcdctl's format (-w simple).",
-  run: (job) => (isSet(job.flags, "interactive") ? new Promise<void>((_, fail) => followLines(job, fail).catch(fail)) : follow(job, job)),
+  run: (job) => (isSet(job.flags, "interactive") ? followSeveral(job) : follow(job, job)),
 });
+
+/** The first failure ends all watches. It takes its turn, so that the response that is being printed stays whole, and none follows. */
+function followSeveral(job: Job): Promise<void> {
+  const failure = new Promise<never>((_, fail) => followLines(job, fail).catch(fail));
+  return failure.catch(() => inTurn(() => failure));
+}
 
 async function followLines(job: Job, fail: (error: unknown) => void): Promise<never> {
   const watches: Input[] = [];
