@@ -22,8 +22,6 @@ const GAP = String.raw`\s*(?:(?:#[^\n]*|---(?=[ \t]*$))\s*)*`;
 const JSON_FORM = [/\s*\{\s*/y, /\s*,\s*/y, /\s*\}\s*/y] as const;
 const LINE_FORM = [new RegExp(GAP, "my"), new RegExp(String.raw`[ \t]*(?:,[ \t]*|\n${GAP})`, "my"), new RegExp(GAP, "my")] as const;
 const AFTER_KEY = bytesOf(": ");
-/** A string that means what it says. */
-const PLAIN_STRING = /"[ !#-[\]-\uffff]*"/y;
 const COLON = /\s*:\s*/y;
 
 /** Appends the line of one key, without its end, the comma of JSON and the key's prefix. */
@@ -76,12 +74,9 @@ function exportedEntries(text: string): readonly Entry[] | number {
   };
   const string = (): string | undefined => {
     const from = at;
-    if (skip(PLAIN_STRING)) {
-      return text.slice(from + 1, at - 1);
-    }
     at = (text[at] === '"' && quoteEnd(text, at)) || at;
     try {
-      return JSON.parse(text.slice(from, at));
+      return JSON.parse(text.slice(from, at)); // a copy: a slice would keep the whole text in memory
     } catch {
       return undefined; // no string, or one with the escapes of YAML
     }

@@ -117,38 +117,35 @@ type Plan = { readonly changes: readonly Change[]; readonly leftAlone: number };
 
 /** Reads from the first wanted key to the last, and keeps only the values that change. */
 async function changesTo(wanted: Values, caller: Caller, withLeased: boolean): Promise<Plan> {
-  const all: Change[] = [];
-  wanted.forEach((after, key) => void all.push({ key, after }));
-  all.sort((a, b) => (a.key < b.key ? -1 : 1));
-  if (all.length === 0) {
+  if (wanted.size === 0) {
     return { changes: [], leftAlone: 0 };
   }
-  const replaced = new Map<string, string>();
-  const kept = new Set<string>();
+  const keys = [...wanted.keys()].sort();
+  const changes = new Map<string, Change>();
+  for (const key of keys) {
+    changes.set(key, { key, after: wanted.get(key) });
+  }
   let leftAlone = 0;
-  for await (const { pairs } of readPages(caller, spanAround(all.map(({ key }) => key)), {})) {
+  for await (const { pairs } of readPages(caller, spanAround(keys), {})) {
     for (const pair of pairs) {
-      const key = textOf(pair.key);
-      const after = wanted.get(key);
-      if (after === undefined) {
+      const change = changes.get(textOf(pair.key));
+      if (change === undefined) {
         continue;
       }
+      const { key, after } = change;
       const before = textOf(pair.value);
       if (before === after) {
-        kept.add(key);
+        changes.delete(key);
       } else if (pair.lease !== 0n && !withLeased) {
-        kept.add(key);
+        changes.delete(key);
         leftAlone++;
         note(`Left alone, with a lease: ${printable(key)}`);
       } else {
-        replaced.set(key, before);
+        changes.set(key, { key, before, after });
       }
     }
   }
-  const changes = all
-    .filter(({ key }) => !kept.has(key))
-    .map((one) => (replaced.has(one.key) ? { ...one, before: replaced.get(one.key) } : one));
-  return { changes, leftAlone };
+  return { changes: [...changes.values()], leftAlone };
 }
 
 /** The least span with all of the sorted `keys`. */
