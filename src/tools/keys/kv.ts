@@ -51,13 +51,8 @@ async function readInParts(caller: Caller, request: RangeRequest): Promise<LazyR
   if (last === undefined) {
     throw new StoreError(`${caller.endpoint} ended the stream without an answer`, { code: "internal" });
   }
-  return {
-    ...last,
-    kvs: new LazyList(
-      KeyValue,
-      parts.flatMap(({ kvs }) => kvs.runs),
-    ),
-  };
+  const runs = parts.flatMap(({ kvs }) => kvs.runs);
+  return { ...last, kvs: new LazyList(KeyValue, runs) };
 }
 
 /** A value from stdin keeps its trailing newline. */
