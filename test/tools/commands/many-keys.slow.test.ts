@@ -1,7 +1,10 @@
 /** Commands on more keys than fit into one page of a read or one piece of output, against what was stored. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { Caller } from "../../../src/client/calls/caller.js";
+import type { RangeResponse } from "../../../src/client/wire/etcd.js";
 import { readLevel } from "../../../src/tools/keys/browse.js";
 import { User } from "./user.js";
 
@@ -32,6 +35,19 @@ test("ls makes few calls for many folders that are not worth skipping", async ()
   ok(calls <= 6, `${calls} calls`);
 });
 
+test("ls skips a large folder, however many skips before it have not paid", async (t) => {
+  const sizes = [150, 1500, 6000];
+  const padding = "x".repeat(200); // for pages of about a thousand keys
+  const pairs = sizes.flatMap((size, folder) => Array.from({ length: size }, (_, at) => [`${folder}/${at}${padding}`, ""]));
+  await store("rising/", Object.fromEntries(pairs));
+  await using caller = new Caller(user.cluster.endpoints, {});
+  const read = t.mock.method(caller, "read");
+  deepEqual([...(await readLevel(caller, "rising/", {})).values()], sizes);
+  const answers = (await Promise.all(read.mock.calls.map(({ result }) => result))) as RangeResponse[];
+  const keysRead = answers.reduce((sum, { kvs }) => sum + kvs.length, 0);
+  ok(keysRead < 5500, `${keysRead} keys were read`);
+});
+
 test("get and export print every key once", async () => {
   const lines = keys.map((key) => `many/${key}\n${values[key]}\n`).join("");
   equal((await user.run("get many/ --prefix")).stdout, lines);
@@ -59,6 +75,27 @@ test("import finds the stored keys whose bytes sort otherwise than their text", 
   match((await store("order/", unusual)).stderr, /^0 keys written, 4 unchanged/);
 });
 
+/** With keys or values of `LONG` characters, one copy of a document takes 24 MB. */
+const LONG = 10_000;
+const documentOf = (value: string): object => Object.fromEntries(Array.from({ length: 2400 }, (_, at) => [at, value]));
+
+async function dryRun(prefix: string, object: object, heapMiB: number): Promise<string> {
+  const env = { NODE_OPTIONS: `--max-old-space-size=${heapMiB}` };
+  return (await user.run(`import ${prefix} --dry-run`, { input: JSON.stringify(object), env })).stderr;
+}
+
+test("import keeps one copy of the keys that are stored already", { skip: ONLY_IN_FULL }, async () => {
+  const prefix = "long/".padEnd(LONG, "k");
+  await store(prefix, documentOf(""));
+  match(await dryRun(prefix, documentOf(""), 40), /^Dry run: 0 keys/);
+});
+
+test("import keeps the new and the old values, but not the text of its file as well", { skip: ONLY_IN_FULL }, async () => {
+  await store("quoted/", documentOf('"'.padEnd(LONG, "a")));
+  const changed = { ...documentOf('"'.padEnd(LONG, "b")), plain: "a value without escapes" };
+  match(await dryRun("quoted/", changed, 72), /^Dry run: 2,?401 keys/);
+});
+
 test("the long responses of two watches do not mix", async () => {
   await store("gone/", values);
   await db.deleteRange({ prefix: "gone/" });
@@ -71,4 +108,20 @@ test("the long responses of two watches do not mix", async () => {
     responses.map(({ Events }) => Events.length),
     [keys.length, keys.length],
   );
+});
+
+test("watch finishes a long response when its stdin ends while the reader is slow", async () => {
+  await store("ended/", values);
+  await db.deleteRange({ prefix: "ended/" });
+  using watch = user.start("watch -i -w json");
+  const { stdin, stdout } = watch.child;
+  stdin.write(`watch ended/ --prefix --prev-kv --rev ${await db.revision()}\n`);
+  await once(stdout, "data");
+  stdout.pause();
+  stdin.end("last\n");
+  await watch.prints(/'last' is ignored/);
+  stdout.resume();
+  await once(watch.child, "close");
+  match(watch.output, /stdin has ended/);
+  equal(watch.output.match(/"prev_kv"/g)?.length, keys.length);
 });
