@@ -8,8 +8,8 @@ import { uncleared } from "../../base/native.js";
 const reader = new FieldReader();
 const writer = new FieldWriter();
 
-/** Nobody asks for a field with a higher number. */
-const FIELDS_END = 8;
+/** Nobody asks for a single field with a higher number. The highest is the alarm in a request of the log. */
+const FIELDS_END = 11;
 
 type FieldValue = number | bigint | Uint8Array;
 
