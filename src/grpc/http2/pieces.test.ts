@@ -49,11 +49,11 @@ test("a buffer that is given back is handed out once more, for a length that sui
   const first = takeBuffer(300_000);
   giveBack(first.subarray(5));
   assert.notEqual(takeBuffer(300_001).buffer, first.buffer);
-  assert.notEqual(takeBuffer(140_000).buffer, first.buffer);
-  const second = takeBuffer(200_000);
+  assert.notEqual(takeBuffer(230_000).buffer, first.buffer);
+  const second = takeBuffer(250_000);
   assert.equal(second.buffer, first.buffer);
-  assert.equal(second.length, 200_000);
-  assert.notEqual(takeBuffer(200_000).buffer, first.buffer);
+  assert.equal(second.length, 250_000);
+  assert.notEqual(takeBuffer(250_000).buffer, first.buffer);
 });
 
 test("sniffing: the preface, its beginnings, TLS, and others", () => {

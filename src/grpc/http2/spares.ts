@@ -7,8 +7,8 @@
 const BYTES_MIN = 8 * 1024;
 /** Enough for the requests that a few busy connections have under way. */
 const SPARES_MAX = 8;
-/** A spare may be this many times as large as the buffer that it stands for. */
-const SLACK_MAX = 2;
+/** A spare may be this many times as large as the buffer that it stands for. No budget counts the difference. */
+const SLACK_MAX = 1.25;
 
 /** Oldest first. A collection frees them all, so an idle server keeps none. */
 let spares = new WeakRef<ArrayBufferLike[]>([]);
