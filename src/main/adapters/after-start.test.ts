@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { collectGarbage } from "../../base/native.js";
+import { shrinkHeap } from "../../base/native.js";
 import { onceQuiet, shrinkSmallHeap } from "./after-start.js";
+
+const MIB = 1024 * 1024;
 
 test("the work waits while the process is busy, and is done once", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
@@ -19,20 +21,14 @@ test("the work waits while the process is busy, and is done once", (t) => {
   assert.deepEqual(runsByLook, [0, 0, 0, 1, 1]);
 });
 
-/** Whether `shrinkSmallHeap` frees an object that nothing refers to. */
-async function freesGarbage(): Promise<boolean> {
+test("a small heap is collected, and a large one is left alone", async (t) => {
+  const shrink = t.mock.fn(shrinkHeap);
   const garbage = new WeakRef({});
   await new Promise(setImmediate); // until then the reference keeps it
-  shrinkSmallHeap();
-  return garbage.deref() === undefined;
-}
-
-test("a small heap is collected, and a large one is left alone", {
-  skip: process.version.startsWith("v20.") && "Node 20 lacks this collection",
-}, async () => {
-  assert.equal(await freesGarbage(), true);
-  const large = new Array(8_000_000).fill(0.5);
-  collectGarbage(); // moves it to the old part, and leaves V8 no reason to collect by itself
-  assert.equal(await freesGarbage(), false);
-  assert.equal(large.at(-1), 0.5);
+  shrinkSmallHeap(64 * MIB, shrink);
+  assert.equal(shrink.mock.callCount(), 0);
+  shrinkSmallHeap(16 * MIB, shrink);
+  assert.equal(shrink.mock.callCount(), 1);
+  // Node 20 lacks this kind of collection.
+  assert.ok(garbage.deref() === undefined || process.version.startsWith("v20."));
 });

@@ -23,8 +23,8 @@ export function onceQuiet(work: () => void, readCpuMs: () => number = usedCpuMs)
 }
 
 /** Gives the free part of a small heap back. A start leaves garbage and a grown heap, which an idle process of Node 24 would keep. */
-export function shrinkSmallHeap(): void {
-  if (heapUse().heapBytes <= SMALL_HEAP_BYTES) {
-    shrinkHeap();
+export function shrinkSmallHeap(heapBytes: number = heapUse().heapBytes, shrink: () => void = shrinkHeap): void {
+  if (heapBytes <= SMALL_HEAP_BYTES) {
+    shrink();
   }
 }
