@@ -513,6 +513,16 @@ test("an aborted connection ends at once although its queue is full and nobody r
   assert.deepEqual([events, early.events], [["connected"], []]);
 });
 
+test("a connection that is aborted while its socket shuts down is closed", async (context) => {
+  const port = await byHand(context, (socket) => socket.on("error", () => {}).write(SETTINGS));
+  const { channel, first, socket } = dialSocket(port);
+  await first;
+  await new Promise(setImmediate);
+  socket.end();
+  process.nextTick(() => channel.abort());
+  await once(socket, "close");
+});
+
 test("a server that breaks flow control, or sends DATA before headers, ends the call with the reason", async (context) => {
   const head = encodeFrame(
     FRAME.HEADERS,

@@ -109,7 +109,9 @@ class SocketChannel implements Channel, ClientOwner {
   abort(): void {
     this.silent = true;
     const { socket } = this.link;
-    if (socket.connecting || "encrypted" in socket || socket.remoteAddress === undefined) {
+    // During a shutdown a reset fails, and Node then never closes the socket, nor exits.
+    const isShuttingDown = socket.writableEnded && !socket.writableFinished;
+    if (socket.connecting || "encrypted" in socket || socket.remoteAddress === undefined || isShuttingDown) {
       socket.destroy(); // Node can reset only plain TCP
     } else {
       socket.resetAndDestroy();
