@@ -1,5 +1,6 @@
 /** Reads the archive as `list` and `extract` do, loads each file, and compares it with the model. */
 import assert from "node:assert/strict";
+import { hasPrefix } from "../../src/base/compare-bytes.js";
 import { importOf } from "../../src/core/etcd-file/testing/files.js";
 import type { UserListing } from "../../src/core/kv/auth/model.js";
 import { NO_LEASE, type Pair } from "../../src/core/kv/model.js";
@@ -13,7 +14,7 @@ import { snapshotOf } from "../../src/tools/archive/read/extract.js";
 import { type Gap, gapsOf } from "../../src/tools/archive/read/gaps.js";
 import { type Point, resolvePoint, type Wanted } from "../../src/tools/archive/read/point.js";
 import { type ArchiveReader, openArchive } from "../../src/tools/archive/read/reader.js";
-import { hasPrefix, readKeys } from "../../src/tools/archive/read/state.js";
+import { readKeys } from "../../src/tools/archive/read/state.js";
 import { chooseUsers } from "../../src/tools/archive/read/users.js";
 import { verifyArchive } from "../../src/tools/archive/read/verify.js";
 import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.js";

@@ -15,3 +15,13 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && compareBytes(a, b) === 0;
 }
+
+/** Whether `bytes` has `prefix` at the position `from`. */
+export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array, from = 0): boolean {
+  for (let i = 0; i < prefix.length; i++) {
+    if (bytes[from + i] !== prefix[i]) {
+      return false;
+    }
+  }
+  return true;
+}

@@ -1,5 +1,6 @@
 /** `ls` and `tree`: keys as folders, split at slashes. Each listing must show one revision. */
 
+import { hasPrefix } from "../../base/compare-bytes.js";
 import { counted } from "../../base/quantities.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { readPages } from "../../client/store/reads.js";
@@ -114,21 +115,13 @@ function countInto(level: Map<string, number>, pairs: readonly KeyValue[], prefi
     const { key } = pairs[from] as KeyValue;
     const folderBytes = key.indexOf(SLASH, prefixBytes) + 1;
     const name = folderBytes === 0 ? key : key.subarray(0, folderBytes);
-    while (folderBytes > 0 && at < pairs.length && startsWith((pairs[at] as KeyValue).key, name)) {
+    while (folderBytes > 0 && at < pairs.length && hasPrefix((pairs[at] as KeyValue).key, name)) {
       at++;
     }
     path = textOf(name);
     level.set(path, (level.get(path) ?? 0) + at - from);
   }
   return path;
-}
-
-function startsWith(key: Uint8Array, start: Uint8Array): boolean {
-  let at = 0;
-  while (at < start.length && key[at] === start[at]) {
-    at++;
-  }
-  return at === start.length;
 }
 
 async function readTree(caller: Caller, prefix: string, spans: Spans, flags: Flags): Promise<KeyTree> {

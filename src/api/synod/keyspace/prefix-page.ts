@@ -2,6 +2,7 @@
  * Lists the children of a prefix like a directory: a key without a further "/" is its own entry, and the others are grouped by folder.
  * A very large folder is only partly counted, and the walk skips the rest of it.
  */
+import { hasPrefix } from "../../../base/compare-bytes.js";
 import type { KeyWalk } from "../../../core/kv/kv-store.js";
 import { FIRST_KEY, prefixEnd } from "../../../core/kv/model.js";
 import { entryOf, KeyPage, keyOf, type PageOptions } from "./key-pages.js";
@@ -26,14 +27,14 @@ export class PrefixPage extends KeyPage {
   private folder: Folder | undefined;
 
   constructor(prefix: Uint8Array, options: Omit<PageOptions, "rangeEnd">) {
-    const from = startsWith(options.from, 0, prefix) ? options.from : prefix;
+    const from = hasPrefix(options.from, prefix) ? options.from : prefix;
     super({ ...options, from: from.length === 0 ? FIRST_KEY : from, rangeEnd: prefixEnd(prefix) });
     this.prefix = prefix;
   }
 
   protected take(walk: KeyWalk): boolean {
     const { folder } = this;
-    if (folder !== undefined && folder.path.length <= walk.keyLength && startsWith(walk.bytes, walk.keyFrom, folder.path)) {
+    if (folder !== undefined && folder.path.length <= walk.keyLength && hasPrefix(walk.bytes, folder.path, walk.keyFrom)) {
       this.count(folder, walk);
       return true;
     }
@@ -98,13 +99,4 @@ function folderLength({ bytes, keyFrom, keyLength }: KeyWalk, prefixLength: numb
     }
   }
   return 0;
-}
-
-function startsWith(bytes: Uint8Array, from: number, start: Uint8Array): boolean {
-  for (let i = 0; i < start.length; i++) {
-    if (bytes[from + i] !== start[i]) {
-      return false;
-    }
-  }
-  return true;
 }

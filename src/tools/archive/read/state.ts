@@ -5,6 +5,7 @@ import { type FileHandle, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
+import { hasPrefix } from "../../../base/compare-bytes.js";
 import { formatBytes } from "../../../base/quantities.js";
 import { BoltReader } from "../../../core/etcd-file/bolt-reader.js";
 import { type Load, readDatabase } from "../../../core/etcd-file/import.js";
@@ -26,10 +27,6 @@ const VERSION_BYTES = 64;
 const ENDED_LEASES_MAX = 100_000;
 
 export type Place = { readonly timeline: Timeline; readonly revision: number };
-
-export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
-  return prefix.every((byte, at) => key[at] === byte);
-}
 
 export type Keys = {
   /** It has no users yet. Each of its leases holds a key. */
