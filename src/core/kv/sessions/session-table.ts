@@ -72,7 +72,8 @@ export class SessionTable {
     this.save(session);
     this.addHead(session, -1);
     session.lastSlot = slot;
-    this.prune(session, firstUnacked);
+    this.addReplies(session, session.countBelow(firstUnacked), -1);
+    session.jumpTo(firstUnacked);
     this.addHead(session, 1);
     if (session !== this.order.last) {
       this.order.remove(session);
@@ -186,9 +187,7 @@ export class SessionTable {
   restore(session: Session): void {
     assert(!this.sessions.has(session.id), "a session id is given once");
     this.insert(session);
-    for (const seq of session.keptRequests()) {
-      this.addReply(session, seq, session.replyOf(seq), 1);
-    }
+    this.addReplies(session, session.kept, 1);
   }
 
   /** The session that is evicted when `resource` runs out. */
@@ -207,23 +206,12 @@ export class SessionTable {
   private expire(session: Session): void {
     this.save(session);
     this.addHead(session, -1);
-    for (const seq of session.keptRequests()) {
-      this.addReply(session, seq, session.replyOf(seq), -1);
-    }
+    this.addReplies(session, session.kept, -1);
     this.order.remove(session);
     this.shares.remove(session);
     this.sessions.delete(session.id);
     this.overheadBytes -= session.isClients ? SESSION_BYTES : 0;
     session.isExpired = true;
-  }
-
-  private prune(session: Session, firstUnacked: number): void {
-    for (let seq = session.prunedTo; seq < firstUnacked && session.kept > 0; seq++) {
-      if (session.hasReply(seq)) {
-        this.addReply(session, seq, session.take(seq), -1);
-      }
-    }
-    session.jumpTo(firstUnacked);
   }
 
   /** Copies a session into the images that do not have it yet; before each change. */
@@ -238,6 +226,14 @@ export class SessionTable {
   private addHead(session: Session, sign: 1 | -1): void {
     session.hashHead(this.hasher);
     this.addItem(sign, 0);
+  }
+
+  /** Counts the first `count` replies of a session in or out. */
+  private addReplies(session: Session, count: number, sign: 1 | -1): void {
+    const requests = session.keptRequests();
+    for (let at = 0; at < count; at++) {
+      this.addReply(session, requests[at] as number, session.replyAt(at), sign);
+    }
   }
 
   private addReply(session: Session, seq: number, reply: Readonly<KeptReply>, sign: 1 | -1): void {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
+import { fc } from "../../../base/testing/fast-check.js";
 import { stampOf } from "../auth/rights.js";
 import type { KvStore } from "../kv-store.js";
 import { SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
@@ -82,6 +83,30 @@ test("both copies of a request in one batch apply once, and in another order of 
     [2, 4],
     [1, 3],
   ]);
+});
+
+test("in any order of requests and acknowledgements, each is executed once, and a snapshot has the same replies", () => {
+  const step = fc.record({ ahead: fc.nat(12), acknowledged: fc.constantFrom(0, 0, 0, 1, 3, 20) });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
+      const store = Store.empty();
+      const session = register(store);
+      const revisions = new Map<number, number>();
+      let firstUnacked = 0;
+      for (const { ahead, acknowledged } of steps) {
+        firstUnacked += acknowledged;
+        const seq = firstUnacked + ahead;
+        revisions.set(seq, revisions.get(seq) ?? store.revision + 1);
+        assert.equal(ask(store, session, seq, { firstUnacked }).revision, revisions.get(seq));
+      }
+      const restored = restoreFrom(chunksOf(store.openReadView()));
+      assert.equal(restored.stateHash(), store.stateHash());
+      for (const [seq, revision] of revisions) {
+        const reply = ask(restored, session, seq);
+        assert.equal(seq < firstUnacked ? kindOf(reply) : reply.revision, seq < firstUnacked ? "stale-sequence" : revision);
+      }
+    }),
+  );
 });
 
 test("a client that keeps within its open numbers is not refused, however many of its requests share a batch", () => {
@@ -291,7 +316,7 @@ test("the limit of sessions holds at its real size", () => {
   assert.equal(kindOf(ask(store, 6, 1)), "put");
 });
 
-test("a session can be used at any height of numbers, and gives a large ring back", () => {
+test("a session can be used at any height of numbers", () => {
   const store = Store.empty();
   const session = register(store);
   const top = Number.MAX_SAFE_INTEGER - 10;

@@ -3,7 +3,8 @@
  * A session keeps the replies of its requests from `prunedTo` on (what the client has not acknowledged).
  * All of it is replicated state: which session expires and which reply is kept depends on the log alone.
  */
-import { assert, present } from "../../../base/assert.js";
+import { partitionPoint } from "../../../base/arrays.js";
+import { assert } from "../../../base/assert.js";
 import type { Chain } from "../../../base/chain.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import type { SessionId } from "../model.js";
@@ -42,6 +43,9 @@ export function overheadOf({ bytes }: Readonly<KeptReply>): number {
   return bytes === undefined ? REPLY_BYTES : REPLY_BYTES + ARRAY_BYTES;
 }
 
+/** The reply to a plain put, the usual case, is only its revision. */
+type Stored = Readonly<KeptReply> | number;
+
 export class Session {
   readonly id: SessionId;
   /** The secret that its client must present; empty if no client may use the session. Do not modify. */
@@ -64,8 +68,10 @@ export class Session {
   after: Session | undefined;
   /** Its place among the sessions of its owner, while it is in a table. */
   place: Place | undefined;
-  /** By request. The reply to a plain put, the usual case, is only its revision. */
-  private replies = new Map<number, Readonly<KeptReply> | number>();
+  /** The requests whose replies are kept, ascending. They mostly come and go in that order, for which arrays are faster than a Map. */
+  private requests: number[] = [];
+  /** In the same order. */
+  private replies: Stored[] = [];
 
   constructor(id: SessionId, secret: Uint8Array, owner: Caller = NOBODY) {
     this.id = id;
@@ -75,40 +81,58 @@ export class Session {
 
   /** The number of kept replies. */
   get kept(): number {
-    return this.replies.size;
+    return this.requests.length;
   }
 
-  /** The requests whose replies are kept, ascending. */
-  keptRequests(): number[] {
-    return [...this.replies.keys()].sort((a, b) => a - b);
+  /** The requests whose replies are kept, ascending. Valid until the next change. */
+  keptRequests(): readonly number[] {
+    return this.requests;
   }
 
   hasReply(seq: number): boolean {
-    return seq < this.executedEnd && this.replies.has(seq);
+    return seq < this.executedEnd && this.requests[this.countBelow(seq)] === seq;
   }
 
   replyOf(seq: number): Readonly<KeptReply> {
-    const reply = present(this.replies.get(seq), "the reply is kept");
+    const at = this.countBelow(seq);
+    assert(this.requests[at] === seq, "the reply is kept");
+    return this.replyAt(at);
+  }
+
+  /** The reply to `keptRequests()[at]`. */
+  replyAt(at: number): Readonly<KeptReply> {
+    const reply = this.replies[at] as Stored;
     return typeof reply === "number" ? { state: REPLY_STATE.put, revision: reply, detail: 0, bytes: undefined } : reply;
+  }
+
+  /** The number of replies that are kept for requests below `seq`. */
+  countBelow(seq: number): number {
+    return seq >= this.executedEnd ? this.kept : partitionPoint(this.requests, (kept) => kept < seq);
   }
 
   keep(seq: number, { state, revision, detail, bytes }: KeptReply): void {
     assert(seq >= this.prunedTo && !this.hasReply(seq), "a request executes at most once");
     // A short reply shares its array with others. A client may leave it here for an hour, and a server prunes its own at once.
     const own = bytes !== undefined && this.isClients && bytes.length < bytes.buffer.byteLength / 2 ? bytes.slice() : bytes;
-    this.replies.set(seq, state === REPLY_STATE.put && detail === 0 ? revision : { state, revision, detail, bytes: own });
-    this.executedEnd = Math.max(this.executedEnd, seq + 1);
+    const stored = state === REPLY_STATE.put && detail === 0 ? revision : { state, revision, detail, bytes: own };
+    if (seq >= this.executedEnd) {
+      this.requests.push(seq);
+      this.replies.push(stored);
+      this.executedEnd = seq + 1;
+    } else {
+      const at = this.countBelow(seq);
+      this.requests.splice(at, 0, seq);
+      this.replies.splice(at, 0, stored);
+    }
   }
 
-  /** Forgets a kept reply, and returns it. */
-  take(seq: number): Readonly<KeptReply> {
-    const reply = this.replyOf(seq);
-    this.replies.delete(seq);
-    return reply;
-  }
-
-  /** Advances `prunedTo` to at least `seq`. The replies below it must have been taken. */
+  /** Advances `prunedTo` to at least `seq`, and forgets the replies below it. */
   jumpTo(seq: number): void {
+    const count = this.countBelow(seq);
+    if (count > 0) {
+      this.requests = this.requests.slice(count);
+      this.replies = this.replies.slice(count);
+    }
     this.prunedTo = Math.max(this.prunedTo, seq);
     this.executedEnd = Math.max(this.executedEnd, this.prunedTo);
   }
@@ -117,7 +141,8 @@ export class Session {
   clone(): Session {
     const { lastSlot, prunedTo, executedEnd, replyBytes, overheadBytes } = this;
     const copy = new Session(this.id, this.secret, this.owner);
-    copy.replies = new Map(this.replies);
+    copy.requests = this.requests.slice();
+    copy.replies = this.replies.slice();
     return Object.assign(copy, { lastSlot, prunedTo, executedEnd, replyBytes, overheadBytes });
   }
 
