@@ -94,3 +94,8 @@ test("padding ends a value, and too much of it costs no byte", () => {
 test("deep nesting is refused with its limit", () => {
   throws(() => read(wire.TxnRequestSchema, '{"success":[{"request_txn":'.repeat(2000)), /nested deeper than 500 levels/);
 });
+
+test("a string may have millions of escapes", () => {
+  const text = JSON.stringify({ unknown: '"'.repeat(4_000_000), name: "ann" });
+  equal(read(wire.AuthenticateRequestSchema, text).name, "ann");
+});

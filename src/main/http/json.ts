@@ -1,5 +1,6 @@
 /** Reads requests in the JSON of etcd's gateway, where 64 bits are strings or numbers, and bytes are base64. No number may lose a digit. */
 import type { DescMessage } from "@bufbuild/protobuf";
+import { quoteEnd } from "../../base/quote-end.js";
 import { bytesOfValue } from "./json-fields.js";
 
 /** Twice what the largest transaction needs by default. Two bytes can ask for an object, and a server does nothing else while it reads. */
@@ -12,8 +13,6 @@ const DEPTH_MAX = 500;
 const LONG_NUMBER = /^-?[1-9]\d{15,}$/;
 /** A number, a bracket, a comma, or the first quote of a string. */
 const TOKEN = /["[\]{},]|-?\d[\d.eE+-]*/g;
-/** An unterminated string extends to the end of the text. */
-const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"?/sy;
 
 /** The bytes of the message that `text` describes. Throws an Error that says what is wrong; fields that we do not know are ignored. */
 export function bytesOfJson(schema: DescMessage, text: string, maxTxnOps = 0): Uint8Array {
@@ -35,7 +34,7 @@ function valuesIn(text: string, tokensMax: number): readonly string[] {
   let [count, depth, read, readEnd] = [0, 0, "", 0];
   for (let match = tokenFrom(text, 0), end = 0; match !== null; match = tokenFrom(text, end)) {
     const { 0: token, index: at } = match;
-    end = token === '"' ? stringEnd(text, at) : at + token.length;
+    end = token === '"' ? (quoteEnd(text, at) ?? text.length) : at + token.length;
     const isClosing = depth > 0 && (token === "}" || token === "]");
     depth += isClosing ? -1 : Number(token === "{" || token === "[");
     if (!isClosing && ++count > tokensMax) {
@@ -60,15 +59,4 @@ function valuesIn(text: string, tokensMax: number): readonly string[] {
 function tokenFrom(text: string, from: number): RegExpExecArray | null {
   TOKEN.lastIndex = from;
   return TOKEN.exec(text);
-}
-
-/** Most strings end at the next quote, and a search for that is much faster than the pattern. */
-function stringEnd(text: string, from: number): number {
-  const quote = text.indexOf('"', from + 1);
-  if (quote >= 0 && text[quote - 1] !== "\\") {
-    return quote + 1;
-  }
-  STRING.lastIndex = from;
-  STRING.test(text);
-  return STRING.lastIndex;
 }

@@ -1,8 +1,8 @@
 /** Keys and values as a file, in JSON or YAML. Keys are relative to a prefix, and nested maps are folders. Values are never converted. */
 import { formatBytes } from "../../base/quantities.js";
+import { quoteEnd } from "../../base/quote-end.js";
 import { badInput, type CliError } from "../../terminal/errors.js";
 import { decodeText, lineFinder } from "../../terminal/input/decode.js";
-import { quoteEnd } from "../../terminal/input/words.js";
 import { Piece } from "../../terminal/output/piece.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import type { Values } from "./changes.js";

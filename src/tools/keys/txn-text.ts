@@ -4,11 +4,12 @@
  */
 
 import { formatBytes } from "../../base/quantities.js";
+import { quoteEnd } from "../../base/quote-end.js";
 import { COMPARE_RESULT, COMPARE_TARGET, type Compare, type RequestOp, type TxnRequest } from "../../client/wire/etcd.js";
 import { badInput, CliError } from "../../terminal/errors.js";
 import { wholeNumber } from "../../terminal/flags.js";
 import { LINE_BYTES_MAX } from "../../terminal/input/decode.js";
-import { quoteEnd, splitWords } from "../../terminal/input/words.js";
+import { splitWords } from "../../terminal/input/words.js";
 import { bytesOf, printable, unquote } from "../../terminal/output/text.js";
 import type { Command, Input } from "../common/frame/command.js";
 import { checkArgs, parseWords } from "../common/frame/parse.js";
