@@ -121,31 +121,27 @@ async function changesTo(wanted: Values, caller: Caller, withLeased: boolean): P
     return { changes: [], leftAlone: 0 };
   }
   const keys = [...wanted.keys()].sort();
-  const changes = new Map<string, Change>();
-  for (const key of keys) {
-    changes.set(key, { key, after: wanted.get(key) });
-  }
+  // Null for a key that stays as it is.
+  const stored = new Map<string, string | null>();
   let leftAlone = 0;
   for await (const { pairs } of readPages(caller, spanAround(keys), {})) {
     for (const pair of pairs) {
-      const change = changes.get(textOf(pair.key));
-      if (change === undefined) {
+      const key = textOf(pair.key);
+      const after = wanted.get(key);
+      if (after === undefined) {
         continue;
       }
-      const { key, after } = change;
       const before = textOf(pair.value);
-      if (before === after) {
-        changes.delete(key);
-      } else if (pair.lease !== 0n && !withLeased) {
-        changes.delete(key);
+      const isLeftAlone = before !== after && pair.lease !== 0n && !withLeased;
+      if (isLeftAlone) {
         leftAlone++;
         note(`Left alone, with a lease: ${printable(key)}`);
-      } else {
-        changes.set(key, { key, before, after });
       }
+      stored.set(key, before === after || isLeftAlone ? null : before);
     }
   }
-  return { changes: [...changes.values()], leftAlone };
+  const changed = keys.filter((key) => stored.get(key) !== null);
+  return { changes: changed.map((key) => ({ key, before: stored.get(key) ?? undefined, after: wanted.get(key) })), leftAlone };
 }
 
 /** The least span with all of the sorted `keys`. */
