@@ -98,27 +98,26 @@ function* layOut(buckets: Buckets, pages: Pages): Generator<undefined, void> {
 
 /** A leaf or a branch that is being filled. */
 class Node {
-  /** Key length, and value length or child page, of each entry. */
-  readonly numbers: number[] = [];
+  /** Key length, and value length or child page, of each entry. It keeps its length when the node is emptied. */
+  private readonly numbers: number[] = [];
   /** Keys and values; undefined if the node is only measured. */
   readonly data: FieldWriter | undefined;
   readonly flags: number;
   /** With its header and elements. */
   bytes: number = PAGE_HEAD_BYTES;
+  count = 0;
 
   constructor(isWritten: boolean, flags = 0) {
     this.data = isWritten ? new FieldWriter() : undefined;
     this.flags = flags;
   }
 
-  get count(): number {
-    return this.numbers.length / 2;
-  }
-
   add(item: Item, number = item.valueBytes): void {
     const { data } = this;
     const length = item.keyBytes + item.valueBytes;
-    this.numbers.push(item.keyBytes, number);
+    this.numbers[2 * this.count] = item.keyBytes;
+    this.numbers[2 * this.count + 1] = number;
+    this.count++;
     this.bytes += ELEMENT_BYTES + length;
     if (data !== undefined) {
       const end = data.at + length;
@@ -133,9 +132,9 @@ class Node {
 
   /** Empties the node, and returns its first key. That of a measured node has only the right length. */
   clear(): Uint8Array {
-    const keyBytes = this.numbers[0] ?? 0;
+    const keyBytes = this.count === 0 ? 0 : (this.numbers[0] as number);
     const key = this.data?.bytes.slice(0, keyBytes) ?? new Uint8Array(keyBytes);
-    this.numbers.length = 0;
+    this.count = 0;
     this.bytes = PAGE_HEAD_BYTES;
     this.data?.begin(this.data.bytes);
     return key;
@@ -143,7 +142,7 @@ class Node {
 
   writeElements(out: ByteWriter, kind: number): void {
     let offset = this.count * ELEMENT_BYTES;
-    for (let at = 0; at < this.numbers.length; at += 2) {
+    for (let at = 0; at < 2 * this.count; at += 2) {
       const keyLength = this.numbers[at] as number;
       const number = this.numbers[at + 1] as number;
       if (kind === PAGE_KIND.leaf) {
