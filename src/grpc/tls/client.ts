@@ -46,7 +46,8 @@ const SECRET_INDEXES = new WeakMap<readonly Secret[], Map<string, number>>();
 /** Loaded on demand: Node's TLS takes longer to load than the whole npm client. */
 const tls = () => process.getBuiltinModule("node:tls");
 
-let lastContext: { readonly text: string; readonly context: SecureContext } | undefined;
+/** Weak, so that a private key does not stay in memory for its sake. */
+let lastContext: WeakRef<{ readonly text: string; readonly context: SecureContext }> | undefined;
 
 /**
  * Making a context takes longer than a handshake, and a server dials a member that is down again and again. So the last one is used again,
@@ -54,10 +55,12 @@ let lastContext: { readonly text: string; readonly context: SecureContext } | un
  */
 function contextFor(options: SecureContextOptions): SecureContext {
   const text = JSON.stringify(options);
-  if (lastContext?.text !== text || options.ca === undefined) {
-    lastContext = { text, context: tls().createSecureContext(options) };
+  let last = lastContext?.deref();
+  if (last?.text !== text || options.ca === undefined) {
+    last = { text, context: tls().createSecureContext(options) };
+    lastContext = new WeakRef(last);
   }
-  return lastContext.context;
+  return last.context;
 }
 
 let usualAuthorities: (() => readonly string[]) | undefined;
