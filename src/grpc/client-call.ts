@@ -159,8 +159,9 @@ export class ClientCall implements ClientStream {
       return this.giveUp(localEnd(GRPC_STATUS.INTERNAL, "the server sent DATA before headers"), ERROR.PROTOCOL_ERROR, false);
     }
     this.receiveWindow -= flowBytes;
-    this.events.onBytes?.(this.events.onMessage === undefined ? this.host.session.keep(data) : data);
-    const fault = this.events.onMessage === undefined ? undefined : this.reader.push(data, this.host.session);
+    const isRaw = this.events.onMessage === undefined;
+    this.events.onBytes?.(isRaw ? this.host.session.keep(data) : data);
+    const fault = isRaw ? undefined : this.reader.push(data, this.host.session);
     if (fault !== undefined) {
       return this.giveUp(localEnd(fault.status, fault.message), ERROR.CANCEL, false);
     }
