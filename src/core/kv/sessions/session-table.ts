@@ -72,7 +72,7 @@ export class SessionTable {
     this.save(session);
     this.addHead(session, -1);
     session.lastSlot = slot;
-    this.addReplies(session, session.countBelow(firstUnacked), -1);
+    this.addReplies(session, firstUnacked, -1);
     session.jumpTo(firstUnacked);
     this.addHead(session, 1);
     if (session !== this.order.last) {
@@ -187,7 +187,7 @@ export class SessionTable {
   restore(session: Session): void {
     assert(!this.sessions.has(session.id), "a session id is given once");
     this.insert(session);
-    this.addReplies(session, session.kept, 1);
+    this.addReplies(session, session.executedEnd, 1);
   }
 
   /** The session that is evicted when `resource` runs out. */
@@ -206,7 +206,7 @@ export class SessionTable {
   private expire(session: Session): void {
     this.save(session);
     this.addHead(session, -1);
-    this.addReplies(session, session.kept, -1);
+    this.addReplies(session, session.executedEnd, -1);
     this.order.remove(session);
     this.shares.remove(session);
     this.sessions.delete(session.id);
@@ -228,12 +228,9 @@ export class SessionTable {
     this.addItem(sign, 0);
   }
 
-  /** Counts the first `count` replies of a session in or out. */
-  private addReplies(session: Session, count: number, sign: 1 | -1): void {
-    const requests = session.keptRequests();
-    for (let at = 0; at < count; at++) {
-      this.addReply(session, requests[at] as number, session.replyAt(at), sign);
-    }
+  /** Counts the replies to the requests below `end` in or out. */
+  private addReplies(session: Session, end: number, sign: 1 | -1): void {
+    session.forEachBelow(end, (seq, reply) => this.addReply(session, seq, reply, sign));
   }
 
   private addReply(session: Session, seq: number, reply: Readonly<KeptReply>, sign: 1 | -1): void {

@@ -46,6 +46,9 @@ export function overheadOf({ bytes }: Readonly<KeptReply>): number {
 /** The reply to a plain put, the usual case, is only its revision. */
 type Stored = Readonly<KeptReply> | number;
 
+/** The arrays of a session are cut once this share of them is forgotten, so a reply is copied only a few times. */
+const FORGOTTEN_SHARE_MAX = 1 / 4;
+
 export class Session {
   readonly id: SessionId;
   /** The secret that its client must present; empty if no client may use the session. Do not modify. */
@@ -68,10 +71,13 @@ export class Session {
   after: Session | undefined;
   /** Its place among the sessions of its owner, while it is in a table. */
   place: Place | undefined;
-  /** The requests whose replies are kept, ascending. They mostly come and go in that order, for which arrays are faster than a Map. */
+  /**
+   * From `first` on: the requests whose replies are kept, ascending, and those replies. They mostly come and go in that order, for which
+   * arrays are faster than a Map.
+   */
   private requests: number[] = [];
-  /** In the same order. */
   private replies: Stored[] = [];
+  private first = 0;
 
   constructor(id: SessionId, secret: Uint8Array, owner: Caller = NOBODY) {
     this.id = id;
@@ -81,33 +87,29 @@ export class Session {
 
   /** The number of kept replies. */
   get kept(): number {
-    return this.requests.length;
+    return this.requests.length - this.first;
   }
 
-  /** The requests whose replies are kept, ascending. Valid until the next change. */
-  keptRequests(): readonly number[] {
-    return this.requests;
+  /** The requests whose replies are kept, ascending. */
+  keptRequests(): number[] {
+    return this.requests.slice(this.first);
   }
 
   hasReply(seq: number): boolean {
-    return seq < this.executedEnd && this.requests[this.countBelow(seq)] === seq;
+    return seq >= this.prunedTo && seq < this.executedEnd && this.requests[this.placeOf(seq)] === seq;
   }
 
   replyOf(seq: number): Readonly<KeptReply> {
-    const at = this.countBelow(seq);
-    assert(this.requests[at] === seq, "the reply is kept");
-    return this.replyAt(at);
+    assert(this.hasReply(seq), "the reply is kept");
+    return this.replyAt(this.placeOf(seq));
   }
 
-  /** The reply to `keptRequests()[at]`. */
-  replyAt(at: number): Readonly<KeptReply> {
-    const reply = this.replies[at] as Stored;
-    return typeof reply === "number" ? { state: REPLY_STATE.put, revision: reply, detail: 0, bytes: undefined } : reply;
-  }
-
-  /** The number of replies that are kept for requests below `seq`. */
-  countBelow(seq: number): number {
-    return seq >= this.executedEnd ? this.kept : partitionPoint(this.requests, (kept) => kept < seq);
+  /** Visits the replies to the requests below `seq`, ascending. */
+  forEachBelow(seq: number, visit: (seq: number, reply: Readonly<KeptReply>) => void): void {
+    const end = this.placeOf(seq);
+    for (let at = this.first; at < end; at++) {
+      visit(this.requests[at] as number, this.replyAt(at));
+    }
   }
 
   keep(seq: number, { state, revision, detail, bytes }: KeptReply): void {
@@ -115,23 +117,30 @@ export class Session {
     // A short reply shares its array with others. A client may leave it here for an hour, and a server prunes its own at once.
     const own = bytes !== undefined && this.isClients && bytes.length < bytes.buffer.byteLength / 2 ? bytes.slice() : bytes;
     const stored = state === REPLY_STATE.put && detail === 0 ? revision : { state, revision, detail, bytes: own };
-    if (seq >= this.executedEnd) {
+    if (this.requests.length === 0) {
+      // A push would reserve room for 17, and most idle sessions keep one.
+      this.requests = [seq];
+      this.replies = [stored];
+    } else if (seq >= this.executedEnd) {
       this.requests.push(seq);
       this.replies.push(stored);
-      this.executedEnd = seq + 1;
     } else {
-      const at = this.countBelow(seq);
+      const at = this.placeOf(seq);
       this.requests.splice(at, 0, seq);
       this.replies.splice(at, 0, stored);
     }
+    this.executedEnd = Math.max(this.executedEnd, seq + 1);
   }
 
   /** Advances `prunedTo` to at least `seq`, and forgets the replies below it. */
   jumpTo(seq: number): void {
-    const count = this.countBelow(seq);
-    if (count > 0) {
-      this.requests = this.requests.slice(count);
-      this.replies = this.replies.slice(count);
+    for (const end = this.placeOf(seq); this.first < end; this.first++) {
+      this.replies[this.first] = 0;
+    }
+    if (this.first > this.requests.length * FORGOTTEN_SHARE_MAX) {
+      this.requests = this.requests.slice(this.first);
+      this.replies = this.replies.slice(this.first);
+      this.first = 0;
     }
     this.prunedTo = Math.max(this.prunedTo, seq);
     this.executedEnd = Math.max(this.executedEnd, this.prunedTo);
@@ -141,8 +150,8 @@ export class Session {
   clone(): Session {
     const { lastSlot, prunedTo, executedEnd, replyBytes, overheadBytes } = this;
     const copy = new Session(this.id, this.secret, this.owner);
-    copy.requests = this.requests.slice();
-    copy.replies = this.replies.slice();
+    copy.requests = this.requests.slice(this.first);
+    copy.replies = this.replies.slice(this.first);
     return Object.assign(copy, { lastSlot, prunedTo, executedEnd, replyBytes, overheadBytes });
   }
 
@@ -170,5 +179,15 @@ export class Session {
       hasher.bytes(bytes);
     }
     hasher.end();
+  }
+
+  /** Where in the arrays `seq` is, or belongs. For one below `prunedTo`, that may be before `first`. */
+  private placeOf(seq: number): number {
+    return seq >= this.executedEnd ? this.requests.length : partitionPoint(this.requests, (request) => request < seq);
+  }
+
+  private replyAt(at: number): Readonly<KeptReply> {
+    const reply = this.replies[at] as Stored;
+    return typeof reply === "number" ? { state: REPLY_STATE.put, revision: reply, detail: 0, bytes: undefined } : reply;
   }
 }
