@@ -24,11 +24,13 @@ export function changeLine({ key, before, after }: Change): Painted {
 }
 
 /** Prints the result of a --dry-run, which may come in pages. */
-export async function showDryRun(changes: readonly Change[] | AsyncIterable<readonly Change[]>): Promise<void> {
+export async function showDryRun(changes: Iterable<Change> | AsyncIterable<Iterable<Change>>): Promise<void> {
   let count = 0;
   for await (const page of Symbol.asyncIterator in changes ? changes : [changes]) {
-    await printEach(page, changeLine);
-    count += page.length;
+    await printEach(page, (change) => {
+      count++;
+      return changeLine(change);
+    });
   }
   note(`Dry run: ${counted(count, "key")} would change.`);
 }

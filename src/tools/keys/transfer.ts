@@ -1,5 +1,6 @@
 /** `export` and `import`. An import must never delete a key, and never write before all of its input was understood. */
 
+import { partitionPoint } from "../../base/arrays.js";
 import { present } from "../../base/assert.js";
 import { counted } from "../../base/quantities.js";
 import type { Caller } from "../../client/calls/caller.js";
@@ -96,7 +97,7 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
     if (wanted === undefined) {
       throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
     }
-    const { changes, leftAlone } = await changesTo(wanted, caller, isSet(flags, "withLeased"));
+    const { changes, count, leftAlone } = await changesTo(wanted, caller, isSet(flags, "withLeased"));
     if (isSet(flags, "dryRun")) {
       return await showDryRun(changes);
     }
@@ -104,26 +105,28 @@ Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${N
     for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after))) {
       await caller.write(blindTxn, { success: batch.map((change) => requestFor(change)) });
       written += batch.length;
-      ifStdoutFails(written === changes.length ? undefined : `the import stopped after ${written} of ${counted(changes.length, "key")}`);
+      ifStdoutFails(written === count ? undefined : `the import stopped after ${written} of ${counted(count, "key")}`);
       await printEach(batch, changeLine);
     }
     const leased = leftAlone > 0 ? ` Left out ${counted(leftAlone, "key")} with a lease; --with-leased overwrites such keys.` : "";
-    note(`${counted(changes.length, "key")} written, ${wanted.size - changes.length - leftAlone} unchanged.${leased}`);
+    note(`${counted(count, "key")} written, ${wanted.size - count - leftAlone} unchanged.${leased}`);
   },
 });
 
-/** `leftAlone` counts the keys that differ, but have a lease. A write would take them off it, and a lock would never be released. */
-type Plan = { readonly changes: readonly Change[]; readonly leftAlone: number };
+/**
+ * `changes` can be gone through once, and has `count` items.
+ * `leftAlone` counts the keys that differ, but have a lease. A write would take them off it, and a lock would never be released.
+ */
+type Plan = { readonly changes: Iterable<Change>; readonly count: number; readonly leftAlone: number };
 
-/** Reads from the first wanted key to the last, and keeps only the values that change. */
+/** Reads from the first wanted key to the last, and keeps only the values that change. They stay bytes, which take no room on the heap. */
 async function changesTo(wanted: Values, caller: Caller, withLeased: boolean): Promise<Plan> {
   if (wanted.size === 0) {
-    return { changes: [], leftAlone: 0 };
+    return { changes: [], count: 0, leftAlone: 0 };
   }
   const keys = [...wanted.keys()].sort();
-  // Null for a key that stays as it is.
-  const stored = new Map<string, string | null>();
-  let leftAlone = 0;
+  const stored = new Array<Uint8Array | "absent" | "stays">(keys.length).fill("absent");
+  let [count, leftAlone] = [keys.length, 0];
   for await (const { pairs } of readPages(caller, spanAround(keys), {})) {
     for (const pair of pairs) {
       const key = textOf(pair.key);
@@ -131,17 +134,25 @@ async function changesTo(wanted: Values, caller: Caller, withLeased: boolean): P
       if (after === undefined) {
         continue;
       }
-      const before = textOf(pair.value);
-      const isLeftAlone = before !== after && pair.lease !== 0n && !withLeased;
-      if (isLeftAlone) {
+      const differs = textOf(pair.value) !== after;
+      const isWritten = differs && (pair.lease === 0n || withLeased);
+      stored[partitionPoint(keys, (other) => other < key)] = isWritten ? Buffer.from(pair.value) : "stays";
+      count -= isWritten ? 0 : 1;
+      if (differs && !isWritten) {
         leftAlone++;
         note(`Left alone, with a lease: ${printable(key)}`);
       }
-      stored.set(key, before === after || isLeftAlone ? null : before);
     }
   }
-  const changed = keys.filter((key) => stored.get(key) !== null);
-  return { changes: changed.map((key) => ({ key, before: stored.get(key) ?? undefined, after: wanted.get(key) })), leftAlone };
+  function* changes(): Generator<Change, void> {
+    for (const [at, key] of keys.entries()) {
+      const value = stored[at];
+      if (value !== "stays") {
+        yield { key, before: typeof value === "object" ? textOf(value) : undefined, after: wanted.get(key) };
+      }
+    }
+  }
+  return { changes: changes(), count, leftAlone };
 }
 
 /** The least span with all of the sorted `keys`. */

@@ -96,6 +96,11 @@ test("import keeps the new and the old values, but not the text of its file as w
   match(await dryRun("quoted/", changed, 72), /^Dry run: 2,?401 keys/);
 });
 
+test("import needs no heap for the values that it replaces", { skip: ONLY_IN_FULL }, async () => {
+  await store("replaced/", documentOf("a".repeat(2 * LONG)));
+  match(await dryRun("replaced/", documentOf("b"), 32), /^Dry run: 2,?400 keys/);
+});
+
 test("the long responses of two watches do not mix", async () => {
   await store("gone/", values);
   await db.deleteRange({ prefix: "gone/" });
