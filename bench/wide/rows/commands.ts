@@ -1,15 +1,14 @@
 /** The commands, beside etcdctl and etcdutl. Where etcdctl lacks one, it only reads the keys that the command needs. */
 import assert from "node:assert/strict";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { diskBytes } from "../../../test/support/usage.js";
 import { eachOf, until } from "../../../test/support/wait.js";
 import { runCommand, runUntil } from "../command-line.js";
 import { checkBytes, countUnder, type Pair, putAll } from "../pairs.js";
 import { type Case, casesOf, type Operation, type Place, type Row, type Scene } from "../row.js";
 import { KEYS, type Keys, PREFIX } from "./ranges.js";
-import { checkSnapshot } from "./upkeep.js";
+import { checkSnapshot, checkValues } from "./upkeep.js";
 
 type Pairs = readonly Pick<Pair, "key" | "value">[];
 type Stored = { readonly pairs: Pairs };
@@ -125,10 +124,13 @@ async function snapshotStatus(place: Place, { pairs, revision }: Keys): Promise<
 }
 
 async function snapshotRestore(place: Place, { pairs }: Keys): Promise<Operation> {
-  const [file, folder, bytes] = [await snapshotFile(place), pathOf(place, "restored"), bytesOf(pairs)];
+  const [file, folder] = [await snapshotFile(place), pathOf(place, "restored")];
   return async () => {
     await runCommand(place, ["snapshot", "restore", file, "--data-dir", folder]);
-    assert.ok(diskBytes(folder) > bytes, "the restored directory is too small for the data");
+    const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+    const restored = Buffer.concat(files.map(({ parentPath, name }) => readFileSync(join(parentPath, name))));
+    assert.ok(restored.length > bytesOf(pairs), "the restored directory is too small for the data");
+    checkValues(restored, pairs);
     rmSync(folder, { recursive: true });
   };
 }

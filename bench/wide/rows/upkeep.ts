@@ -11,12 +11,17 @@ import { KEYS, type Keys, range } from "./ranges.js";
 
 const SHA_256_BYTES = 32;
 
-/** Checks the hash at the end of a snapshot, and that it holds the first and the last value. */
+/** Checks the hash at the end of a snapshot, and its values. */
 export function checkSnapshot(file: Buffer, pairs: readonly Pair[]): void {
   const hash = createHash("sha256").update(file.subarray(0, -SHA_256_BYTES)).digest();
   checkBytes(file.subarray(-SHA_256_BYTES), hash, "the snapshot's hash");
+  checkValues(file, pairs);
+}
+
+/** Checks that the bytes of a store's files hold the first and the last value. */
+export function checkValues(bytes: Buffer, pairs: readonly Pair[]): void {
   for (const pair of [pairs[0], pairs.at(-1)]) {
-    assert.ok(pair !== undefined && file.includes(pair.value), "the snapshot lacks a value");
+    assert.ok(pair !== undefined && bytes.includes(pair.value), "a value is missing");
   }
 }
 
@@ -36,9 +41,12 @@ function hashKv({ api }: Place, { revision }: Keys): Operation {
   });
 }
 
-/** etcd's hash covers its whole file, which changes by itself. */
-function hash({ api }: Place, { revision }: Keys): Operation {
-  return api.read(Maintenance.method.hash, {}, (answer) => assert.equal(revisionOf(answer), revision, "the revision"));
+/** Synod's is that of HashKV. etcd's covers its whole file, which changes by itself. */
+async function hash({ api, grpc, system }: Place, { revision }: Keys): Promise<Operation> {
+  const wanted = system.kind === "etcd" ? undefined : (await grpc.call(Maintenance.method.hashKV, {})).hash;
+  return api.read(Maintenance.method.hash, {}, (answer) => {
+    assert.deepEqual([answer.hash, revisionOf(answer)], [wanted ?? answer.hash, revision], "the hash and its revision");
+  });
 }
 
 function status({ api }: Place, { revision }: Keys): Operation {
