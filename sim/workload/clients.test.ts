@@ -108,7 +108,8 @@ class Fake implements World {
     const server = {
       store,
       clock,
-      identity: { clusterId: clusterId(1n), lineage: { number: 0, random: 0n }, replica: replicaId(1), round: 1 },
+      identity: { clusterId: clusterId(1n), lineage: { number: 0, random: 0n }, replica: replicaId(1) },
+      term: 1,
       nowMicros: () => engine.now,
       ...{ coordinator: null, rights: { onRightsChanged: () => () => {} } },
       knowledge: { has: () => true, await: () => {}, isCutOff: false, outage: undefined },

@@ -24,13 +24,13 @@ export function memberIdOf(cluster: ClusterId, replica: ReplicaId): bigint {
 }
 
 /** The header of an answer as of `revision`; 0 where the call does not read the store. */
-export function headerOf(server: Pick<Server, "identity">, revision: number): Header {
+export function headerOf(server: Pick<Server, "identity" | "term">, revision: number): Header {
   const { identity } = server;
   return {
     clusterId: identity?.clusterId ?? 0n,
     memberId: identity === null ? 0n : memberIdOf(identity.clusterId, identity.replica),
     revision: BigInt(revision),
-    raftTerm: BigInt(identity?.round ?? 0),
+    raftTerm: BigInt(server.term),
   };
 }
 
@@ -49,7 +49,7 @@ const HEADER = 1;
 export const HEADER_BYTES_MAX = 5 * FIELD_BYTES_MAX;
 
 /** Writes the same header by hand, as the field of a response. */
-export function writeHeader(writer: FieldWriter, server: Pick<Server, "identity">, revision: number): FieldWriter {
+export function writeHeader(writer: FieldWriter, server: Pick<Server, "identity" | "term">, revision: number): FieldWriter {
   const { identity } = server;
   const mark = writer.open(HEADER, HEADER_BYTES_MAX);
   if (identity !== null) {
@@ -65,8 +65,5 @@ export function writeHeader(writer: FieldWriter, server: Pick<Server, "identity"
     }
     writer.copy(ids);
   }
-  return writer
-    .number(REVISION, revision)
-    .number(RAFT_TERM, identity?.round ?? 0)
-    .close(mark);
+  return writer.number(REVISION, revision).number(RAFT_TERM, server.term).close(mark);
 }

@@ -30,7 +30,7 @@ import type { Right, Who } from "../rpc/who.js";
 const CANCELLED = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 
 export type LocalOptions = CallOptions & {
-  readonly server: Pick<Server, "submit" | "read" | "readStale" | "store" | "watches" | "identity" | "clock">;
+  readonly server: Pick<Server, "submit" | "read" | "readStale" | "store" | "watches" | "identity" | "term" | "clock">;
 };
 
 /** Declares a cold call that takes its steps through a LocalClient. */

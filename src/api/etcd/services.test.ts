@@ -189,6 +189,7 @@ async function endOfRemoteSnapshot(store: Store): Promise<string> {
   const status = server.replicaStatus();
   const withStore = {
     identity: server.identity,
+    term: server.term,
     knowledge: server.knowledge,
     store,
     replicaStatus: () => status,

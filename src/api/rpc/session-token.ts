@@ -10,7 +10,7 @@ import { FIRST_USER } from "../../core/kv/auth/model.js";
 import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.js";
 import { type SessionId, sessionId } from "../../core/kv/model.js";
 import type { WriteNumber } from "../../core/server/requests/write.js";
-import type { Server } from "../../core/server/server.js";
+import type { Identity, Server } from "../../core/server/server.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type ApiError, SESSION_EXPIRED } from "./terms/synod-errors.js";
 
@@ -28,7 +28,7 @@ export type TokenProblem = "malformed" | "foreign" | "orphaned" | "homeless" | "
 /** Makes and reads the tokens of the store that a server belongs to. */
 export class SessionTokens {
   private readonly server: Pick<Server, "identity" | "store">;
-  private of: Server["identity"] = null;
+  private of: Pick<Identity, "clusterId" | "lineage"> | null = null;
   private readonly mark = new Uint8Array(MARK_BYTES);
 
   constructor(server: SessionTokens["server"]) {
@@ -84,8 +84,8 @@ export class SessionTokens {
       return false;
     }
     if (identity.clusterId !== this.of?.clusterId || identity.lineage !== this.of.lineage) {
-      this.of = identity;
       const { clusterId, lineage } = identity;
+      this.of = { clusterId, lineage };
       const mixed = clusterId ^ lineage.random ^ BigInt(lineage.number);
       new DataView(this.mark.buffer).setBigUint64(0, BigInt.asUintN(64, mixed));
     }

@@ -74,7 +74,7 @@ function call(kind: "get" | "put" | "del" | "compareAndSet", message: Uint8Array
   const backend: KeyValueBackend = {
     store,
     clock: new NodeClock(),
-    identity: { clusterId: clusterId(0x0102030405060708n), lineage: { number: 0, random: 0n }, replica: replicaId(1), round: 1 },
+    identity: { clusterId: clusterId(0x0102030405060708n), lineage: { number: 0, random: 0n }, replica: replicaId(1) },
     submit: (command, waiter, number) => {
       const under = number === undefined ? "" : ` as ${number.session}.${number.seq}/${number.firstUnacked}`;
       seen.push(`${describe(command)} by ${waiter.deadline}${under}`);

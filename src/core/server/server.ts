@@ -56,7 +56,6 @@ export type Identity = {
   readonly clusterId: ClusterId;
   readonly lineage: Lineage;
   readonly replica: ReplicaId;
-  readonly round: number;
 };
 
 export class Server {
@@ -269,14 +268,19 @@ export class Server {
   // --- the cluster --------------------------------------------------------------------------------------------------
 
   /**
-   * The cluster and lineage that sessions are good for, this server's number in it, and the highest round that it has promised or
-   * followed; null while it belongs to none.
+   * The cluster and lineage that sessions are good for, and this server's number in it; null while it belongs to none.
+   * Every response reads it, so it is the durable state itself and no copy.
    */
   get identity(): Identity | null {
+    const { durable } = this.parts.replica;
+    return durable.clusterId === NO_CLUSTER ? null : durable;
+  }
+
+  /** The highest round that this server has promised or followed. */
+  get term(): number {
     const { durable, grant } = this.parts.replica;
-    const { clusterId, lineage, replica, promised } = durable;
     this.followedRound = Math.max(this.followedRound, grant?.ballot.round ?? 0);
-    return clusterId === NO_CLUSTER ? null : { clusterId, lineage, replica, round: Math.max(promised.round, this.followedRound) };
+    return Math.max(durable.promised.round, this.followedRound);
   }
 
   /** Whether this server is a member, and knows of a ballot. None is drawn before every founder holds Genesis. */

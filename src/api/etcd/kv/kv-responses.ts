@@ -59,7 +59,7 @@ function bytesMaxOf(result: OperationResult): number {
  */
 export function answerOf(
   result: OperationResult,
-  server: Pick<Server, "identity" | "clock">,
+  server: Pick<Server, "identity" | "term" | "clock">,
   copyBytesMax = SHORT_BYTES_MAX,
 ): Uint8Array | LongAnswer {
   const list = firstListOf(result);
@@ -72,7 +72,7 @@ export function answerOf(
 }
 
 /** The response of a transaction that cannot write, whose request has `requestBytes`. Even its compares are answered in slices. */
-export function answerOfPinned(txn: PinnedTxn, requestBytes: number, server: Pick<Server, "identity" | "clock">): LongAnswer {
+export function answerOfPinned(txn: PinnedTxn, requestBytes: number, server: Pick<Server, "identity" | "term" | "clock">): LongAnswer {
   const pinned = {
     pin: txn.pin,
     get memoryBytes(): number {
@@ -82,7 +82,7 @@ export function answerOfPinned(txn: PinnedTxn, requestBytes: number, server: Pic
   return new LongAnswer(server, pinned, writePinned(txn, server));
 }
 
-function* writePinned(txn: PinnedTxn, server: Pick<Server, "identity">): Writing<Failure | undefined> {
+function* writePinned(txn: PinnedTxn, server: Pick<Server, "identity" | "term">): Writing<Failure | undefined> {
   const chosen = yield* txn.choose();
   if ("kind" in chosen) {
     return ofKvError(chosen);
@@ -175,7 +175,7 @@ function bytesOf(write: () => void, bytesMax = RESPONSE_BYTES_MAX): Uint8Array {
 }
 
 /** The response for a result that has copies of all its pairs; valid until the next. */
-export function encodeResult(result: OperationResult, server: Pick<Server, "identity">): Uint8Array {
+export function encodeResult(result: OperationResult, server: Pick<Server, "identity" | "term">): Uint8Array {
   const bytes = bytesMaxOf(result);
   writeHeader(writer.begin(bytes <= scratch.length ? scratch : uncleared(bytes)), server, result.revision);
   writeBody(result);
@@ -183,7 +183,7 @@ export function encodeResult(result: OperationResult, server: Pick<Server, "iden
 }
 
 /** The same for the read of one key, whose pair has at most SHORT_BYTES_MAX. */
-export function encodeGet(revision: number, pair: Found | undefined, server: Pick<Server, "identity">): Uint8Array {
+export function encodeGet(revision: number, pair: Found | undefined, server: Pick<Server, "identity" | "term">): Uint8Array {
   writeHeader(writer.begin(scratch), server, revision);
   if (pair !== undefined) {
     writeFound(writer, PAIRS, pair);
@@ -196,7 +196,7 @@ export function encodeGet(revision: number, pair: Found | undefined, server: Pic
 export function encodeShortRange(
   range: RangeResult,
   list: PairList,
-  server: Pick<Server, "identity">,
+  server: Pick<Server, "identity" | "term">,
   bytesMax: number,
 ): Uint8Array | undefined {
   writeHeader(writer.begin(scratch), server, range.revision);

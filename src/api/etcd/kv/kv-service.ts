@@ -38,7 +38,7 @@ import { answerRange, streamedRange } from "./range-reads.js";
 import { writeNumberOf } from "./write-number.js";
 
 /** The part of a server that the handlers use. */
-export type KvBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity" | "clock">;
+export type KvBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity" | "term" | "clock">;
 export type KvOptions = CallOptions & { readonly server: KvBackend; readonly config: Partial<Pick<ServerConfig, "maxTxnOps">> };
 
 /** For the audit log, if the gate refuses the request. */

@@ -19,7 +19,7 @@ const AIM_BYTES = 1.5 * 1024 * 1024;
 const PAIRS_BYTES_MAX = 4 * 1024 * 1024 - 1024;
 
 /** Answers with a RangeResponse: at once if the range is short, as most are. Returns the bytes that were queued. */
-export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">, call: Call, keys?: Keys): number {
+export function answerRange(range: PinnedRange, server: Pick<Server, "identity" | "term" | "clock">, call: Call, keys?: Keys): number {
   const { responder, stream } = call;
   const few = range.few();
   const short = few === undefined ? undefined : encodeShortRange(range.result(), few, server, copyBytesMax(responder));
@@ -34,7 +34,7 @@ export function answerRange(range: PinnedRange, server: Pick<Server, "identity" 
 }
 
 /** RangeStreamResponses. Header, `more` and `count` come with the last pairs, because Kubernetes stops reading once its page is full. */
-export function streamedRange(range: PinnedRange, server: Pick<Server, "identity" | "clock">): LongAnswer {
+export function streamedRange(range: PinnedRange, server: Pick<Server, "identity" | "term" | "clock">): LongAnswer {
   let countMax = FIRST_PAIRS;
   const isFull = ({ count, bytes }: Run, nextBytes: number): boolean => {
     if (count < countMax && bytes + nextBytes <= PAIRS_BYTES_MAX) {
@@ -53,6 +53,6 @@ export function streamedRange(range: PinnedRange, server: Pick<Server, "identity
   return new LongAnswer(server, range, responses());
 }
 
-function restOf(range: PinnedRange, server: Pick<Server, "identity">): Uint8Array {
+function restOf(range: PinnedRange, server: Pick<Server, "identity" | "term">): Uint8Array {
   return encodeResult({ kind: "range", ...range.result() }, server).slice();
 }

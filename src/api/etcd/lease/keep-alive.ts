@@ -36,7 +36,9 @@ const TOO_LATE = ofStoreError(
 
 export type KeepAliveOptions = CallOptions & {
   readonly guard: Pick<StreamGuard, "add">;
-  readonly server: Pick<Server, "store" | "nowMicros" | "identity" | "clock"> & { readonly leases: Pick<Server["leases"], "renew"> };
+  readonly server: Pick<Server, "store" | "nowMicros" | "identity" | "term" | "clock"> & {
+    readonly leases: Pick<Server["leases"], "renew">;
+  };
 };
 
 /** How long a question about a lease waits for the coordinator. As in etcd, there is time for two elections. */

@@ -36,7 +36,7 @@ const TTL_GRANTS_MIN = 1.5;
 const GONE = -1n;
 
 /** The part of a server that the handlers use. */
-export type LeaseBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity" | "clock"> & {
+export type LeaseBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity" | "term" | "clock"> & {
   readonly leases: Pick<Server["leases"], "renew" | "secondsLeft">;
   readonly knowledge: Pick<Server["knowledge"], "isCutOff">;
 };

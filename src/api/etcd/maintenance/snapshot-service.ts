@@ -24,7 +24,7 @@ import { ETCD_VERSION } from "./maintenance-service.js";
 /** While the file is measured, an empty blob after this many slices tells the client that the server is alive. */
 const SILENT_STEPS_MAX = 64;
 
-type SnapshotBackend = Pick<Server, "identity" | "knowledge" | "replicaStatus" | "store">;
+type SnapshotBackend = Pick<Server, "identity" | "term" | "knowledge" | "replicaStatus" | "store">;
 
 /**
  * A server without a coordinator sends its own state, as etcd's do: operators take snapshots to rescue a cluster that lost its quorum.

@@ -22,7 +22,8 @@ import type { Failure } from "../../rpc/terms/failure.js";
 export class StoreBackend {
   readonly store = Store.empty();
   readonly clock: Clock = new NodeClock();
-  readonly identity = { clusterId: clusterId(0x0102030405060708n), lineage: { number: 0, random: 0n }, replica: replicaId(1), round: 7 };
+  readonly identity = { clusterId: clusterId(0x0102030405060708n), lineage: { number: 0, random: 0n }, replica: replicaId(1) };
+  readonly term = 7;
   /** How each call reached the state: "write", "read" or "stale". */
   readonly ways: string[] = [];
 

@@ -42,7 +42,7 @@ export type Addressee = {
 const writer = new FieldWriter();
 
 export class WatchResponses {
-  private readonly server: Pick<Server, "identity" | "clock">;
+  private readonly server: Pick<Server, "identity" | "term" | "clock">;
   private readonly fragmentBytesMax: number;
   /** The copies that wait for clients have room for the largest value together with the one that it replaces. */
   private readonly copiesBytesMax: number;
@@ -55,7 +55,7 @@ export class WatchResponses {
   private last: { readonly token: object; readonly bytes: Uint8Array } | undefined;
 
   /** Responses of `fragmentBytesMax` or more are split for watchers that ask for it. */
-  constructor(server: Pick<Server, "identity" | "clock">, fragmentBytesMax: number) {
+  constructor(server: Pick<Server, "identity" | "term" | "clock">, fragmentBytesMax: number) {
     this.server = server;
     this.fragmentBytesMax = fragmentBytesMax;
     this.copiesBytesMax = 2 * fragmentBytesMax;

@@ -33,7 +33,7 @@ export const LONG_WAITING_MAX = 2048;
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const TAKEN_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
-export type WatchBackend = Pick<Server, "watches" | "identity" | "clock"> & {
+export type WatchBackend = Pick<Server, "watches" | "identity" | "term" | "clock"> & {
   readonly store: Pick<Server["store"], "revision" | "compactedRevision">;
 };
 

@@ -141,9 +141,9 @@ test("when the coordinator dies the next one gives the lease its full time, and 
 test("a change of the voters prolongs no lease, although it takes a new ballot", async () => {
   const { cluster, at, others } = await withLease(3, { removeAfterMs: 1500 });
   const granted = cluster.server(at).nowMicros();
-  const round = cluster.server(at).identity?.round ?? 0;
+  const round = cluster.server(at).term;
   cluster.kill(present(others[0], ""));
-  await cluster.until(() => (cluster.server(at).identity?.round ?? 0) > round);
+  await cluster.until(() => cluster.server(at).term > round);
   equal(cluster.coordinator(), at);
   await cluster.until(() => !isHeld(cluster, at));
   ok(cluster.server(at).nowMicros() - granted < (TTL_MS + 1000) * 1000);
