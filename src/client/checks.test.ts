@@ -79,11 +79,11 @@ const VALUES: ReadonlyArray<readonly [() => unknown, RegExp]> = [
   [() => db.put("a", "\ud800"), /half of a surrogate pair$/],
   [() => db.as(bytes).put("a", wrong([1])), /expected a string or a Uint8Array$/],
   [() => db.as(json()).put("a", undefined), /JSON has no form/],
-  [() => db.as(json()).put("a", Number.NaN), /no form for NaN$/],
-  [() => db.as(json()).put("a", { rate: [1 / 0] }), /no form for Infinity in '0'$/],
-  [() => db.as(json()).put("a", new Map([["b", 1]])), /no form for the Map$/],
-  [() => db.as(json()).put("a", { tags: new Set([1]) }), /no form for the Set in 'tags'$/],
-  [() => db.as(json()).put("a", Promise.resolve(1)), /no form for the Promise; await it$/],
+  [() => db.as(json()).put("a", Number.NaN), /stored: it is NaN, and would read back as null;/],
+  [() => db.as(json()).put("a", { rate: [1 / 0] }), /stored: rate\[0\] is Infinity,/],
+  [() => db.as(json()).put("a", new Map([["b", 1]])), /stored: it is a Map,/],
+  [() => db.as(json()).put("a", { tags: new Set([1]) }), /stored: tags is a Set,/],
+  [() => db.as(json()).put("a", Promise.resolve(1)), /stored: it is a Promise, .*; await it$/],
   [() => db.as(json(z.object({ port: z.number() }))).put("a", wrong({ port: "80" })), /stored: port: .*expected number/],
   [() => db.as(json(z.string().refine(async () => true))).put("a", "1"), /asynchronous/],
 ];
@@ -124,9 +124,4 @@ test("a field that changes no result gets one warning, and the call goes on", as
       "unknown field logging in the options of connect is ignored",
     ],
   );
-});
-
-test("json() takes null, empty objects, dates and whatever has toJSON", () => {
-  const value = { none: null, empty: {}, at: new Date(0), tags: Object.assign(new Set([1]), { toJSON: () => [1] }) };
-  assert.equal(json().encode(value), '{"none":null,"empty":{},"at":"1970-01-01T00:00:00.000Z","tags":[1]}');
 });

@@ -1,6 +1,10 @@
 /** The codecs for values that come with the client. None may change a value silently: it throws instead. */
 import { utf8Decode } from "../base/utf8.js";
 import type { Codec, Schema } from "./api.js";
+import { type Difference, differenceOf, isPlainData } from "./json/compare.js";
+import { merge } from "./json/merge.js";
+import { changed } from "./json/refusals.js";
+import { parse, stringify, tryStringify } from "./json/source.js";
 
 /** Text in UTF-8. This is the default. */
 export const text: Codec<string> = {
@@ -25,53 +29,42 @@ export const bytes: Codec<Uint8Array> = {
   decode: (stored) => new Uint8Array(stored), // a view would hold the whole network buffer
 };
 
-/** JSON, trusted to be a `V`. */
+/**
+ * JSON, trusted to be a `V`. A write reads back as it was given, or is refused with the field's path. An update leaves the fields that it
+ * did not touch as they are stored.
+ */
 export function json<V>(): Codec<V>;
 /** JSON that is checked when read and written. Takes a schema of zod, valibot, arktype or any other library with Standard Schema. */
 export function json<V>(schema: Schema<V>): Codec<V>;
 export function json<V>(schema?: Schema<V>): Codec<V> {
-  const parse = (source: string): V => (schema === undefined ? JSON.parse(source) : validate(schema, JSON.parse(source)));
-  return {
-    encode(value) {
-      const source: string | undefined = JSON.stringify(value);
-      if (source === undefined) {
-        throw new TypeError(`JSON has no form for a value of type ${typeof value}`);
-      }
-      if (source.includes("null") || source.includes("{}")) {
-        JSON.stringify(value, refuseLoss); // a replacer is slow, and what it looks for leaves one of these marks
-      }
-      if (schema !== undefined) {
-        parse(source); // checks what a reader will get, so nothing unreadable is stored
-      }
-      return source;
-    },
-    decode: (stored) => parse(text.decode(stored)),
+  const differenceIn = (source: string, value: V): Difference | undefined => differenceOf(value, parse(source, schema));
+  const checked = (source: string, value: V): string => {
+    const difference = differenceIn(source, value);
+    if (difference !== undefined) {
+      throw changed(difference);
+    }
+    return source;
   };
-}
-
-/** Objects whose contents JSON does not see. */
-const OPAQUE = /^(Map|Set|WeakMap|WeakSet|Promise|RegExp|ArrayBuffer|Blob|URLSearchParams|Headers|.*Iterator|.*Generator)$/;
-
-/** A replacer that throws where JSON would write `null` or `{}` in place of a value. */
-function refuseLoss(field: string, value: unknown): unknown {
-  const kind = typeof value === "object" ? Object.prototype.toString.call(value).slice("[object ".length, -1) : "";
-  const isOpaque = OPAQUE.test(kind);
-  if (isOpaque || (typeof value === "number" && !Number.isFinite(value))) {
-    const where = field === "" ? "" : ` in '${field}'`;
-    throw new TypeError(`JSON has no form for ${isOpaque ? `the ${kind}` : value}${where}${kind === "Promise" ? "; await it" : ""}`);
-  }
-  return value;
-}
-
-function validate<V>(schema: Schema<V>, value: unknown): V {
-  const result = schema["~standard"].validate(value);
-  if ("then" in result) {
-    result.catch(() => undefined); // the error below takes its place
-    throw new TypeError("the schema is asynchronous; expected one that answers at once");
-  }
-  if (result.issues !== undefined) {
-    const pathOf = (path: readonly unknown[] = []): string => path.map((step) => `${String(Object(step).key ?? step)}: `).join("");
-    throw new TypeError(result.issues.map(({ message, path }) => `${pathOf(path)}${message}`).join("; "));
-  }
-  return result.value;
+  const encode = (value: V): string => {
+    const source = stringify(value);
+    return schema === undefined && isPlainData(value) ? source : checked(source, value);
+  };
+  const revise = (stored: Uint8Array, value: V): string => {
+    let source: string;
+    let read: V;
+    try {
+      source = text.decode(stored);
+      read = parse(source, schema); // anew, because the program may have changed the one that it got
+    } catch {
+      return encode(value); // it was not made from what this codec cannot read
+    }
+    if (tryStringify(read) === source) {
+      return encode(value); // the program has seen all that is stored
+    }
+    const merged = merge(source, read, value, false);
+    // A default may depend on the clock or on another field. Then it stays as the program saw it only if it is written.
+    return differenceIn(merged, value) === undefined ? merged : checked(merge(source, read, value, true), value);
+  };
+  const codec = { encode, decode: (stored: Uint8Array) => parse(text.decode(stored), schema), revise };
+  return codec;
 }

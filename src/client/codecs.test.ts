@@ -1,0 +1,220 @@
+/** Tables of what `json()` writes, keeps and refuses. test/client/library/api/values.test.ts takes random values through every call. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runInNewContext } from "node:vm";
+import { type } from "arktype";
+import * as v from "valibot";
+import { z } from "zod";
+import type { Schema } from "./api.js";
+import { json } from "./codecs.js";
+
+// biome-ignore lint/suspicious/noExplicitAny: each row has a type of its own
+type Value = any;
+type Row<Outcome> = readonly [schema: Schema<unknown> | undefined, value: unknown, outcome: Outcome];
+type Update<Outcome> = readonly [schema: Schema<unknown> | undefined, stored: string, change: (read: Value) => unknown, outcome: Outcome];
+
+class Point {
+  x: number;
+  constructor(x: number) {
+    this.x = x;
+  }
+}
+class Hidden {
+  readonly #cents: number;
+  constructor(cents: number) {
+    this.#cents = cents;
+  }
+  cents(): number {
+    return this.#cents;
+  }
+}
+class HalfHidden extends Hidden {
+  currency = "EUR";
+}
+class Money extends Hidden {
+  toJSON(): number {
+    return this.cents();
+  }
+}
+class List extends Array {}
+
+const none = undefined;
+const EPOCH = '"1970-01-01T00:00:00.000Z"';
+const codecOf = (schema: Schema<unknown> | undefined): Value => (schema === undefined ? json() : json(schema));
+/** An object whose field `a` is revived by `make`. */
+const revived = (make: (stored: Value) => unknown): Schema<unknown> => z.looseObject({ a: z.unknown().transform(make) });
+const set = (fields: object) => (read: object) => ({ ...read, ...fields });
+const inMs = z.object({ timeout: z.number().transform((seconds) => seconds * 1000), runs: z.number() });
+const items = z.object({ items: z.array(z.object({ id: z.number() })) });
+const mutating = z.any().transform((input) => Object.assign(input, { n: input.n * 2 }));
+const shared = { n: 1 };
+
+function cycle(): unknown {
+  const parent = { children: [{}] };
+  parent.children.push({ parent });
+  return parent;
+}
+
+function update(schema: Schema<unknown> | undefined, stored: string, change: (read: Value) => unknown): string {
+  const codec = codecOf(schema);
+  return codec.revise(Buffer.from(stored), change(codec.decode(Buffer.from(stored))));
+}
+
+const WRITTEN: ReadonlyArray<Row<string>> = [
+  [none, { none: null, empty: {}, list: [], unset: undefined }, '{"none":null,"empty":{},"list":[]}'],
+  [none, Object.assign(Object.create(null), { a: 1 }), '{"a":1}'],
+  [none, runInNewContext("({ a: [{ b: 1 }] })"), '{"a":[{"b":1}]}'],
+  [none, Object.freeze({ a: Object.freeze([-0]) }), '{"a":[0]}'],
+  [none, JSON.parse('{"__proto__":{"a":1},"constructor":2,"toJSON":3}'), '{"__proto__":{"a":1},"constructor":2,"toJSON":3}'],
+  [none, [shared, shared], '[{"n":1},{"n":1}]'],
+  [none, "\ud800", '"\\ud800"'],
+];
+const WRITTEN_WITH_SCHEMA: ReadonlyArray<Row<string>> = [
+  [z.object({ a: z.number().default(1), b: z.number().default(2) }), { b: undefined }, "{}"],
+  [v.object({ a: v.optional(v.number(), 1) }), {}, "{}"],
+  [type({ a: "number = 1" }), Object.freeze({ b: 2 }), '{"b":2}'],
+  [z.object({ a: z.string().trim() }), { a: "x" }, '{"a":"x"}'],
+  [mutating, { n: 0 }, '{"n":0}'],
+  [z.object({ at: z.coerce.date() }), { at: new Date(0) }, `{"at":${EPOCH}}`],
+  [z.coerce.date(), runInNewContext("new Date(0)"), EPOCH],
+  [revived((href) => new URL(href)), { a: new URL("app://x/") }, '{"a":"app://x/"}'],
+  [revived(({ x }) => new Point(x)), { a: new Point(1) }, '{"a":{"x":1}}'],
+  [revived((cents) => new Money(cents)), { a: new Money(5) }, '{"a":5}'],
+];
+
+const REFUSED: ReadonlyArray<Row<RegExp>> = [
+  [none, { lastError: new Error("x") }, /^lastError is an Error, and would read back as an object; store plain objects/],
+  [none, { items: [1, 2, { at: new Date(0) }] }, /^items\[2\]\.at is a Date, and would read back as a string; .*z\.coerce\.date\(\)$/],
+  [none, { "a.b": { 0: new Map() } }, /^\["a\.b"\]\["0"\] is a Map,/],
+  [none, [new Point(1)], /^\[0\] is a Point, and would read back as an object;/],
+  [none, { a: List.of(1) }, /^a is a List, and would read back as an array;/],
+  [none, { a: Object.create({ inherited: 1 }) }, /^a is an Object,/],
+  [none, { a: Buffer.of(1) }, /^a is a Buffer,/],
+  [none, { a: Object("x") }, /^a is a String,/],
+  [none, { a: Number.NaN }, /^a is NaN, and would read back as null;/],
+  [none, { a: [1, undefined] }, /^a\[1\] is undefined, and would read back as null; use null$/],
+  [none, { a: new Array(1) }, /^a\[0\] is undefined,/],
+  [none, { a() {} }, /^a is a function, and would be lost;/],
+  [none, { a: Symbol() }, /^a is a symbol, and would be lost;/],
+  [none, { z: [{}], a: [{ b: 1n }] }, /^a\[0\]\.b is a bigint, for which JSON has no form; store it as a string$/],
+  [none, { a: { toJSON: () => 1 } }, /^a is an object, and would read back as a number; store plain/],
+  [none, { a: Object.defineProperty([1], "toJSON", { value: () => [2] }) }, /^a\[0\] is a number, and would read back as another/],
+  [none, cycle(), /^children\[1\]\.parent is a cycle,/],
+  [none, undefined, /^it is undefined, for which JSON has no form;/],
+  [none, { ["k".repeat(1000)]: Number.NaN }, /^k{200}… is NaN,/],
+  [z.object({}), { password: "secret" }, /^password is a string, and would be lost; .*z\.looseObject$/],
+  [v.object({}), { constructor: 1 }, /^constructor is a number, and would be lost;/],
+  [type({ "+": "delete" }), { a: 1 }, /^a is a number, and would be lost;/],
+  [inMs, { timeout: 5, runs: 0 }, /^timeout is a number, and would read back as another number; use a schema that leaves it/],
+  [z.string().trim(), " secret", /^it is a string, and would read back as another string;/],
+  [mutating, { n: 1 }, /^n is a number,/],
+  [revived((list) => list.slice(1)), { a: [1] }, /^a is an array, and would read back as another array;/],
+  [z.object({ at: z.coerce.date() }), { at: new Date(Number.NaN) }, /^at is a Date, and would read back as another Date;/],
+  [revived(() => new URL("app://y/")), { a: new URL("app://x/") }, /^a is a URL,/],
+  [revived(() => new Set()), { a: new Set([1]) }, /^a is a Set,/],
+  [revived(() => new Map([[1, 3]])), { a: new Map([[1, 2]]) }, /^a is a Map,/],
+  [revived(() => new Error("y")), { a: new Error("x") }, /^a is an Error,/],
+  [revived(() => new Hidden(0)), { a: new Hidden(5) }, /^a is a Hidden, and would read back as another Hidden; its toJSON/],
+  [revived(() => new HalfHidden(0)), { a: new HalfHidden(5) }, /^a is a HalfHidden,/],
+  [items, { items: [{ id: "1" }] }, /^items\[0\]\.id: .*expected number/],
+  [v.object({ a: v.array(v.number()) }), { a: ["1"] }, /^a\[0\]: /],
+  [type({ a: "number[]" }), { a: ["1"] }, /^a\[0\]: /],
+];
+
+const UPDATED: ReadonlyArray<Update<string>> = [
+  [inMs, '{"timeout":5,"runs":0}', set({ runs: 1 }), '{"timeout":5,"runs":1}'],
+  [inMs, '{"timeout":5,"runs":0,"new":[1]}', (read) => Object.assign(read, { runs: 1 }), '{"timeout":5,"runs":1,"new":[1]}'],
+  [z.object({ a: z.object({ n: z.number() }) }), '{"a":{"n":1,"new":2}}', set({ a: { n: 3 } }), '{"a":{"n":3,"new":2}}'],
+  [z.looseObject({ a: z.string().trim() }), '{"a":" x "}', set({ n: 1 }), '{"a":" x ","n":1}'],
+  [z.looseObject({ a: z.number().default(1) }), "{}", set({ n: 1 }), '{"n":1}'],
+  [z.looseObject({ a: z.number().default(1) }), "{}", set({ a: 2 }), '{"a":2}'],
+  [z.any().transform((input) => ({ b: input.a, ...input })), '{"a":1}', set({ a: 2 }), '{"a":2,"b":1}'],
+  [z.object({ a: z.number().optional() }), '{"a":1,"new":2}', () => ({}), '{"new":2}'],
+  [z.object({ a: z.number().optional() }), '{"a":1,"new":2}', set({ a: undefined }), '{"new":2}'],
+  [type({ a: "string.numeric.parse", "+": "delete", n: "number" }), '{"a":"1","n":0,"b":2}', set({ n: 1 }), '{"a":"1","n":1,"b":2}'],
+  [mutating, '{"n":1}', set({ a: 1 }), '{"n":1,"a":1}'],
+  [items, '{"items":[{"id":1,"new":2}]}', (read) => ({ items: [...read.items, { id: 3 }] }), '{"items":[{"id":1,"new":2},{"id":3}]}'],
+  [items, '{"items":[{"id":1},{"id":2}],"new":3}', set({ items: [{ id: 2 }] }), '{"items":[{"id":2}],"new":3}'],
+  [z.array(z.coerce.date()), `[${EPOCH}, ${EPOCH}]`, (read) => read.slice(1), `[${EPOCH}]`],
+  [z.looseObject({ at: z.coerce.date() }), '{"at":5}', set({ n: 1 }), '{"at":5,"n":1}'],
+  [z.looseObject({ at: z.coerce.date() }), '{"at":5}', set({ at: new Date(0) }), `{"at":${EPOCH}}`],
+  [revived(BigInt), '{"a":"5"}', set({ n: 1 }), '{"a":"5","n":1}'],
+  [revived((list) => new Set(list)), '{"a":[1]}', set({ n: 1 }), '{"a":[1],"n":1}'],
+  [revived((source) => new RegExp(source)), '{"a":"x"}', set({ n: 1 }), '{"a":"x","n":1}'],
+  [revived((cents) => new Money(cents)), '{"a": 5}', set({ a: new Money(6) }), '{"a":6}'],
+  [revived(cycle), '{"a":1}', set({ n: 1 }), '{"a":1,"n":1}'],
+  [none, '{"id":9007199254740993,"a":[1e400,-1E-400]}', set({ n: 1 }), '{"id":9007199254740993,"a":[1e400,-1E-400],"n":1}'],
+  [none, '{"a":0.1234567890123456789,"b":"\\"1e400"}', set({ n: 1 }), '{"a":0.1234567890123456789,"b":"\\"1e400","n":1}'],
+  [z.object({ n: z.number() }), '{"n":0,"id":9007199254740993}', set({ n: 1 }), '{"n":1,"id":9007199254740993}'],
+  [none, '{"id":9007199254740993}', set({ id: 1 }), '{"id":1}'],
+  [none, "[9007199254740993]", (read) => [...read, 1], "[9007199254740993,1]"],
+  [none, "[1.0, 1e3, 0.50000000000000000000, 0e5]", (read) => read.reverse(), "[0,0.5,1000,1]"],
+  [none, '{"a":[9007199254740993]}', set({ a: {} }), '{"a":{}}'],
+  [none, '{ "a": 1 }', set(JSON.parse('{"__proto__":{"b":2}}')), '{"a":1,"__proto__":{"b":2}}'],
+  [none, '{ "__proto__": 1, "constructor": 2 }', () => ({}), "{}"],
+];
+
+const NOT_UPDATED: ReadonlyArray<Update<RegExp>> = [
+  [inMs, '{"timeout":5,"runs":0}', set({ timeout: 6000 }), /^timeout is a number, and would read back as another number;/],
+  [inMs, '{"timeout":5,"runs":0}', set({ extra: 1 }), /^extra is a number, and would be lost;/],
+  [items, '{"items":[{"id":1,"new":2}]}', set({ items: [{ id: 3 }] }), /^the change of items would erase items\[0\]\.new; .*z\.looseObj/],
+  [z.array(z.string().trim()), '[" a","b"]', (read) => read.reverse(), /^the change of it would rewrite \[0\];/],
+  [revived(({ x }) => new Point(x)), '{"a":{"x":1,"y":2}}', set({ a: new Point(3) }), /^the change of a would erase a\.y;/],
+  [revived((list) => new Set(list)), '{"a":[1]}', set({ a: new Set([2]) }), /^the change of a would rewrite a;/],
+  [revived((cents) => new Hidden(cents)), '{"a":5}', set({ a: new Hidden(6) }), /^a is a Hidden,/],
+  [none, '{"ids":[1,9007199254740993]}', (read) => ({ ids: read.ids.slice(1) }), /^the change of ids would round ids\[1\];/],
+  [none, '{"a":1}', set({ b: new Date(0) }), /^b is a Date,/],
+  [none, '{ "a": 1 }', set({ b: [new Date(0)] }), /^b\[0\] is a Date,/],
+  [none, '{ "a": 1 }', set({ b: cycle() }), /^b\.children\[1\]\.parent is a cycle,/],
+];
+
+test("json() writes what reads back as it was given", () => {
+  const anySchema = WRITTEN.map(([, value, source]) => [z.unknown(), value, source] as const);
+  for (const [schema, value, source] of [...WRITTEN, ...anySchema, ...WRITTEN_WITH_SCHEMA]) {
+    assert.equal(codecOf(schema).encode(value), source);
+  }
+});
+
+test("json() refuses the rest with the field's path, and without its value", () => {
+  for (const [schema, value, message] of REFUSED) {
+    assert.throws(() => codecOf(schema ?? z.unknown()).encode(value), { message });
+    assert.throws(
+      () => codecOf(schema).encode(value),
+      (error: Error) => message.test(error.message) && !error.message.includes("secret"),
+    );
+  }
+});
+
+test("an update leaves what it did not touch as it is stored", () => {
+  for (const [schema, stored, change, source] of UPDATED) {
+    assert.equal(update(schema, stored, change), source);
+  }
+});
+
+test("an update that cannot do so is refused with the field's path", () => {
+  for (const [schema, stored, change, message] of NOT_UPDATED) {
+    assert.throws(() => update(schema, stored, change), { message });
+  }
+});
+
+test("a value that the codec cannot read can be replaced", () => {
+  for (const stored of [Buffer.of(0xff), Buffer.from("text"), Buffer.from('{"items":1}')]) {
+    assert.equal(codecOf(items).revise(stored, { items: [] }), '{"items":[]}');
+  }
+});
+
+test("values may be nested as deeply as JSON.stringify takes them", () => {
+  const nested = (depth: number): string => `${'{"a":'.repeat(depth)}1${"}".repeat(depth)}`;
+  const deepest = [100_000, 3000, 1000].map(nested).find((source) => {
+    try {
+      return JSON.stringify(JSON.parse(source)) === source;
+    } catch {
+      return false; // older releases of Node run out of stack
+    }
+  });
+  assert.ok(deepest !== undefined);
+  for (const schema of [none, z.unknown()]) {
+    assert.ok(codecOf(schema).encode(JSON.parse(deepest)) === deepest);
+    assert.ok(update(schema, ` ${deepest}`, set({ n: 1 })) === `${deepest.slice(0, -1)},"n":1}`);
+  }
+});
