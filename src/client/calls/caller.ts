@@ -14,6 +14,7 @@ import type { Method } from "../wire/protobuf.js";
 import { type Proofs, withDenial } from "./denial.js";
 import { Login } from "./login.js";
 import type { WriteAttempt } from "./numbered-write.js";
+import { withSize } from "./oversize.js";
 import { OwnCluster } from "./own-cluster.js";
 import { type RequestKind, Servers, type Steps } from "./servers.js";
 import { SessionWriter } from "./session.js";
@@ -203,7 +204,7 @@ export class Caller {
     } catch (error) {
       this.report(method.path, trail, error instanceof StoreError ? error : new StoreError("aborted", { code: "cancelled" }, error));
       given.signal?.throwIfAborted();
-      throw withDenial(error, this.proofs, method.path, request);
+      throw withDenial(withSize(error, request, message.length), this.proofs, method.path, request);
     }
   }
 
