@@ -6,12 +6,13 @@
  * - An absent key is `undefined`, not an error.
  * - Long-running things are AsyncIterables (leave the loop to stop them) or work with `await using`.
  * - Things that can be lost, such as locks, carry a `signal` that aborts before another process can have them.
- * - Requests, open loops and the work of a lock keep the process alive. Leases, `live` and `announce` in the background do not.
+ * - Requests, open loops, workers and the work of a lock keep the process alive. Leases, `live` and `announce` in the background do not.
  * - A failure is a `StoreError`, whose `outcome` says whether the write may have been applied.
  * - An unknown field is refused if ignoring it would give a wrong result. Any other gets one process warning.
  * - An aborted call rejects with the reason of its signal.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
+import type { DELETE } from "./deletion-mark.js";
 import type { StoreError } from "./error.js";
 
 // ─── Connecting ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -82,11 +83,16 @@ export type ServerStatus =
 
 // ─── Values ──────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** How values are stored. Anything with these two functions will do. */
+/** How values are stored. Anything with `encode` and `decode` will do. */
 export interface Codec<V> {
   encode(value: V): Uint8Array | string;
   /** May throw; the request then fails with `bad-value`, which names the key. */
   decode(bytes: Uint8Array): V;
+  /**
+   * As `encode`, for a value that was made from `decode(stored)`: in `update`, in `replace`, and in a transaction that has read the key.
+   * A codec whose `decode` leaves something out can keep it here.
+   */
+  revise?(stored: Uint8Array, value: V): Uint8Array | string;
 }
 /** The part of Standard Schema (version 1) that is used here. */
 export interface Schema<V> {
@@ -107,7 +113,9 @@ export type LeaseId = string;
 /** Text, or bytes where keys are not text. */
 export type Key = string | Uint8Array;
 /** Several keys: all that begin with a text, or all from one key up to another, which is not included. */
-export type Range = { readonly prefix: string } | { readonly from: Key; readonly to?: Key };
+export type Range =
+  | { readonly prefix: string; readonly from?: never; readonly to?: never }
+  | { readonly from: Key; readonly to?: Key; readonly prefix?: never };
 
 export interface Entry<V> {
   readonly key: string;
@@ -139,6 +147,8 @@ export interface ListOptions extends ReadOptions {
   readonly reverse?: boolean | undefined;
   /** At most this many. Default: all. */
   readonly limit?: number | undefined;
+  /** Goes on behind this key, such as the last one of the page before. With `reverse`, that is below it. */
+  readonly after?: Key | undefined;
 }
 export interface PutOptions extends RequestOptions {
   /** Deletes the key when this lease ends. A `put` with neither of the two makes the key permanent. */
@@ -189,14 +199,14 @@ export interface Store<V> {
   replace(entry: Pick<Entry<unknown>, "keyBytes" | "revision">, value: V, options?: PutOptions): Promise<Revision | undefined>;
   /**
    * Reads, changes and writes as one step: `update("hits", (n = 0) => n + 1)`. `change` runs again if somebody else was faster, so it must
-   * only compute. Returning `undefined` deletes the key. Resolves with what was written. Calls for the same key queue up in the client.
-   * Under contention it keeps trying, for at least 1,000 conflicts; a `timeoutMs` of the call ends it earlier.
+   * only compute. It must return the new value, or `DELETE`. Resolves with what was written. Calls for the same key queue up in the
+   * client. Under contention it keeps trying, for at least 1,000 conflicts; a `timeoutMs` of the call ends it earlier.
    */
-  update<R extends V | undefined>(key: Key, change: (current: V | undefined) => R, options?: PutOptions): Promise<R>;
+  update<R extends V | typeof DELETE>(key: Key, change: (current: V | undefined) => R, options?: PutOptions): Promise<Updated<R>>;
   /** Whether there was something to delete. */
   delete(key: Key, options?: RequestOptions): Promise<boolean>;
   /** Earlier values, newest first, back to the key's creation or to what the store has forgotten. */
-  history(key: Key, options?: ListOptions): Pages<Entry<V>>;
+  history(key: Key, options?: Omit<ListOptions, "after">): Pages<Entry<V>>;
 
   // Many keys; without a range: all of this view
   /**
@@ -253,6 +263,13 @@ export interface Store<V> {
     options?: RequestOptions,
   ): Promise<Done<Do, Else>>;
 
+  /**
+   * The work queue of that name, whose jobs are values of this view. It owns every key under `NAME/`.
+   * @example
+   * await db.as(json<{ to: string }>()).queue("mails").add({ to: "ada" });
+   */
+  queue(name: string): Queue<V>;
+
   // Things held while this process lives
   /**
    * Keeps a key for as long as this process lives, and puts it again if it was lost or deleted. For registries and presence.
@@ -267,7 +284,7 @@ export interface Store<V> {
   /**
    * Locks, works, unlocks. Rejects with `lost` if the lock was lost before `work` was done, or if no server confirms it afterwards.
    * @example
-   * await db.lock("locks/report", async ({ signal }) => fetch("https://example.org/report", { signal }));
+   * await db.lock("locks/report", async (lock) => lock.guard(db).put("report", "done"));
    */
   lock<T>(name: string, work: (lock: Lock) => Promise<T>, options?: HoldOptions): Promise<T>;
   /** `undefined` if somebody else has it. */
@@ -288,6 +305,9 @@ export interface Store<V> {
   /** A lease to put several keys under. Most programs need `ttlSeconds` or `announce` instead. */
   lease(options?: HoldOptions): Promise<Held>;
 }
+
+/** What `update` has written: `undefined` if it deleted the key. */
+export type Updated<R> = R extends typeof DELETE ? undefined : R;
 
 /** Items that are fetched while you read them. `for await` or `toArray()`. */
 export interface Pages<T> extends AsyncIterable<T> {
@@ -336,10 +356,13 @@ export interface Live<V> extends ReadonlyMap<string, V>, AsyncDisposable {
 
 export interface Transaction<V> {
   get(key: Key): Promise<V | undefined>;
-  /** Runs again also if a key came into the range or left it. */
-  getAll(range: Range): Promise<Map<string, V>>;
-  put(key: Key, value: V, options?: Pick<PutOptions, "lease">): void;
+  /** Runs again also if a key came into the range or left it. If `limit` is reached, keys behind the last one do not count. */
+  getAll(range: Range, options?: Pick<ListOptions, "limit" | "reverse" | "after">): Promise<Map<string, V>>;
+  /** As `Store.put`: without `lease` and `ttlSeconds`, the key becomes permanent. The time counts from the commit. */
+  put(key: Key, value: V, options?: Pick<PutOptions, "lease" | "ttlSeconds">): void;
   delete(key: Key): void;
+  /** Adds a job if the transaction commits, and returns its id. It counts as two writes. */
+  add<J>(queue: Queue<J>, value: NoInfer<J>, options?: AddOptions): string;
   /** Applies the writes only if this lock or term is still held; fails with `lost` otherwise. */
   require(held: Lock): void;
   /** The same transaction in another view of the store. */
@@ -355,8 +378,8 @@ export interface Planner<V> {
   held(lock: Lock): Condition;
   // Steps
   get(key: Key): Step<Entry<V> | undefined>;
-  getAll(range: Range): Step<ReadonlyArray<Entry<V>>>;
-  put(key: Key, value: V, options?: Pick<PutOptions, "lease">): Step<void>;
+  getAll(range: Range, options?: Pick<ListOptions, "limit" | "reverse" | "after">): Step<ReadonlyArray<Entry<V>>>;
+  put(key: Key, value: V, options?: Pick<PutOptions, "lease" | "ttlSeconds">): Step<void>;
   delete(what: Key | Range): Step<number>;
   in<W>(view: Store<W>): Planner<W>;
 }
@@ -397,6 +420,11 @@ export interface Held extends AsyncDisposable {
   release(): Promise<void>;
 }
 export interface Lock extends Held {
+  /**
+   * The same view, except that the store refuses all of its writes with `lost` once this lock or term is gone, even those of a process
+   * that slept through the loss. That holds for the views, transactions and queues made from it too. Reads are not guarded.
+   */
+  guard<W>(view: Store<W>): Store<W>;
   /** Higher for each later holder. A resource that refuses lower numbers is safe even from a process that slept through its loss. */
   readonly fence: Revision;
   /** The key that stands for this holder, as it is stored. */
@@ -411,6 +439,73 @@ export interface Announcement<V> extends AsyncDisposable {
   withdraw(): Promise<void>;
 }
 
+// ─── Work queues ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+/** Jobs of type `V`. Each may run more than once, and is completed at most once. */
+export interface Queue<V> {
+  /** Adds a job, and resolves with its id. Inside a transaction use `tx.add`. */
+  add(value: V, options?: AddOptions & RequestOptions): Promise<string>;
+  /**
+   * Takes jobs in order and gives each to `handler`. If that returns, the job is complete. If it throws, the job is tried again later.
+   * An abort of `signal` lets the running handlers finish, and then rejects with its reason. After `close()` it resolves.
+   * @example
+   * await db.queue("mails").work(async (job) => console.log(job.value), { concurrency: 10 });
+   */
+  work(handler: (job: Job<V>) => unknown, options?: WorkOptions): Promise<void>;
+  count(options?: RequestOptions): Promise<JobCounts>;
+  /** The jobs that have no try left, oldest first. `after` takes an id. They stay until `retry` or `discard`. */
+  failed(options?: Pick<ListOptions, "limit" | "after" | keyof RequestOptions>): Pages<FailedJob<V>>;
+  /** Puts a failed job back in its first place, with all of its tries. False if there is no such failed job. */
+  retry(id: string, options?: RequestOptions): Promise<boolean>;
+  /** Deletes a failed job. False if there is none. */
+  discard(id: string, options?: RequestOptions): Promise<boolean>;
+}
+export interface AddOptions {
+  /** No worker takes the job before its own clock shows this much more than ours does now. Whole milliseconds, default 0. */
+  readonly delayMs?: number | undefined;
+}
+export interface WorkOptions {
+  /** How many jobs this worker runs at once. Default 1. */
+  readonly concurrency?: number | undefined;
+  /** How often a job is begun before it is kept as failed. A try whose worker died counts. Default 5. */
+  readonly tries?: number | undefined;
+  /** The pause after a handler's first failure. It doubles with each try, up to an hour. Milliseconds, default 1,000. */
+  readonly retryMs?: number | undefined;
+  /** How long this worker's jobs wait for another if its process dies. Default 15. It does not limit how long a job runs. */
+  readonly ttlSeconds?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+export interface Job<V> {
+  /** The same in every try, so other systems can use it to notice a repeat. */
+  readonly id: string;
+  readonly value: V;
+  /** The number of tries so far, this one included. */
+  readonly tries: number;
+  /** Aborts before another worker can have the job, as `Held.signal` does. From then on, this try can neither complete nor fail it. */
+  readonly signal: AbortSignal;
+  /**
+   * Completes the job in one transaction with the writes of `body`, which runs as in `transact`, in the view that named the queue.
+   * Rejects with `lost` if the claim is gone. If the last call rejects, the try has failed, even if the handler catches that.
+   */
+  complete<T>(body: (tx: Transaction<V>) => Promise<T> | T): Promise<T>;
+  /** As `Lock.guard`, for writes before the job is complete. */
+  guard<W>(view: Store<W>): Store<W>;
+}
+export interface FailedJob<V> {
+  readonly id: string;
+  /** `undefined` if the codec refuses it. */
+  readonly value: V | undefined;
+  readonly tries: number;
+  /** The first 1,000 characters of the last error's message. */
+  readonly error: string;
+}
+export interface JobCounts {
+  /** Delayed jobs, and those that wait for their next try, are among them. */
+  readonly waiting: number;
+  readonly running: number;
+  readonly failed: number;
+}
+
 // ─── Metrics ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 export type ClientEvent =
@@ -423,7 +518,7 @@ export type ClientEvent =
       readonly error?: StoreError;
     }
   | { readonly kind: "connected" | "disconnected"; readonly endpoint: string; readonly reason?: string }
-  /** A failure in `live` or `announce`, which have no caller to reject. Without `observe` it becomes a process warning. */
+  /** A failure in `live`, `announce` or the handler of a job, which have no caller to reject. Without `observe` it is a process warning. */
   | { readonly kind: "background-error"; readonly error: StoreError }
   | { readonly kind: "watch-resumed"; readonly endpoint: string; readonly after: Revision; readonly silentForMs: number }
   | { readonly kind: "lease-renewed" | "lease-late" | "lease-lost"; readonly lease: LeaseId; readonly remainingMs: number };

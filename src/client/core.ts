@@ -16,6 +16,8 @@ export class Core {
   readonly updates = new Map<string, Turnstile>();
   /** The leases that `close` has to give back. */
   readonly leases = new Set<{ release(options: CallOptions): Promise<void> }>();
+  /** The time in the id of the last job that this client has added. */
+  lastJobAtUs = 0;
   private readonly controller = new AbortController();
   private closed: Promise<void> | undefined;
 

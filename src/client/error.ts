@@ -23,6 +23,8 @@ export type StoreErrorCode =
   /** A codec refused the value. */
   | "bad-value"
   | "invalid-argument"
+  /** Only in a `background-error`: the handler of a job threw `cause`. */
+  | "job-failed"
   /** The state of the cluster does not allow it; the message says why. */
   | "refused"
   /** The server does not have this call. */

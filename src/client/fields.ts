@@ -33,10 +33,20 @@ const NO_LIMIT = ["a deletion has no limit; read the keys, and delete those", "l
 
 export const REQUEST: Shape = { name: "the options", known: BOUNDS };
 export const READ: Shape = { ...REQUEST, known: [...BOUNDS, "at", "stale"], vital: { at: AT }, misplaced: [AS_RANGE] };
-export const LIST: Shape = {
+const ORDER = { limit: [], reverse: ["desc", "descending"] };
+const AFTER = ["startAfter", "cursor"];
+export const HISTORY: Shape = {
   ...READ,
   known: [...READ.known, "limit", "reverse"],
-  vital: { at: AT, limit: [], reverse: ["desc", "descending"] },
+  vital: { at: AT, ...ORDER },
+  misplaced: [AS_RANGE, ["for earlier values give a revision as `at`", "after"]],
+};
+export const LIST: Shape = { ...READ, known: [...HISTORY.known, "after"], vital: { at: AT, ...ORDER, after: AFTER } };
+export const LIST_STEP: Shape = {
+  ...REQUEST,
+  known: ["limit", "reverse", "after"],
+  vital: { ...ORDER, after: AFTER },
+  misplaced: [AS_RANGE, ["a transaction reads the newest revision", "at", ...AT]],
 };
 export const PUT: Shape = {
   ...REQUEST,
@@ -44,15 +54,27 @@ export const PUT: Shape = {
   vital: { ttlSeconds: TTL, lease: LEASE },
   misplaced: [AS_CONDITION],
 };
-export const PUT_STEP: Shape = {
-  ...REQUEST,
-  known: ["lease"],
-  vital: { lease: LEASE },
-  misplaced: [["inside a transaction a key expires only by a lease", "ttlSeconds", ...TTL], AS_CONDITION],
-};
+export const PUT_STEP: Shape = { ...PUT, known: ["lease", "ttlSeconds"] };
 export const DELETE: Shape = { ...REQUEST, misplaced: [AS_RANGE, AS_CONDITION, NO_LIMIT, NO_DRY_RUN] };
 export const LIVE: Shape = { ...REQUEST, misplaced: [AS_RANGE] };
 export const HOLD: Shape = { ...REQUEST, known: [...BOUNDS, "ttlSeconds"], vital: { ttlSeconds: TTL } };
+export const ADD: Shape = {
+  ...REQUEST,
+  known: [...BOUNDS, "delayMs"],
+  vital: { delayMs: ["delay", "delaySeconds", "after", "startAfter", "at", "runAt"] },
+  misplaced: [
+    ["tries and their pauses are options of work", "tries", "attempts", "retries", "retryMs", "backoff"],
+    ["to add a job only once, store a receipt in the same transaction", "id", "jobId", "key"],
+    ["a queue has no priorities, schedules or expiry", "priority", "repeat", "cron", "ttlSeconds", "lease", ...TTL],
+  ],
+};
+export const WORK: Shape = {
+  ...REQUEST,
+  known: ["signal", "concurrency", "tries", "retryMs", "ttlSeconds"],
+  vital: { tries: ["attempts", "maxAttempts", "maxTries", "retries", "maxRetries"], retryMs: ["backoff", "retryDelay"], ttlSeconds: TTL },
+  misplaced: [["a job has no time limit; give the handler's calls AbortSignal.timeout", "timeoutMs"]],
+};
+export const LIST_JOBS: Shape = { ...REQUEST, known: [...BOUNDS, "limit", "after"], vital: { limit: [], after: AFTER } };
 export const WATCH: Shape = {
   ...READ,
   known: ["after", "previous", "signal"],

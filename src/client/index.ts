@@ -2,4 +2,5 @@
 export type * from "./api.js";
 export * from "./codecs.js";
 export * from "./connect.js";
+export * from "./deletion-mark.js";
 export * from "./error.js";

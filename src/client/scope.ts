@@ -1,25 +1,39 @@
 /** Translates between a view's keys and values and the stored bytes, and checks them. It must never let a key leave its namespace. */
-import type { Change, Codec, Entry, Key, LeaseId, PutOptions, Range } from "./api.js";
-import { invalid, messageOf } from "./checks.js";
+import type { Change, Codec, Entry, Key, LeaseId, ListOptions, PutOptions, Range } from "./api.js";
+import { checkWhole, invalid, messageOf } from "./checks.js";
 import type { Core } from "./core.js";
 import { StoreError } from "./error.js";
-import { checked, checkFields, PUT_STEP, RANGE, type Shape } from "./fields.js";
+import { checkFields, RANGE, type Shape } from "./fields.js";
+import type { Put } from "./hold/ttl-leases.js";
+import type { Guard } from "./store/commit.js";
 import { EVENT_TYPE, type Event, type KeyValue } from "./wire/etcd.js";
-import { asBuffer, idOf, prefixSpan, type Span, spanBetween } from "./wire/keys.js";
+import { asBuffer, idOf, prefixSpan, type Span, spanAfter, spanBetween } from "./wire/keys.js";
 
-/** A prefix and a codec on one client. */
+/** A prefix and a codec on one client, and the guards of its writes. */
 export class Scope<V> {
   readonly core: Core;
   readonly prefix: Uint8Array;
   readonly codec: Codec<V>;
+  readonly guards: readonly Guard[];
 
-  constructor(core: Core, prefix: Uint8Array, codec: Codec<V>) {
+  constructor(core: Core, prefix: Uint8Array, codec: Codec<V>, guards: readonly Guard[] = []) {
     if (typeof codec?.encode !== "function" || typeof codec.decode !== "function") {
       throw invalid("the codec", codec, "an object with encode and decode, such as json()");
     }
     this.core = core;
     this.prefix = prefix;
     this.codec = codec;
+    this.guards = guards;
+  }
+
+  /** The same scope seen from `prefix`. */
+  under(prefix: Key): Scope<V> {
+    return new Scope(this.core, this.prefixed("the namespace", prefix), this.codec, this.guards);
+  }
+
+  /** The same scope with further guards. */
+  guardedBy(...guards: readonly Guard[]): Scope<V> {
+    return new Scope(this.core, this.prefix, this.codec, [...this.guards, ...guards]);
   }
 
   /** The stored form of one key. */
@@ -53,17 +67,28 @@ export class Scope<V> {
 
   /** The stored form of a range. */
   span(range: Range, shape: Shape = RANGE): Required<Span> {
-    if (typeof range !== "object" || range === null || "prefix" in range === ("from" in range || "to" in range)) {
+    if (typeof range !== "object" || range === null || !("prefix" in range || "from" in range || "to" in range)) {
       throw invalid("the range", range, "{ prefix } or { from, to }");
+    }
+    if ("prefix" in range && ("from" in range || "to" in range)) {
+      const message =
+        "the range has both a prefix and ends; expected { prefix } or { from, to }. A listing goes on with the option `after`";
+      throw new StoreError(message, { code: "invalid-argument" });
     }
     checkFields(shape, range);
     if ("prefix" in range) {
-      return prefixSpan(this.prefixed("prefix", range.prefix));
+      return prefixSpan(this.prefixed("prefix", range.prefix as string));
     }
     const from = this.prefixed("from", range.from);
     return range.to === undefined
       ? { key: prefixSpan(from).key, rangeEnd: prefixSpan(this.prefix).rangeEnd }
       : spanBetween(from, this.prefixed("to", range.to));
+  }
+
+  /** The part of a range that a listing reads. */
+  listed(range: Range, { after, reverse }: Pick<ListOptions, "after" | "reverse">): Required<Span> {
+    const span = this.span(range);
+    return after === undefined ? span : spanAfter(span, this.prefixed("after", after), reverse === true);
   }
 
   /** The stored form of a key or a range. */
@@ -76,10 +101,14 @@ export class Scope<V> {
     return asBuffer(key).toString("utf8", this.prefix.length);
   }
 
-  /** The stored form of a value, in new memory: the user may change theirs while the write waits. */
-  encode(key: Uint8Array, value: V): Uint8Array {
+  /**
+   * The stored form of a value, in new memory: the user may change theirs while the write waits. `stored` is the form that was read to
+   * make the value, if there was one.
+   */
+  encode(key: Uint8Array, value: V, stored?: Uint8Array): Uint8Array {
+    const { codec } = this;
     try {
-      const encoded = this.codec.encode(value);
+      const encoded = stored === undefined || codec.revise === undefined ? codec.encode(value) : codec.revise(stored, value);
       const bytes = bytesOf("it", encoded);
       return bytes === encoded ? Buffer.from(bytes) : bytes;
     } catch (error) {
@@ -106,6 +135,11 @@ export class Scope<V> {
     ) {
       return true;
     }
+    return this.canRead(value);
+  }
+
+  /** Whether the codec accepts a stored value. */
+  canRead(value: Uint8Array): boolean {
     try {
       this.codec.decode(value);
       return true;
@@ -196,9 +230,12 @@ export function leaseIdOf(lease: PutOptions["lease"]): bigint {
   return BigInt(`0x${text}`);
 }
 
-/** The lease in the options of a put inside a transaction. */
-export function leaseOfStep(options: Pick<PutOptions, "lease"> | undefined): bigint {
-  return leaseIdOf(checked(PUT_STEP, options ?? {}).lease);
+/** What ends a key that is put with these options. */
+export function lifetimeOf({ lease, ttlSeconds }: Pick<PutOptions, "lease" | "ttlSeconds">): Pick<Put, "lease" | "ttlSeconds"> {
+  if (lease !== undefined && ttlSeconds !== undefined) {
+    throw invalid("ttlSeconds", ttlSeconds, "either lease or ttlSeconds, not both");
+  }
+  return { lease: leaseIdOf(lease), ttlSeconds: checkWhole("ttlSeconds", ttlSeconds, 1) };
 }
 
 function bytesOf(name: string, given: Key): Uint8Array {

@@ -78,7 +78,8 @@ function needsOf(path: string, request: unknown): readonly Need[] {
       return needsOfWrite(request as DeleteRangeRequest);
     case KV.txn.path: {
       const { compare = [], success = [], failure = [] } = request as TxnRequest;
-      const steps = [...success, ...failure].flatMap(({ requestRange, requestPut, requestDeleteRange }) =>
+      const operations = [...success, ...failure].flatMap((one) => one.requestTxn?.success ?? one);
+      const steps = operations.flatMap(({ requestRange, requestPut, requestDeleteRange }) =>
         requestRange === undefined ? needsOfWrite(requestPut ?? requestDeleteRange ?? {}) : needOf("read", requestRange),
       );
       return [...steps, ...compare.map((one) => needOf("read", one))];

@@ -5,9 +5,10 @@ import { Turnstile } from "../calls/turnstile.js";
 import { hasCode, isPassing } from "../checks.js";
 import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
-import type { Scope } from "../scope.js";
+import { leaseText, type Scope } from "../scope.js";
+import { GuardLost, type Writer } from "../store/commit.js";
+import { put } from "../store/writes.js";
 import { backOff, keepAlive, linkedTo, NEVER } from "../waiting.js";
-import { KV } from "../wire/etcd.js";
 import { untilLost } from "./deletion.js";
 import { grantLease, type HeldLease } from "./lease.js";
 
@@ -18,7 +19,7 @@ type Published = { readonly lease: HeldLease; readonly revision: number };
 export async function announce<V>(scope: Scope<V>, name: Key, value: V, options: HoldOptions): Promise<Announcement<V>> {
   const pair = scope.pair(name, value);
   const bounds = boundsOf(options);
-  const announcer = new Announcer(scope.core, pair, options.ttlSeconds);
+  const announcer = new Announcer(scope, pair, options.ttlSeconds);
   const withdraw = (): Promise<void> => announcer.withdraw();
   try {
     void announcer.keep(await announcer.publish(bounds));
@@ -31,6 +32,7 @@ export async function announce<V>(scope: Scope<V>, name: Key, value: V, options:
 }
 
 class Announcer {
+  private readonly writer: Writer;
   private readonly core: Core;
   private readonly key: Uint8Array;
   private readonly ttlSeconds: number | undefined;
@@ -44,18 +46,19 @@ class Announcer {
   /** Lost leases that may still hold the key at the store. They are revoked once it has another, so it does not blink. */
   private readonly lost: HeldLease[] = [];
 
-  constructor(core: Core, { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array }, ttlSeconds: number | undefined) {
-    this.core = core;
+  constructor(writer: Writer, { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array }, ttlSeconds: number | undefined) {
+    this.writer = writer;
+    this.core = writer.core;
     this.key = key;
     this.value = value;
     this.ttlSeconds = ttlSeconds;
-    this.stop = linkedTo(core.closing);
+    this.stop = linkedTo(writer.core.closing);
   }
 
   /** Puts the key, with a new value or the last one, and with a new lease if the old one is gone. */
   publish(options: CallOptions, value?: Uint8Array): Promise<Published> {
     const put = (): Promise<Published> => this.put(value ?? this.value, options);
-    const work = (): Promise<Published> => put().catch((error) => (hasCode(error, "lost") ? put() : Promise.reject(error)));
+    const work = (): Promise<Published> => put().catch((error) => (isLeaseLost(error) ? put() : Promise.reject(error)));
     return this.turns.run(work, boundsOf(options), this.core.caller.settings.timeoutMs);
   }
 
@@ -82,6 +85,9 @@ class Announcer {
           hasWarned = true;
           this.core.warn(error);
         }
+        if (error instanceof GuardLost) {
+          await this.withdraw();
+        }
         await backOff(failures, { endsAt: NEVER, signal });
       }
     }
@@ -91,15 +97,15 @@ class Announcer {
   private async put(value: Uint8Array, options: CallOptions): Promise<Published> {
     const lease = await this.liveLease(options);
     try {
-      const { header } = await this.core.caller.write(KV.put, { key: this.key, value, lease: lease.id }, options);
+      const revision = await put(this.writer, { key: this.key, value }, { ...options, lease: leaseText(lease.id) });
       this.value = value;
-      this.writtenAt = header.revision;
+      this.writtenAt = revision;
       for (const old of this.lost.splice(0)) {
         void old.release({ isBackground: true });
       }
-      return { lease, revision: header.revision };
+      return { lease, revision };
     } catch (error) {
-      if (hasCode(error, "lost")) {
+      if (isLeaseLost(error)) {
         lease.lose("the store does not have it any more");
       }
       throw error;
@@ -119,4 +125,8 @@ class Announcer {
     }
     return this.lease;
   }
+}
+
+function isLeaseLost(error: unknown): boolean {
+  return hasCode(error, "lost") && !(error instanceof GuardLost);
 }

@@ -8,19 +8,17 @@ import { putIf } from "../store/writes.js";
 import { keepAlive, NEVER, waitFor } from "../waiting.js";
 import { Mirror } from "../watch/mirror.js";
 import { createdAt } from "../wire/compares.js";
-import { acquire, lockOf, OLDEST, queueOf } from "./queue.js";
+import { acquire, claimOf, lockOf, OLDEST, queueOf } from "./queue.js";
 
 /** See `Store.elect`. */
 export async function* elect<V>(scope: Scope<V>, name: string, value: V, options: HoldOptions): AsyncGenerator<Term<V>, never> {
-  const { core } = scope;
-  const queue = queueOf(scope, name);
-  const claim = { core, queue, value: scope.encode(queue.key, value) };
+  const claim = { ...claimOf(scope, name), value: scope.encode(queueOf(scope, name).key, value) };
   for (let isFirst = true; ; isFirst = false) {
     const ticket = await acquire(claim, options, !isFirst);
     const { lease, key, fence } = ticket;
     const lock = lockOf(ticket, options.signal);
     const proclaim = async (next: V): Promise<void> => {
-      if ((await putIf(core, createdAt(key, fence), { key, value: scope.encode(key, next) }, { lease: lock })) === undefined) {
+      if ((await putIf(scope, createdAt(key, fence), { key, value: scope.encode(key, next) }, { lease: lock })) === undefined) {
         lease.lose("its key was deleted");
         throw new StoreError(`the term in the election '${name}' is over`, { code: "lost" });
       }

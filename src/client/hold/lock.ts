@@ -7,20 +7,20 @@ import { runtime } from "../runtime.js";
 import type { Scope } from "../scope.js";
 import { insist, keepAlive, waitFor } from "../waiting.js";
 import { KV } from "../wire/etcd.js";
-import { acquire, join, lockOf, queueOf } from "./queue.js";
+import { acquire, claimOf, join, lockOf } from "./queue.js";
 
 /** Long enough for an election or a restart. Without a bound, finished work could wait for the whole of a long lease. */
 const CONFIRM_MS = 10_000;
 
 /** See `Store.lock`. */
 export async function lock<V>(scope: Scope<V>, name: string, options: HoldOptions): Promise<Lock> {
-  return lockOf(await acquire({ core: scope.core, queue: queueOf(scope, name) }, options));
+  return lockOf(await acquire(claimOf(scope, name), options));
 }
 
 /** See `Store.tryLock`. */
 export async function tryLock<V>(scope: Scope<V>, name: string, options: HoldOptions): Promise<Lock | undefined> {
   const bounds = boundsOf(options);
-  const ticket = await join({ core: scope.core, queue: queueOf(scope, name) }, { ...options, ...bounds });
+  const ticket = await join(claimOf(scope, name), { ...options, ...bounds });
   if (ticket.isFirst) {
     return lockOf(ticket);
   }
@@ -31,7 +31,7 @@ export async function tryLock<V>(scope: Scope<V>, name: string, options: HoldOpt
 
 /** See `Store.lock` with work. */
 export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock: Lock) => Promise<T>, options: HoldOptions): Promise<T> {
-  const ticket = await acquire({ core: scope.core, queue: queueOf(scope, name) }, options);
+  const ticket = await acquire(claimOf(scope, name), options);
   const { lease } = ticket;
   const held = lockOf(ticket, options.signal);
   let fate = "was lost before the work was done";

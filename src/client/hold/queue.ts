@@ -10,6 +10,8 @@ import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import type { Scope } from "../scope.js";
+import { GuardLost, sendGuarded, type Writer } from "../store/commit.js";
+import { guardedView } from "../store/views.js";
 import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut } from "../waiting.js";
 import { createdAt } from "../wire/compares.js";
 import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
@@ -18,9 +20,15 @@ import { untilDeleted, untilLost } from "./deletion.js";
 import { grantLease, type HeldLease } from "./lease.js";
 
 /** A queue, and the value of our key in it. */
-export type Claim = { readonly core: Core; readonly queue: Required<Span>; readonly value?: Uint8Array };
+export type Claim = Writer & { readonly queue: Required<Span>; readonly value?: Uint8Array };
 /** Our key in a queue. `fence` is the revision that created it. */
-export type Ticket = { readonly lease: HeldLease; readonly key: Uint8Array; readonly fence: number; readonly isFirst: boolean };
+export type Ticket = {
+  readonly core: Core;
+  readonly lease: HeldLease;
+  readonly key: Uint8Array;
+  readonly fence: number;
+  readonly isFirst: boolean;
+};
 
 /** The part of a Range request that finds the holder. */
 export const OLDEST = { sortTarget: SORT_TARGET.create, sortOrder: SORT_ORDER.ascend, limit: 1 };
@@ -33,20 +41,26 @@ export function queueOf<V>(scope: Scope<V>, name: string): Required<Span> {
   return prefixSpan(scope.key(`${name}/`));
 }
 
+/** The claim to the lock or election `name`. */
+export function claimOf<V>(scope: Scope<V>, name: string): Claim {
+  return { core: scope.core, guards: scope.guards, queue: queueOf(scope, name) };
+}
+
 /** The user's side of a ticket that holds. Its signal also aborts with `signal`, while the lease is kept until the release. */
-export function lockOf({ lease, key, fence }: Ticket, signal?: AbortSignal): Lock {
+export function lockOf({ core, lease, key, fence }: Ticket, signal?: AbortSignal): Lock {
   lease.lockKey = key;
-  return lease.handle({ fence, keyBytes: new Uint8Array(key) }, linkedTo(lease.signal, signal).signal);
+  const guard: Lock["guard"] = (view) => guardedView(core, view, [{ key, fence }]);
+  return lease.handle({ fence, keyBytes: new Uint8Array(key), guard }, linkedTo(lease.signal, signal).signal);
 }
 
 /** Joins the queue without waiting. */
-export async function join({ core, queue, value }: Claim, options: HoldOptions & CallOptions): Promise<Ticket> {
+export async function join({ core, guards, queue, value }: Claim, options: HoldOptions & CallOptions): Promise<Ticket> {
   const lease = await grantLease(core, queue.key, options);
   const key = Buffer.concat([queue.key, Buffer.from(lease.id.toString(16))]);
   const reads = [{ requestRange: { key } }, { requestRange: { ...queue, ...OLDEST } }];
   const request = { compare: [createdAt(key, 0)], success: [{ requestPut: { key, value, lease: lease.id } }, ...reads], failure: reads };
   try {
-    const { responses } = await core.caller.writeIdempotent(KV.txn, request, options);
+    const { responses } = await sendGuarded(guards, request, (txn) => core.caller.writeIdempotent(KV.txn, txn, options));
     const [fence, oldest] = responses.slice(-2).map((response) => waiterIn(response)?.createRevision);
     lease.signal.throwIfAborted();
     if (fence === undefined) {
@@ -57,7 +71,7 @@ export async function join({ core, queue, value }: Claim, options: HoldOptions &
       () => lease.lose(`its key '${key}' was deleted`),
       () => undefined,
     );
-    return { lease, key, fence, isFirst: fence === oldest };
+    return { core, lease, key, fence, isFirst: fence === oldest };
   } catch (error) {
     void lease.release();
     throw error;
@@ -81,7 +95,7 @@ export async function acquire(claim: Claim, options: HoldOptions, hasReachedStor
       } catch (error) {
         signal.throwIfAborted();
         const isUnreachable = !hasReachedStore && round === 0 && hasCode(error, "connection");
-        if (isUnreachable || !(isPassing(error) || hasCode(error, "lost"))) {
+        if (isUnreachable || error instanceof GuardLost || !(isPassing(error) || hasCode(error, "lost"))) {
           throw error;
         }
         await keepAlive(backOff(round, { endsAt: NEVER, signal }));

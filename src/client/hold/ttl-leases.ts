@@ -1,10 +1,13 @@
 /** The leases behind `ttlSeconds`. Keys that are put at about the same time share one. A key must never go earlier than it was asked to. */
-import type { Caller } from "../calls/caller.js";
+import type { Caller, CallOptions } from "../calls/caller.js";
 import { Shared } from "../calls/shared.js";
 import { StoreError } from "../error.js";
 import { type Bounds, type Expiry, expiryIn, isPast } from "../waiting.js";
-import { Lease } from "../wire/etcd.js";
+import { Lease, type PutRequest } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
+
+/** A put whose `lease` is filled in as it is sent, if it has `ttlSeconds`. */
+export type Put = Omit<PutRequest, "lease"> & { lease?: bigint; readonly ttlSeconds?: number | undefined };
 
 /** A lease that outlives its keys' time by a margin, and takes new keys during that margin. */
 type Batch = { readonly lease: Shared<bigint>; readonly openUntil: Expiry };
@@ -20,24 +23,34 @@ export class TtlLeases {
     this.caller = caller;
   }
 
-  /** Each attempt of the write gets a lease that lasts at least `ttlSeconds` from then. If that is gone, it is written once more. */
-  async write<I, O>(method: Method<I, O>, requestWith: (lease: bigint) => I, ttlSeconds: number, bounds: Bounds): Promise<O> {
-    let forget = (): void => {};
-    const amend = async (within: Bounds): Promise<I> => {
-      const { lease } = this.batchOf(ttlSeconds);
-      const id = await lease.get(within);
-      forget = () => lease.forget(id);
-      return requestWith(id);
+  /**
+   * Writes `request`, which contains `puts`. At each attempt, a put with `ttlSeconds` gets a lease that lasts at least that long from then.
+   * If one is gone, the request is written once more.
+   */
+  async write<I, O>(method: Method<I, O>, request: I, puts: readonly Put[], options: CallOptions): Promise<O> {
+    if (!puts.some(expires)) {
+      return await this.caller.write(method, request, options);
+    }
+    const used = new Map<Shared<bigint>, bigint>();
+    const attach = async (put: Put & { readonly ttlSeconds: number }, within: Bounds): Promise<void> => {
+      const { lease } = this.batchOf(put.ttlSeconds);
+      put.lease = await lease.get(within);
+      used.set(lease, put.lease);
     };
-    const request = requestWith(0n);
+    const amend = async (within: Bounds): Promise<I> => {
+      await Promise.all(puts.filter(expires).map((put) => attach(put, within)));
+      return request;
+    };
     const recover = (error: unknown, rest: Bounds): Promise<O> => {
       if (!(error instanceof StoreError && error.code === "lost" && error.outcome === "not-applied")) {
         throw error;
       }
-      forget();
+      for (const [lease, id] of used) {
+        lease.forget(id);
+      }
       return this.caller.write(method, request, { ...rest, amend });
     };
-    return await this.caller.write(method, request, { ...bounds, amend, recover });
+    return await this.caller.write(method, request, { ...options, amend, recover });
   }
 
   private batchOf(ttlSeconds: number): Batch {
@@ -57,4 +70,8 @@ export class TtlLeases {
     }
     return batch;
   }
+}
+
+function expires(put: Put): put is Put & { readonly ttlSeconds: number } {
+  return put.ttlSeconds !== undefined;
 }

@@ -113,7 +113,11 @@ async function readBefore(caller: Caller, { key, version, modRevision }: KeyValu
 }
 
 /** The items of the pages that `read` fetches. Each iteration reads again. `signal` also ends it within a page. */
-export function pagesOf<T>(read: () => AsyncIterable<Pick<Page, "pairs">>, itemOf: (pair: KeyValue) => T, signal?: AbortSignal): Pages<T> {
+export function pagesOf<T, P = KeyValue>(
+  read: () => AsyncIterable<{ readonly pairs: readonly P[] }>,
+  itemOf: (pair: P) => T,
+  signal?: AbortSignal,
+): Pages<T> {
   return {
     async *[Symbol.asyncIterator]() {
       for await (const { pairs } of read()) {

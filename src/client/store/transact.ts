@@ -2,37 +2,50 @@
  * `Store.transact`: optimistic, serializable transactions. The body reads one revision and its writes are collected. They must never be
  * applied if anything that the body read has changed.
  */
-import type { Lock, RequestOptions, Transaction } from "../api.js";
-import { boundsOf, type Caller } from "../calls/caller.js";
+import type { ListOptions, RequestOptions, Transaction } from "../api.js";
+import { hasServerCode } from "../calls/call-error.js";
+import { boundsOf } from "../calls/caller.js";
 import { hasCode } from "../checks.js";
+import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
-import { leaseOfStep, type Scope } from "../scope.js";
+import { checked, LIST_STEP, PUT_STEP } from "../fields.js";
+import type { Put } from "../hold/ttl-leases.js";
+import { newJob, scopeOfQueue } from "../jobs/layout.js";
+import { lifetimeOf, type Scope } from "../scope.js";
 import type { Bounds } from "../waiting.js";
 import { notWrittenAfter, writtenAt } from "../wire/compares.js";
-import { type Compare, type KeyValue, KV, type RangeResponse } from "../wire/etcd.js";
-import { contains, idOf, type Span } from "../wire/keys.js";
-import { type ScopeOf, stillHeld } from "./plan.js";
+import { type Compare, type KeyValue, KV } from "../wire/etcd.js";
+import { contains, idOf, type Span, spanThrough } from "../wire/keys.js";
+import { commit, type Guard } from "./commit.js";
+import { guardOf } from "./plan.js";
+import { type Page, readPages } from "./reads.js";
+import { scopeOf } from "./views.js";
 import { afterConflict } from "./writes.js";
 
 /** A put, or without a value a deletion. */
-type Write = { readonly key: Uint8Array; readonly value?: Uint8Array; readonly lease?: bigint };
+type Write = Put & { readonly key: Uint8Array };
+/** Pairs, and the revision at which they were read. */
+type Snapshot = Pick<Page, "pairs" | "revision">;
 
-/** Runs `body` until it commits or the time is over. */
+/** Runs `body` until it commits or the time is over. The commit also deletes the keys `spent`. */
 export async function transact<V, T>(
   scope: Scope<V>,
-  scopeOf: ScopeOf,
   body: (tx: Transaction<V>) => Promise<T> | T,
   options: RequestOptions,
+  spent: readonly Uint8Array[] = [],
 ): Promise<T> {
-  const { caller } = scope.core;
+  const { core } = scope;
   const bounds = boundsOf(options);
-  const patientUntil = caller.withDeadline(bounds).endsAt;
+  const patientUntil = core.caller.withDeadline(bounds).endsAt;
   bounds.signal?.throwIfAborted();
   for (let conflicts = 1; ; conflicts++) {
-    const run = new Run(caller, bounds);
+    const run = new Run(core, bounds);
     try {
-      const result = await body(transactionOf(run, scope, scopeOf));
-      if (await run.commit()) {
+      const result = await body(transactionOf(run, scope));
+      for (const key of spent) {
+        run.write({ key }, []);
+      }
+      if (await run.commit(scope.guards)) {
         return result;
       }
     } catch (error) {
@@ -44,18 +57,39 @@ export async function transact<V, T>(
   }
 }
 
-function transactionOf<V>(run: Run, scope: Scope<V>, scopeOf: ScopeOf): Transaction<V> {
-  const decoded = ({ value, ...pair }: Write): V | undefined => value && scope.decode({ ...pair, value });
+function transactionOf<V>(run: Run, scope: Scope<V>): Transaction<V> {
+  const decoded = ({ value, ...pair }: Write): V | undefined => {
+    const result = value && scope.decode({ ...pair, value });
+    run.shown.set(idOf(pair.key), { codec: scope.codec, value });
+    return result;
+  };
   return {
     get: async (key) => decoded(await run.get(scope.key(key))),
-    async getAll(range) {
-      const pairs = (await run.getAll(scope.span(range))).filter((pair) => scope.isValue(pair));
+    async getAll(range, options = {}) {
+      const pairs = await run.getAll(scope.listed(range, checked(LIST_STEP, options)), options, (pair) => scope.isValue(pair));
       return new Map(pairs.map((pair) => [scope.nameOf(pair.key), decoded(pair) as V]));
     },
-    put: (key, value, options) => run.write({ ...scope.pair(key, value), lease: leaseOfStep(options) }),
-    delete: (key) => run.write({ key: scope.key(key) }),
-    require: (lock) => run.require(lock),
-    in: (view) => transactionOf(run, scopeOf(view), scopeOf),
+    put(name, given, options = {}) {
+      const key = scope.key(name);
+      const shown = run.shown.get(idOf(key));
+      const value = scope.encode(key, given, shown?.codec === scope.codec ? shown.value : undefined);
+      run.write({ key, value, ...lifetimeOf(checked(PUT_STEP, options)) }, scope.guards);
+    },
+    delete(name) {
+      const key = scope.key(name);
+      run.shown.delete(idOf(key));
+      run.write({ key }, scope.guards);
+    },
+    add(queue, value, options = {}) {
+      const ofQueue = scopeOfQueue(scope.core, queue);
+      const { id, pairs } = newJob(ofQueue, value, options);
+      for (const pair of pairs) {
+        run.write(pair, [...scope.guards, ...ofQueue.guards]);
+      }
+      return id;
+    },
+    require: (lock) => run.require([guardOf(lock)]),
+    in: (view) => transactionOf(run, scopeOf(scope.core, view)),
   };
 }
 
@@ -63,18 +97,20 @@ function transactionOf<V>(run: Run, scope: Scope<V>, scopeOf: ScopeOf): Transact
 class Run {
   /** The store forgot the revision while the body read it, so the body has to run again. */
   isCompacted = false;
-  private readonly caller: Caller;
+  /** The stored form of each value that the body has read, and the codec that decoded it. */
+  readonly shown = new Map<string, { readonly codec: object; readonly value: Uint8Array | undefined }>();
+  private readonly core: Core;
   private readonly bounds: Bounds;
   /** Its answer fixes the revision of all other reads. */
-  private firstRead: Promise<RangeResponse> | undefined;
+  private firstRead: Promise<Snapshot> | undefined;
   private readonly keyGuards = new Map<string, Compare>();
   private readonly rangeGuards: Compare[] = [];
-  private readonly lockGuards: Compare[] = [];
+  private readonly lockGuards: Guard[] = [];
   private readonly writes = new Map<string, Write>();
   private isOver = false;
 
-  constructor(caller: Caller, bounds: Bounds) {
-    this.caller = caller;
+  constructor(core: Core, bounds: Bounds) {
+    this.core = core;
     this.bounds = bounds;
   }
 
@@ -83,73 +119,94 @@ class Run {
     if (written !== undefined) {
       return written;
     }
-    const [pair] = (await this.read({ key })).pairs;
+    const { pairs } = await this.read(async (at) => {
+      const { kvs, header } = await this.core.caller.read(KV.range, { key, revision: at }, this.bounds);
+      return { pairs: kvs, revision: at ?? header.revision };
+    });
+    const [pair] = pairs;
     this.keyGuards.set(idOf(key), writtenAt(key, pair?.modRevision ?? 0));
     return pair ?? { key };
   }
 
-  /** The pairs of a range in order, with this run's own writes. */
-  async getAll(span: Required<Span>): Promise<readonly Write[]> {
-    const own = [...this.writes].filter(([, { key }]) => contains(span, key));
-    const { pairs, revision } = await this.read(span);
-    this.rangeGuards.push(notWrittenAfter(span, revision));
-    for (const { key, modRevision } of pairs) {
+  /** The first pairs of a range in order, with this run's own writes. What lies behind the last of them is not guarded. */
+  async getAll(span: Required<Span>, order: ListOptions, isValue: (pair: KeyValue) => boolean): Promise<ReadonlyArray<Write | KeyValue>> {
+    const { limit, reverse = false } = order;
+    const own = new Map([...this.writes].filter(([, { key }]) => contains(span, key)));
+    const isWanted = (pair: KeyValue): boolean => !own.has(idOf(pair.key)) && isValue(pair);
+    if (limit === 0) {
+      return [];
+    }
+    const { pairs, revision } = await this.read((at) =>
+      joined(readPages(this.core.caller, span, { ...this.bounds, limit, reverse, at }, isWanted)),
+    );
+    const puts = [...own.values()].filter(({ value }) => value !== undefined);
+    const seen = [...pairs, ...puts].sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.key, b.key)).slice(0, limit);
+    const last = seen.length === limit ? seen.at(-1) : undefined;
+    const guarded = last === undefined ? span : spanThrough(span, last.key, reverse);
+    this.rangeGuards.push(notWrittenAfter(guarded, revision));
+    for (const { key, modRevision } of pairs.filter((pair) => contains(guarded, pair.key))) {
       this.keyGuards.set(idOf(key), writtenAt(key, modRevision)); // only a guard of its own notices that a key left
     }
-    const merged = new Map<string, Write>([...pairs.map((pair) => [idOf(pair.key), pair] as const), ...own]);
-    return [...merged.values()].filter(({ value }) => value !== undefined).sort((a, b) => Buffer.compare(a.key, b.key));
+    return seen;
   }
 
-  write(write: Write): void {
-    this.checkOpen();
+  /** `guards` are those of the view in which the body writes. */
+  write(write: Write, guards: readonly Guard[]): void {
+    this.require(guards);
     this.writes.set(idOf(write.key), write);
   }
 
-  require(lock: Lock): void {
-    this.checkOpen();
-    this.lockGuards.push(stillHeld(lock));
+  require(guards: readonly Guard[]): void {
+    if (this.isOver) {
+      throw new StoreError("the transaction is over; await everything inside its body", { code: "invalid-argument" });
+    }
+    this.lockGuards.push(...guards);
   }
 
-  /** False if the body has to run again. */
-  async commit(): Promise<boolean> {
+  /** False if the body has to run again. `guards` are those of the view in which the transaction began. */
+  async commit(guards: readonly Guard[]): Promise<boolean> {
     this.isOver = true;
-    const { lockGuards, writes } = this;
+    const { core, lockGuards, writes } = this;
     if (this.isCompacted || writes.size + lockGuards.length === 0) {
       return !this.isCompacted; // reads of one revision are consistent by themselves
     }
-    const request = {
-      compare: [...lockGuards, ...this.rangeGuards, ...this.keyGuards.values()],
+    const txn = {
+      compare: [...this.rangeGuards, ...this.keyGuards.values()],
       success: [...writes.values()].map((write) => (write.value === undefined ? { requestDeleteRange: write } : { requestPut: write })),
-      failure: lockGuards.map(({ key }) => ({ requestRange: { key } })),
     };
-    const { succeeded, responses } = await this.caller.write(KV.txn, request, this.bounds);
-    if (
-      !succeeded &&
-      lockGuards.some(({ createRevision }, at) => responses[at]?.responseRange?.kvs[0]?.createRevision !== createRevision)
-    ) {
-      throw new StoreError("a lock or term that the transaction requires is lost", { code: "lost" });
+    try {
+      return (await commit({ core, guards: [...guards, ...lockGuards] }, txn, this.bounds)).succeeded;
+    } catch (error) {
+      throw hasServerCode(error, "too-many-operations") ? this.withCounts(error as StoreError) : error;
     }
-    return succeeded;
   }
 
-  private async read(span: Span): Promise<{ readonly pairs: readonly KeyValue[]; readonly revision: number }> {
-    if (this.firstRead === undefined) {
-      this.firstRead = this.caller.read(KV.range, span, this.bounds);
-      const { kvs, header } = await this.firstRead;
-      return { pairs: kvs, revision: header.revision };
-    }
-    const { revision } = (await this.firstRead).header;
+  /** The user sees reads and writes, not the conditions and operations that they become. */
+  private withCounts(error: StoreError): StoreError {
+    const counts = `keys read: ${this.keyGuards.size}, ranges read: ${this.rangeGuards.length}, keys written: ${this.writes.size}`;
+    const remedy = "give getAll a limit, or split the transaction";
+    return new StoreError(`${error.message}. Each read and each lock is a condition (${counts}); ${remedy}`, error, error.cause);
+  }
+
+  /** Gives `readAt` the revision of the run, or undefined if this is its first read. */
+  private async read(readAt: (revision: number | undefined) => Promise<Snapshot>): Promise<Snapshot> {
     try {
-      return { pairs: (await this.caller.read(KV.range, { ...span, revision }, this.bounds)).kvs, revision };
+      if (this.firstRead === undefined) {
+        this.firstRead = readAt(undefined);
+        return await this.firstRead;
+      }
+      return await readAt((await this.firstRead).revision);
     } catch (error) {
       this.isCompacted ||= !this.isOver && hasCode(error, "compacted");
       throw error;
     }
   }
+}
 
-  private checkOpen(): void {
-    if (this.isOver) {
-      throw new StoreError("the transaction is over; await everything inside its body", { code: "invalid-argument" });
-    }
+async function joined(pages: AsyncIterable<Page>): Promise<Snapshot> {
+  const all: Page[] = [];
+  for await (const page of pages) {
+    all.push(page);
   }
+  return { pairs: all.flatMap(({ pairs }) => pairs), revision: all[0]?.revision ?? 0 };
 }

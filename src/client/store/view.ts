@@ -3,21 +3,23 @@
 import type * as Api from "../api.js";
 import { boundsOf } from "../calls/caller.js";
 import { checkWhole, invalid, isPromise } from "../checks.js";
-import { checked, DELETE, DELETED_RANGE, HOLD, LIST, LIVE, PUT, READ, REQUEST, WATCH } from "../fields.js";
+import { DELETE as DELETION_MARK } from "../deletion-mark.js";
+import { checked, DELETE, DELETED_RANGE, HISTORY, HOLD, LIST, LIVE, PUT, READ, REQUEST, WATCH } from "../fields.js";
 import { announce } from "../hold/announcement.js";
 import { elect, followLeaders, readLeader } from "../hold/election.js";
 import { grantLease } from "../hold/lease.js";
 import { lock, tryLock, withLock } from "../hold/lock.js";
+import { WorkQueue } from "../jobs/work-queue.js";
 import { stoppable } from "../loop.js";
 import { Scope } from "../scope.js";
 import { LiveMap } from "../watch/live-map.js";
 import { Mirror } from "../watch/mirror.js";
 import { createdAt } from "../wire/compares.js";
-import { KV } from "../wire/etcd.js";
-import { plannerOf, runPlan, type ScopeOf, unchanged } from "./plan.js";
+import { checkEntry, plannerOf, runPlan } from "./plan.js";
 import { type Page, pagesOf, readHistory, readPages, readRange } from "./reads.js";
 import { transact } from "./transact.js";
-import { put, putIf, update } from "./writes.js";
+import { register } from "./views.js";
+import { put, putIf, remove, replace, update } from "./writes.js";
 
 const ALL: Api.Range = { prefix: "" };
 type Steps = ReadonlyArray<Api.Step<unknown>>;
@@ -28,15 +30,15 @@ export class View<V> implements Api.Store<V> {
 
   constructor(scope: Scope<V>) {
     this.#scope = scope;
+    register(this, { scope, View });
   }
 
   namespace(prefix: string): Api.Store<V> {
-    const scope = this.#scope;
-    return new View(new Scope(scope.core, scope.prefixed("the namespace", prefix), scope.codec));
+    return new View(this.#scope.under(prefix));
   }
 
   as<W>(codec: Api.Codec<W>): Api.Store<W> {
-    return new View(new Scope(this.#scope.core, this.#scope.prefix, codec));
+    return new View(new Scope(this.#scope.core, this.#scope.prefix, codec, this.#scope.guards));
   }
 
   async get(key: Api.Key, options: Api.ReadOptions = {}): Promise<V | undefined> {
@@ -50,12 +52,12 @@ export class View<V> implements Api.Store<V> {
   }
 
   async put(key: Api.Key, value: V, options: Api.PutOptions = {}): Promise<Api.Revision> {
-    return await put(this.#scope.core, this.#scope.pair(key, value), checked(PUT, options));
+    return await put(this.#scope, this.#scope.pair(key, value), checked(PUT, options));
   }
 
   async create(key: Api.Key, value: V, options: Api.PutOptions = {}): Promise<Api.Revision | undefined> {
     const pair = this.#scope.pair(key, value);
-    return await putIf(this.#scope.core, createdAt(pair.key, 0), pair, checked(PUT, options));
+    return await putIf(this.#scope, createdAt(pair.key, 0), pair, checked(PUT, options));
   }
 
   async replace(
@@ -63,20 +65,25 @@ export class View<V> implements Api.Store<V> {
     value: V,
     options: Api.PutOptions = {},
   ): Promise<Api.Revision | undefined> {
-    const condition = unchanged(entry);
-    return await putIf(this.#scope.core, condition, this.#scope.pair(this.#scope.inside(entry.keyBytes), value), checked(PUT, options));
+    const key = this.#scope.key(this.#scope.inside(checkEntry(entry).keyBytes));
+    return await replace(this.#scope, { key, revision: entry.revision }, value, checked(PUT, options));
   }
 
-  async update<R extends V | undefined>(key: Api.Key, change: (current: V | undefined) => R, options: Api.PutOptions = {}): Promise<R> {
-    return await update(this.#scope, this.#scope.key(key), change, checked(PUT, options));
+  async update<R extends V | typeof DELETION_MARK>(
+    key: Api.Key,
+    change: (current: V | undefined) => R,
+    options: Api.PutOptions = {},
+  ): Promise<Api.Updated<R>> {
+    const result = await update(this.#scope, this.#scope.key(key), change, checked(PUT, options));
+    return (result === DELETION_MARK ? undefined : result) as Api.Updated<R>;
   }
 
   async delete(key: Api.Key, options: Api.RequestOptions = {}): Promise<boolean> {
-    return (await this.#caller.write(KV.deleteRange, { key: this.#scope.key(key) }, checked(DELETE, options))).deleted > 0;
+    return (await remove(this.#scope, { key: this.#scope.key(key) }, checked(DELETE, options))) > 0;
   }
 
-  history(key: Api.Key, options: Api.ListOptions = {}): Api.Pages<Api.Entry<V>> {
-    const read = () => readHistory(this.#caller, this.#scope.key(key), checked(LIST, options));
+  history(key: Api.Key, options: Omit<Api.ListOptions, "after"> = {}): Api.Pages<Api.Entry<V>> {
+    const read = () => readHistory(this.#caller, this.#scope.key(key), checked(HISTORY, options));
     return pagesOf(read, (pair) => this.#scope.entryOf(pair), options.signal);
   }
 
@@ -86,7 +93,7 @@ export class View<V> implements Api.Store<V> {
   }
 
   keys(range = ALL, options: Api.ListOptions = {}): Api.Pages<string> {
-    const read = () => readPages(this.#caller, { ...this.#scope.span(range), keysOnly: true }, checked(LIST, options));
+    const read = () => readPages(this.#caller, { ...this.#scope.listed(range, checked(LIST, options)), keysOnly: true }, options);
     return pagesOf(read, ({ key }) => this.#scope.nameOf(key), options.signal);
   }
 
@@ -105,7 +112,7 @@ export class View<V> implements Api.Store<V> {
   }
 
   async deleteRange(range: Api.Range, options: Api.RequestOptions = {}): Promise<number> {
-    return (await this.#caller.write(KV.deleteRange, this.#scope.span(range, DELETED_RANGE), checked(DELETE, options))).deleted;
+    return await remove(this.#scope, this.#scope.span(range, DELETED_RANGE), checked(DELETE, options));
   }
 
   watch(what: Api.Key | Api.Range = ALL, options: Api.WatchOptions = {}): AsyncIterable<Api.Change<V>> {
@@ -127,14 +134,18 @@ export class View<V> implements Api.Store<V> {
   }
 
   async transact<T>(body: (tx: Api.Transaction<V>) => Promise<T> | T, options: Api.RequestOptions = {}): Promise<T> {
-    return await transact(this.#scope, this.#scopeOf, body, checked(REQUEST, options));
+    return await transact(this.#scope, body, checked(REQUEST, options));
   }
 
   async txn<const Do extends Steps, const Else extends Steps = readonly []>(
     plan: (step: Api.Planner<V>) => Api.Plan<Do, Else>,
     options: Api.RequestOptions = {},
   ): Promise<Api.Done<Do, Else>> {
-    return (await runPlan(this.#scope, plan(plannerOf(this.#scope, this.#scopeOf)), checked(REQUEST, options))) as Api.Done<Do, Else>;
+    return (await runPlan(this.#scope, plan(plannerOf(this.#scope)), checked(REQUEST, options))) as Api.Done<Do, Else>;
+  }
+
+  queue(name: string): Api.Queue<V> {
+    return new WorkQueue(this.#scope, name);
   }
 
   async announce(key: Api.Key, value: V, options: Api.HoldOptions = {}): Promise<Api.Announcement<V>> {
@@ -183,17 +194,10 @@ export class View<V> implements Api.Store<V> {
   }
 
   #values(range: Api.Range, options: Api.ListOptions): AsyncIterable<Page> {
-    return readPages(this.#caller, this.#scope.span(range), options, (pair) => this.#scope.isValue(pair));
+    return readPages(this.#caller, this.#scope.listed(range, options), options, (pair) => this.#scope.isValue(pair));
   }
 
   #loop<T>(generate: (stop: AbortSignal) => AsyncIterable<T>, options: Api.RequestOptions): AsyncIterable<T> {
     return stoppable(generate, (item) => [item], { signal: boundsOf(options).signal, closing: this.#scope.core.closing });
   }
-
-  readonly #scopeOf: ScopeOf = (view) => {
-    if (!(view instanceof View) || view.#scope.core !== this.#scope.core) {
-      throw invalid("the view", view, "a view of the same client");
-    }
-    return view.#scope;
-  };
 }

@@ -1,19 +1,18 @@
 /** Writes of one key: plain, conditional, and read-modify-write. */
 
-import type { PutOptions, Revision } from "../api.js";
-import { boundsOf } from "../calls/caller.js";
+import type { PutOptions, RequestOptions, Revision } from "../api.js";
+import { boundsOf, type CallOptions } from "../calls/caller.js";
 import { Turnstile } from "../calls/turnstile.js";
-import { checkWhole, invalid, isPromise } from "../checks.js";
-import type { Core } from "../core.js";
+import { invalid, isPromise } from "../checks.js";
+import { DELETE } from "../deletion-mark.js";
 import { StoreError } from "../error.js";
-import { warnOnce } from "../fields.js";
 import { runtime } from "../runtime.js";
-import { leaseIdOf, type Scope } from "../scope.js";
+import { lifetimeOf, type Scope } from "../scope.js";
 import { type Bounds, backOff, keepAlive } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
-import { type Compare, type KeyValue, KV, type RequestOp, type TxnRequest, type TxnResponse } from "../wire/etcd.js";
-import { idOf } from "../wire/keys.js";
-import type { Method } from "../wire/protobuf.js";
+import { type Compare, type KeyValue, KV, type TxnResponse } from "../wire/etcd.js";
+import { idOf, type Span } from "../wire/keys.js";
+import { commit, type Operation, type Writer } from "./commit.js";
 
 /** A key with its value, as stored. */
 type Pair = { readonly key: Uint8Array; readonly value: Uint8Array };
@@ -25,19 +24,52 @@ type Pair = { readonly key: Uint8Array; readonly value: Uint8Array };
 const CONFLICTS_MAX = 1000;
 
 /** See `Store.put`. */
-export async function put(core: Core, { key, value }: Pair, options: PutOptions): Promise<Revision> {
-  return (await writeWithLease(core, KV.put, (lease) => ({ key, value, lease }), options)).header.revision;
+export async function put(writer: Writer, { key, value }: Pair, options: PutOptions & CallOptions): Promise<Revision> {
+  const requestPut = { key, value, ...lifetimeOf(options) };
+  const answer =
+    writer.guards.length === 0
+      ? writer.core.ttlLeases.write(KV.put, requestPut, [requestPut], options)
+      : commit(writer, { success: [{ requestPut }] }, options);
+  return (await answer).header.revision;
+}
+
+/** Deletes a key or a range, and resolves with the number of keys that there were. */
+export async function remove(writer: Writer, span: Span, options: RequestOptions): Promise<number> {
+  if (writer.guards.length === 0) {
+    return (await writer.core.caller.write(KV.deleteRange, span, options)).deleted;
+  }
+  const { responses } = await commit(writer, { success: [{ requestDeleteRange: span }] }, options);
+  return responses[0]?.responseDeleteRange?.deleted ?? 0;
 }
 
 /** Puts if `condition` holds; undefined if it does not. */
-export async function putIf(core: Core, condition: Compare, pair: Pair, options: PutOptions): Promise<Revision | undefined> {
-  const requestWith = (lease: bigint): TxnRequest => ({ compare: [condition], success: [{ requestPut: { ...pair, lease } }] });
-  const { succeeded, header } = await writeWithLease(core, KV.txn, requestWith, options);
+export async function putIf(writer: Writer, condition: Compare, pair: Pair, options: PutOptions): Promise<Revision | undefined> {
+  const success = [{ requestPut: { ...pair, ...lifetimeOf(options) } }];
+  const { succeeded, header } = await commit(writer, { compare: [condition], success }, options);
   return succeeded ? header.revision : undefined;
 }
 
-/** See `Store.update`. */
-export async function update<V, R extends V | undefined>(
+/** See `Store.replace`. An entry does not hold its stored form, so that is read for a codec that needs it. */
+export async function replace<V>(
+  scope: Scope<V>,
+  { key, revision }: { readonly key: Uint8Array; readonly revision: Revision },
+  value: V,
+  options: PutOptions,
+): Promise<Revision | undefined> {
+  const bounded = { ...options, ...boundsOf(options) };
+  let stored: Uint8Array | undefined;
+  if (scope.codec.revise !== undefined) {
+    const [current] = (await scope.core.caller.read(KV.range, { key }, bounded)).kvs;
+    if ((current?.modRevision ?? 0) !== revision) {
+      return undefined;
+    }
+    stored = current && scope.canRead(current.value) ? current.value : undefined;
+  }
+  return await putIf(scope, writtenAt(key, revision), { key, value: scope.encode(key, value, stored) }, bounded);
+}
+
+/** See `Store.update`. Resolves with what `change` returned last. */
+export async function update<V, R extends V | typeof DELETE>(
   scope: Scope<V>,
   key: Uint8Array,
   change: (current: V | undefined) => R,
@@ -48,17 +80,9 @@ export async function update<V, R extends V | undefined>(
   const work = async (turn: Bounds): Promise<R> => {
     let current = (await core.caller.read(KV.range, { key }, bounds)).kvs[0];
     for (let conflicts = 1; ; conflicts++) {
-      const given = current && scope.decode(current);
-      const next = change(given);
-      if (isPromise(next)) {
-        next.catch(() => undefined); // the error below takes its place
-        throw invalid("the result of the update function", "a promise", "a value; use transact to await inside");
-      }
-      if (next === undefined && current !== undefined && wasChanged(scope, current, given)) {
-        warnOnce("the function of update changed its argument and returned undefined, which deletes the key; return the new value");
-      }
-      const value = next === undefined ? undefined : scope.encode(key, next);
-      const { succeeded, responses } = await swap(core, { key, current, value }, options, bounds);
+      const next = checkResult(change(current && scope.decode(current)));
+      const value = next === DELETE ? undefined : scope.encode(key, next as V, current?.value);
+      const { succeeded, responses } = await swap(scope, { key, current, value }, options, bounds);
       if (succeeded) {
         return next;
       }
@@ -78,9 +102,17 @@ export async function update<V, R extends V | undefined>(
   }
 }
 
-/** Whether `given`, which was decoded from `pair`, is different by now. */
-function wasChanged<V>(scope: Scope<V>, pair: KeyValue, given: V | undefined): boolean {
-  return !process.getBuiltinModule("node:util").isDeepStrictEqual(given, scope.decode(pair));
+/** Returns the result of an update function, unless it shows a mistake. */
+function checkResult<R>(next: R): R {
+  const name = "the result of the update function";
+  if (isPromise(next)) {
+    next.catch(() => undefined); // the error below takes its place
+    throw invalid(name, "a promise", "a value; use transact to await inside");
+  }
+  if (next === undefined) {
+    throw invalid(name, next, "the new value, or the client's export DELETE to delete the key");
+  }
+  return next;
 }
 
 /**
@@ -103,27 +135,9 @@ export async function afterConflict(conflicts: number, bounds: Bounds, patientUn
 type Swap = { readonly key: Uint8Array; readonly current: KeyValue | undefined; readonly value: Uint8Array | undefined };
 
 /** Writes or deletes the key if it is still `current`, and reads it if not. */
-function swap(core: Core, { key, current, value }: Swap, options: PutOptions, bounds: Bounds): Promise<TxnResponse> {
+function swap(writer: Writer, { key, current, value }: Swap, options: PutOptions, bounds: Bounds): Promise<TxnResponse> {
+  const lifetime = current !== undefined && options.lease === undefined ? { ignoreLease: true } : lifetimeOf(options);
+  const step: Operation = value === undefined ? { requestDeleteRange: { key } } : { requestPut: { key, value, ...lifetime } };
   const compare = [writtenAt(key, current?.modRevision ?? 0)];
-  const requestOf = (step: RequestOp): TxnRequest => ({ compare, success: [step], failure: [{ requestRange: { key } }] });
-  if (value === undefined) {
-    return core.caller.write(KV.txn, requestOf({ requestDeleteRange: { key } }), bounds);
-  }
-  if (current !== undefined && options.lease === undefined) {
-    return core.caller.write(KV.txn, requestOf({ requestPut: { key, value, ignoreLease: true } }), bounds);
-  }
-  return writeWithLease(core, KV.txn, (lease) => requestOf({ requestPut: { key, value, lease } }), { ...options, ...bounds });
-}
-
-/** Writes with the lease that the options ask for. */
-function writeWithLease<I, O>(core: Core, method: Method<I, O>, requestWith: (lease: bigint) => I, options: PutOptions): Promise<O> {
-  const { lease, ttlSeconds } = options;
-  const bounds = boundsOf(options);
-  if (ttlSeconds === undefined) {
-    return core.caller.write(method, requestWith(leaseIdOf(lease)), bounds);
-  }
-  if (lease !== undefined) {
-    throw invalid("ttlSeconds", ttlSeconds, "either lease or ttlSeconds, not both");
-  }
-  return core.ttlLeases.write(method, requestWith, checkWhole("ttlSeconds", ttlSeconds, 1), bounds);
+  return commit(writer, { compare, success: [step], failure: [{ requestRange: { key } }] }, bounds);
 }

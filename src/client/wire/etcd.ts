@@ -108,18 +108,23 @@ export const Compare = message({
   rangeEnd: [64, "bytes"],
 });
 export type Compare = Init<typeof Compare>;
-export const RequestOp = message({
+const FlatRequestOp = message({
   requestRange: [1, RangeRequest, "optional"],
   requestPut: [2, PutRequest, "optional"],
   requestDeleteRange: [3, DeleteRangeRequest, "optional"],
 });
+/** The client nests transactions one level deep, and gives the inner one no failure branch. */
+const InnerTxnRequest = message({ compare: [1, Compare, "repeated"], success: [2, FlatRequestOp, "repeated"] });
+export const RequestOp = message({ ...FlatRequestOp.fields, requestTxn: [4, InnerTxnRequest, "optional"] });
 export type RequestOp = Init<typeof RequestOp>;
-export const ResponseOp = message({
+const FlatResponseOp = message({
   responseRange: [1, RangeResponse, "optional"],
   responsePut: [2, PutResponse, "optional"],
   responseDeleteRange: [3, DeleteRangeResponse, "optional"],
 });
-export type ResponseOp = Decoded<typeof ResponseOp>;
+const InnerTxnResponse = message({ responses: [3, FlatResponseOp, "repeated"] });
+export const ResponseOp = message({ ...FlatResponseOp.fields, responseTxn: [4, InnerTxnResponse, "optional"] });
+export type ResponseOp = Decoded<typeof FlatResponseOp> & Partial<Decoded<typeof ResponseOp>>;
 export const TxnRequest = message({
   compare: [1, Compare, "repeated"],
   success: [2, RequestOp, "repeated"],
@@ -127,7 +132,7 @@ export const TxnRequest = message({
 });
 export type TxnRequest = Init<typeof TxnRequest>;
 export const TxnResponse = message({ header, succeeded: [2, "bool"], responses: [3, ResponseOp, "repeated"] });
-export type TxnResponse = Decoded<typeof TxnResponse>;
+export type TxnResponse = Omit<Decoded<typeof TxnResponse>, "responses"> & { readonly responses: readonly ResponseOp[] };
 
 export const KV = {
   range: method("/etcdserverpb.KV/Range", RangeRequest, RangeResponse),

@@ -20,6 +20,21 @@ export function spanBetween(from: Uint8Array, to: Uint8Array): Required<Span> {
   return Buffer.compare(key, to) < 0 ? { key, rangeEnd: to } : NO_KEYS;
 }
 
+/** The keys of `span` that a listing shows later than `key`. */
+export function spanAfter(span: Required<Span>, key: Uint8Array, isReverse: boolean): Required<Span> {
+  const edge = isReverse ? key : Buffer.concat([key, FIRST_KEY]);
+  if (contains(span, edge)) {
+    return isReverse ? spanBetween(span.key, edge) : { ...span, key: edge };
+  }
+  const isBelow = Buffer.compare(edge, span.key) < 0;
+  return isBelow === isReverse ? NO_KEYS : span;
+}
+
+/** The keys of `span` that a listing shows up to `key`, which lies in it and is included. */
+export function spanThrough(span: Required<Span>, key: Uint8Array, isReverse: boolean): Required<Span> {
+  return isReverse ? { ...span, key } : { ...span, rangeEnd: Buffer.concat([key, FIRST_KEY]) };
+}
+
 /** Whether `key` lies in `span`. */
 export function contains({ key: from, rangeEnd }: Required<Span>, key: Uint8Array): boolean {
   return Buffer.compare(from, key) <= 0 && (Buffer.compare(rangeEnd, FIRST_KEY) === 0 || Buffer.compare(key, rangeEnd) < 0);

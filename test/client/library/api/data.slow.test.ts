@@ -1,9 +1,7 @@
 /** Keys, ranges and transactions of the npm client, on Synod and on etcd. */
 import { deepEqual, equal, fail, notEqual, ok, rejects, throws } from "node:assert/strict";
 import { getEventListeners } from "node:events";
-import { test } from "node:test";
-import { bytes, connect, json } from "../../../../src/client/index.js";
-import { startServer } from "../../../../src/main/embedded/index.js";
+import { bytes, connect, DELETE, json } from "../../../../src/client/index.js";
 import { PATIENCE_MS, until } from "../../../support/wait.js";
 import { atOnce, take, testCases } from "./cases.js";
 
@@ -50,8 +48,18 @@ testCases("keys, ranges and transactions", {
       (at % 2 ? client : other).as(json<number>()).update("hits", (n = 0) => n + 1, { ttlSeconds: 5 }),
     );
     deepEqual([new Set(counts).size, await client.get("hits"), (await client.entry("hits"))?.lease], [40, "40", lease]);
-    await client.update("hits", () => undefined);
-    equal(await client.get("hits"), undefined);
+    deepEqual([await client.update("hits", () => DELETE), await client.get("hits")], [undefined, undefined]);
+  },
+
+  async "an update function that returns nothing changes nothing"(db) {
+    await db.put("k", "1");
+    for (const key of ["k", "absent"]) {
+      await rejects(
+        db.update(key, () => undefined as never),
+        { code: "invalid-argument", message: /is undefined; expected the new value, or .*DELETE/ },
+      );
+    }
+    deepEqual(await db.getAll(), new Map([["k", "1"]]));
   },
 
   async "40 clients that update one key all finish on a slow line"(_, { client, servers }) {
@@ -222,19 +230,4 @@ testCases("keys, ranges and transactions", {
     relay.close();
     equal(await client.revision(), revision);
   },
-});
-
-test("update warns once where a function that deletes has changed its argument", async (t) => {
-  const { mock: warnings } = t.mock.method(process, "emitWarning", () => {});
-  await using server = await startServer({ inMemory: true });
-  await using client = connect(server.endpoint, { timeoutMs: PATIENCE_MS });
-  const counters = client.as(json<{ n: number }>());
-  for (const step of [0, 1, 1]) {
-    await counters.put("k", { n: 1 });
-    await counters.update("k", (counter = { n: 0 }) => {
-      counter.n += step;
-      return undefined;
-    });
-    deepEqual([await counters.get("k"), warnings.callCount()], [undefined, step]);
-  }
 });

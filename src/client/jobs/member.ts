@@ -1,0 +1,133 @@
+/**
+ * A worker's place in a queue: a lease and its key under `workers/`. Its claims count only while the store has that key. Every member
+ * follows the others' keys, and gives out again the jobs of those that are gone.
+ */
+import type { HoldOptions } from "../api.js";
+import { hasCode, isPassing } from "../checks.js";
+import { grantLease, type HeldLease } from "../hold/lease.js";
+import { runtime } from "../runtime.js";
+import { leaseText, type Scope } from "../scope.js";
+import { commit, type Guard, type Txn } from "../store/commit.js";
+import { put } from "../store/writes.js";
+import { insist, NEVER, waitFor } from "../waiting.js";
+import { writtenAt } from "../wire/compares.js";
+import { EVENT_TYPE, type KeyValue, KV, type RangeRequest, type TxnResponse } from "../wire/etcd.js";
+import { failed, partOf, RUNNING, standingOf, WORKERS, waiting } from "./layout.js";
+
+/** The second member to act on an event waits this long for the first. Each further such pause doubles the number that have acted. */
+const TURN_MS = 50;
+
+export class Member<V> {
+  readonly name: string;
+  readonly lease: HeldLease;
+  readonly guard: Guard;
+  /** That of the queue, guarded by the member's key. */
+  readonly scope: Scope<V>;
+  /** The names of all members, sorted. */
+  private names: readonly string[] = [];
+
+  /** Joins the queue of `scope`. */
+  static async join<V>(scope: Scope<V>, options: HoldOptions): Promise<Member<V>> {
+    const lease = await grantLease(scope.core, scope.key(WORKERS), options);
+    try {
+      const key = scope.key(WORKERS + leaseText(lease.id));
+      const fence = await put(scope, { key, value: new Uint8Array() }, { lease: leaseText(lease.id), signal: options.signal });
+      return new Member(scope, lease, { key, fence });
+    } catch (error) {
+      void lease.release();
+      throw error;
+    }
+  }
+
+  private constructor(scope: Scope<V>, lease: HeldLease, guard: Guard) {
+    this.name = leaseText(lease.id);
+    this.lease = lease;
+    this.guard = guard;
+    this.scope = scope.guardedBy(guard);
+  }
+
+  /** Repeats a request until it is answered or the lease is lost. A write must change nothing if it arrives twice. */
+  insist<T>(ask: (options: { readonly signal: AbortSignal }) => Promise<T>): Promise<T> {
+    const { signal } = this.lease;
+    return insist(() => ask({ signal }), { endsAt: NEVER, signal }, mayPass);
+  }
+
+  write(txn: Txn): Promise<TxnResponse> {
+    return this.insist((options) => commit(this.scope, txn, options));
+  }
+
+  /** Reads ranges at one revision. */
+  read(...ranges: readonly RangeRequest[]): Promise<TxnResponse> {
+    const success = ranges.map((requestRange) => ({ requestRange }));
+    return this.insist((options) => this.scope.core.caller.read(KV.txn, { success }, options));
+  }
+
+  /**
+   * How long to leave an event to the other members before acting on it. All derive the same order from the event's revision, so
+   * usually one acts. A member that is busy or dead delays the others only by a pause.
+   */
+  pauseMsFor(revision: number): number {
+    const first = Math.imul(revision, GOLDEN_RATIO) >>> 0;
+    const place = (this.names.indexOf(this.name) + Math.floor((first / 2 ** 32) * this.names.length)) % this.names.length;
+    return TURN_MS * Math.log2(1 + place);
+  }
+
+  /** Gives out again the jobs of members that are gone, or fails those that have had `triesMax`. Resolves with the revision it read. */
+  async recover(triesMax: number): Promise<number> {
+    const { scope } = this;
+    const { header, responses } = await this.read(scope.span({ prefix: WORKERS }), scope.span({ prefix: RUNNING }));
+    const [members = [], claims = []] = responses.map(({ responseRange }) => responseRange?.kvs);
+    this.setNames(members.map(({ key }) => partOf(key, -1)));
+    const alive = new Set(this.names);
+    await Promise.all(claims.filter(({ key }) => !alive.has(partOf(key, -2))).map((claim) => this.giveOutAgain(claim, triesMax)));
+    return header.revision;
+  }
+
+  /** Recovers whenever a member leaves after `revision`. Rejects when the lease ends. */
+  async keepRecovering(revision: number, triesMax: number): Promise<never> {
+    for (let seen = revision; ; seen = await this.recover(triesMax)) {
+      const leftAt = await this.untilOneLeaves(seen).catch((error: unknown) => (hasCode(error, "compacted") ? 0 : Promise.reject(error)));
+      await waitFor({ endsAt: runtime.steadyMs() + this.pauseMsFor(leftAt), signal: this.lease.signal });
+    }
+  }
+
+  private async untilOneLeaves(after: number): Promise<number> {
+    const request = { ...this.scope.span({ prefix: WORKERS }), startRevision: after + 1 };
+    for await (const { events } of this.scope.core.watches.from(request, { signal: this.lease.signal, isBackground: true })) {
+      const names = new Set(this.names);
+      for (const { type, kv } of events) {
+        names[type === EVENT_TYPE.put ? "add" : "delete"](partOf(kv.key, -1));
+      }
+      this.setNames([...names].sort());
+      const left = events.find(({ type }) => type === EVENT_TYPE.delete);
+      if (left !== undefined) {
+        return left.kv.modRevision;
+      }
+    }
+    return after;
+  }
+
+  /** Throws if our own is not among them: an operator may delete the key or revoke its lease. */
+  private setNames(names: readonly string[]): void {
+    if (!names.includes(this.name)) {
+      this.lease.lose("its key was deleted");
+      throw this.lease.signal.reason;
+    }
+    this.names = names;
+  }
+
+  private async giveOutAgain(claim: KeyValue, triesMax: number): Promise<void> {
+    const { key, modRevision } = claim;
+    const job = standingOf(claim);
+    const requestPut = job.tries < triesMax ? waiting(this.scope, job) : failed(this.scope, job, "its worker died or lost its claim");
+    await this.write({ compare: [writtenAt(key, modRevision)], success: [{ requestDeleteRange: { key } }, { requestPut }] });
+  }
+}
+
+/** 2^32 divided by the golden ratio. Its multiples spread evenly, whatever the steps between revisions are. */
+const GOLDEN_RATIO = 0x9e3779b9;
+
+/** Whether a request that is safe to repeat may do better next time. Proxies reset streams, which reads as `internal`. */
+export function mayPass(error: unknown): boolean {
+  return isPassing(error) || hasCode(error, "session-expired", "internal");
+}

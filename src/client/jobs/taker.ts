@@ -1,0 +1,170 @@
+/**
+ * Takes the next jobs for one worker. A claim moves a job's key if nobody else has, so all that follows is about cost and order only.
+ *
+ * Workers that all went for the first job would mostly fail. So after a collision a worker lines up: it puts a key under `line/`, and if
+ * N keys were there before, it leaves the first N jobs to their owners. The claim deletes that key. Idle workers are not in the line, so
+ * one that has died holds nothing up.
+ */
+import { hasCode } from "../checks.js";
+import { runtime, type Timer } from "../runtime.js";
+import type { Guard, Operation } from "../store/commit.js";
+import { linkedTo } from "../waiting.js";
+import { writtenAt } from "../wire/compares.js";
+import { EVENT_TYPE, type KeyValue } from "../wire/etcd.js";
+import { idOf } from "../wire/keys.js";
+import { LATER, LINE, NOW, running, type Standing, standingOf, turnOf, WAITING } from "./layout.js";
+import type { Member } from "./member.js";
+
+/** A job that is ours, and its key under `running/`. */
+export type Claim = Standing & Guard;
+
+/** The first waiting jobs at a revision. */
+type Head = {
+  readonly revision: number;
+  /** In the order of their turn. */
+  readonly due: readonly KeyValue[];
+  readonly notDue: readonly KeyValue[];
+  /** The last delayed job that was read, if there are more. */
+  readonly horizon: KeyValue | undefined;
+};
+
+/** Each takes two of a transaction's 128 operations. */
+const CLAIMS_MAX = 32;
+/** An idle worker reads again after this many delayed jobs have gone to others. */
+const DELAYED_READ_MIN = 32;
+/** An idle worker has a timer for each waiting job that it has heard of. Above this it reads the first ones again. */
+const TIMERS_MAX = 1024;
+
+export class Taker {
+  private readonly member: Member<unknown>;
+  /** A claim has collided since the worker was last idle. */
+  private isContended = false;
+
+  constructor(member: Member<unknown>) {
+    this.member = member;
+  }
+
+  /** Claims up to `places` jobs. Without any to claim, it waits until there may be one, or for `stop`, and resolves with none. */
+  async take(places: number, stop: AbortSignal): Promise<readonly Claim[]> {
+    const count = Math.min(places, CLAIMS_MAX);
+    if (!this.isContended) {
+      return await this.takeFirst(count, stop);
+    }
+    const { ahead, revision } = await this.lineUp(count);
+    const head = await this.look(ahead + count, revision).catch((error: unknown) =>
+      hasCode(error, "compacted") ? undefined : Promise.reject(error),
+    );
+    const jobs = head?.due.slice(ahead) ?? [];
+    const claims = await this.claim(jobs.slice(0, count), [{ requestDeleteRange: this.placesInLine }]);
+    if (head !== undefined && jobs.length === 0) {
+      return await this.idle(head, stop);
+    }
+    // A collision in the line shows a job that nobody goes for, such as one that was put back. It ends up first.
+    return claims.length > 0 ? claims : await this.takeFirst(1, stop);
+  }
+
+  private async takeFirst(count: number, stop: AbortSignal): Promise<readonly Claim[]> {
+    const head = await this.look(count + 1);
+    if (head.due.length === 0) {
+      return await this.idle(head, stop);
+    }
+    const claims = await this.claim(head.due.slice(0, count));
+    this.isContended ||= claims.length === 0 && head.due.length > 1;
+    return claims;
+  }
+
+  private get placesInLine() {
+    return this.member.scope.span({ prefix: `${LINE}${this.member.name}/` });
+  }
+
+  private async lineUp(count: number): Promise<{ readonly ahead: number; readonly revision: number }> {
+    const { scope, name, lease } = this.member;
+    const puts = Array.from({ length: count }, (_, at) => ({ requestPut: { key: scope.key(`${LINE}${name}/${at}`), lease: lease.id } }));
+    const { header, responses } = await this.member.write({
+      success: [...puts, { requestRange: { ...scope.span({ prefix: LINE }), countOnly: true } }],
+    });
+    return { ahead: (responses.at(-1)?.responseRange?.count ?? count) - count, revision: header.revision };
+  }
+
+  /** Finds at least the first `limit` jobs that are due, if there are so many. */
+  private async look(limit: number, at?: number): Promise<Head> {
+    const { scope } = this.member;
+    const { header, responses } = await this.member.read(
+      { ...scope.span({ prefix: NOW }), limit, revision: at },
+      { ...scope.span({ prefix: LATER }), limit: Math.max(limit, DELAYED_READ_MIN), revision: at },
+    );
+    const [ready = [], delayed = []] = responses.map(({ responseRange }) => responseRange?.kvs);
+    const nowMs = runtime.wallMs();
+    const firstNotDue = delayed.findIndex((job) => turnOf(scope, job).atMs > nowMs);
+    const ripe = firstNotDue < 0 ? delayed : delayed.slice(0, firstNotDue);
+    return {
+      revision: at ?? header.revision,
+      due: ripe.length === 0 ? ready : [...ready, ...ripe].sort((a, b) => turnOf(scope, a).atMs - turnOf(scope, b).atMs),
+      notDue: delayed.slice(ripe.length),
+      horizon: responses[1]?.responseRange?.more === true ? delayed.at(-1) : undefined,
+    };
+  }
+
+  /** Claims all of `jobs` or none, and does `also` in either case. If it is repeated, the failure branch finds the earlier success. */
+  private async claim(jobs: readonly KeyValue[], also: readonly Operation[] = []): Promise<readonly Claim[]> {
+    const { scope, name } = this.member;
+    const moves = jobs.map((job) => {
+      const { id, tries } = standingOf(job);
+      const standing = { id, tries: tries + 1 };
+      return { from: job.key, to: running(scope, standing, name), standing };
+    });
+    const { succeeded, header, responses } = await this.member.write({
+      compare: jobs.map(({ key, modRevision }) => writtenAt(key, modRevision)),
+      success: [...moves.flatMap(({ from, to }) => [{ requestDeleteRange: { key: from } }, { requestPut: to }]), ...also],
+      failure: [...moves.slice(0, 1).map(({ to }) => ({ requestRange: { key: to.key } })), ...also],
+    });
+    const fence = succeeded ? header.revision : responses[0]?.responseRange?.kvs[0]?.createRevision;
+    return fence === undefined ? [] : moves.map(({ to, standing }) => ({ ...standing, key: to.key, fence }));
+  }
+
+  /** Watches until a job is due, and the other workers have had their time to take it. */
+  private async idle(head: Head, given: AbortSignal): Promise<readonly []> {
+    const { member } = this;
+    const { scope } = member;
+    const stop = linkedTo(given, member.lease.signal);
+    const timers = new Map<string, Timer>();
+    const expect = (job: KeyValue, id = idOf(job.key)): void => {
+      const { atMs, isDelayed } = turnOf(scope, job);
+      const waitMs = (isDelayed ? Math.max(0, atMs - runtime.wallMs()) : 0) + member.pauseMsFor(job.modRevision);
+      const timer = runtime.timerAt(runtime.steadyMs() + waitMs, () => stop.abort(null));
+      timers.set(id, timer);
+    };
+    this.isContended = false;
+    for (const job of [...head.due, ...head.notDue]) {
+      expect(job);
+    }
+    if (head.horizon !== undefined) {
+      expect(head.horizon, "the jobs that were not read");
+    }
+    try {
+      const request = { ...scope.span({ prefix: WAITING }), startRevision: head.revision + 1 };
+      for await (const { events } of scope.core.watches.from(request, { signal: stop.signal })) {
+        for (const { type, kv } of events) {
+          timers.get(idOf(kv.key))?.cancel();
+          timers.delete(idOf(kv.key));
+          if (type === EVENT_TYPE.put) {
+            expect(kv);
+          }
+        }
+        if (timers.size > TIMERS_MAX) {
+          break;
+        }
+      }
+    } catch (error) {
+      if (!stop.signal.aborted && !hasCode(error, "compacted")) {
+        throw error;
+      }
+    } finally {
+      stop.abort(null);
+      for (const timer of timers.values()) {
+        timer.cancel();
+      }
+    }
+    return [];
+  }
+}
