@@ -1,0 +1,243 @@
+/** The work queue on Synod and on etcd. The client's seeds run it under faults, and the cookbook's scheduler while processes are killed. */
+import { deepEqual, equal, fail, match, ok, rejects } from "node:assert/strict";
+import { once } from "node:events";
+import { type ClientEvent, connect, type Job, json, type Queue, type WorkOptions } from "../../../../src/client/index.js";
+import { PATIENCE_MS, pause } from "../../../support/wait.js";
+import { eventually, patient } from "../faults/cast.js";
+import { atOnce, testCases } from "./cases.js";
+
+const EMPTY = { waiting: 0, running: 0, failed: 0 };
+const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
+const isWrite = (event: ClientEvent) => event.kind === "request" && ["Put", "Txn", "DeleteRange"].includes(event.method);
+
+/** A worker that stops at the end of the block. */
+function worker<V>(queue: Queue<V>, handler: (job: Job<V>) => unknown, options: WorkOptions = {}) {
+  const stop = new AbortController();
+  const ended = rejects(queue.work(handler, { ...options, signal: stop.signal }), { name: "AbortError" });
+  return {
+    [Symbol.asyncDispose]() {
+      stop.abort();
+      return ended;
+    },
+  };
+}
+
+function settles(queue: Queue<unknown>, failed = 0): Promise<void> {
+  return eventually("the jobs to end", async () => JSON.stringify(await queue.count()) === JSON.stringify({ ...EMPTY, failed }));
+}
+
+function gate() {
+  let open = () => {};
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return { open, opened };
+}
+
+testCases("the work queue", {
+  async "jobs are taken in order, and leave no key"(db) {
+    const queue = db.as(json<number>()).queue("q");
+    const ids = await atOnce(50, (at) => queue.add(at));
+    await db.transact((tx) => [50, 51].map((value) => tx.add(queue, value)));
+    await rejects(db.transact((tx) => Promise.reject(new Error(tx.add(queue, -1)))));
+    deepEqual(await queue.count(), { ...EMPTY, waiting: 52 });
+    const seen: Array<Job<number>> = [];
+    {
+      await using _ = worker(queue, (job) => seen.push(job));
+      await settles(queue);
+      await queue.add(52);
+      await settles(queue);
+    }
+    deepEqual(
+      seen.map(({ value }) => value),
+      numbers(53),
+    );
+    deepEqual(
+      seen.slice(0, 50).map(({ id, tries }) => [id, tries]),
+      ids.map((id) => [id, 1]),
+    );
+    equal(await db.count(), 0);
+  },
+
+  async "a delayed job waits for its time, and holds no other up"(db) {
+    const queue = db.queue("q");
+    const addedAt = Date.now();
+    await atOnce(40, () => queue.add("in an hour", { delayMs: 3_600_000 }));
+    await queue.add("at once");
+    await queue.add("second", { delayMs: 1400 });
+    const seen: Array<[string, number]> = [];
+    await using _ = worker(queue, ({ value }) => seen.push([value, Date.now() - addedAt]));
+    await eventually("a job", () => seen.length > 0);
+    await queue.add("third", { delayMs: 1500 });
+    await eventually("three jobs", () => seen.length === 3);
+    deepEqual(
+      seen.map(([value, ms]) => [value, value === "at once" || ms >= 1400]),
+      [
+        ["at once", true],
+        ["second", true],
+        ["third", true],
+      ],
+    );
+  },
+
+  async "a job that fails is tried again after growing pauses, then kept, and can be put back"(db, { events }) {
+    const queue = db.queue("q");
+    const [id, other] = [await queue.add("flaky"), await queue.add("hopeless")];
+    const triedAt: number[] = [];
+    let isMended = false;
+    const handler = ({ value, tries }: Job<string>) => {
+      triedAt.push(...(value === "flaky" ? [Date.now()] : []));
+      ok(isMended, `${value} in try ${tries}`);
+    };
+    await using _ = worker(queue, handler, { tries: 3, retryMs: 100 });
+    await settles(queue, 2);
+    const [first = 0, second = 0, third = 0] = triedAt;
+    ok(triedAt.length === 3 && second - first >= 100 && third - second >= 200, `${triedAt}`);
+    deepEqual(await queue.failed({ limit: 1 }).toArray(), [{ id, value: "flaky", tries: 3, error: "flaky in try 3" }]);
+    deepEqual(
+      (await queue.failed({ after: id }).toArray()).map((job) => job.id),
+      [other],
+    );
+    equal(events.filter((event) => event.kind === "background-error" && event.error.code === "job-failed").length, 6);
+    isMended = true;
+    deepEqual(
+      [await queue.retry(id), await queue.retry(id), await queue.discard(id), await queue.discard(other)],
+      [true, false, false, true],
+    );
+    await settles(queue);
+    deepEqual([triedAt.length, await db.count({ prefix: "q/values/" })], [4, 0]);
+  },
+
+  async "a value that the codec refuses fails its job, and not the worker or the listing"(db) {
+    const id = await db.queue("q").add("not JSON");
+    const queue = db.as(json()).queue("q");
+    await using _ = worker(queue, () => {}, { tries: 1 });
+    await settles(queue, 1);
+    const [job] = await queue.failed().toArray();
+    deepEqual([job?.id, job?.value], [id, undefined]);
+    match(job?.error ?? "", /cannot be read/);
+  },
+
+  async "a try whose completion fails has failed, even if the handler catches that or does not wait"(db) {
+    const queue = db.queue("q");
+    await queue.add("");
+    const handler = (job: Job<string>) => {
+      const completion = job.complete((tx) => (job.tries < 3 ? fail("no result") : tx.put("result", `try ${job.tries}`)));
+      return job.tries === 1 ? completion.catch(() => {}) : undefined;
+    };
+    await using _ = worker(queue, handler, { retryMs: 0 });
+    await settles(queue);
+    equal(await db.get("result"), "try 3");
+  },
+
+  async "a worker that has lost its claim is told, and can write nothing; the job is given out again"(db) {
+    const queue = db.queue("q");
+    await queue.add("");
+    const isOver = gate();
+    const handler = async (job: Job<string>) => {
+      if (job.tries === 1) {
+        const aborted = once(job.signal, "abort");
+        await db.deleteRange({ prefix: "q/workers/" });
+        await rejects(
+          job.complete((tx) => tx.put("result", "stale")),
+          { code: "lost" },
+        );
+        await rejects(job.guard(db).put("result", "stale"), { code: "lost" });
+        await aborted;
+        isOver.open();
+      } else {
+        await isOver.opened;
+        await job.complete(async (tx) => tx.put("result", `${await tx.get("result")}, try ${job.tries}`));
+      }
+    };
+    await using _ = worker(queue, handler, { concurrency: 2 });
+    await settles(queue);
+    equal(await db.get("result"), "undefined, try 2");
+  },
+
+  async "a handler that returns because its signal aborted has not completed the job, and lost tries count"(_, { client, servers }) {
+    const queue = client.queue("closed");
+    await queue.add("");
+    for (const tries of [1, 2]) {
+      const other = patient(servers.endpoints);
+      const handler = (job: Job<string>) => {
+        equal(job.tries, tries);
+        return Promise.all([once(job.signal, "abort"), other.close()]);
+      };
+      await other.queue("closed").work(handler, { tries: 2 });
+    }
+    await using last = worker(queue, () => {}, { tries: 2 });
+    await settles(queue, 1);
+    match((await queue.failed().toArray())[0]?.error ?? "", /its worker died/);
+    void last;
+  },
+
+  async "an abort lets running jobs finish, and no more than `concurrency` run"(db) {
+    const queue = db.queue("q");
+    await atOnce(50, () => queue.add(""));
+    const [finish, running] = [gate(), [] as Array<Job<string>>];
+    const one = worker(queue, (job) => running.push(job) && finish.opened, { concurrency: 40 });
+    await eventually("40 jobs", () => running.length === 40);
+    const ended = one[Symbol.asyncDispose]();
+    deepEqual([await queue.count(), running.some(({ signal }) => signal.aborted)], [{ waiting: 10, running: 40, failed: 0 }, false]);
+    finish.open();
+    await ended;
+    deepEqual(await queue.count(), { ...EMPTY, waiting: 10 });
+  },
+
+  async "a claim whose answer is lost is found again"(_, { client, servers }) {
+    const relay = await servers.relay();
+    await using cut = connect(relay.endpoint, { timeoutMs: PATIENCE_MS });
+    const [queue, seen] = [client.queue("cut"), [] as number[]];
+    await atOnce(60, () => queue.add(""));
+    await using one = worker(cut.queue("cut"), ({ tries }) => seen.push(tries), { ttlSeconds: 600 });
+    await eventually("a job", () => seen.length > 0);
+    for (let resets = 0; resets < 40 && seen.length < 60; resets++) {
+      relay.delayMs = 3;
+      await pause(20 + resets);
+      relay.reset();
+    }
+    await settles(queue);
+    deepEqual(seen, Array(60).fill(1));
+    void one;
+  },
+
+  async "20 workers share a backlog with few collisions, are silent while idle, and do not all answer a new job"(_, { client, servers }) {
+    const [queue, events, seen] = [client.as(json<number>()).queue("crowd"), [] as ClientEvent[], [] as number[]];
+    await atOnce(400, (at) => queue.add(at));
+    const options = { silenceMs: 600_000, observe: (event: ClientEvent) => events.push(event) };
+    const clients = numbers(20).map(() => patient(servers.endpoints, options));
+    const handler = (job: Job<number>) => seen.push(job.value);
+    const ended = clients.map((one) => one.as(json<number>()).queue("crowd").work(handler, { ttlSeconds: 600 }));
+    try {
+      await settles(queue);
+      deepEqual(
+        seen.toSorted((a, b) => a - b),
+        numbers(400),
+      );
+      const calls = events.filter(isWrite).length;
+      ok(calls < 400 * 7, `${calls} transactions, those that only read included`);
+      await eventually("half a second without a call", async () => {
+        events.length = 0;
+        await pause(500);
+        return events.length === 0;
+      });
+      const before = await client.revision();
+      await queue.add(400);
+      await settles(queue);
+      equal((await client.revision()) - before, 3, "the job is added, claimed and completed");
+    } finally {
+      await Promise.all([...clients.map((one) => one.close()), ...ended]);
+    }
+  },
+
+  async "a worker fails at once if no server listens"(_, { servers }) {
+    const relay = await servers.relay();
+    await using nowhere = connect(relay.endpoint);
+    relay.close();
+    await rejects(
+      nowhere.queue("q").work(() => fail()),
+      { code: "connection" },
+    );
+  },
+});
