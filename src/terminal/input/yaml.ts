@@ -1,5 +1,5 @@
 /**
- * Reads YAML, and so JSON, as a flat list of values with their lines. Every scalar stays the text that was written.
+ * Reads YAML, and so JSON, as a flat list of values or as trees, with their lines. Every scalar stays the text that was written.
  * Import this file dynamically: the library takes a while to load.
  */
 
@@ -11,6 +11,13 @@ import { printable } from "../output/text.js";
 export type YamlScalar = { readonly text: string; readonly isPlain: boolean };
 /** A scalar or a list of them, with the keys of the maps that lead to it. */
 export type YamlEntry = { readonly keys: readonly string[]; readonly line: number; readonly value: YamlScalar | YamlScalar[] };
+/** A value with all that is nested in it. */
+export type YamlTree =
+  | ({ readonly kind: "scalar"; readonly line: number } & YamlScalar)
+  | { readonly kind: "list"; readonly items: readonly YamlTree[] }
+  | { readonly kind: "map"; readonly fields: readonly YamlField[] };
+/** A key of a map with its value. */
+export type YamlField = { readonly key: string; readonly line: number; readonly value: YamlTree };
 
 /** Text that is not the YAML that was expected. The message is a sentence without the line. */
 export class YamlError extends Error {
@@ -38,30 +45,38 @@ const TEXT_TAG = /^(!|tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|
 
 /** The entries of each document that has any, in order. A key may come twice. Throws `YamlError`. */
 export function readYaml(text: string): ReadonlyArray<readonly YamlEntry[]> {
+  return readDocuments(text, (walker) => walker.flatten()).filter((entries) => entries.length > 0);
+}
+
+/** The top-level keys of all documents, in order. A key may come twice. Throws `YamlError`. */
+export function readYamlTrees(text: string): readonly YamlField[] {
+  return readDocuments(text, (walker) => walker.trees()).flat();
+}
+
+function readDocuments<T>(text: string, read: (walker: Walker) => T): readonly T[] {
   try {
-    return documentsOf(text);
+    return documentsOf(text, read);
   } catch (error) {
     const line = /^\s*\/[/*]/.exec(text)?.[0].split("\n").length;
     throw line === undefined ? error : new YamlError("JSON has no comments, and those of YAML begin with #", line);
   }
 }
 
-function documentsOf(text: string): ReadonlyArray<readonly YamlEntry[]> {
+function documentsOf<T>(text: string, read: (walker: Walker) => T): readonly T[] {
   checkTokens(text);
   const lines = new LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, merge: false, uniqueKeys: false });
   keepFirstError(composer);
   const budget: Budget = { aliasedValues: ALIASED_VALUES_MAX, length: FLAT_LENGTH_MAX };
-  const documents = Array.from(composer.compose(tokensOf(text, lines), true, text.length), (document) => {
+  return Array.from(composer.compose(tokensOf(text, lines), true, text.length), (document) => {
     const [error] = document.errors;
     if (error !== undefined) {
       const cause = /[:\n]\u00a0/.test(text) ? " (the file has no-break spaces where YAML needs plain ones)" : "";
       throw new YamlError(`this is not valid YAML: ${error.message}${cause}`, lineAt(Math.min(error.pos[0], text.trimEnd().length)));
     }
-    return new Flattener(document, lineAt, budget).entries;
+    return read(new Walker(document, lineAt, budget));
   });
-  return documents.filter((entries) => entries.length > 0);
 }
 
 /** Counts without keeping anything, so that a text which would fill the memory is refused before it is parsed. */
@@ -112,8 +127,10 @@ function tooDeep(line: number): YamlError {
 }
 
 /** Walks one document, following aliases and merge keys. Its recursion is bounded by `DEPTH_MAX`. */
-class Flattener {
-  readonly entries: YamlEntry[] = [];
+class Walker {
+  private readonly entries: YamlEntry[] = [];
+  /** Null if the document is empty. */
+  private readonly top: unknown;
   private readonly lineAt: (offset: number) => number;
   private readonly budget: Budget;
   /** The maps and lists that were walked. Only an alias leads to one again. */
@@ -129,9 +146,48 @@ class Flattener {
       Node: (_, node) => void (isAlias(node) ? this.targets.set(node, anchors.get(node.source)) : anchors.set(node.anchor, node)),
     });
     const top = this.resolved(document.contents);
-    if (top !== null && !(isScalar(top) && top.source === "")) {
-      this.addMap(top, [], 1);
+    this.top = isScalar(top) && top.source === "" ? null : top;
+  }
+
+  flatten(): readonly YamlEntry[] {
+    if (this.top !== null) {
+      this.addMap(this.top, [], 1);
     }
+    return this.entries;
+  }
+
+  trees(): readonly YamlField[] {
+    return this.top === null ? [] : this.fieldsOf(this.top, 1);
+  }
+
+  private fieldsOf(map: unknown, depth: number): readonly YamlField[] {
+    return this.pairsOf(map, depth).map((pair) => {
+      const key = this.scalar(pair.key, "a key").text;
+      const line = this.lineOf(pair.key);
+      this.spend(key, line);
+      return { key, line, value: this.treeOf(pair.value, depth + 1) };
+    });
+  }
+
+  private treeOf(written: unknown, depth: number): YamlTree {
+    const node = this.resolved(written);
+    const line = this.lineOf(written);
+    if (isMap(node)) {
+      return { kind: "map", fields: this.fieldsOf(node, depth) };
+    }
+    if (isSeq(node)) {
+      if (depth > DEPTH_MAX) {
+        throw tooDeep(line);
+      }
+      return { kind: "list", items: this.itemsOf(node).map((item) => this.treeOf(item, depth + 1)) };
+    }
+    // `isPlain` could not tell the type that such a tag asks for.
+    if (isScalar(node) && node.tag !== undefined && !node.tag.endsWith(":str")) {
+      throw new YamlError("only the tag !!str is supported here; write the value without its tag", line);
+    }
+    const scalar = this.scalar(node, "a value");
+    this.spend(scalar.text, line);
+    return { kind: "scalar", line, ...scalar };
   }
 
   private addMap(map: unknown, outer: readonly string[], depth: number): void {
@@ -150,12 +206,16 @@ class Flattener {
 
   private add(entry: YamlEntry): void {
     for (const text of [...entry.keys, ...[entry.value].flat().map((scalar) => scalar.text)]) {
-      this.budget.length -= text.length;
-    }
-    if (this.budget.length < 0) {
-      throw new YamlError(`the keys and values stand for more than ${formatBytes(FLAT_LENGTH_MAX)}`, entry.line);
+      this.spend(text, entry.line);
     }
     this.entries.push(entry);
+  }
+
+  private spend(text: string, line: number): void {
+    this.budget.length -= text.length;
+    if (this.budget.length < 0) {
+      throw new YamlError(`the keys and values stand for more than ${formatBytes(FLAT_LENGTH_MAX)}`, line);
+    }
   }
 
   /** Counts the items of a map or list, unless it is walked for the first time. */
