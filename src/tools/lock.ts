@@ -12,7 +12,7 @@ import { Scope } from "../client/scope.js";
 import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.js";
 import type { Span } from "../client/wire/keys.js";
 import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.js";
-import { isSet, numberFlag } from "../terminal/flags.js";
+import { type Flags, isSet, numberFlag, parseTimeout, textFlag } from "../terminal/flags.js";
 import { bytesOf, textOf } from "../terminal/output/text.js";
 import { superviseChild } from "../terminal/processes.js";
 import { interruption } from "../terminal/signals.js";
@@ -25,6 +25,8 @@ import { FORMATS, rangeResult } from "./keys/results.js";
 /** The defaults of etcdctl. */
 const LOCK_TTL_SECONDS = 10;
 const ELECT_TTL_SECONDS = 60;
+const EXIT_STATUS_MAX = 255;
+const EXAMPLE_WAIT_MS = 30_000;
 
 /** Passes the exit status of its command on. */
 export const lock = storeCommand({
@@ -32,19 +34,30 @@ export const lock = storeCommand({
   summary: "hold a lock while a command runs, or until Ctrl-C",
   isPatient: true,
   args: { "<name>": "the lock", "[command...]": "runs with ETCD_LOCK_KEY and ETCD_LOCK_REV set; put -- before it if it has flags" },
-  flags: { "--ttl <seconds>": `how long others wait if this process dies (default ${LOCK_TTL_SECONDS})` },
+  // The names are flock's. Its -n and -E are left out: without `--` they would be taken from the command, as from `rsync -n`.
+  flags: {
+    "--ttl <seconds>": `how long others wait if this process dies (default ${LOCK_TTL_SECONDS})`,
+    "--nonblock": "give up at once if the lock is taken",
+    "--wait <duration>": "give up if the lock is still taken after this time",
+    "--conflict-exit-code <n>": `the exit status after giving up (default ${EXIT.lockTaken}); with 0 nothing is printed`,
+  },
   formats: FORMATS,
   notes: `
 The exit status is that of the command. If the lock is lost, the command gets SIGTERM, a second later SIGKILL, and the status is 1.
 It is also 1 if the command succeeds, and no server then confirms the lock.
 
-Example:
-  synod lock nightly -- ./report.sh --all`,
+Examples:
+  synod lock nightly -- ./report.sh --all
+  synod lock nightly --nonblock -- ./report.sh`,
   async run(job) {
     const [name = "", ...command] = job.args;
+    const { waitMs, conflictStatus } = limitOf(job.flags);
     const signal = interruption();
-    const held = await job.client.lock(name, { ttlSeconds: numberFlag(job.flags, "ttl", 1) ?? LOCK_TTL_SECONDS, signal });
+    const held = await take(job, name, waitMs, signal);
     signal.throwIfAborted();
+    if (held === undefined) {
+      return giveUp(name, conflictStatus);
+    }
     const variables = { ETCD_LOCK_KEY: textOf(held.keyBytes), ETCD_LOCK_REV: String(held.fence) };
     const status = await (command.length > 0 ? superviseChild(command, variables, held.signal) : hold(job, held, signal));
     if (held.signal.aborted) {
@@ -61,6 +74,46 @@ Example:
     }
   },
 });
+
+/** How long to wait for a lock that is taken, and the exit status after that. An undefined wait has no end. */
+function limitOf(flags: Flags): { readonly waitMs: number | undefined; readonly conflictStatus: number } {
+  const wait = textFlag(flags, "wait");
+  const isNonblocking = isSet(flags, "nonblock");
+  const status = numberFlag(flags, "conflict-exit-code");
+  if (isNonblocking && wait !== undefined) {
+    throw badArgument("--nonblock and --wait exclude each other", "one of them");
+  }
+  if (status !== undefined && !isNonblocking && wait === undefined) {
+    throw badArgument("--conflict-exit-code needs --nonblock or --wait", "the same with --nonblock");
+  }
+  if (status !== undefined && status > EXIT_STATUS_MAX) {
+    throw badArgument(`--conflict-exit-code is ${status}; expected at most ${EXIT_STATUS_MAX}`, "--conflict-exit-code 0");
+  }
+  const waitMs = wait === undefined ? undefined : parseTimeout(wait, "--wait", EXAMPLE_WAIT_MS);
+  return { waitMs: isNonblocking ? 0 : waitMs, conflictStatus: status ?? EXIT.lockTaken };
+}
+
+/** Undefined only if the store has shown another holder. A timeout alone could also mean that no server answers, so it tries first. */
+async function take({ client, flags }: Job, name: string, waitMs: number | undefined, signal: AbortSignal): Promise<Lock | undefined> {
+  const options = { ttlSeconds: numberFlag(flags, "ttl", 1) ?? LOCK_TTL_SECONDS, signal };
+  if (waitMs === undefined) {
+    return await client.lock(name, options);
+  }
+  const held = await client.tryLock(name, options);
+  if (held !== undefined || waitMs === 0) {
+    return held;
+  }
+  return await client
+    .lock(name, { ...options, timeoutMs: Math.ceil(waitMs) })
+    .catch((error: unknown) => (hasCode(error, "timeout") ? undefined : Promise.reject(error)));
+}
+
+/** Whoever asks for status 0 expects the lock to be taken, and cron would mail every word. */
+function giveUp(name: string, exitCode: number): void {
+  if (exitCode !== EXIT.ok) {
+    throw new CliError(`the lock '${name}' is taken`, { exitCode, hint: "the same command later, or --wait 10m to wait longer" });
+  }
+}
 
 /** Leads for one term. */
 export const elect = storeCommand({
