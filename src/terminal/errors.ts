@@ -24,6 +24,8 @@ export const EXIT = {
   io: 6,
   /** A check reached its limit without a verdict. */
   undecided: 7,
+  /** A dry run has found a difference, and was asked to say so. */
+  differs: 8,
   /** A lock is taken. This is EX_TEMPFAIL, far from the small numbers that `lock` passes on from its command. */
   lockTaken: 75,
   /** The command line or the configuration is wrong. */

@@ -81,7 +81,7 @@ export const LazyKV = {
 };
 
 /** A transaction whose responses are of no interest, and are not decoded. */
-export const blindTxn = method(KV.txn.path, KV.txn.request, Done);
+export const blindTxn = method(KV.txn.path, KV.txn.request, message({ header, succeeded: TxnResponse.fields.succeeded }));
 
 /** A range in parts. Only the last has the header, `more` and `count`. */
 export const rangeStream = method("/etcdserverpb.KV/RangeStream", RangeRequest, message({ rangeResponse: [1, LazyRange] }));

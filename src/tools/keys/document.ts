@@ -1,4 +1,7 @@
-/** Keys and values as a file, in JSON or YAML. Keys are relative to a prefix, and nested maps are folders. Values are never converted. */
+/**
+ * Keys and values as a file, in JSON or YAML. Keys are relative to a prefix. Either nested maps are folders, and values are never
+ * converted, or each top-level value stands for its JSON.
+ */
 import { formatBytes } from "../../base/quantities.js";
 import { quoteEnd } from "../../base/quote-end.js";
 import { badInput, type CliError } from "../../terminal/errors.js";
@@ -6,12 +9,21 @@ import { decodeText, lineFinder } from "../../terminal/input/decode.js";
 import { Piece } from "../../terminal/output/piece.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import type { Values } from "./changes.js";
-import { addJsonString } from "./json-string.js";
+import { addJsonString, escapeJson } from "./json-string.js";
+import { compactJson, isJson, jsonEnd } from "./json-text.js";
+
+export type DocumentOptions = {
+  /** Each top-level value is read as JSON. */
+  readonly jsonValues?: boolean;
+  /** Refuses YAML whose last line has no end. Nothing else shows that YAML was cut off; JSON has its closing brace. */
+  readonly mustBeWhole?: boolean;
+};
 
 /** `lineOf(place)` is its line, which is looked for only if it is needed. */
 type Entry = { readonly key: string; readonly value: string; readonly place: number; readonly lineOf: (place: number) => number };
 
 const HINT = 'KEY: VALUE\non each line, or a JSON object; put quotes around a value that is itself a list or YAML: "[1, 2]"';
+const JSON_VALUES_HINT = "the same command, after correcting the file";
 /** The library reads about 1 MB in a second. Files in the form of `export` do not need it. Characters. */
 const YAML_LENGTH_MAX = 8 * 1024 * 1024;
 /** The heap that an import needs for a key, beside its text. */
@@ -22,6 +34,7 @@ const GAP = String.raw`\s*(?:(?:#[^\n]*|---(?=[ \t]*$))\s*)*`;
 const JSON_FORM = [/\s*\{\s*/y, /\s*,\s*/y, /\s*\}\s*/y] as const;
 const LINE_FORM = [new RegExp(GAP, "my"), new RegExp(String.raw`[ \t]*(?:,[ \t]*|\n${GAP})`, "my"), new RegExp(GAP, "my")] as const;
 const AFTER_KEY = bytesOf(": ");
+const IN_BRACES = /^\s*\{/;
 const COLON = /\s*:\s*/y;
 
 /** Appends the line of one key, without its end, the comma of JSON and the key's prefix. */
@@ -29,6 +42,13 @@ export function addDocumentLine(piece: Piece, key: Uint8Array, value: Uint8Array
   addJsonString(piece, key, prefixBytes);
   piece.add(AFTER_KEY);
   addJsonString(piece, value);
+}
+
+/** As `addDocumentLine`, for a value that `isJson`. It stands in the line as itself, and not as a string. */
+export function addJsonLine(piece: Piece, key: Uint8Array, value: Uint8Array, prefixBytes = 0): void {
+  addJsonString(piece, key, prefixBytes);
+  piece.add(AFTER_KEY);
+  piece.add(escapeJson(compactJson(textOf(value))));
 }
 
 /** As `addDocumentLine`, for text. */
@@ -39,13 +59,26 @@ export function documentLine(key: string, value: string): string {
 }
 
 /** Puts `prefix` before each key. Undefined if the file is blank. Throws a `CliError` that names the wrong line. */
-export async function readDocument(file: Uint8Array, prefix: string, warn: (sentence: string) => void): Promise<Values | undefined> {
+export async function readDocument(
+  file: Uint8Array,
+  prefix: string,
+  warn: (sentence: string) => void,
+  { jsonValues = false, mustBeWhole = false }: DocumentOptions = {},
+): Promise<Values | undefined> {
   const text = decodeText(file, "the input");
   if (text.trim() === "") {
     return undefined;
   }
-  const exported = exportedEntries(text);
-  const entries = typeof exported === "number" ? await yamlEntries(text, exported) : exported;
+  const isInBraces = IN_BRACES.test(text);
+  if (mustBeWhole && !isInBraces && !text.endsWith("\n")) {
+    throw badInput("the last line has no line end, so the input may have been cut off", "a line end after it, if nothing is missing");
+  }
+  const exported = exportedEntries(text, jsonValues);
+  if (typeof exported === "number" && jsonValues && isInBraces) {
+    // As YAML it might pass, with NaN or a mistyped `true` as text.
+    throw wrongLine(exported, "the entry that begins here is not valid JSON, as a file in braces must be", JSON_VALUES_HINT);
+  }
+  const entries = typeof exported === "number" ? await yamlEntries(text, exported, jsonValues) : exported;
   const values = new Map<string, string>();
   for (const entry of entries) {
     const key = storedText(prefix + entry.key, entry);
@@ -59,11 +92,11 @@ export async function readDocument(file: Uint8Array, prefix: string, warn: (sent
 }
 
 /**
- * Reads pairs of JSON strings, as `export` writes them, or gives the line at which the text leaves that form. This is many times faster
+ * Reads keys and values in JSON, as `export` writes them, or gives the line at which the text leaves that form. This is many times faster
  * than the library, and takes keys beyond YAML's 1024 characters.
  */
-function exportedEntries(text: string): readonly Entry[] | number {
-  const [opening, separator, closing] = /^\s*\{/.test(text) ? JSON_FORM : LINE_FORM;
+function exportedEntries(text: string, jsonValues: boolean): readonly Entry[] | number {
+  const [opening, separator, closing] = IN_BRACES.test(text) ? JSON_FORM : LINE_FORM;
   const lineAt = lineFinder(text);
   let at = 0;
   const skip = (pattern: RegExp): boolean => {
@@ -81,12 +114,18 @@ function exportedEntries(text: string): readonly Entry[] | number {
       return undefined; // no string, or one with the escapes of YAML
     }
   };
+  const json = (): string | undefined => {
+    const source = text.slice(at, jsonEnd(text, at));
+    at += source.length;
+    return isJson(source) ? compactJson(source) : undefined;
+  };
+  const readValue = jsonValues ? json : string;
   const entries: Entry[] = [];
   const heapBytes = process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
   let neededBytes = text.length;
   for (let hasMore = skip(opening) && text[at] === '"'; hasMore; hasMore = skip(separator) && text[at] === '"') {
     const from = at;
-    const [key, value] = [string(), skip(COLON) ? string() : undefined];
+    const [key, value] = [string(), skip(COLON) ? readValue() : undefined];
     if (key === undefined || value === undefined) {
       return lineAt(from);
     }
@@ -100,24 +139,30 @@ function exportedEntries(text: string): readonly Entry[] | number {
   return skip(closing) && at === text.length ? entries : lineAt(at);
 }
 
-async function yamlEntries(text: string, firstOtherLine: number): Promise<readonly Entry[]> {
+async function yamlEntries(text: string, firstOtherLine: number, jsonValues: boolean): Promise<readonly Entry[]> {
   if (text.length > YAML_LENGTH_MAX) {
     const problem = `input of more than ${formatBytes(YAML_LENGTH_MAX)} must have the form that export writes`;
-    throw wrongLine(firstOtherLine, problem, '"KEY": "VALUE"\nfor each key, both in double quotes; or several smaller files');
+    const form = jsonValues ? "a file in JSON" : '"KEY": "VALUE"\nfor each key, both in double quotes';
+    throw wrongLine(firstOtherLine, problem, `${form}; or several smaller files`);
   }
   const { readYaml, YamlError } = await import("../../terminal/input/yaml.js");
+  const lineOf = (place: number): number => place;
   try {
+    if (jsonValues) {
+      const { readYamlAsJson } = await import("./yaml-json.js");
+      return readYamlAsJson(text).map(({ key, value, line }) => ({ key, value, place: line, lineOf }));
+    }
     return readYaml(text)
       .flat()
       .map(({ keys, value, line }) => {
         const key = keys.reduce((folder, name) => (folder.endsWith("/") ? folder + name : `${folder}/${name}`));
         if (Array.isArray(value)) {
-          throw wrongLine(line, `the value of '${printable(key)}' is a list; expected text`);
+          throw wrongLine(line, `the value of '${printable(key)}' is a list; expected text`, `${HINT}\nimport --json-values takes lists`);
         }
-        return { key, value: value.text, place: line, lineOf: (place: number) => place };
+        return { key, value: value.text, place: line, lineOf };
       });
   } catch (error) {
-    throw error instanceof YamlError ? wrongLine(error.line, error.message) : error;
+    throw error instanceof YamlError ? wrongLine(error.line, error.message, jsonValues ? JSON_VALUES_HINT : HINT) : error;
   }
 }
 

@@ -3,7 +3,7 @@ import type { Piece } from "../../terminal/output/piece.js";
 import { codeAt, textOf } from "../../terminal/output/text.js";
 
 /** What JSON allows, but YAML forbids or takes for a line break, and what reorders text. */
-const ALSO_ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff\p{Bidi_C}]/u;
+const ALSO_ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff\p{Bidi_C}]/gu;
 /** Room for the longest form of a character, such as `\u2028`. The last byte is its length, or 0 until it is needed. */
 const ENTRY_BYTES = 8;
 /** The forms of single bytes follow those of the characters up to U+FFFF. */
@@ -43,10 +43,14 @@ export function addJsonString(piece: Piece, bytes: Uint8Array, skip = 0): void {
   piece.length = length;
 }
 
+/** The same JSON, fit for YAML and for a terminal. Only its strings can hold the characters in question. */
+export function escapeJson(json: string): string {
+  return json.replace(ALSO_ESCAPED, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
 /** Adds a character to `forms`, and gives the length of its form. */
 function enter(entry: number, character: string): number {
-  const escaped = `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  const size = Buffer.from(forms.buffer).write(ALSO_ESCAPED.test(character) ? escaped : JSON.stringify(character).slice(1, -1), entry);
+  const size = Buffer.from(forms.buffer).write(escapeJson(JSON.stringify(character)).slice(1, -1), entry);
   forms[entry + ENTRY_BYTES - 1] = size;
   return size;
 }

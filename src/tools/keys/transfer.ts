@@ -1,12 +1,13 @@
-/** `export` and `import`. An import must never delete a key, and never write before all of its input was understood. */
+/** `export` and `import`. An import must never write before all of its input was understood, nor delete a key that it has not seen. */
 
-import { partitionPoint } from "../../base/arrays.js";
-import { present } from "../../base/assert.js";
 import { counted } from "../../base/quantities.js";
 import type { Caller } from "../../client/calls/caller.js";
 import { readPages } from "../../client/store/reads.js";
-import { FIRST_KEY, prefixSpan, type Span, spanBetween } from "../../client/wire/keys.js";
-import { badInput } from "../../terminal/errors.js";
+import { notWrittenAfter } from "../../client/wire/compares.js";
+import type { KeyValue } from "../../client/wire/etcd.js";
+import { prefixSpan } from "../../client/wire/keys.js";
+import { shellWord } from "../../terminal/as-typed.js";
+import { badArgument, badInput, EXIT, refusal } from "../../terminal/errors.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
 import { readData } from "../../terminal/input/file.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
@@ -18,10 +19,12 @@ import { storeCommand } from "../common/job.js";
 import { blindTxn } from "../common/wire.js";
 import { REV_FLAG } from "./browse.js";
 import { batchesOf, requestFor, type Values } from "./changes.js";
-import { addDocumentLine, readDocument } from "./document.js";
+import { addDocumentLine, addJsonLine, type DocumentOptions, readDocument } from "./document.js";
+import { type Plan, planImport } from "./import-plan.js";
+import { isJson } from "./json-text.js";
 
-/** Text without these sorts as its bytes do. */
-const UNUSUAL = /[\ud800-\uffff]/;
+/** A name and a slash. `app` would take in `app2/`, and an unset variable leaves an empty prefix or a lone slash. */
+const FOLDER = /[^/]\/$/;
 
 const NOTES = `
 Keys in the file are relative to the prefix. Leases and revisions are not part of it. So keys with a lease, such as
@@ -30,6 +33,7 @@ locks, are left out, unless you add --with-leased.
 Examples:
   synod export app/ > app.json
   synod import app/ app.json --dry-run
+  synod import app/ app.yaml --json-values --prune
   synod export app/ | synod import copy-of-app/`;
 
 /**
@@ -48,13 +52,15 @@ export const exportKeys = storeCommand({
   args: { "[prefix]": "the beginning of the keys (default: all keys)" },
   flags: {
     "-o, --output <json|yaml>": "the format (default json)",
+    "--json-values": "the values are JSON: print them as such, not as strings",
     "--with-leased": "also keys with a lease; imported, they never expire",
     ...REV_FLAG,
   },
   notes: NOTES,
   async run({ args: [prefix = ""], flags, caller }) {
-    const isJson = oneOf(textFlag(flags, "output") ?? "json", "--output", ["json", "yaml"]) === "json";
-    const form = isJson ? FORMS.json : FORMS.yaml;
+    const form = FORMS[oneOf(textFlag(flags, "output") ?? "json", "--output", ["json", "yaml"])];
+    const jsonValues = isSet(flags, "jsonValues");
+    const addLine = jsonValues ? addJsonLine : addDocumentLine;
     const separator = bytesOf(form.separator);
     const start = bytesOf(prefix);
     const withLeased = isSet(flags, "withLeased");
@@ -63,9 +69,12 @@ export const exportKeys = storeCommand({
       for await (const { pairs } of readPages(caller, prefixSpan(start), { at: numberFlag(flags, "rev", 1) })) {
         const wanted = withLeased ? pairs : pairs.filter(({ lease }) => lease === 0n);
         leftOut += pairs.length - wanted.length;
+        if (jsonValues) {
+          checkJson(wanted);
+        }
         await printWith(wanted, (piece, { key, value }) => {
           piece.add(printed++ === 0 ? form.opening : separator);
-          addDocumentLine(piece, key, value, start.length);
+          addLine(piece, key, value, start.length);
         });
       }
     } catch (error) {
@@ -79,87 +88,97 @@ export const exportKeys = storeCommand({
   },
 });
 
+/** Leaving such a key out would have `import --prune` delete it, and as a string it would come back with quotes. */
+function checkJson(pairs: readonly KeyValue[]): void {
+  const other = pairs.find(({ value }) => !isJson(textOf(value)));
+  if (other !== undefined) {
+    throw refusal(`the value of '${printable(textOf(other.key))}' is not JSON`, "the same without --json-values, or a narrower prefix");
+  }
+}
+
 /** Writes only the keys that differ, so a second run completes an interrupted one. */
 export const importKeys = storeCommand({
   name: "import",
   summary: "store the keys and values of a JSON or YAML file",
   args: {
     "<prefix>": "text to put before each key; '' for none",
-    "[file]": "an export, or any JSON or YAML without lists (default: stdin)",
+    "[file]": "an export, or other JSON or YAML (default: stdin)",
   },
-  flags: { "--with-leased": "also overwrite keys that have a lease; they then never expire", ...DRY_RUN_FLAG },
-  notes: `Values are stored as they are written, and nested maps become folders: db: {host: x} is db/host = x.
-Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${NOTES}`,
+  flags: {
+    "--json-values": "store each top-level value as JSON, for a json() view",
+    "--prune": "delete the folder's keys that the file lacks, except those with a lease",
+    "--with-leased": "also overwrite keys that have a lease; they then never expire",
+    ...DRY_RUN_FLAG,
+    "--exit-code": `with --dry-run: exit with ${EXIT.differs} if the store differs from the file`,
+  },
+  notes: `Without --json-values, values are stored as they are written, lists are refused, and nested maps become folders:
+db: {host: x} is db/host = x. Each transaction changes up to 128 keys or 1 MiB.${NOTES}`,
   async run({ args: [prefix = "", file = "-"], flags, caller }) {
-    const what = "the JSON or YAML";
-    const bytes = file === "-" ? await readStdin(what, "document") : readData(file, "document", what);
-    const wanted = await readDocument(bytes, prefix, warn);
-    if (wanted === undefined) {
-      throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
+    const prunes = isSet(flags, "prune");
+    const jsonValues = isSet(flags, "jsonValues");
+    if (prunes && !FOLDER.test(prefix)) {
+      const problem = `--prune needs a folder; it would delete among all keys that begin with '${printable(prefix)}'`;
+      throw badArgument(problem, "a prefix with a name and a slash at its end, such as app/");
     }
-    const { changes, count, leftAlone } = await changesTo(wanted, caller, isSet(flags, "withLeased"));
+    if (isSet(flags, "exitCode") && !isSet(flags, "dryRun")) {
+      throw badArgument("--exit-code needs --dry-run", "the same with --dry-run");
+    }
+    const wanted = await readWanted(file, prefix, { jsonValues, mustBeWhole: prunes });
+    const plan = await planImport(caller, wanted, {
+      pruned: prunes ? prefix : undefined,
+      withLeased: isSet(flags, "withLeased"),
+      jsonValues,
+    });
+    const { writes, deletions, leftAlone, spared } = plan;
+    if (wanted.size === 0 && deletions > 0) {
+      const hint = `synod del ${shellWord(printable(prefix))} --prefix --dry-run\nshows what del would delete, if the folder is to be empty`;
+      throw badInput("the input has no keys, so --prune would empty the folder", hint);
+    }
+    for (const key of leftAlone) {
+      note(`Left alone, with a lease: ${printable(key)}`);
+    }
+    if (spared > 0) {
+      note(`Not pruned: ${counted(spared, "key")} with a lease.`);
+    }
     if (isSet(flags, "dryRun")) {
-      return await showDryRun(changes);
+      await showDryRun(plan.changes);
+      return isSet(flags, "exitCode") && writes + deletions + leftAlone.length > 0 ? EXIT.differs : EXIT.ok;
     }
-    let written = 0;
-    for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after))) {
-      await caller.write(blindTxn, { success: batch.map((change) => requestFor(change)) });
-      written += batch.length;
-      ifStdoutFails(written === count ? undefined : `the import stopped after ${written} of ${counted(count, "key")}`);
-      await printEach(batch, changeLine);
-    }
-    const leased = leftAlone > 0 ? ` Left out ${counted(leftAlone, "key")} with a lease; --with-leased overwrites such keys.` : "";
-    note(`${counted(count, "key")} written, ${wanted.size - count - leftAlone} unchanged.${leased}`);
+    await carryOut(plan, caller);
+    const deleted = prunes ? ` ${deletions} deleted,` : "";
+    const leased =
+      leftAlone.length > 0 ? ` Left out ${counted(leftAlone.length, "key")} with a lease; --with-leased overwrites such keys.` : "";
+    note(`${counted(writes, "key")} written,${deleted} ${wanted.size - writes - leftAlone.length} unchanged.${leased}`);
+    return EXIT.ok;
   },
 });
 
-/**
- * `changes` can be gone through once, and has `count` items.
- * `leftAlone` counts the keys that differ, but have a lease. A write would take them off it, and a lock would never be released.
- */
-type Plan = { readonly changes: Iterable<Change>; readonly count: number; readonly leftAlone: number };
-
-/** Reads from the first wanted key to the last, and keeps only the values that change. They stay bytes, which take no room on the heap. */
-async function changesTo(wanted: Values, caller: Caller, withLeased: boolean): Promise<Plan> {
-  if (wanted.size === 0) {
-    return { changes: [], count: 0, leftAlone: 0 };
+async function readWanted(file: string, prefix: string, options: DocumentOptions): Promise<Values> {
+  const what = "the JSON or YAML";
+  const bytes = file === "-" ? await readStdin(what, "document") : readData(file, "document", what);
+  const wanted = await readDocument(bytes, prefix, warn, options);
+  if (wanted === undefined) {
+    throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
   }
-  const keys = [...wanted.keys()].sort();
-  const stored = new Array<Uint8Array | "absent" | "stays">(keys.length).fill("absent");
-  let [count, leftAlone] = [keys.length, 0];
-  for await (const { pairs } of readPages(caller, spanAround(keys), {})) {
-    for (const pair of pairs) {
-      const key = textOf(pair.key);
-      const after = wanted.get(key);
-      if (after === undefined) {
-        continue;
-      }
-      const differs = textOf(pair.value) !== after;
-      const isWritten = differs && (pair.lease === 0n || withLeased);
-      stored[partitionPoint(keys, (other) => other < key)] = isWritten ? Buffer.from(pair.value) : "stays";
-      count -= isWritten ? 0 : 1;
-      if (differs && !isWritten) {
-        leftAlone++;
-        note(`Left alone, with a lease: ${printable(key)}`);
-      }
-    }
-  }
-  function* changes(): Generator<Change, void> {
-    for (const [at, key] of keys.entries()) {
-      const value = stored[at];
-      if (value !== "stays") {
-        yield { key, before: typeof value === "object" ? textOf(value) : undefined, after: wanted.get(key) };
-      }
-    }
-  }
-  return { changes: changes(), count, leftAlone };
+  return wanted;
 }
 
-/** The least span with all of the sorted `keys`. */
-function spanAround(keys: readonly string[]): Required<Span> {
-  const unusual = keys.filter((key) => UNUSUAL.test(key));
-  const isUsual = (key: string): boolean => !UNUSUAL.test(key);
-  const candidates = [keys.find(isUsual), keys.findLast(isUsual), ...unusual].filter((key) => key !== undefined);
-  const ends = candidates.map(bytesOf).sort(Buffer.compare);
-  return spanBetween(present(ends[0], "there is a key"), Buffer.concat([present(ends.at(-1), "there is a key"), FIRST_KEY]));
+/** A key is deleted only if nobody has written it since the plan. That covers a new lease, which takes a write. */
+async function carryOut({ changes, writes, deletions, revision }: Plan, caller: Caller): Promise<void> {
+  const count = writes + deletions;
+  let done = 0;
+  const stopped = (): string => `the import stopped after ${done} of ${counted(count, "key")}`;
+  // A deletion sends its key a second time, in its guard.
+  const sizeOf = ({ key, after }: Change): number => Buffer.byteLength(key) + Buffer.byteLength(after ?? key);
+  for (const batch of batchesOf(changes, sizeOf)) {
+    const compare = batch.filter(({ after }) => after === undefined).map(({ key }) => notWrittenAfter({ key: bytesOf(key) }, revision));
+    const { succeeded } = await caller.write(blindTxn, { compare, success: batch.map((change) => requestFor(change)) });
+    if (!succeeded) {
+      const hint = "the same with --dry-run\nshows what is left to do; a key that a program writes belongs in another folder";
+      throw refusal(`${stopped()}, because another client has written a key that was to be deleted`, hint);
+    }
+    done += batch.length;
+    ifStdoutFails(done === count ? undefined : stopped());
+    await printEach(batch, changeLine);
+  }
 }

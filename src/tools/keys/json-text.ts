@@ -1,0 +1,61 @@
+/** Finds, shortens and compares values of JSON as text. It must never make a number of their digits, which would round the long ones. */
+import { quoteEnd } from "../../base/quote-end.js";
+
+/** A number, `true`, `false` or `null`, or a word that is none of them. */
+const WORD = /[^\s,}]*/y;
+const SPACE = /[ \t\n\r]+/g;
+const NUMBER = /-?\d[\d.eE+-]*/g;
+
+/** Whether `text` is one value of JSON. Bytes that are not UTF-8 are no part of one. */
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return text.isWellFormed();
+  } catch {
+    return false;
+  }
+}
+
+/** The offset after the value that begins at `from`. Only brackets and quotes count, so the value is still to be checked. */
+export function jsonEnd(text: string, from: number): number {
+  if (!/["[{]/.test(text.charAt(from))) {
+    WORD.lastIndex = from;
+    return WORD.test(text) ? WORD.lastIndex : from;
+  }
+  let [at, depth] = [from, 0];
+  do {
+    const sign = text[at];
+    depth += sign === "{" || sign === "[" ? 1 : sign === "}" || sign === "]" ? -1 : 0;
+    at = sign === '"' ? (quoteEnd(text, at) ?? text.length) : at + 1;
+  } while (depth > 0 && at < text.length);
+  return at;
+}
+
+/** Valid JSON without the white space between its parts. */
+export function compactJson(json: string): string {
+  return rewrite(json, { string: (quoted) => quoted, between: (signs) => signs.replace(SPACE, "") });
+}
+
+/** Whether both are JSON, and differ at most in white space, escapes and the order of fields. 1.0 is not 1: some readers tell them apart. */
+export function isSameJson(one: string, other: string): boolean {
+  const { isDeepStrictEqual } = process.getBuiltinModule("node:util");
+  return isJson(one) && isJson(other) && isDeepStrictEqual(parseExactly(one), parseExactly(other));
+}
+
+/** Each number becomes a string of its digits. A first letter tells those from the real strings. */
+function parseExactly(json: string): unknown {
+  return JSON.parse(rewrite(json, { string: (quoted) => `"s${quoted.slice(1)}`, between: (signs) => signs.replace(NUMBER, '"n$&"') }));
+}
+
+/** Replaces each string of valid JSON, and each stretch between two strings. */
+function rewrite(json: string, { string, between }: Readonly<Record<"string" | "between", (part: string) => string>>): string {
+  const parts: string[] = [];
+  let at = 0;
+  for (let quote = json.indexOf('"'); quote >= 0; quote = json.indexOf('"', at)) {
+    parts.push(between(json.slice(at, quote)));
+    at = quoteEnd(json, quote) ?? json.length;
+    parts.push(string(json.slice(quote, at)));
+  }
+  parts.push(between(json.slice(at)));
+  return parts.join("");
+}
