@@ -29,7 +29,7 @@ for (const [file, values] of READ) {
 
 const tenfold = (level: number): string => `l${level}: &l${level} [${Array(10).fill(`*l${level - 1}`)}]`;
 const REFUSED: ReadonlyArray<readonly [file: string, message: RegExp]> = [
-  ["a:\n  paused: no", /^line 2: no may be a boolean or text/],
+  ["a:\n  paused: no", /^line 2: 'no' may be a boolean or text/],
   ...["010", "0x1F", "1_000", "+1", ".5", "1.", "-.inf", ".NaN"].map((text) => [`a: [${text}]`, /is not a number in JSON/] as const),
   ['a: !!int "1"', /only the tag !!str/],
   ["a:\n  b: 1\n  b: 2", /^line 3: the field 'b' comes twice/],

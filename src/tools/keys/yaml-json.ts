@@ -42,13 +42,13 @@ function jsonOfPlain(text: string, line: number): string {
     return text.toLowerCase();
   }
   if (OLD_BOOLEAN.test(text)) {
-    throw new YamlError(`${text} may be a boolean or text; expected true, false or "${text}"`, line);
+    throw new YamlError(`'${text}' may be a boolean or text; expected true, false or "${text}"`, line);
   }
   if (!NUMBER.test(text)) {
     return JSON.stringify(text);
   }
   if (!isJson(text)) {
-    throw new YamlError(`${text} is not a number in JSON; expected one such as 10 or 0.5, or "${text}"`, line);
+    throw new YamlError(`'${text}' is not a number in JSON; expected one such as 10 or 0.5, or "${text}"`, line);
   }
   return text;
 }
