@@ -1,4 +1,4 @@
-/** Tables of what `json()` writes, keeps and refuses. test/client/library/api/values.test.ts takes random values through every call. */
+/** Tables of what `json()` writes, keeps and refuses. test/client/library/api/values.slow.test.ts takes random values through every call. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";

@@ -65,6 +65,5 @@ export function json<V>(schema?: Schema<V>): Codec<V> {
     // A default may depend on the clock or on another field. Then it stays as the program saw it only if it is written.
     return differenceIn(merged, value) === undefined ? merged : checked(merge(source, read, value, true), value);
   };
-  const codec = { encode, decode: (stored: Uint8Array) => parse(text.decode(stored), schema), revise };
-  return codec;
+  return { encode, decode: (stored) => parse(text.decode(stored), schema), revise };
 }
