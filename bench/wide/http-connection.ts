@@ -46,7 +46,7 @@ export class HttpConnection {
 
   constructor(address: string) {
     this.socket = connect({ ...splitAddress(address), noDelay: true });
-    this.socket.on("data", (bytes) => this.receive(bytes));
+    this.socket.on("data", (bytes: Buffer) => this.receive(bytes));
     this.socket.on("error", (error) => this.asked?.reject(error));
     this.socket.on("close", () => this.asked?.reject(new Error("the server closed the connection")));
   }

@@ -198,7 +198,7 @@ async function watchDoor(context: TestContext, options: Partial<TlsServerOptions
   const admitted: Admitted[] = [];
   const tlsServer = new TlsServer({ secrets: [], certificate: pairOf("server"), callerCa: pem("ca"), handshakeMsMax: 10_000, ...options });
   const listener = createServer((socket) => {
-    socket.once("data", (first) =>
+    socket.once("data", (first: Buffer) =>
       tlsServer.handshake(socket, first, (secure, finding) => {
         admitted.push({ ...finding, isResumed: secure.isSessionReused() });
         secure.on("error", () => {}).end("seen");
@@ -260,7 +260,7 @@ test("two connections from one port of a caller, to two addresses of ours, are n
   const waiting: Array<() => void> = [];
   const listener = createServer((socket) => {
     const { localAddress } = socket;
-    socket.once("data", (first) => {
+    socket.once("data", (first: Buffer) => {
       waiting.push(() => tlsServer.handshake(socket, first, (secure) => secure.on("error", () => {}).end(`${localAddress}`)));
       if (waiting.length === 2) {
         waiting.map((enter) => enter()); // both handshakes are under way at once

@@ -91,7 +91,7 @@ export async function dial(address: string): Promise<Socket> {
 export async function converse(address: string, bytes: Uint8Array): Promise<string> {
   const socket = await dial(address);
   const chunks: Buffer[] = [];
-  socket.on("data", (chunk) => chunks.push(chunk));
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk));
   const closed = once(socket, "close");
   socket.end(bytes);
   await within(`${address} to close the connection`, closed);

@@ -155,7 +155,7 @@ async function open(t: TestContext, services: Handlers, path: string) {
     onMessage: (message) => events.emit("message", message),
     onEnd: ({ status }) => events.emit("message", status),
   });
-  const next = async (): Promise<Uint8Array | number> => (await messages.next()).value[0];
+  const next = async (): Promise<Uint8Array | number> => (await messages.next()).value?.[0];
   return { call, next };
 }
 

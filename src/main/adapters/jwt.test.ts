@@ -1,10 +1,10 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
-import { generateKeyPairSync, type KeyPairKeyObjectResult } from "node:crypto";
+import { generateKeyPairSync, type KeyObject } from "node:crypto";
 import { test } from "node:test";
 import { SignJWT, UnsecuredJWT } from "jose";
 import { Jwt } from "./jwt.js";
 
-const pem = ({ privateKey, publicKey }: KeyPairKeyObjectResult) => ({
+const pem = ({ privateKey, publicKey }: Record<"privateKey" | "publicKey", KeyObject>) => ({
   privateKey: Buffer.from(privateKey.export({ type: "pkcs8", format: "pem" })),
   publicKey: Buffer.from(publicKey.export({ type: "spki", format: "pem" })),
 });

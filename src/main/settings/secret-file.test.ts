@@ -24,7 +24,7 @@ if (process.send !== undefined) {
   // One of several servers that start at the same moment.
   process.once("message", (path: string) => {
     process.send?.(fingerprints(openSecretFile(path, filled(process.pid % 251))));
-    process.disconnect();
+    process.disconnect?.();
   });
 } else {
   test("the first start makes a secret that only its user may read; all that start with it, and later, use that one", async (context) => {

@@ -121,7 +121,7 @@ function open(port: number, security: Security): Promise<{ readonly channel: Cha
 }
 
 /** The name in the certificate that new connections get. */
-function nameOf(port: number): Promise<string | undefined> {
+function nameOf(port: number): Promise<string | string[] | undefined> {
   return new Promise((resolve) => {
     const socket = connectTls({ host: "127.0.0.1", port, rejectUnauthorized: false }, () => {
       resolve(socket.getPeerCertificate().subject.CN);

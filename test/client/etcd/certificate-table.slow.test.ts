@@ -32,7 +32,7 @@ async function listen(server: Server): Promise<number> {
 const tls = new TlsServer({ secrets: [], certificate: pairOf([GOOD]), callerCa: CA, callerNames: ["alice"], handshakeMsMax: PATIENCE_MS });
 /** Tells each caller its verdict. */
 const judge = createServer({ noDelay: true }, (socket) =>
-  socket.once("data", (first) =>
+  socket.once("data", (first: Buffer) =>
     tls.handshake(socket, first, (secure, { proof, flaw }) =>
       secure.once("data", () => secure.end(proof === null ? `its certificate ${flaw}` : ADMITTED)),
     ),

@@ -20,7 +20,8 @@ async function connected(context: TestContext) {
   const socket = createConnection(Number(server.endpoint.split(":").at(-1)), "127.0.0.1");
   const uplink = new PassThrough();
   uplink.pipe(socket);
-  const session = connect("http://127.0.0.1", { createConnection: () => Duplex.from({ readable: socket, writable: uplink }) });
+  const pair = { readable: socket, writable: uplink } as never; // Node's types know only pairs of web streams
+  const session = connect("http://127.0.0.1", { createConnection: () => Duplex.from(pair) });
   session.on("error", () => {});
   context.after(() => {
     session.destroy();

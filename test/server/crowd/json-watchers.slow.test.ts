@@ -18,7 +18,7 @@ async function watch(address: string): Promise<AsyncIterator<string>> {
   const lines = createInterface(response)
     .on("error", () => {}) // the server stops at the end
     [Symbol.asyncIterator]();
-  equal(JSON.parse((await lines.next()).value).result.created, true);
+  equal(JSON.parse((await lines.next()).value ?? "").result.created, true);
   return lines;
 }
 

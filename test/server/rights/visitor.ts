@@ -111,7 +111,7 @@ export class Visitor {
           : byHttps(`https://${this.address}${route}`, options, resolve);
       sent.on("error", reject).end(textOf(method, request));
     });
-    const { value: line } = await createInterface({ input: answer })
+    const { value: line = "" } = await createInterface({ input: answer })
       .on("error", () => {})
       [Symbol.asyncIterator]()
       .next();

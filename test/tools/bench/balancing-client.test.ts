@@ -24,7 +24,9 @@ const goAway: Handler = (stream) => (stream.id === 1 ? serve(stream) : stream.se
 async function failuresOf(t: TestContext, method: "put" | "range", handlers: readonly Handler[]): Promise<object> {
   const servers: Server[] = [
     createTcpServer((socket) => socket.on("error", () => undefined).resume()),
-    ...handlers.map((handle) => createServer().on("stream", (stream) => handle(stream.on("error", () => undefined).resume()))),
+    ...handlers.map((handle) =>
+      createServer().on("stream", (stream: ServerHttp2Stream) => handle(stream.on("error", () => undefined).resume())),
+    ),
   ];
   for (const server of servers) {
     server.on("connection", (socket) => socket.unref());

@@ -30,7 +30,7 @@ function startTop(servers: Servers, ...words: readonly string[]) {
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const find = async (isWanted: (sample: Sample) => boolean): Promise<Sample> => {
     for (;;) {
-      const sample: Sample = JSON.parse((await lines.next()).value);
+      const sample: Sample = JSON.parse((await lines.next()).value ?? "");
       if (isWanted(sample)) {
         return sample;
       }

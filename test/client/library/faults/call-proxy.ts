@@ -35,7 +35,7 @@ export class CallProxy {
   private constructor(address: string) {
     this.address = address;
     this.server.on("session", (session) => this.clients.push(session));
-    this.server.on("stream", (stream, headers) => this.onCall(stream, headers));
+    this.server.on("stream", (stream: ServerHttp2Stream, headers) => this.onCall(stream, headers));
   }
 
   static async to(address: string): Promise<CallProxy> {
