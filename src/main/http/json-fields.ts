@@ -136,7 +136,7 @@ function writeRare(writer: MessageWriter, field: Field, key: string, json: JsonV
  * characters, so that a line end or one `=` too many would cost a byte.
  */
 function base64Digits(text: string, name: string): string {
-  if (/[ \t]/.test(text)) {
+  if (/[ \t\f]/.test(text)) {
     throw new Error(`${name} has a space, so it is not base64`);
   }
   const end = text.includes("=") ? text.indexOf("=") : text.length;
