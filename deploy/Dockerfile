@@ -1,6 +1,6 @@
 # In a clone: docker build -f deploy/Dockerfile -t synod .
 # The base needs node, npm, a shell, sleep, flock and the usual file commands.
-ARG BASE=node:24-slim
+ARG BASE=node:26-slim
 
 FROM ${BASE} AS build
 WORKDIR /source

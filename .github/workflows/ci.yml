@@ -17,17 +17,14 @@ concurrency:
 
 jobs:
   linux:
-    name: .ci/run on Node ${{ matrix.node }}
+    name: .ci/run
     runs-on: ubuntu-latest
     timeout-minutes: 240
-    strategy:
-      fail-fast: false
-      matrix:
-        # --full chooses its own Nodes, so it runs once.
-        node: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '[24]' || '[20, 24]') }}
+    env:
+      FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
     # .ci/run needs root on Debian. The tests make network namespaces and mounts, and wait for orphaned processes to disappear.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 1g
     steps:
       - uses: actions/checkout@v5
@@ -39,13 +36,34 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - if: env.FULL
+        uses: actions/setup-go@v6
+        with:
+          go-version-file: test/client/languages/go/go.mod
+          cache: false
+      - name: Python, Java, Maven and GCC
+        if: env.FULL
+        run: |
+          micromamba create -y -q -p /opt/languages -c conda-forge "python=$(cat test/client/languages/python/.python-version)" pip openjdk=25
+          micromamba create -y -q -p /opt/gcc -c conda-forge gcc=16
+          curl -fsS https://archive.apache.org/dist/maven/maven-3/3.10.3/binaries/apache-maven-3.10.3-bin.tar.gz | tar -xz -C /opt
+          ln -s /opt/apache-maven-3.10.3/bin/mvn /opt/languages/bin/java /opt/languages/bin/javac /opt/languages/bin/python3 /usr/local/bin
+          # With Debian's headers and libraries.
+          printf '#!/bin/sh\nexec /opt/gcc/bin/gcc --sysroot=/ "$@"\n' | tee /usr/local/bin/cc > /usr/local/bin/gcc
+          chmod +x /usr/local/bin/cc /usr/local/bin/gcc
       - name: The gate, or all checks at night and on request
-        run: .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
+        run: .ci/run ${{ env.FULL }}
 
-  macos:
-    name: npm test on macOS
-    runs-on: macos-latest
+  clone:
+    name: npm test on ${{ matrix.system }}, Node ${{ matrix.node }}
+    runs-on: ${{ matrix.system }}
     timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { system: macos-latest, node: "26" }
+          - { system: ubuntu-latest, node: "20.19" }
     steps:
       - uses: actions/checkout@v5
         with:
@@ -53,7 +71,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: ${{ matrix.node }}
       - run: npm test
 
   windows:
@@ -67,7 +85,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - shell: bash
         run: |
           mkdir "my project" && cd "my project" && echo '{}' > package.json
@@ -90,4 +108,10 @@ jobs:
         with:
           go-version-file: test/client/languages/go/go.mod
           cache: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: test/client/languages/python/.python-version
       - run: node scripts/newer-clients.js
