@@ -27,7 +27,7 @@ function gate(name: string): Gate {
 
 function promptOver(more: readonly ReplCommand[]) {
   const input = new PassThrough();
-  const output = new PassThrough();
+  const output = new PassThrough({ encoding: "utf8" });
   const interpreter = new Interpreter(openStore({ endpoints: ["127.0.0.1:1"] }), more);
   const prompt = new Prompt(interpreter, { prompt: "> ", history: join(temporaryFolder(), "h"), input, output });
   return { input, prompt, said: () => String(output.read() ?? "") };
@@ -60,7 +60,7 @@ test("notices appear above the prompt's line; closing from outside ends the prom
 
 test("a notice is not overwritten by a typed line that takes several rows", async () => {
   const input = new PassThrough();
-  const output = Object.assign(new PassThrough(), { isTTY: true, columns: 10 });
+  const output = Object.assign(new PassThrough({ encoding: "utf8" }), { isTTY: true, columns: 10 });
   const interpreter = new Interpreter(openStore({ endpoints: ["127.0.0.1:1"] }));
   const prompt = new Prompt(interpreter, { prompt: "> ", history: join(temporaryFolder(), "h"), input, output });
   input.write("x".repeat(25));

@@ -162,8 +162,8 @@ test("completion: commands in the case that was begun, keys that were seen", asy
 });
 
 async function piped(interpreter: Interpreter, text: string) {
-  const output = new PassThrough();
-  const errors = new PassThrough();
+  const output = new PassThrough({ encoding: "utf8" });
+  const errors = new PassThrough({ encoding: "utf8" });
   const lines = decodeLines(Readable.from([Buffer.from(text)]), "stdin");
   const { exitCode } = await runPiped(interpreter, { nextLine: async () => (await lines.next()).value, output, errors }, NEVER);
   return { exitCode, output: String(output.read() ?? ""), errors: String(errors.read() ?? "") };
@@ -190,7 +190,7 @@ test("piped: the first failure gives the status, later lines run all the same, E
 
 test("the tour fills the store and shows DELETE, GET and PUT with their results", async () => {
   const { fake, interpreter } = await start();
-  const output = new PassThrough();
+  const output = new PassThrough({ encoding: "utf8" });
   assert.equal(await runTour(interpreter, output, NEVER), 0);
   const text = String(output.read());
   assert.match(text, /> PUT Auckland 'New Zealand'\nOK\n/);
@@ -206,7 +206,7 @@ test("the tour of a store that refuses goes on and fails", async () => {
       throw new FakeFailure(status.UNAVAILABLE, "no coordinator");
     },
   });
-  const output = new PassThrough();
+  const output = new PassThrough({ encoding: "utf8" });
   assert.equal(await runTour(interpreter, output, NEVER), 4);
   assert.match(
     String(output.read()),
