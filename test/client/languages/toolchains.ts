@@ -44,7 +44,7 @@ export function lacksVersion(name: string, versionMin: string, command: Command,
 /** Its build has a test program for each package. Beside go.mod, Go 1.21 and newer fetch the release of Go that it asks for. */
 export const GO: Toolchain = {
   sources: sourcesOf("go"),
-  lack: () => lacksVersion("Go", "1.26", ["go", "version"], sourcesOf("go")),
+  lack: () => lacksVersion("Go", "1.27", ["go", "version"], sourcesOf("go")),
   inputs: /\.(go|mod|sum)$/,
   identity: ["go", "version"],
   steps: (into) => [["go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", `${into}/`, "./..."]],
@@ -53,7 +53,7 @@ export const GO: Toolchain = {
 /** Its build is a virtual environment. */
 export const PYTHON: Toolchain = {
   sources: sourcesOf("python"),
-  lack: () => lacksVersion("Python with venv,", "3.11", ["python3", "-c", "import ensurepip, sys; print(sys.version)"]),
+  lack: () => lacksVersion("Python with venv,", "3.15", ["python3", "-c", "import ensurepip, sys; print(sys.version)"]),
   inputs: /\.txt$/,
   identity: ["python3", "-c", "import sys; print(sys.executable, sys.version)"],
   steps: (into) => [
@@ -65,7 +65,7 @@ export const PYTHON: Toolchain = {
 /** Its build has the jars. */
 export const JAVA: Toolchain = {
   sources: sourcesOf("java"),
-  lack: () => lacksVersion("the JDK", "17", ["javac", "--version"]) || lacksVersion("Maven", "3.6.3", ["mvn", "--batch-mode", "--version"]),
+  lack: () => lacksVersion("the JDK", "25", ["javac", "--version"]) || lacksVersion("Maven", "3.10", ["mvn", "--batch-mode", "--version"]),
   inputs: /^pom\.xml$/,
   identity: ["javac", "--version"],
   steps: (into) => [["mvn", "--batch-mode", "--quiet", "dependency:copy-dependencies", `-DoutputDirectory=${into}`]],

@@ -1,7 +1,7 @@
 // The etcd that Synod is compared with. Its modules have main programs of their own, which scripts/build-etcd.sh builds.
 module synod.test/peer
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3
