@@ -27,7 +27,7 @@ export type CountOptions = {
 /** The reason why nothing can be counted here, or false. */
 export const LACKS_TOOLS =
   ["cc", "strace", "valgrind"].some((tool) => spawnSync(tool, ["--version"]).status !== 0) &&
-  "counting needs Linux with cc, strace and valgrind: apt-get install gcc strace valgrind";
+  "counting needs Linux with GCC 16 as cc, strace and valgrind";
 
 /** V8 compiles and collects on the main thread, at points that do not depend on time or chance. */
 const V8_FLAGS = ["--single-threaded", "--predictable-gc-schedule", "--no-memory-reducer", "--random-seed=1", "--hash-seed=1"];
@@ -43,7 +43,16 @@ const START_MS = 600_000;
 
 function programOf({ root, folder, tool }: CountOptions): string[] {
   const library = join(folder, "lockstep.so");
-  execFileSync("cc", ["-O2", "-shared", "-fPIC", "-fno-builtin", "-o", library, join(ROOT, "bench", "call-cost", "lockstep.c")]);
+  execFileSync("cc", [
+    "-std=c23",
+    "-O2",
+    "-shared",
+    "-fPIC",
+    "-fno-builtin",
+    "-o",
+    library,
+    join(ROOT, "bench", "call-cost", "lockstep.c"),
+  ]);
   return [
     ...["env", "-u", "NODE_EXTRA_CA_CERTS", `LD_PRELOAD=${library}`, `COUNTS_FOLDER=${folder}`, `COUNTS_PROFILE=${tool === "profiler"}`],
     ...(tool === "valgrind" ? ["valgrind", "--tool=callgrind", "--instr-atstart=no", `--callgrind-out-file=${folder}/%p.callgrind`] : []),

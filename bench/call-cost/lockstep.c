@@ -20,14 +20,14 @@
 #define NANOS_A_SECOND 1000000000
 #define NANOS_A_MILLI 1000000
 /* Declares `next` as the function that `name` hides. */
-#define NEXT(name) static __typeof__(name) *next; if (!next) next = dlsym(RTLD_NEXT, #name)
+#define NEXT(name) static typeof(name) *next; if (!next) next = dlsym(RTLD_NEXT, #name)
 #define COUNT(field, bytes) __atomic_fetch_add(&report.field, bytes, __ATOMIC_RELAXED)
 
 enum { STEP, START_COUNTING, STOP_COUNTING };
 static struct { int64_t nanos, kind; } order;
 static struct { int64_t wakes, allocated, copied; } report;
 static int orders, reports;
-static __thread int is_stepped __attribute__((tls_model("initial-exec")));
+[[gnu::tls_model("initial-exec")]] static thread_local bool is_stepped;
 static int64_t monotonic_from, wall_from, elapsed;
 
 extern void *__libc_malloc(size_t), *__libc_calloc(size_t, size_t), *__libc_realloc(void *, size_t);
@@ -69,7 +69,7 @@ static void begin(void) {
   orders = open_pipe("orders", O_RDONLY);
   monotonic_from = (nanos_of(CLOCK_MONOTONIC) / NANOS_A_SECOND + 1) * NANOS_A_SECOND;
   wall_from = nanos_of(CLOCK_REALTIME);
-  is_stepped = 1;
+  is_stepped = true;
 }
 
 static void await_step(void) {
@@ -88,7 +88,7 @@ int epoll_pwait(int fd, struct epoll_event *events, int count, int millis, const
   if (!is_stepped) begin();
   int64_t due = millis < 0 ? INT64_MAX : elapsed + (int64_t)millis * NANOS_A_MILLI;
   do await_step();
-  while (elapsed < due && ppoll(&(struct pollfd){fd, POLLIN}, 1, &(struct timespec){0}, NULL) <= 0);
+  while (elapsed < due && ppoll(&(struct pollfd){fd, POLLIN}, 1, &(struct timespec){0}, nullptr) <= 0);
   report.wakes++;
   return next(fd, events, count, 0, signals);
 }
