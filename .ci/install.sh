@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # The programs that some tests need, for .ci/run, which sets `scratch`, `full` and `other_nodes`.
 # A test whose program is missing skips, which .ci/run counts as a failure.
+# Go, Python, Java, Maven and GCC come from the machine: those of Debian are too old.
 
 install_from_debian() {
   local missing=()
@@ -10,14 +11,12 @@ install_from_debian() {
   command -v ps || missing+=(procps)
   command -v h2load || missing+=(nghttp2-client)
   command -v ip && command -v nft || missing+=(iproute2 nftables)
-  [ -z "$full" ] || { command -v cc && command -v strace && command -v valgrind; } || missing+=(gcc libc6-dev strace valgrind)
+  [ -z "$full" ] || { command -v strace && command -v valgrind; } || missing+=(libc6-dev strace valgrind)
   [ -z "$full" ] || command -v spin || missing+=(spin)
   [ -z "$full" ] || { command -v debugfs && command -v xfs_db; } || missing+=(e2fsprogs xfsprogs)
   [ -z "$full" ] || command -v bindfs || missing+=(bindfs)
   [ -z "$full" ] || command -v tinyproxy || missing+=(tinyproxy-bin)
   [ -z "$full" ] || { command -v haproxy && command -v nginx && command -v caddy; } || missing+=(haproxy nginx caddy)
-  [ -z "$full" ] || { command -v javac && command -v mvn; } || missing+=(default-jdk-headless maven)
-  [ -z "$full" ] || python3 -c "import ensurepip" 2>/dev/null || missing+=(python3-venv)
   command -v promtool || missing+=(prometheus)
   command -v systemd-analyze || missing+=(systemd)
   command -v age-keygen || missing+=(age)
@@ -41,8 +40,6 @@ install_from_conda_forge() {
     echo "Could not install minio: the tests of versions, locks and encryption skip" >&2
   command -v actionlint || micromamba create -y -q -p "$scratch/actionlint" -c conda-forge actionlint ||
     echo "Could not install actionlint: the test of the workflow skips" >&2
-  [ -z "$full" ] || go -C test/support/peer list -m || micromamba create -y -q -p "$scratch/go" -c conda-forge go-nocgo ||
-    echo "Could not install a current Go" >&2
   command -v helm && command -v docker-compose ||
     micromamba create -y -q -p "$scratch/conda" -c conda-forge kubernetes-helm docker-compose ||
     echo "Could not install helm and docker-compose: the tests that need them skip" >&2
@@ -73,7 +70,7 @@ install_programs() {
 # Tells the tests where the installed programs are.
 use_programs() {
   local etcd="$scratch/etcd/usr/bin/etcd"
-  PATH="$scratch/go/bin:$PATH:$scratch/conda/bin:$scratch/garage/bin:$scratch/minio/bin:$scratch/actionlint/bin"
+  PATH="$PATH:$scratch/conda/bin:$scratch/garage/bin:$scratch/minio/bin:$scratch/actionlint/bin"
   if [ -x "$etcd" ]; then export SYNOD_ETCD="$etcd"; fi
   SYNOD_OTHER_NODE="$(folder_of_node "${other_nodes[0]}")/node"
   if [ -n "$full" ]; then export SYNOD_OTHER_NODE SYNOD_OTHER_NPM="$scratch/npm/node_modules/.bin" SYNOD_NPM_ETCD3="$scratch/etcd3"; fi
