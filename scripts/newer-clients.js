@@ -40,8 +40,8 @@ const RELEASES = {
       "versions:display-dependency-updates",
       "-Dmaven.version.ignore=.*[A-Za-z].*",
     );
-    // Maven only warns if it cannot read the list of versions.
-    if (/Could not transfer metadata/.test(output)) {
+    // Maven only warns if it cannot read the list of versions. It does without the repository's list of prefixes.
+    if (/Could not transfer metadata (?!\S*prefixes\.txt)/.test(output)) {
       throw new Error(output);
     }
     return [new RegExp(`:${name} [^>]*-> (\\S+)`).exec(output)?.[1] ?? version];
