@@ -115,6 +115,9 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   },
 };
 
+/** The examples that other files run. */
+const ELSEWHERE = ["Start", "A scheduler"];
+
 const examples = new Examples();
 after(() => examples.remove());
 
@@ -125,7 +128,7 @@ test("the examples compile", async () => {
 
 testOnBoth("the examples run", THREE, async (servers, t) => {
   const env = { SYNOD_ENDPOINTS: servers.endpoints.join(), ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s" };
-  for (const { title, path, prints } of examples.all.filter(({ title }) => !(title in SCRIPTS) && title !== "Start")) {
+  for (const { title, path, prints } of examples.all.filter(({ title }) => !(title in SCRIPTS) && !ELSEWHERE.includes(title))) {
     await t.test(title, async () => {
       assert.deepEqual(await runProgram(process.execPath, [path], { env }), { status: 0, signal: null, stdout: prints, stderr: "" });
     });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { buildSync, transformSync } from "esbuild";
 import { ROOT, type RunResult, runProgram } from "../../support/processes.js";
 
-const PAGES = ["docs/develop/client.md", "docs/etcd/etcd3.md"];
+const PAGES = ["docs/develop/client.md", "docs/develop/queue.md", "docs/etcd/etcd3.md"];
 const LIBRARY = join(ROOT, "src/client/index.ts");
 const COMPILE_MS = 300_000;
 
