@@ -18,8 +18,7 @@ import { useInstalled, whileUp } from "./installed.js";
 import { fillIn, installCommands, makeProject, userEnvironment, VERSION } from "./instructions.js";
 import { NO_REGISTRY, npmOnline, run, runOnline } from "./npm.js";
 
-/** The last major version that runs on Node 20. */
-const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@10.34.10", "--"];
+const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@12.31.0", "--"];
 /** Every file that the package may hold. */
 const SHIPPED =
   /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/\w+\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;

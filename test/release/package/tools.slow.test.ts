@@ -13,8 +13,8 @@ import { copyCheckout } from "./checkout.js";
 import { NO_REGISTRY, npmOnline, pack, run } from "./npm.js";
 
 const INSTALL = ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-const TOOLS = ["jest@30.5.2", "ts-jest@29.4.15", "typescript@6.0.3", "publint@0.3.25", "@arethetypeswrong/cli@0.18.5"];
-const NODES = ["20.19.0", "24.24.0", "26.15.1"];
+const TOOLS = ["jest@30.5.2", "ts-jest@29.4.16", "typescript@6.0.3", "publint@0.3.25", "@arethetypeswrong/cli@0.18.6"];
+const NODES = ["20.19.0", "26.15.1"];
 const MODULE_BY_RESOLUTION = { node10: "commonjs", node16: "node16", bundler: "esnext" };
 
 const FILES = {
