@@ -56,12 +56,12 @@ export function newJob<V>(scope: Scope<V>, value: V, options: AddOptions): { rea
   }
   const { core } = scope;
   core.lastJobAtUs = Math.max(core.lastJobAtUs + 1, Math.floor(runtime.wallMs() * 1000)); // a clock that is set back keeps the order
-  const id = `${timeText(core.lastJobAtUs)}-${Math.floor(runtime.random() * Number.MAX_SAFE_INTEGER).toString(36)}`;
+  const id = `${digitsOf(core.lastJobAtUs)}-${Math.floor(runtime.random() * Number.MAX_SAFE_INTEGER).toString(36)}`;
   return { id, pairs: [scope.pair(VALUES + id, value), waiting(scope, { id, tries: 0 }, delayMs)] };
 }
 
 export function waiting(scope: Scope<unknown>, { id, tries }: Standing, delayMs = 0): Pair {
-  const folder = delayMs === 0 ? NOW : `${LATER}${timeText(Math.ceil(runtime.wallMs() + delayMs) * 1000)}/`;
+  const folder = delayMs === 0 ? NOW : `${LATER}${timeText(runtime.wallMs() + delayMs)}/`;
   return { key: scope.key(folder + id), value: Buffer.from(`${tries}`) };
 }
 
@@ -93,6 +93,11 @@ export function turnOf(scope: Scope<unknown>, { key }: Pick<KeyValue, "key">): {
   return { atMs: Number.parseInt(name.slice((isDelayed ? LATER : NOW).length), 10) / 1000, isDelayed };
 }
 
-function timeText(timeUs: number): string {
+/** A time as it stands in keys. */
+export function timeText(timeMs: number): string {
+  return digitsOf(Math.min(Number.MAX_SAFE_INTEGER, Math.ceil(timeMs) * 1000));
+}
+
+function digitsOf(timeUs: number): string {
   return `${timeUs}`.padStart(TIME_DIGITS, "0");
 }

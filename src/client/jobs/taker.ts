@@ -12,6 +12,7 @@ import { linkedTo } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
 import { EVENT_TYPE, type KeyValue } from "../wire/etcd.js";
 import { idOf } from "../wire/keys.js";
+import { Front } from "./front.js";
 import { LATER, LINE, NOW, running, type Standing, standingOf, turnOf, WAITING } from "./layout.js";
 import type { Member } from "./member.js";
 
@@ -24,7 +25,7 @@ type Head = {
   /** In the order of their turn. */
   readonly due: readonly KeyValue[];
   readonly notDue: readonly KeyValue[];
-  /** The last delayed job that was read, if there are more. */
+  /** The last delayed job that was read, if there may be more. */
   readonly horizon: KeyValue | undefined;
 };
 
@@ -34,14 +35,19 @@ const CLAIMS_MAX = 32;
 const DELAYED_READ_MIN = 32;
 /** An idle worker has a timer for each waiting job that it has heard of. Above this it reads the first ones again. */
 const TIMERS_MAX = 1024;
+const NONE = { kvs: [], count: 0 };
 
 export class Taker {
   private readonly member: Member<unknown>;
+  private readonly ready: Front;
+  private readonly delayed: Front;
   /** A claim has collided since the worker was last idle. */
   private isContended = false;
 
   constructor(member: Member<unknown>) {
     this.member = member;
+    this.ready = new Front(member.scope, NOW);
+    this.delayed = new Front(member.scope, LATER);
   }
 
   /** Claims up to `places` jobs. Without any to claim, it waits until there may be one, or for `stop`, and resolves with none. */
@@ -89,20 +95,32 @@ export class Taker {
   /** Finds at least the first `limit` jobs that are due, if there are so many. */
   private async look(limit: number, at?: number): Promise<Head> {
     const { scope } = this.member;
-    const { header, responses } = await this.member.read(
-      { ...scope.span({ prefix: NOW }), limit, revision: at },
-      { ...scope.span({ prefix: LATER }), limit: Math.max(limit, DELAYED_READ_MIN), revision: at },
-    );
-    const [ready = [], delayed = []] = responses.map(({ responseRange }) => responseRange?.kvs);
+    const delayedLimit = Math.max(limit, DELAYED_READ_MIN);
+    const { revision, ready, delayed } = await this.readFronts(limit, delayedLimit, at);
     const nowMs = runtime.wallMs();
     const firstNotDue = delayed.findIndex((job) => turnOf(scope, job).atMs > nowMs);
     const ripe = firstNotDue < 0 ? delayed : delayed.slice(0, firstNotDue);
     return {
-      revision: at ?? header.revision,
+      revision,
       due: ripe.length === 0 ? ready : [...ready, ...ripe].sort((a, b) => turnOf(scope, a).atMs - turnOf(scope, b).atMs),
       notDue: delayed.slice(ripe.length),
-      horizon: responses[1]?.responseRange?.more === true ? delayed.at(-1) : undefined,
+      horizon: delayed.length === delayedLimit ? delayed.at(-1) : undefined,
     };
+  }
+
+  private async readFronts(readyLimit: number, delayedLimit: number, at: number | undefined) {
+    for (;;) {
+      const { header, responses } = await this.member.read(
+        { ...this.ready.span, limit: readyLimit, revision: at },
+        { ...this.delayed.span, limit: delayedLimit, revision: at },
+      );
+      const [ready = NONE, delayed = NONE] = responses.map(({ responseRange }) => responseRange);
+      const hasAllReady = this.ready.learn(ready, readyLimit);
+      const hasAllDelayed = this.delayed.learn(delayed, delayedLimit);
+      if (hasAllReady && hasAllDelayed) {
+        return { revision: at ?? header.revision, ready: ready.kvs, delayed: delayed.kvs };
+      }
+    }
   }
 
   /** Claims all of `jobs` or none, and does `also` in either case. If it is repeated, the failure branch finds the earlier success. */

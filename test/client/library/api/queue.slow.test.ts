@@ -59,6 +59,24 @@ testCases("the work queue", {
     equal(await db.count(), 0);
   },
 
+  async "a long backlog with a gap is taken in order, beside a long one of delayed jobs"(db) {
+    const queue = db.as(json<number>()).queue("q");
+    for (const batch of numbers(50)) {
+      await db.transact((tx) => numbers(50).map((at) => tx.add(queue, 50 * batch + at)));
+      await db.transact((tx) => numbers(25).map(() => tx.add(queue, -1, { delayMs: 3_600_000 })));
+      await pause(batch === 0 ? 1100 : 0);
+    }
+    const seen: number[] = [];
+    await using _ = worker(queue, ({ value }) => seen.push(value), { concurrency: 32 });
+    await eventually("all jobs that are due", () => seen.length === 2500);
+    ok(
+      seen.every((value, at) => value < at + 32),
+      "a job overtakes only those that run with it",
+    );
+    await queue.add(2500, { delayMs: 100 });
+    await eventually("the job with the shortest delay", () => seen[2500] === 2500);
+  },
+
   async "a delayed job waits for its time, and holds no other up"(db) {
     const queue = db.queue("q");
     const addedAt = Date.now();

@@ -1,0 +1,54 @@
+/** Drains folders whose jobs came in bursts with gaps between them, and counts the keys that a server would have to count. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fc } from "../../base/testing/fast-check.js";
+import { text } from "../codecs.js";
+import { Scope } from "../scope.js";
+import { idOf } from "../wire/keys.js";
+import { Front } from "./front.js";
+import { NOW, timeText } from "./layout.js";
+
+const scope = new Scope(undefined as never, Buffer.from("q/"), text);
+
+/** Takes all jobs, `limit` at a time, and returns the keys in the ranges of an average look. */
+function drain(timesMs: readonly number[], limit: number): number {
+  const keys = timesMs.map((atMs, job) => `q/${NOW}${timeText(atMs)}-${job + 1e6}`);
+  const front = new Front(scope, NOW);
+  let counted = 0;
+  for (let first = 0; first < keys.length; first += limit) {
+    for (let reads = 1; ; reads++) {
+      const end = idOf(front.span.rangeEnd);
+      const inRange = keys.slice(first).filter((key) => key < end);
+      const kvs = inRange.slice(0, limit).map((key) => ({ key: Buffer.from(key) }) as never);
+      counted += inRange.length;
+      if (front.learn({ kvs, count: inRange.length }, limit)) {
+        assert.deepEqual(inRange.slice(0, limit), keys.slice(first, first + limit));
+        break;
+      }
+      assert.equal(reads, 1, "the second read has the whole folder");
+    }
+  }
+  return counted / (keys.length / limit);
+}
+
+test("a read that is accepted has the first jobs, whatever the gaps", () => {
+  const burst = fc.record({ jobs: fc.integer({ min: 1, max: 1500 }), gapMs: fc.nat(1e10), stepMs: fc.constantFrom(0, 1, 5000) });
+  const property = fc.property(fc.array(burst, { minLength: 1, maxLength: 5 }), fc.integer({ min: 50, max: 400 }), (bursts, limit) => {
+    let atMs = 1.7e12;
+    const timesMs = bursts.flatMap(({ jobs, gapMs, stepMs }) => {
+      const fromMs = atMs + gapMs;
+      atMs = fromMs + jobs * stepMs;
+      return Array.from({ length: jobs }, (_, job) => fromMs + job * stepMs);
+    });
+    drain(timesMs, limit);
+  });
+  fc.assert(property, { numRuns: 30 });
+});
+
+test("a look at 30,000 jobs counts few of them, however fast they came", () => {
+  for (const stepMs of [0.02, 1, 60_000]) {
+    const timesMs = Array.from({ length: 30_000 }, (_, job) => 1.7e12 + job * stepMs);
+    const counted = drain(timesMs, 200);
+    assert.ok(counted < 3000, `${counted} keys with a job every ${stepMs} ms`);
+  }
+});
