@@ -5,7 +5,6 @@ export type Span = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
 /** The lowest key. As `rangeEnd` it means that the range has no end. */
 export const FIRST_KEY: Uint8Array = Uint8Array.of(0);
-const NO_KEYS: Required<Span> = { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(1) };
 
 /** All keys that begin with `prefix`. */
 export function prefixSpan(prefix: Uint8Array): Required<Span> {
@@ -17,7 +16,7 @@ export function prefixSpan(prefix: Uint8Array): Required<Span> {
 /** The keys from `from` up to `to`. An empty range never keeps its `to`: etcd would read "" as one key and "\0" as all keys. */
 export function spanBetween(from: Uint8Array, to: Uint8Array): Required<Span> {
   const key = from.length === 0 ? FIRST_KEY : from;
-  return Buffer.compare(key, to) < 0 ? { key, rangeEnd: to } : NO_KEYS;
+  return Buffer.compare(key, to) < 0 ? { key, rangeEnd: to } : noKeysAt(key);
 }
 
 /** The keys of `span` that a listing shows later than `key`. */
@@ -27,7 +26,13 @@ export function spanAfter(span: Required<Span>, key: Uint8Array, isReverse: bool
     return isReverse ? spanBetween(span.key, edge) : { ...span, key: edge };
   }
   const isBelow = Buffer.compare(edge, span.key) < 0;
-  return isBelow === isReverse ? NO_KEYS : span;
+  return isBelow === isReverse ? noKeysAt(span.key) : span;
+}
+
+/** Even an empty range needs the right to read its `key`, so it stays where the user has asked. */
+function noKeysAt(key: Uint8Array): Required<Span> {
+  const edge = Buffer.compare(key, FIRST_KEY) === 0 ? Uint8Array.of(1) : key;
+  return { key: edge, rangeEnd: edge };
 }
 
 /** The keys of `span` that a listing shows up to `key`, which lies in it and is included. */

@@ -29,6 +29,7 @@ test("a client that has its password goes on, until the password is another", as
   await nobody.call(Auth.method.authEnable, {});
   root = new Visitor(server.endpoint, { token: await tokenOf(nobody, "root") });
   await pass("on");
+  deepEqual(await db.keys({ prefix: "app/" }, { after: "b" }).toArray(), [], "an empty range needs no further right");
   await root.call(Auth.method.userChangePassword, { name: "ada", password: "ada" });
   await pass("set again");
   deepEqual([held.signal.aborted, (await root.call(KV.method.range, under("app/lock/"))).count], [false, 2n]);
