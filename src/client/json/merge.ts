@@ -7,12 +7,10 @@ import { stringify, tryStringify } from "./source.js";
 type Versions = { readonly path: Path; readonly stored: unknown; readonly read: unknown; readonly given: unknown };
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
-/** A number with at most 15 digits and no exponent is never rounded. */
-const MAYBE_ROUNDED = /\d(?:[\d.]{15}|e)/i;
 
 /** The new JSON text. A default that the program left as it was is written only with `writesDefaults`. */
 export function merge(source: string, read: unknown, given: unknown, writesDefaults: boolean): string {
-  const mask = MAYBE_ROUNDED.test(source) ? crypto.randomUUID() : undefined;
+  const mask = crypto.randomUUID();
   const todo: Array<{ readonly path: Path; readonly stored: Fields; readonly read: Fields; readonly given: Fields }> = [];
   /** Returns what to store. An object is changed in place, when its turn comes. */
   const mergePart = ({ path, stored, read, given }: Versions): unknown => {
@@ -23,7 +21,7 @@ export function merge(source: string, read: unknown, given: unknown, writesDefau
     const isKept = isSame(given, read) && !(writesDefaults && stored === undefined);
     return isKept ? stored : replacement({ path, stored, read, given }, mask);
   };
-  const merged = mergePart({ path: undefined, stored: JSON.parse(maskNumbers(source, mask)), read, given });
+  const merged = mergePart({ path: undefined, stored: parseMasked(source, mask, isRespelled), read, given });
   for (let next = todo.pop(); next !== undefined; next = todo.pop()) {
     for (const name of Object.keys({ ...next.read, ...next.given })) {
       const stored = fieldOf(next.stored, name);
@@ -33,14 +31,14 @@ export function merge(source: string, read: unknown, given: unknown, writesDefau
       }
     }
   }
-  return unmaskNumbers(stringify(merged), mask);
+  return stringifyMasked(merged, mask);
 }
 
 /**
  * What to store for a changed part that is not merged by its fields. Nothing tells which element of an array became which, so an array
  * may only grow at its end, unless the program has seen all that it holds.
  */
-function replacement({ path, stored, read, given }: Versions, mask: string | undefined): unknown {
+function replacement({ path, stored, read, given }: Versions, mask: string): unknown {
   if (!isObject(stored) || !isObject(given)) {
     return given;
   }
@@ -48,24 +46,33 @@ function replacement({ path, stored, read, given }: Versions, mask: string | und
     return stored.concat(given.slice(read.length));
   }
   const isOtherKind = isPlainObject(read) ? isPlainArray(given) : isPlainArray(read) && isPlainObject(given);
-  const lost = isOtherKind ? undefined : differenceOf(stored, JSON.parse(tryStringify(read) ?? "null"), path);
+  if (isOtherKind) {
+    return given;
+  }
+  const held = parseMasked(stringifyMasked(stored, mask), mask, isRounded); // to respell a number is no reason to refuse
+  const lost = differenceOf(held, JSON.parse(tryStringify(read) ?? "null"), path);
   if (lost !== undefined) {
-    throw unseen(path, lost, mask !== undefined && typeof lost.given === "string" && lost.given.startsWith(mask));
+    throw unseen(path, lost, typeof lost.given === "string" && lost.given.startsWith(mask));
   }
   return given;
 }
 
-/** Makes a string of each number that JavaScript would round: `mask`, which no value has, and then the number as it is written. */
-function maskNumbers(source: string, mask: string | undefined): string {
-  return mask === undefined ? source : source.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? `"${mask}${token}"` : token));
+/** Makes a string of each number that `isMasked`: `mask`, which no value has, and then the number as it is written. */
+function parseMasked(source: string, mask: string, isMasked: (number: string) => boolean): unknown {
+  return JSON.parse(source.replace(STRING_OR_NUMBER, (token) => (!token.startsWith('"') && isMasked(token) ? `"${mask}${token}"` : token)));
 }
 
-function unmaskNumbers(source: string, mask: string | undefined): string {
-  return mask === undefined ? source : source.replace(new RegExp(`"${mask}([^"]+)"`, "g"), "$1");
+function stringifyMasked(value: unknown, mask: string): string {
+  return stringify(value).replace(new RegExp(`"${mask}([^"]+)"`, "g"), "$1");
 }
 
-function isRounded(token: string): boolean {
-  return !token.startsWith('"') && MAYBE_ROUNDED.test(token) && digitsOf(token) !== digitsOf(String(Number(token)));
+/** Whether JavaScript writes it otherwise. To a reader in Python or Go, 1.0 is not 1, and 1e+21 is no integer. */
+function isRespelled(number: string): boolean {
+  return number !== String(Number(number));
+}
+
+function isRounded(number: string): boolean {
+  return isRespelled(number) && digitsOf(number) !== digitsOf(String(Number(number)));
 }
 
 /** The significant digits: "15" for both 1.50 and 15e2. */
