@@ -4,7 +4,7 @@
 export type Path = { readonly parent: Path; readonly step: string | number; readonly depth: number } | undefined;
 export type Difference = { readonly path: Path; readonly given: unknown; readonly read: unknown };
 export type Fields = Record<string, unknown>;
-/** Two parts to compare. If they stand for the contents of two instances, `owner` has those. */
+/** Two parts to compare. If they stand for the contents of two instances, or for named fields of two arrays, `owner` has those. */
 type Pair = Difference & { readonly owner: Difference | undefined };
 
 /** A schema can make values with cycles. It is slow to remember what was compared, so that begins at a depth which is rare without one. */
@@ -32,6 +32,11 @@ export function isPlainArray(value: unknown): value is unknown[] {
   return Array.isArray(value) && Array.isArray(Object.getPrototypeOf(value));
 }
 
+/** The names of the fields that an array has beside its elements. JSON drops them. Counting is much faster than listing the indexes. */
+export function namesIn(array: unknown[]): string[] {
+  return Object.values(array).length > array.length ? Object.keys(array).slice(array.length) : [];
+}
+
 /** Whether JSON has a form for this value that is no object. */
 export function isScalar(value: unknown): boolean {
   return typeof value === "string" || Number.isFinite(value) || typeof value === "boolean" || value === null;
@@ -52,7 +57,7 @@ export function isPlainData(value: unknown): boolean {
   while (todo.length > 0) {
     const next = todo.pop();
     const isArray = isPlainArray(next);
-    if (!(isArray || isPlainObject(next)) || hasToJson(next)) {
+    if (!(isArray || isPlainObject(next)) || hasToJson(next) || (isArray && namesIn(next).length > 0)) {
       return false;
     }
     for (const part of isArray ? next : Object.values(next)) {
@@ -94,14 +99,17 @@ function compareTop(pair: Pair, todo: Pair[]): boolean {
   if (!isObject(given) || !isObject(read)) {
     return given === read || Object.is(given, read); // -0 is 0, and NaN is NaN
   }
-  const add = (step: string | number, givenPart: unknown, readPart: unknown): void => {
+  const add = (step: string | number, givenPart: unknown, readPart: unknown, partOwner = owner): void => {
     if (givenPart !== readPart) {
-      todo.push({ path: below(path, step), given: givenPart, read: readPart, owner });
+      todo.push({ path: below(path, step), given: givenPart, read: readPart, owner: partOwner });
     }
   };
   if (isPlainArray(given) && isPlainArray(read)) {
     for (let index = 0; index < given.length && index < read.length; index++) {
       add(index, given[index], read[index]);
+    }
+    for (const name of namesIn(given)) {
+      add(name, Reflect.get(given, name), Reflect.get(read, name), owner ?? pair);
     }
     return given.length === read.length;
   }

@@ -1,5 +1,5 @@
 /** The errors of `json()`. They name a field and its kind, but never its value, which may be a secret. */
-import { classOf, type Difference, isObject, isPlainArray, isPlainObject, isScalar, type Path } from "./compare.js";
+import { classOf, type Difference, isObject, isPlainArray, isPlainObject, isScalar, namesIn, type Path } from "./compare.js";
 
 const PATH_LENGTH_MAX = 200;
 const REMEDIES: Readonly<Record<string, string>> = {
@@ -52,6 +52,9 @@ function kindOf(value: unknown): string {
 }
 
 function remedyFor(given: unknown, read: unknown): string {
+  if (isPlainArray(given) && namesIn(given).length > 0) {
+    return "JSON keeps only its elements, so put its named fields into an object, or drop them with [...array]";
+  }
   const isData = isScalar(given) || ((isPlainObject(given) || isPlainArray(given)) && !("toJSON" in given));
   if (isData) {
     return read === undefined
