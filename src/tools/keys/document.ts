@@ -15,8 +15,10 @@ import { compactJson, isJson, jsonEnd } from "./json-text.js";
 export type DocumentOptions = {
   /** Each top-level value is read as JSON. */
   readonly jsonValues?: boolean;
-  /** Refuses YAML whose last line has no end. Nothing else shows that YAML was cut off; JSON has its closing brace. */
+  /** Refuses YAML that seems to be cut off: its last line has no end. JSON has its closing brace. */
   readonly mustBeWhole?: boolean;
+  /** Many editors save no last line end. So such a file seems to be cut off only if it begins as an export does, with a quote. */
+  readonly isSavedFile?: boolean;
 };
 
 /** `lineOf(place)` is its line, which is looked for only if it is needed. */
@@ -63,14 +65,15 @@ export async function readDocument(
   file: Uint8Array,
   prefix: string,
   warn: (sentence: string) => void,
-  { jsonValues = false, mustBeWhole = false }: DocumentOptions = {},
+  { jsonValues = false, mustBeWhole = false, isSavedFile = false }: DocumentOptions = {},
 ): Promise<Values | undefined> {
   const text = decodeText(file, "the input");
   if (text.trim() === "") {
     return undefined;
   }
   const isInBraces = IN_BRACES.test(text);
-  if (mustBeWhole && !isInBraces && !text.endsWith("\n")) {
+  const isFromProgram = !isSavedFile || text.startsWith('"');
+  if (mustBeWhole && isFromProgram && !isInBraces && !text.endsWith("\n")) {
     throw badInput("the last line has no line end, so the input may have been cut off", "a line end after it, if nothing is missing");
   }
   const exported = exportedEntries(text, jsonValues);

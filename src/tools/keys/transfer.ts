@@ -156,7 +156,9 @@ db: {host: x} is db/host = x. Each transaction changes up to 128 keys or 1 MiB.$
 async function readWanted(file: string, prefix: string, options: DocumentOptions): Promise<Values> {
   const what = "the JSON or YAML";
   const bytes = file === "-" ? await readStdin(what, "document") : readData(file, "document", what);
-  const wanted = await readDocument(bytes, prefix, warn, options);
+  const { fstatSync, statSync } = process.getBuiltinModule("node:fs");
+  const isSavedFile = (file === "-" ? fstatSync(process.stdin.fd) : statSync(file, { throwIfNoEntry: false }))?.isFile() === true;
+  const wanted = await readDocument(bytes, prefix, warn, { ...options, isSavedFile });
   if (wanted === undefined) {
     throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
   }

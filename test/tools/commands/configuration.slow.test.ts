@@ -1,6 +1,8 @@
 /** A folder that is kept equal to a file, by `synodctl import` and `export` on real servers of both stores. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { connect, json } from "../../../src/client/index.js";
 import { runProgram, SYNODCTL, spawnProgram } from "../../support/processes.js";
 import { Running } from "../../support/running.js";
@@ -40,6 +42,17 @@ testOnBoth("configuration from a file", {}, async (servers, t) => {
     }
     await run("import nothing/ --prune", "{}");
     equal(await db.revision(), revision);
+  });
+
+  await t.test("--prune takes a typed file without a last line end, but no such export or pipe", async () => {
+    const file = join(servers.cluster.folder, "typed.yaml");
+    await run("import typed/", { old: "1" });
+    writeFileSync(file, "a: 1\nb: 2");
+    await run(`import typed/ ${file} --prune`);
+    match((await run("import typed/ --prune", "a: 1", 3)).stderr, /cut off/);
+    writeFileSync(file, '"a": "1"');
+    match((await run(`import typed/ ${file} --prune`, "", 3)).stderr, /cut off/);
+    deepEqual(await stored("typed/"), { a: "1", b: "2" });
   });
 
   await t.test("--prune takes more deletions than fit into a transaction, by number and by size", async () => {
