@@ -33,6 +33,8 @@ export class Actor {
   readonly acknowledged: Array<{ readonly called: number; readonly revision: number }> = [];
   /** The leases of all locks and terms that it was given. */
   readonly granted = new Set<string>();
+  /** Stops the worker that outlasts its programs. */
+  readonly shift = new AbortController();
   /** When a call first succeeded. */
   reachedAt = Number.POSITIVE_INFINITY;
   /** The requests that `observe` was told of. */
@@ -97,6 +99,18 @@ export class Actor {
     });
   }
 
+  /** As `kill -9`. The kernel closes its connections. */
+  kill(): void {
+    this.say("is killed");
+    this.stage.cluster.tally.add("client killed");
+    this.isClosed = true;
+    this.running = 0;
+    this.process.host.kill();
+    for (const { near } of this.stage.network.wires.filter(({ client }) => client === this.plan.id)) {
+      near.close();
+    }
+  }
+
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.process.after(ms, resolve));
   }
@@ -143,7 +157,7 @@ export class Actor {
   /** Waits until `holds` is true, which it must be some time after the last trouble. */
   async eventually(promise: ClientPromise, holds: () => boolean, what: string): Promise<void> {
     const from = this.now;
-    const hasTime = (): boolean => this.now < Math.max(from, ...this.stage.troubles.map(({ at, forMs }) => at + forMs)) + EVENTUALLY_MS;
+    const hasTime = (): boolean => this.now < Math.max(from, this.stage.troublesEndAt) + EVENTUALLY_MS;
     while (!this.isClosed && !holds() && hasTime()) {
       await this.sleep(POLL_MS);
     }

@@ -42,6 +42,8 @@ export type ClientPlan = {
   readonly startsAt: number | undefined;
   /** It is closed amid its work. */
   readonly closesAt: number | undefined;
+  /** Its process is killed at that time instead. */
+  readonly isKilled: boolean;
 };
 
 export type Plan = {
@@ -53,6 +55,8 @@ export type Plan = {
   readonly rewinds: boolean;
   /** The first client fills one of its queues. */
   readonly flood: "burst" | "slow reader" | undefined;
+  /** The clients also run a work queue and what that is built on, and fewer of the other programs. */
+  readonly hasJobs: boolean;
   readonly clients: readonly ClientPlan[];
   readonly troubles: readonly Trouble[];
 };
@@ -60,7 +64,8 @@ export type Plan = {
 /** A burst takes longer on it than the default timeout. */
 const SLOW_LINK: Trouble = { kind: "slow", at: TROUBLES_FROM_MS, forMs: 10_000, client: 0, direction: "up", byMs: 1300 };
 
-export function drawPlan(prng: Prng): Plan {
+export function drawPlan(prng: Prng, seed: number): Plan {
+  const hasJobs = seed % 3 === 2; // not drawn, so that any three seeds in a row have one
   const order = shuffled(prng, range(SERVERS));
   const flood = nextChance(prng, 0.04) ? pick(prng, ["burst", "slow reader"] as const) : undefined;
   const troubles = flood === "burst" ? [SLOW_LINK] : nextChance(prng, 0.3) ? drawFailure(prng, order[0] ?? 0) : drawTroubles(prng, order);
@@ -72,13 +77,17 @@ export function drawPlan(prng: Prng): Plan {
         : undefined,
     proxyChecksHealth: nextChance(prng, 0.75),
     rewinds: nextChance(prng, 0.1),
-    clients: range(pick(prng, [2, 3])).map((id) => drawClient(prng, id, order, troubles)),
+    hasJobs,
+    clients: range(hasJobs ? 3 : pick(prng, [2, 3])).map((id) => ({
+      ...drawClient(prng, id, order, troubles),
+      isKilled: hasJobs && id === 2 && nextChance(prng, 0.7),
+    })),
     troubles,
     flood,
   };
 }
 
-function drawClient(prng: Prng, id: number, order: readonly number[], troubles: readonly Trouble[]): ClientPlan {
+function drawClient(prng: Prng, id: number, order: readonly number[], troubles: readonly Trouble[]): Omit<ClientPlan, "isKilled"> {
   const way = pick(prng, ["all", "all", "all", "shuffled", "proxy", "proxy", "discover", "one"] as const);
   const isEarly = nextChance(prng, 0.25);
   const amidTrouble = (): number => pick(prng, troubles).at + nextInt(prng, 0, 1500);

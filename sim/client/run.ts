@@ -5,8 +5,10 @@ import type { Tally } from "../engine/tally.js";
 import { RUNBOOK, restoreAll, saveSnapshot } from "../operator/runbooks.js";
 import { Actor } from "./actor.js";
 import { WORK_END_MS } from "./plan.js";
+import { judgeMoves } from "./programs/job-moves.js";
 import { begin, close, idle } from "./programs/life.js";
 import { outlastRewind } from "./programs/maps.js";
+import { drainQueue } from "./programs/workers.js";
 import { cause, setUp } from "./world/operator.js";
 import { Stage } from "./world/stage.js";
 
@@ -50,6 +52,10 @@ async function play(stage: Stage): Promise<void> {
   await followRunbook(stage);
   await site.sleep(WORK_END_MS - stage.now);
   await finish(stage, actors);
+  if (plan.hasJobs) {
+    await finish(stage, actors, drainQueue);
+    judgeMoves(stage);
+  }
   await finish(stage, actors, idle);
   for (const check of stage.atEnd) {
     check();

@@ -14,7 +14,8 @@ import { runClientSeed } from "./run.js";
 /** A token that ends during a hurried write or at a frozen stream, a grant that is outrun, and a look at a resuming map. Few seeds draw these. */
 const RARE = [110_301, 111_503, 110_346, 993_785_770];
 const SEEDS = [...range(70).map((at) => at + 1), ...RARE];
-const HANDLES = ["Client", "Store", "Pages", "Live", "Transaction", "Planner", "Held", "Lock", "Term", "Announcement"];
+const HANDLES = ["Client", "Store", "Pages", "Live", "Transaction", "Planner", "Held", "Lock", "Term", "Announcement", "Queue", "Job"];
+const OF_JOBS = ["client killed", "job given out again"];
 const covered = new Tally();
 
 for (const seed of SEEDS) {
@@ -32,7 +33,7 @@ test("those seeds meet each trouble, check, method and option but tls", () => {
     return prefix === undefined ? [] : [...body.matchAll(/^ {2}(?:readonly )?(\w+)[?:(<]/gm)].map(([, member]) => prefix + member);
   });
   deepEqual(
-    [...TROUBLES, ...PROMISES, ...members].filter((name) => covered.of(name) === 0),
+    [...TROUBLES, ...OF_JOBS, ...PROMISES, ...members].filter((name) => covered.of(name) === 0),
     ["option tls"],
   );
 });

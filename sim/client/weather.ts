@@ -3,7 +3,7 @@ import { type ClientPlan, isAmong, type Trouble } from "./plan.js";
 import type { Stage } from "./world/stage.js";
 
 /** Servers have restarted and reconnected this long after a trouble, and delayed bytes have arrived. */
-const AFTERMATH_MS = 3500;
+export const AFTERMATH_MS = 3500;
 /** An election, and a proxy's health checks. */
 const FAILOVER_MS = 4000;
 /** The time that a change takes to a program while nothing is wrong. */

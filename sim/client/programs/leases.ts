@@ -29,6 +29,19 @@ export async function putWithTtl(actor: Actor): Promise<void> {
   );
 }
 
+export async function commitWithTtl(actor: Actor): Promise<void> {
+  const { store, now: from } = actor;
+  const [key, options, lifetime] = [`ttl/${actor.stage.unique()}`, actor.bounds(), { ttlSeconds: TTL_MS / 1000 }];
+  const name = actor.pick(["transact", "txn"]);
+  await write(actor, { name, key, options, takes: "many", explains: mayBeLost(actor) }, async (mint) => {
+    const value = mint((version) => judgeLife(actor, version, from));
+    await (name === "transact"
+      ? store.transact((tx) => tx.put(key, value, lifetime), options)
+      : store.txn((step) => ({ if: [], do: [step.put(key, value, lifetime)] }), options));
+    return true;
+  });
+}
+
 function judgeLife(actor: Actor, { key, entry, at }: Version, from: number): void {
   const { history, stage, weather } = actor;
   const gone = history.deletion(key);

@@ -1,16 +1,24 @@
 /** The life of one client: which programs it runs side by side, and its end. */
+import { MICROS_A_MILLI } from "../../engine/engine.js";
 import type { Actor } from "../actor.js";
 import { PROMPT_MS } from "../weather.js";
 import { burst, slowReader } from "./floods.js";
-import { announce, lease, putWithTtl } from "./leases.js";
+import { writeGuarded } from "./guards.js";
+import { announce, commitWithTtl, lease, putWithTtl } from "./leases.js";
 import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.js";
+import { workAlone } from "./lone-worker.js";
 import { live } from "./maps.js";
-import { earlier, get, list, status } from "./readers.js";
+import { countJobs, produce, tendFailed } from "./producers.js";
+import { takeFirst } from "./ranges.js";
+import { earlier, get, list, listAfter, status } from "./readers.js";
 import { judgeResumption, watch, watchNumbers } from "./watchers.js";
+import { workAWhile, workSteadily } from "./workers.js";
 import { overtake, put, putBadValue, putIf, remove, transact, update } from "./writers.js";
 
 /** A program draws each of its rounds from one list. */
-const PROGRAMS: ReadonlyArray<ReadonlyArray<(actor: Actor) => Promise<void>>> = [
+type Program = ReadonlyArray<(actor: Actor) => Promise<void>>;
+
+const PROGRAMS: readonly Program[] = [
   [put],
   [overtake, putIf, putIf, remove, putBadValue],
   [update, transact],
@@ -24,6 +32,14 @@ const PROGRAMS: ReadonlyArray<ReadonlyArray<(actor: Actor) => Promise<void>>> = 
   [elect, leaders],
   [putWithTtl],
   [lease, announce],
+];
+/** Only in the seeds that have jobs. */
+const JOB_PROGRAMS: readonly Program[] = [
+  [produce],
+  [workAWhile],
+  [tendFailed, tendFailed, countJobs],
+  [workAlone, writeGuarded],
+  [takeFirst, takeFirst, listAfter, commitWithTtl],
 ];
 /** Rounds, with their time after the beginning of a trouble. */
 const AMBUSHES = [
@@ -41,14 +57,20 @@ const WIND_UP_MS = 5000;
 
 /** A client with few programs matters too: in a busy one, some other call has often found the way to a healthy server. */
 export function begin(actor: Actor): void {
-  const { startsAt = 0, closesAt, id } = actor.plan;
-  const { troubles, flood } = actor.stage.plan;
-  const share = actor.pick([0.15, 0.3, 0.5]);
+  const { startsAt = 0, closesAt, isKilled, id } = actor.plan;
+  const { troubles, flood, hasJobs } = actor.stage.plan;
+  const share = hasJobs ? 0.1 : actor.pick([0.15, 0.3, 0.5]);
   actor.listeners.add((event) => judgeResumption(actor, event)).add((event) => judgeRenewal(actor, event));
   const programs = PROGRAMS.filter((_, at) => actor.chance(share) || (at === 0 && id === 1));
+  if (hasJobs) {
+    programs.push(...JOB_PROGRAMS.filter((_, at) => at === 0 || actor.chance(0.4)));
+    beginJobs(actor);
+  }
   // Most faults need calls that are under way when a trouble begins or ends.
   for (const edge of troubles.flatMap(({ at, forMs }) => [at, at + forMs]).filter((at) => at > startsAt)) {
-    for (const rounds of PROGRAMS.filter((one) => actor.chance((programs.includes(one) ? 0.6 : 0.1) / troubles.length))) {
+    for (const rounds of (hasJobs ? JOB_PROGRAMS : PROGRAMS).filter((one) =>
+      actor.chance((programs.includes(one) ? 0.6 : 0.1) / troubles.length),
+    )) {
       const leadMs = actor.upTo(actor.pick([1, 10, 400]));
       actor.process.after(edge - leadMs - actor.now, () => actor.isWorking && actor.spawn(actor.pick(rounds)));
     }
@@ -60,18 +82,31 @@ export function begin(actor: Actor): void {
     }
   }
   for (const rounds of programs) {
-    const restMs = rounds === PROGRAMS[0] ? 500 : actor.pick([500, 3000, 3000]);
+    const restMs = rounds === PROGRAMS[0] ? 500 : actor.pick(hasJobs ? [2000, 5000] : [500, 3000, 3000]);
     actor.spawn(async () => {
       for (; actor.isWorking; await actor.sleep(actor.upTo(restMs))) {
         await actor.pick(rounds)(actor);
       }
     }, startsAt - actor.now);
   }
-  if (closesAt !== undefined) {
+  if (closesAt !== undefined && isKilled) {
+    actor.stage.cluster.engine.after(Math.max(0, closesAt - actor.now) * MICROS_A_MILLI, () => actor.kill()); // also while it is paused
+  } else if (closesAt !== undefined) {
     actor.spawn(close, closesAt - actor.now);
   }
   if (id === 0 && flood !== undefined) {
     actor.spawn(flood === "burst" ? burst : slowReader, actor.pick(troubles).at - 10 - actor.now);
+  }
+}
+
+/** The second client always has a worker, so jobs can end. Troubles and the end of a client find jobs that are just being claimed. */
+function beginJobs(actor: Actor): void {
+  const { startsAt = 0, closesAt, id } = actor.plan;
+  if (id === 1 || actor.chance(0.8)) {
+    actor.process.after(startsAt - actor.now, () => workSteadily(actor));
+  }
+  for (const at of [...actor.stage.plan.troubles.map((trouble) => trouble.at), closesAt ?? 0].filter((one) => one > startsAt)) {
+    actor.process.after(at - actor.upTo(actor.pick([12, 12, 300])) - actor.now, () => actor.isWorking && actor.spawn(produce));
   }
 }
 

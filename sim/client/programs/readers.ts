@@ -3,6 +3,7 @@ import type { Pages, ReadOptions, StoreErrorCode } from "../../../src/client/ind
 import type { Actor } from "../actor.js";
 import type { ClientPromise } from "../promises.js";
 import { type Stored, textOf } from "../world/history.js";
+import { LISTED } from "../world/operator.js";
 import { type Call, call } from "./call.js";
 import { KEYS } from "./writers.js";
 
@@ -43,12 +44,14 @@ export function get(actor: Actor): Promise<void> {
   return read(actor, actor.pick(reads));
 }
 
-export function list(actor: Actor): Promise<void> {
+export function list(actor: Actor, after?: string): Promise<void> {
   const { store, history } = actor;
   const range = actor.pick([{ prefix: "list/" }, { from: "list/", to: "list0" }]);
-  const order = { reverse: actor.chance(0.3), limit: actor.pick([undefined, undefined, 5, 139]) };
+  const order = { reverse: actor.chance(0.3), limit: actor.pick([undefined, undefined, 5, 139]), after };
   const entriesAt = (revision: number): readonly Stored[] => {
-    const entries = history.entries("list/", revision);
+    const entries = history
+      .entries("list/", revision)
+      .filter(({ key }) => after === undefined || (order.reverse ? key < after : key > after));
     return (order.reverse ? entries.toReversed() : entries).slice(0, order.limit);
   };
   const slowly: Read = {
@@ -67,7 +70,12 @@ export function list(actor: Actor): Promise<void> {
     run: async (options) => [...(await store.getAll(range, { ...options, ...order }))],
     at: (revision) => entriesAt(revision).map(({ key, value }) => [key, value]),
   };
-  return read(actor, { promise: "all pages show the same revision", takes: "pages", ...actor.pick([slowly, slowly, slowly, keys, all]) });
+  const promise = after === undefined ? "all pages show the same revision" : "a listing goes on after its key";
+  return read(actor, { promise, takes: "pages", ...actor.pick([slowly, slowly, slowly, keys, all]) });
+}
+
+export function listAfter(actor: Actor): Promise<void> {
+  return list(actor, actor.pick([actor.pick(LISTED), actor.pick(LISTED), `${actor.pick(LISTED)} and a half`, "a", "z"]));
 }
 
 export function earlier(actor: Actor): Promise<void> {

@@ -9,7 +9,10 @@ export type Mint = (onApplied?: (version: Version) => void) => string;
 /** The write's revision, true if the call does not tell it, or undefined if its condition failed. */
 type Done = number | true | undefined;
 
-/** If `run` takes several values, as a retried transaction does, only the last may be stored. */
+/**
+ * If `run` takes several values, as a retried transaction does, only the last may be stored. A `key` that ends in a slash stands for any
+ * key below it.
+ */
 export async function write(
   actor: Actor,
   what: Call & { readonly key: string },
@@ -24,7 +27,9 @@ export async function write(
     return value;
   };
   const applied = (): readonly Version[] =>
-    history.of(what.key).filter(({ entry, isRestored }) => !isRestored && values.has(entry?.value ?? ""));
+    (what.key.endsWith("/") ? history.under(what.key) : history.of(what.key)).filter(
+      ({ entry, isRestored }) => !isRestored && values.has(entry?.value ?? ""),
+    );
   const called = stage.unique();
   let ended = Number.POSITIVE_INFINITY;
   const end = (): void => {

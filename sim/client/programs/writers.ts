@@ -9,7 +9,7 @@ import { write } from "./write.js";
 /** Few, so that writers meet. */
 export const KEYS = ["data/a", "data/b", "data/c"];
 const CONDITION = "a conditional write obeys its condition";
-const isContention = (code: StoreErrorCode): boolean => code === "busy";
+export const isContention = (code: StoreErrorCode): boolean => code === "busy";
 
 export async function put(actor: Actor, options = actor.bounds()): Promise<void> {
   const key = actor.pick(actor.chance(0.7) ? KEYS : [...LISTED.slice(0, 3), ...LISTED.slice(-3)]);

@@ -59,6 +59,11 @@ export class History {
     return this.byKey.get(key) ?? [];
   }
 
+  /** All changes of the keys that begin with `prefix`, in their order. */
+  under(prefix: string): readonly Version[] {
+    return this.versions.filter(({ key }) => key.startsWith(prefix));
+  }
+
   entry(key: string, revision = this.revision): Stored | undefined {
     return this.of(key).findLast((version) => version.revision <= revision)?.entry;
   }

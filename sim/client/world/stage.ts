@@ -14,6 +14,7 @@ import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../../shrink/simpler.js";
 import { drawPlan, isAmong, type Plan, RUNBOOKS, SERVERS, type Trouble } from "../plan.js";
 import type { ClientPromise } from "../promises.js";
 import { History } from "./history.js";
+import { Jobs } from "./jobs.js";
 import { Network } from "./network.js";
 
 /** Few, so that the trouble `evict` needs few calls. */
@@ -25,6 +26,7 @@ export class Stage {
   readonly cluster: Cluster;
   readonly site: Site;
   readonly history: History;
+  readonly jobs: Jobs;
   readonly network: Network;
   readonly trace = new TraceHash();
   readonly lines: string[] = [];
@@ -40,7 +42,7 @@ export class Stage {
 
   constructor(seed: number, drain: () => Promise<void>) {
     this.prng = seedPrng(seed ^ 0xc11e);
-    this.plan = drawPlan(splitPrng(this.prng));
+    this.plan = drawPlan(splitPrng(this.prng), seed);
     const { tokens, troubles } = this.plan;
     this.troubles = troubles.filter(({ kind }) => !isAmong(RUNBOOKS, kind));
     const scenario = {
@@ -58,6 +60,7 @@ export class Stage {
     });
     this.site = new Site(this.cluster, scenario, { runbooks: [], beginMs: 1, probe: "/readyz" }, splitPrng(this.prng));
     this.history = new History(this.cluster);
+    this.jobs = new Jobs(this.history);
     this.network = new Network(this.cluster, this.plan, splitPrng(this.prng));
     engine.beforeEvent = () => this.history.update();
     new Nemesis(this.cluster, scenario);
@@ -65,6 +68,10 @@ export class Stage {
 
   get now(): number {
     return this.cluster.engine.now / MICROS_A_MILLI;
+  }
+
+  get troublesEndAt(): number {
+    return Math.max(...this.troubles.map(({ at, forMs }) => at + forMs));
   }
 
   /** A higher number each time. */

@@ -1,0 +1,41 @@
+/** A queue with one producer and one worker. Only there are the order and the times of jobs certain, while nothing is wrong. */
+import type { Job } from "../../../src/client/index.js";
+import { runtime } from "../../../src/client/runtime.js";
+import type { Actor } from "../actor.js";
+import { PROMPT_MS } from "../weather.js";
+import { call } from "./call.js";
+import { queueOf } from "./producers.js";
+
+const RETRY_MS = 300;
+
+export async function workAlone(actor: Actor): Promise<void> {
+  const { history, stage, store, weather, now: from } = actor;
+  const name = `lone/${stage.unique()}`;
+  const [queue, stop] = [queueOf(actor, name), new AbortController()];
+  const seen: Array<Pick<Job<string>, "value" | "tries"> & { readonly atMs: number }> = [];
+  const handler = ({ value, tries }: Job<string>): void => {
+    if (seen.push({ value, tries, atMs: runtime.wallMs() }) === 1) {
+      throw new Error("the first try fails");
+    }
+  };
+  const options = { retryMs: RETRY_MS, signal: stop.signal };
+  const worked = call(actor, { name: "work alone", options, takes: "work" }, () => queue.work(handler, options));
+  await actor.sleep(actor.upTo(actor.pick([20, 300])));
+  const others = actor.pick([[], ["2", "3", "4"]]); // a later job would hide that the first was missed
+  await call(actor, { name: `add to ${name}`, options: {}, takes: "many", isWrite: true }, async () => {
+    await queue.add("1");
+    await store.transact((tx) => others.map((value) => actor.use("Transaction", tx).add(queue, value)));
+  });
+  await actor.sleep(RETRY_MS + PROMPT_MS);
+  const isRevoked = history.under(`${name}/workers/`).some(({ entry }) => stage.revoked.has(entry?.lease ?? ""));
+  if (weather.isCalm(from) && !isRevoked && !actor.isClosed) {
+    const text = `${name} ran ${seen.map(({ value, atMs }) => `${value} at ${atMs}`)}`;
+    const order = seen.filter(({ tries }) => tries === 1).map(({ value }) => value);
+    const [failedAt = 0, retriedAt = Number.POSITIVE_INFINITY] = seen.filter(({ value }) => value === order[0]).map(({ atMs }) => atMs);
+    actor.demand("an idle worker takes a job that is due", seen.length === others.length + 2, text);
+    actor.demand("jobs are taken in order", String(order) === String(order.toSorted()), text);
+    actor.demand("a job that fails is tried again after a pause", retriedAt - failedAt >= RETRY_MS, text);
+  }
+  stop.abort("the program has seen enough");
+  await worked;
+}

@@ -1,0 +1,68 @@
+/** Programs that take jobs from the shared queue. */
+import type { Job } from "../../../src/client/index.js";
+import type { Actor } from "../actor.js";
+import { AFTERMATH_MS } from "../weather.js";
+import { QUEUE, TRIES, VALUES } from "../world/jobs.js";
+import { call, codeOf, describe } from "./call.js";
+import { handle, STOPS } from "./handler.js";
+import { queueOf } from "./producers.js";
+
+const PAUSE_MS = 500;
+
+/** A worker that is stopped amid its jobs. */
+export function workAWhile(actor: Actor): Promise<void> {
+  return work(actor, actor.signalAfter(actor.upTo(actor.pick([20, 4000]))));
+}
+
+/** A worker that stays until `drainQueue`. One that started then would mend what this one has missed. */
+export function workSteadily(actor: Actor): void {
+  const { signal } = actor.shift;
+  const run = async (): Promise<void> => {
+    for (; !signal.aborted && !actor.isClosed; await actor.sleep(PAUSE_MS)) {
+      await work(actor, signal);
+    }
+  };
+  run().catch((error: unknown) => actor.stage.cluster.monitor.fail(error));
+}
+
+/** Runs when all other programs have ended. */
+export async function drainQueue(actor: Actor): Promise<void> {
+  const { history, stage } = actor;
+  const { jobs } = stage;
+  while (actor.now < stage.troublesEndAt + AFTERMATH_MS) {
+    await actor.sleep(PAUSE_MS); // a job may still be on its way
+  }
+  const open = (): readonly string[] => [...jobs.places("waiting"), ...jobs.places("running")].map(({ key }) => key);
+  await actor.eventually("every job ends", () => open().length === 0, "jobs still wait or run");
+  actor.say(`stops its worker, and leaves [${open()}]`);
+  actor.shift.abort("the queue is empty");
+  const isClean = (): boolean => {
+    const kept = new Set(jobs.places("failed").flatMap(({ key, id }) => [key, VALUES + id]));
+    return history.entries(`${QUEUE}/`).every(({ key }) => kept.has(key));
+  };
+  await actor.eventually("only failed jobs leave keys", isClean, "other keys stay");
+}
+
+async function work(actor: Actor, signal: AbortSignal): Promise<void> {
+  const { stage, weather, now: from } = actor;
+  const [concurrency, retryMs] = [actor.pick([undefined, 2, 5]), actor.pick([undefined, 0, 200])];
+  const options = { concurrency, retryMs, tries: TRIES, ttlSeconds: actor.pick([undefined, undefined, 2, 3, 5]), signal };
+  let [begun, running] = [0, 0];
+  const handler = async (job: Job<string>): Promise<void> => {
+    begun++;
+    running++;
+    actor.demand("a worker keeps to its concurrency", running <= (concurrency ?? 1), `it runs ${running} jobs`);
+    const error = await handle(actor, actor.use("Job", job), from).catch((thrown: unknown) => stage.cluster.monitor.fail(thrown));
+    running--;
+    if (error !== undefined) {
+      throw error;
+    }
+  };
+  const result = await call(actor, { name: "work", options, takes: "work" }, () => queueOf(actor).work(handler, options));
+  actor.demand(STOPS, running === 0, `work ends before ${running} handlers`);
+  const error = result.ok ? undefined : result.error;
+  const code = codeOf(error);
+  const isRefused = code === "permission-denied" || (code === "unauthenticated" && !weather.isCalm(from)); // `call` judges these
+  const isExpected = (signal.aborted && error === signal.reason) || isRefused || (code === "connection" && begun === 0);
+  actor.demand("a worker outlasts failures", result.ok ? actor.isClosed : isExpected, `work ends with ${describe(error)}`);
+}
