@@ -130,6 +130,8 @@ const UPDATED: ReadonlyArray<Update<string>> = [
   [z.looseObject({ a: z.string().trim() }), '{"a":" x "}', set({ n: 1 }), '{"a":" x ","n":1}'],
   [z.looseObject({ a: z.number().default(1) }), "{}", set({ n: 1 }), '{"n":1}'],
   [z.looseObject({ a: z.number().default(1) }), "{}", set({ a: 2 }), '{"a":2}'],
+  [z.object({ a: z.any().default({ tags: [] }) }), "{}", (read) => read.a.tags.push(1) && read, '{"a":{"tags":[1]}}'],
+  [v.object({ tags: v.fallback(v.array(v.number()), []) }), "{}", (read) => read.tags.push(1) && read, '{"tags":[1]}'],
   [z.any().transform((input) => ({ b: input.a, ...input })), '{"a":1}', set({ a: 2 }), '{"a":2,"b":1}'],
   [z.object({ a: z.number().optional() }), '{"a":1,"new":2}', () => ({}), '{"new":2}'],
   [z.object({ a: z.number().optional() }), '{"a":1,"new":2}', set({ a: undefined }), '{"new":2}'],

@@ -2,6 +2,7 @@
 import { utf8Decode } from "../base/utf8.js";
 import type { Codec, Schema } from "./api.js";
 import { type Difference, differenceOf, isPlainData } from "./json/compare.js";
+import { unshared } from "./json/copy.js";
 import { merge } from "./json/merge.js";
 import { changed } from "./json/refusals.js";
 import { parse, stringify, tryStringify } from "./json/source.js";
@@ -65,5 +66,9 @@ export function json<V>(schema?: Schema<V>): Codec<V> {
     // A default may depend on the clock or on another field. Then it stays as the program saw it only if it is written.
     return differenceIn(merged, value) === undefined ? merged : checked(merge(source, read, value, true), value);
   };
-  return { encode, decode: (stored) => parse(text.decode(stored), schema), revise };
+  const decode = (stored: Uint8Array): V => {
+    const value = parse(text.decode(stored), schema);
+    return schema === undefined ? value : unshared(value);
+  };
+  return { encode, decode, revise };
 }
