@@ -12,7 +12,9 @@ export function withSize(error: unknown, request: unknown, bytes: number): unkno
   if (hasServerCode(error, "too-many-operations")) {
     const { compare = [], success = [], failure = [] } = request as TxnRequest;
     const counts = `${compare.length} conditions and ${Math.max(success.length, failure.length)} operations`;
-    return completed(`it has ${counts}; servers allow 128 of each by default (--max-txn-ops)`);
+    const nested = failure.at(-1)?.requestTxn?.success?.length;
+    const onTop = nested === undefined ? "" : `, and ${nested} guarded steps of else count on top of both`;
+    return completed(`it has ${counts}${onTop}; servers allow 128 of each by default (--max-txn-ops)`);
   }
   if (/request is too large|received message larger than max/.test(error.message)) {
     return completed(`it has ${bytes} bytes, keys and values together; servers allow 1.5 MiB by default (--max-request-bytes)`);

@@ -5,7 +5,7 @@
 import type { ListOptions, RequestOptions, Transaction } from "../api.js";
 import { hasServerCode } from "../calls/call-error.js";
 import { boundsOf } from "../calls/caller.js";
-import { hasCode } from "../checks.js";
+import { checkWhole, hasCode } from "../checks.js";
 import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
 import { checked, LIST_STEP, PUT_STEP } from "../fields.js";
@@ -60,7 +60,7 @@ export async function transact<V, T>(
 function transactionOf<V>(run: Run, scope: Scope<V>): Transaction<V> {
   const decoded = ({ value, ...pair }: Write): V | undefined => {
     const result = value && scope.decode({ ...pair, value });
-    run.shown.set(idOf(pair.key), { codec: scope.codec, value });
+    run.shown.set(idOf(pair.key), value);
     return result;
   };
   return {
@@ -71,8 +71,7 @@ function transactionOf<V>(run: Run, scope: Scope<V>): Transaction<V> {
     },
     put(name, given, options = {}) {
       const key = scope.key(name);
-      const shown = run.shown.get(idOf(key));
-      const value = scope.encode(key, given, shown?.codec === scope.codec ? shown.value : undefined);
+      const value = scope.encode(key, given, run.shown.get(idOf(key)));
       run.write({ key, value, ...lifetimeOf(checked(PUT_STEP, options)) }, scope.guards);
     },
     delete(name) {
@@ -97,8 +96,8 @@ function transactionOf<V>(run: Run, scope: Scope<V>): Transaction<V> {
 class Run {
   /** The store forgot the revision while the body read it, so the body has to run again. */
   isCompacted = false;
-  /** The stored form of each value that the body has read, and the codec that decoded it. */
-  readonly shown = new Map<string, { readonly codec: object; readonly value: Uint8Array | undefined }>();
+  /** The stored form of each value that the body has read. */
+  readonly shown = new Map<string, Uint8Array | undefined>();
   private readonly core: Core;
   private readonly bounds: Bounds;
   /** Its answer fixes the revision of all other reads. */
@@ -130,15 +129,15 @@ class Run {
 
   /** The first pairs of a range in order, with this run's own writes. What lies behind the last of them is not guarded. */
   async getAll(span: Required<Span>, order: ListOptions, isValue: (pair: KeyValue) => boolean): Promise<ReadonlyArray<Write | KeyValue>> {
-    const { limit, reverse = false } = order;
+    const limit = checkWhole("limit", order.limit, 0);
+    const reverse = order.reverse === true;
     const own = new Map([...this.writes].filter(([, { key }]) => contains(span, key)));
-    const isWanted = (pair: KeyValue): boolean => !own.has(idOf(pair.key)) && isValue(pair);
     if (limit === 0) {
       return [];
     }
-    const { pairs, revision } = await this.read((at) =>
-      joined(readPages(this.core.caller, span, { ...this.bounds, limit, reverse, at }, isWanted)),
-    );
+    const options = { ...this.bounds, limit: limit && limit + own.size, reverse }; // own writes may hide that many
+    const { pairs: stored, revision } = await this.read((at) => joined(readPages(this.core.caller, span, { ...options, at }, isValue)));
+    const pairs = stored.filter(({ key }) => !own.has(idOf(key)));
     const puts = [...own.values()].filter(({ value }) => value !== undefined);
     const seen = [...pairs, ...puts].sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.key, b.key)).slice(0, limit);
     const last = seen.length === limit ? seen.at(-1) : undefined;
@@ -184,8 +183,12 @@ class Run {
   /** The user sees reads and writes, not the conditions and operations that they become. */
   private withCounts(error: StoreError): StoreError {
     const counts = `keys read: ${this.keyGuards.size}, ranges read: ${this.rangeGuards.length}, keys written: ${this.writes.size}`;
-    const remedy = "give getAll a limit, or split the transaction";
-    return new StoreError(`${error.message}. Each read and each lock is a condition (${counts}); ${remedy}`, error, error.cause);
+    const remedy = "split the transaction, or give getAll a limit";
+    return new StoreError(
+      `${error.message}. A read or a guard is a condition, and a job is two keys (${counts}); ${remedy}`,
+      error,
+      error.cause,
+    );
   }
 
   /** Gives `readAt` the revision of the run, or undefined if this is its first read. */

@@ -63,7 +63,7 @@ export async function replace<V>(
     if ((current?.modRevision ?? 0) !== revision) {
       return undefined;
     }
-    stored = current && scope.canRead(current.value) ? current.value : undefined;
+    stored = current?.value;
   }
   return await putIf(scope, writtenAt(key, revision), { key, value: scope.encode(key, value, stored) }, bounded);
 }

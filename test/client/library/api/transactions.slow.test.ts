@@ -1,6 +1,7 @@
 /** Limits, cursors and expiry in listings and transactions, and the errors of size, on Synod and on etcd. */
 import { deepEqual, equal, notEqual, ok, rejects } from "node:assert/strict";
-import type { Store, Transaction } from "../../../../src/client/index.js";
+import { z } from "zod";
+import { json, type Store, type Transaction } from "../../../../src/client/index.js";
 import { eventually } from "../faults/cast.js";
 import { atOnce, testCases } from "./cases.js";
 
@@ -109,6 +110,13 @@ testCases("limits, cursors and expiry", {
     await servers.ask(0, "lease/revoke", { ID: `${BigInt(`0x${(await db.entry("k"))?.lease}`)}` });
     await write();
     ok((await db.entry("k"))?.lease);
+  },
+
+  async "a put keeps what its schema strips, whichever view has read the key"(db) {
+    const view = () => db.as(json(z.object({ n: z.number() })));
+    await db.put("k", '{"n":1,"new":2}');
+    await db.transact(async (tx) => tx.in(view()).put("k", { n: ((await tx.in(view()).get("k"))?.n ?? 0) + 1 }));
+    equal(await db.get("k"), '{"n":2,"new":2}');
   },
 
   async "an error of size names the limit and what counted"(db) {
