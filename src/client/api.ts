@@ -89,8 +89,8 @@ export interface Codec<V> {
   /** May throw; the request then fails with `bad-value`, which names the key. */
   decode(bytes: Uint8Array): V;
   /**
-   * As `encode`, for a value that was made from `decode(stored)`: in `update`, in `replace`, and in a transaction that has read the key.
-   * A codec whose `decode` leaves something out can keep it here.
+   * As `encode`, for a value that takes the place of `stored`: in `update`, in `replace`, and in a transaction that has read the key.
+   * A codec whose `decode` leaves something out can keep it here. Another view may have read `stored`, so `decode` may refuse it.
    */
   revise?(stored: Uint8Array, value: V): Uint8Array | string;
 }
@@ -447,14 +447,14 @@ export interface Queue<V> {
   add(value: V, options?: AddOptions & RequestOptions): Promise<string>;
   /**
    * Takes jobs in order and gives each to `handler`. If that returns, the job is complete. If it throws, the job is tried again later.
-   * An abort of `signal` lets the running handlers finish, and then rejects with its reason. After `close()` it resolves.
+   * An abort of `signal` lets the running handlers finish, and then rejects with its reason. `close()` resolves it at once.
    * @example
    * await db.queue("mails").work(async (job) => console.log(job.value), { concurrency: 10 });
    */
   work(handler: (job: Job<V>) => unknown, options?: WorkOptions): Promise<void>;
   count(options?: RequestOptions): Promise<JobCounts>;
   /** The jobs that have no try left, oldest first. `after` takes an id. They stay until `retry` or `discard`. */
-  failed(options?: Pick<ListOptions, "limit" | "after" | keyof RequestOptions>): Pages<FailedJob<V>>;
+  failed(options?: Pick<ListOptions, "limit" | "reverse" | "after" | keyof RequestOptions>): Pages<FailedJob<V>>;
   /** Puts a failed job back in its first place, with all of its tries. False if there is no such failed job. */
   retry(id: string, options?: RequestOptions): Promise<boolean>;
   /** Deletes a failed job. False if there is none. */
@@ -467,7 +467,7 @@ export interface AddOptions {
 export interface WorkOptions {
   /** How many jobs this worker runs at once. Default 1. */
   readonly concurrency?: number | undefined;
-  /** How often a job is begun before it is kept as failed. A try whose worker died counts. Default 5. */
+  /** How often a job is begun before it is kept as failed. A try whose claim was lost counts. Default 5. */
   readonly tries?: number | undefined;
   /** The pause after a handler's first failure. It doubles with each try, up to an hour. Milliseconds, default 1,000. */
   readonly retryMs?: number | undefined;
@@ -481,13 +481,13 @@ export interface Job<V> {
   readonly value: V;
   /** The number of tries so far, this one included. */
   readonly tries: number;
-  /** Aborts before another worker can have the job, as `Held.signal` does. From then on, this try can neither complete nor fail it. */
+  /** Aborts before another worker can have the job, as `Held.signal` does, and at the end of the try. Then it cannot be completed. */
   readonly signal: AbortSignal;
   /**
    * Completes the job in one transaction with the writes of `body`, which runs as in `transact`, in the view that named the queue.
-   * Rejects with `lost` if the claim is gone. If the last call rejects, the try has failed, even if the handler catches that.
+   * Rejects with `lost` if the claim is gone. If no call succeeds, the try has failed, even if the handler catches the error.
    */
-  complete<T>(body: (tx: Transaction<V>) => Promise<T> | T): Promise<T>;
+  complete<T = void>(body?: (tx: Transaction<V>) => Promise<T> | T): Promise<T>;
   /** As `Lock.guard`, for writes before the job is complete. */
   guard<W>(view: Store<W>): Store<W>;
 }

@@ -74,7 +74,7 @@ export const WORK: Shape = {
   vital: { tries: ["attempts", "maxAttempts", "maxTries", "retries", "maxRetries"], retryMs: ["backoff", "retryDelay"], ttlSeconds: TTL },
   misplaced: [["a job has no time limit; give the handler's calls AbortSignal.timeout", "timeoutMs"]],
 };
-export const LIST_JOBS: Shape = { ...REQUEST, known: [...BOUNDS, "limit", "after"], vital: { limit: [], after: AFTER } };
+export const LIST_JOBS: Shape = { ...REQUEST, known: [...BOUNDS, ...LIST_STEP.known], vital: { ...ORDER, after: AFTER } };
 export const WATCH: Shape = {
   ...READ,
   known: ["after", "previous", "signal"],

@@ -6,7 +6,7 @@ import { text } from "../codecs.js";
 import { Scope } from "../scope.js";
 import { idOf } from "../wire/keys.js";
 import { Front } from "./front.js";
-import { NOW, timeText } from "./layout.js";
+import { LATER, NOW, timeText } from "./layout.js";
 
 const scope = new Scope(undefined as never, Buffer.from("q/"), text);
 
@@ -21,7 +21,7 @@ function drain(timesMs: readonly number[], limit: number): number {
       const inRange = keys.slice(first).filter((key) => key < end);
       const kvs = inRange.slice(0, limit).map((key) => ({ key: Buffer.from(key) }) as never);
       counted += inRange.length;
-      if (front.learn({ kvs, count: inRange.length }, limit)) {
+      if (front.learn({ kvs, count: inRange.length }, limit) !== undefined) {
         assert.deepEqual(inRange.slice(0, limit), keys.slice(first, first + limit));
         break;
       }
@@ -51,4 +51,17 @@ test("a look at 30,000 jobs counts few of them, however fast they came", () => {
     const counted = drain(timesMs, 200);
     assert.ok(counted < 3000, `${counted} keys with a job every ${stepMs} ms`);
   }
+});
+
+test("a few delayed jobs in front of many far ones do not make looks count the far ones", () => {
+  const [nowMs, hourMs] = [1.7e12, 3_600_000];
+  const jobAt = (atMs: number) => ({ key: Buffer.from(`q/${LATER}${timeText(atMs)}/id`) }) as never;
+  const front = new Front(scope, LATER);
+  const kvs = [jobAt(nowMs + hourMs), ...Array.from({ length: 31 }, () => jobAt(nowMs + 24 * hourMs))];
+  assert.equal(front.learn({ kvs, count: 100_000 }, 32, nowMs), nowMs + 24 * hourMs);
+  const { span } = front;
+  const endMs = front.learn({ kvs: kvs.slice(0, 1), count: 1 }, 32, nowMs) ?? 0;
+  assert.ok(nowMs + hourMs < endMs && endMs < nowMs + 2 * hourMs);
+  assert.deepEqual(front.span, span);
+  assert.equal(front.learn({ kvs: [], count: 0 }, 32, endMs), undefined);
 });

@@ -3,6 +3,7 @@
  * returns. So a long folder is read only up to a time, which is chosen from the last answer to leave about `KEYS_AIM` keys in the range.
  */
 import type { Scope } from "../scope.js";
+import { NEVER } from "../waiting.js";
 import type { RangeResponse } from "../wire/etcd.js";
 import type { Span } from "../wire/keys.js";
 import { timeText, turnOf } from "./layout.js";
@@ -31,16 +32,31 @@ export class Front {
     return scope.span(endMs === undefined ? { prefix: folder } : { from: folder, to: folder + timeText(endMs) });
   }
 
-  /** Takes the answer for `span`. False if the range ended too early to hold `limit` jobs: the next one is the whole folder then. */
-  learn({ kvs, count }: Pick<RangeResponse, "kvs" | "count">, limit: number): boolean {
-    const isWhole = this.endMs === undefined;
+  /**
+   * Takes the answer for `span`, and returns the time up to which it has all jobs. Undefined if that is before `neededMs` although it has
+   * fewer than `limit`: the next range is the whole folder then.
+   */
+  learn({ kvs, count }: Pick<RangeResponse, "kvs" | "count">, limit: number, neededMs = NEVER): number | undefined {
+    const { scope, endMs } = this;
+    const [first] = kvs;
+    const last = kvs[limit - 1];
     const aim = KEYS_AIM + limit;
-    if (!isWhole) {
-      const factor = kvs.length < limit ? GROWTH : Math.min(GROWTH, aim / count);
-      this.widthMs = Math.min(Math.max(1, this.widthMs * factor), Number.MAX_SAFE_INTEGER);
+    if (first === undefined || last === undefined) {
+      if (endMs === undefined || endMs > neededMs) {
+        return endMs ?? NEVER;
+      }
+      this.widen(GROWTH);
+      this.endMs = undefined;
+      return undefined;
     }
-    const isShort = isWhole ? count <= aim : kvs.length < limit;
-    this.endMs = isShort || kvs[0] === undefined ? undefined : turnOf(this.scope, kvs[0]).atMs + this.widthMs;
-    return isWhole || !isShort;
+    if (endMs !== undefined) {
+      this.widen(Math.min(GROWTH, aim / count));
+    }
+    this.endMs = endMs === undefined && count <= aim ? undefined : turnOf(scope, first).atMs + this.widthMs;
+    return turnOf(scope, last).atMs;
+  }
+
+  private widen(factor: number): void {
+    this.widthMs = Math.min(Math.max(1, this.widthMs * factor), Number.MAX_SAFE_INTEGER);
   }
 }

@@ -12,6 +12,7 @@
 import type { AddOptions, Queue } from "../api.js";
 import { checkWhole, invalid } from "../checks.js";
 import type { Core } from "../core.js";
+import { StoreError } from "../error.js";
 import { ADD, checked } from "../fields.js";
 import { runtime } from "../runtime.js";
 import type { Scope } from "../scope.js";
@@ -31,11 +32,15 @@ export const LINE = "line/";
 const TIME_DIGITS = 16;
 /** A hundred years. Such a time still has `TIME_DIGITS`, and is exact. */
 const DELAY_MS_MAX = 100 * 365 * 24 * 3600 * 1000;
+const ID = /^\d{16}-[0-9a-z]+$/;
 const ERROR_LENGTH_MAX = 1000;
 
 export type Pair = { readonly key: Uint8Array; readonly value: Uint8Array };
 /** Where a job stands, as its key and that key's value tell it. */
 export type Standing = { readonly id: string; readonly tries: number };
+
+/** How often a job is begun, and the pause after its first failure. */
+export type Retries = { readonly tries: number; readonly retryMs: number };
 
 /** The scope `NAME/` of each queue. */
 export const queueScopes = new WeakMap<object, unknown>();
@@ -73,8 +78,14 @@ export function failed(scope: Scope<unknown>, { id, tries }: Standing, error: st
   return { key: scope.key(FAILED + id), value: Buffer.from(`${tries} ${error.slice(0, ERROR_LENGTH_MAX)}`) };
 }
 
+/** Throws for somebody's data, which a worker would otherwise move and overwrite. */
 export function standingOf({ key, value }: Pair): Standing {
-  return { id: partOf(key, -1), tries: Number.parseInt(asBuffer(value).toString(), 10) };
+  const id = partOf(key, -1);
+  const tries = Number.parseInt(asBuffer(value).toString(), 10);
+  if (!ID.test(id) || Number.isNaN(tries)) {
+    throw new StoreError(`the key '${asBuffer(key)}' is no job; choose a name for the queue with no data under NAME/`, { code: "refused" });
+  }
+  return { id, tries };
 }
 
 export function errorOf({ value }: Pair): string {

@@ -4,6 +4,7 @@
  */
 import type { HoldOptions } from "../api.js";
 import { hasCode, isPassing } from "../checks.js";
+import { warnOnce } from "../fields.js";
 import { grantLease, type HeldLease } from "../hold/lease.js";
 import { runtime } from "../runtime.js";
 import { leaseText, type Scope } from "../scope.js";
@@ -12,7 +13,7 @@ import { put } from "../store/writes.js";
 import { insist, NEVER, waitFor } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
 import { EVENT_TYPE, type KeyValue, KV, type RangeRequest, type TxnResponse } from "../wire/etcd.js";
-import { failed, partOf, RUNNING, standingOf, WORKERS, waiting } from "./layout.js";
+import { failed, partOf, type Retries, RUNNING, standingOf, WORKERS, waiting } from "./layout.js";
 
 /** The second member to act on an event waits this long for the first. Each further such pause doubles the number that have acted. */
 const TURN_MS = 50;
@@ -46,20 +47,19 @@ export class Member<V> {
     this.scope = scope.guardedBy(guard);
   }
 
-  /** Repeats a request until it is answered or the lease is lost. A write must change nothing if it arrives twice. */
-  insist<T>(ask: (options: { readonly signal: AbortSignal }) => Promise<T>): Promise<T> {
-    const { signal } = this.lease;
+  /** Repeats a request until it is answered, or `signal` aborts. A write must change nothing if it arrives twice. */
+  insist<T>(ask: (options: { readonly signal: AbortSignal }) => Promise<T>, signal = this.lease.signal): Promise<T> {
     return insist(() => ask({ signal }), { endsAt: NEVER, signal }, mayPass);
   }
 
-  write(txn: Txn): Promise<TxnResponse> {
-    return this.insist((options) => commit(this.scope, txn, options));
+  write(txn: Txn, signal?: AbortSignal): Promise<TxnResponse> {
+    return this.insist((options) => commit(this.scope, txn, options), signal);
   }
 
   /** Reads ranges at one revision. */
-  read(...ranges: readonly RangeRequest[]): Promise<TxnResponse> {
+  read(ranges: readonly RangeRequest[], signal?: AbortSignal): Promise<TxnResponse> {
     const success = ranges.map((requestRange) => ({ requestRange }));
-    return this.insist((options) => this.scope.core.caller.read(KV.txn, { success }, options));
+    return this.insist((options) => this.scope.core.caller.read(KV.txn, { success }, options), signal);
   }
 
   /**
@@ -72,20 +72,21 @@ export class Member<V> {
     return TURN_MS * Math.log2(1 + place);
   }
 
-  /** Gives out again the jobs of members that are gone, or fails those that have had `triesMax`. Resolves with the revision it read. */
-  async recover(triesMax: number): Promise<number> {
+  /** Gives out again the jobs of members that are gone, or fails those without a try left. Resolves with the revision it read. */
+  async recover(retries: Retries, signal?: AbortSignal): Promise<number> {
     const { scope } = this;
-    const { header, responses } = await this.read(scope.span({ prefix: WORKERS }), scope.span({ prefix: RUNNING }));
+    const { header, responses } = await this.read([scope.span({ prefix: WORKERS }), scope.span({ prefix: RUNNING })], signal);
     const [members = [], claims = []] = responses.map(({ responseRange }) => responseRange?.kvs);
     this.setNames(members.map(({ key }) => partOf(key, -1)));
     const alive = new Set(this.names);
-    await Promise.all(claims.filter(({ key }) => !alive.has(partOf(key, -2))).map((claim) => this.giveOutAgain(claim, triesMax)));
+    const orphans = claims.filter(({ key }) => !alive.has(partOf(key, -2)));
+    await Promise.all(orphans.map((claim, at) => this.write(this.release(claim, retries, at), signal)));
     return header.revision;
   }
 
   /** Recovers whenever a member leaves after `revision`. Rejects when the lease ends. */
-  async keepRecovering(revision: number, triesMax: number): Promise<never> {
-    for (let seen = revision; ; seen = await this.recover(triesMax)) {
+  async keepRecovering(revision: number, retries: Retries): Promise<never> {
+    for (let seen = revision; ; seen = await this.recover(retries)) {
       const leftAt = await this.untilOneLeaves(seen).catch((error: unknown) => (hasCode(error, "compacted") ? 0 : Promise.reject(error)));
       await waitFor({ endsAt: runtime.steadyMs() + this.pauseMsFor(leftAt), signal: this.lease.signal });
     }
@@ -116,11 +117,14 @@ export class Member<V> {
     this.names = names;
   }
 
-  private async giveOutAgain(claim: KeyValue, triesMax: number): Promise<void> {
+  /** A job that ends its process takes those beside it along. So from their second loss on, they come back one after the other. */
+  private release(claim: KeyValue, { tries, retryMs }: Retries, place: number): Txn {
+    const { scope } = this;
     const { key, modRevision } = claim;
     const job = standingOf(claim);
-    const requestPut = job.tries < triesMax ? waiting(this.scope, job) : failed(this.scope, job, "its worker died or lost its claim");
-    await this.write({ compare: [writtenAt(key, modRevision)], success: [{ requestDeleteRange: { key } }, { requestPut }] });
+    const delayMs = job.tries > 1 ? place * retryMs : 0;
+    const requestPut = job.tries < tries ? waiting(scope, job, delayMs) : failed(scope, job, "its worker died or lost its claim");
+    return { compare: [writtenAt(key, modRevision)], success: [{ requestDeleteRange: { key } }, { requestPut }] };
   }
 }
 
@@ -129,5 +133,8 @@ const GOLDEN_RATIO = 0x9e3779b9;
 
 /** Whether a request that is safe to repeat may do better next time. Proxies reset streams, which reads as `internal`. */
 export function mayPass(error: unknown): boolean {
-  return isPassing(error) || hasCode(error, "session-expired", "internal");
+  if (hasCode(error, "no-space")) {
+    warnOnce("the workers of a queue wait, because the store is full; make room, or raise its quota");
+  }
+  return isPassing(error) || hasCode(error, "session-expired", "internal", "no-space");
 }

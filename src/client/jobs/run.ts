@@ -1,6 +1,6 @@
 /** One try of one job: its handler, and then its completion or failure. A job whose work may be unfinished must never be completed. */
+import { isError } from "../../base/errors.js";
 import type { Job, Transaction } from "../api.js";
-import { messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
 import { commit, GuardLost, type Operation } from "../store/commit.js";
@@ -9,17 +9,14 @@ import { guardedView } from "../store/views.js";
 import { linkedTo } from "../waiting.js";
 import { KV } from "../wire/etcd.js";
 import { asBuffer } from "../wire/keys.js";
-import { failed, VALUES, waiting } from "./layout.js";
+import { failed, type Retries, VALUES, waiting } from "./layout.js";
 import type { Member } from "./member.js";
 import type { Claim } from "./taker.js";
 
 /** What a worker does with each job. `home` is the scope of the view in which the queue was named. */
-export type Task<V> = {
-  readonly home: Scope<V>;
-  readonly handler: (job: Job<V>) => unknown;
-  readonly tries: number;
-  readonly retryMs: number;
-};
+export type Task<V> = Retries & { readonly home: Scope<V>; readonly handler: (job: Job<V>) => unknown };
+
+type Body<V, T> = (tx: Transaction<V>) => Promise<T> | T;
 
 /** Pauses between tries stop doubling here. */
 const RETRY_MS_MAX = 3600 * 1000;
@@ -32,6 +29,8 @@ export class JobRun<V> {
   private readonly controller: AbortController;
   /** The handler's last call of `complete`. */
   private completion: Promise<unknown> | undefined;
+  private isComplete = false;
+  private hasReturned = false;
 
   constructor(task: Task<V>, member: Member<V>, claim: Claim) {
     this.task = task;
@@ -65,7 +64,11 @@ export class JobRun<V> {
     if (value === undefined) {
       throw new StoreError(`the key '${asBuffer(this.valueKey)}' was deleted`, { code: "bad-value" });
     }
-    await this.task.handler(this.jobOf(this.member.scope.decode({ key: this.valueKey, value })));
+    try {
+      await this.task.handler(this.jobOf(this.member.scope.decode({ key: this.valueKey, value })));
+    } finally {
+      this.hasReturned = true;
+    }
     await this.completion;
   }
 
@@ -80,19 +83,26 @@ export class JobRun<V> {
         return controller.signal;
       },
       guard: (view) => guardedView(member.scope.core, view, [member.guard, claim]),
-      complete: (body) => {
-        const completion = this.complete(body);
-        this.completion = completion;
-        completion.catch(() => undefined); // `handle` sees it
-        return completion;
-      },
+      complete: (body) => this.onComplete(body),
     };
   }
 
-  private async complete<T>(body: (tx: Transaction<V>) => Promise<T> | T): Promise<T> {
+  private onComplete<T>(body: Body<V, T> = () => undefined as T): Promise<T> {
+    if (this.hasReturned) {
+      return Promise.reject(new StoreError("the job is over; await complete inside its handler", { code: "invalid-argument" }));
+    }
+    const completion = this.complete(body);
+    this.completion = completion;
+    completion.catch(() => undefined); // `handle` sees it
+    return completion;
+  }
+
+  private async complete<T>(body: Body<V, T>): Promise<T> {
     const { member, claim } = this;
     const scope = this.task.home.guardedBy(member.guard, claim);
-    return await transact(scope, body, { signal: member.lease.signal }, [claim.key, this.valueKey]);
+    const result = await transact(scope, body, { signal: member.lease.signal }, [claim.key, this.valueKey]);
+    this.isComplete = true;
+    return result;
   }
 
   private async fail(cause: unknown): Promise<void> {
@@ -100,10 +110,12 @@ export class JobRun<V> {
     const { scope, lease } = this.member;
     lease.signal.throwIfAborted(); // the handler has likely thrown for that reason
     const pauseMs = Math.min(task.retryMs * 2 ** Math.min(claim.tries - 1, 32), Math.max(task.retryMs, RETRY_MS_MAX));
-    const error = messageOf(cause);
-    const message = `the job '${asBuffer(this.valueKey)}' threw in try ${claim.tries} of ${task.tries}: ${error}`;
-    scope.core.warn(new StoreError(message, { code: "job-failed" }, cause));
-    await this.settle({ requestPut: claim.tries < task.tries ? waiting(scope, claim, pauseMs) : failed(scope, claim, error) });
+    const error = isError(cause) && typeof cause.message === "string" ? cause.message : describe(cause);
+    const when = this.isComplete ? "after it was completed" : `in try ${claim.tries} of ${task.tries}`;
+    scope.core.warn(new StoreError(`the job '${asBuffer(this.valueKey)}' threw ${when}: ${error}`, { code: "job-failed" }, cause));
+    if (!this.isComplete) {
+      await this.settle({ requestPut: claim.tries < task.tries ? waiting(scope, claim, pauseMs) : failed(scope, claim, error) });
+    }
   }
 
   /** Ends the claim together with `step`. If the claim is gone, an earlier attempt has ended it, or another member will. */
@@ -114,4 +126,8 @@ export class JobRun<V> {
       .insist((options) => commit(member.scope.guardedBy(claim), txn, options))
       .catch((error: unknown) => (error instanceof GuardLost && error.guard === claim ? undefined : Promise.reject(error)));
   }
+}
+
+function describe(thrown: unknown): string {
+  return typeof thrown === "string" ? thrown : process.getBuiltinModule("node:util").inspect(thrown);
 }

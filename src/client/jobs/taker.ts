@@ -25,8 +25,8 @@ type Head = {
   /** In the order of their turn. */
   readonly due: readonly KeyValue[];
   readonly notDue: readonly KeyValue[];
-  /** The last delayed job that was read, if there may be more. */
-  readonly horizon: KeyValue | undefined;
+  /** Delayed jobs that were not read are due from this time on. */
+  readonly horizonMs: number;
 };
 
 /** Each takes two of a transaction's 128 operations. */
@@ -35,48 +35,66 @@ const CLAIMS_MAX = 32;
 const DELAYED_READ_MIN = 32;
 /** An idle worker has a timer for each waiting job that it has heard of. Above this it reads the first ones again. */
 const TIMERS_MAX = 1024;
+/** A worker leaves the line out after it has been first in it so many times in a row. */
+const FIRSTS_IN_LINE = 8;
 const NONE = { kvs: [], count: 0 };
 
 export class Taker {
   private readonly member: Member<unknown>;
+  /** Ends reads and waits, but no claim that is under way. */
+  private readonly stop: AbortSignal;
   private readonly ready: Front;
   private readonly delayed: Front;
-  /** A claim has collided since the worker was last idle. */
-  private isContended = false;
+  /** How many more times the worker lines up, unless it meets another. */
+  private turnsInLine = 0;
 
-  constructor(member: Member<unknown>) {
+  constructor(member: Member<unknown>, stop: AbortSignal) {
     this.member = member;
+    this.stop = stop;
     this.ready = new Front(member.scope, NOW);
     this.delayed = new Front(member.scope, LATER);
   }
 
-  /** Claims up to `places` jobs. Without any to claim, it waits until there may be one, or for `stop`, and resolves with none. */
-  async take(places: number, stop: AbortSignal): Promise<readonly Claim[]> {
+  /** Claims up to `places` jobs. Without any to claim, it waits until there may be one, and resolves with none. */
+  take(places: number): Promise<readonly Claim[]> {
     const count = Math.min(places, CLAIMS_MAX);
-    if (!this.isContended) {
-      return await this.takeFirst(count, stop);
-    }
-    const { ahead, revision } = await this.lineUp(count);
-    const head = await this.look(ahead + count, revision).catch((error: unknown) =>
-      hasCode(error, "compacted") ? undefined : Promise.reject(error),
-    );
-    const jobs = head?.due.slice(ahead) ?? [];
-    const claims = await this.claim(jobs.slice(0, count), [{ requestDeleteRange: this.placesInLine }]);
-    if (head !== undefined && jobs.length === 0) {
-      return await this.idle(head, stop);
-    }
-    // A collision in the line shows a job that nobody goes for, such as one that was put back. It ends up first.
-    return claims.length > 0 ? claims : await this.takeFirst(1, stop);
+    return this.turnsInLine === 0 ? this.takeFirst(count) : this.takeInLine(count);
   }
 
-  private async takeFirst(count: number, stop: AbortSignal): Promise<readonly Claim[]> {
+  private async takeFirst(count: number): Promise<readonly Claim[]> {
     const head = await this.look(count + 1);
     if (head.due.length === 0) {
-      return await this.idle(head, stop);
+      return await this.idle(head);
     }
     const claims = await this.claim(head.due.slice(0, count));
-    this.isContended ||= claims.length === 0 && head.due.length > 1;
+    if (claims.length === 0 && head.due.length > 1) {
+      this.turnsInLine = FIRSTS_IN_LINE;
+    }
     return claims;
+  }
+
+  private async takeInLine(count: number): Promise<readonly Claim[]> {
+    const leave = [{ requestDeleteRange: this.placesInLine }];
+    let head: Head;
+    let jobs: readonly KeyValue[];
+    try {
+      const { ahead, revision } = await this.lineUp(count);
+      this.turnsInLine = ahead > 0 ? FIRSTS_IN_LINE : this.turnsInLine - 1;
+      head = await this.look(ahead + count, revision);
+      jobs = head.due.slice(ahead, ahead + count);
+    } catch (error) {
+      if (hasCode(error, "compacted")) {
+        return await this.claim([], leave);
+      }
+      this.claim([], leave).catch(() => undefined); // a worker that stops keeps its lease until its handlers end
+      throw error;
+    }
+    const claims = await this.claim(jobs, leave);
+    if (jobs.length === 0) {
+      return await this.idle(head);
+    }
+    // A collision in the line shows a job that nobody goes for, such as one that was put back. It ends up first.
+    return claims.length > 0 ? claims : await this.takeFirst(1);
   }
 
   private get placesInLine() {
@@ -86,39 +104,38 @@ export class Taker {
   private async lineUp(count: number): Promise<{ readonly ahead: number; readonly revision: number }> {
     const { scope, name, lease } = this.member;
     const puts = Array.from({ length: count }, (_, at) => ({ requestPut: { key: scope.key(`${LINE}${name}/${at}`), lease: lease.id } }));
-    const { header, responses } = await this.member.write({
-      success: [...puts, { requestRange: { ...scope.span({ prefix: LINE }), countOnly: true } }],
-    });
+    const success = [...puts, { requestRange: { ...scope.span({ prefix: LINE }), countOnly: true } }];
+    const { header, responses } = await this.member.write({ success }, this.stop);
     return { ahead: (responses.at(-1)?.responseRange?.count ?? count) - count, revision: header.revision };
   }
 
   /** Finds at least the first `limit` jobs that are due, if there are so many. */
   private async look(limit: number, at?: number): Promise<Head> {
     const { scope } = this.member;
-    const delayedLimit = Math.max(limit, DELAYED_READ_MIN);
-    const { revision, ready, delayed } = await this.readFronts(limit, delayedLimit, at);
-    const nowMs = runtime.wallMs();
+    const { revision, ready, delayed, nowMs, horizonMs } = await this.readFronts(limit, at);
     const firstNotDue = delayed.findIndex((job) => turnOf(scope, job).atMs > nowMs);
     const ripe = firstNotDue < 0 ? delayed : delayed.slice(0, firstNotDue);
     return {
       revision,
       due: ripe.length === 0 ? ready : [...ready, ...ripe].sort((a, b) => turnOf(scope, a).atMs - turnOf(scope, b).atMs),
       notDue: delayed.slice(ripe.length),
-      horizon: delayed.length === delayedLimit ? delayed.at(-1) : undefined,
+      horizonMs,
     };
   }
 
-  private async readFronts(readyLimit: number, delayedLimit: number, at: number | undefined) {
+  private async readFronts(limit: number, at: number | undefined) {
+    const delayedLimit = Math.max(limit, DELAYED_READ_MIN);
     for (;;) {
-      const { header, responses } = await this.member.read(
-        { ...this.ready.span, limit: readyLimit, revision: at },
+      const ranges = [
+        { ...this.ready.span, limit, revision: at },
         { ...this.delayed.span, limit: delayedLimit, revision: at },
-      );
+      ];
+      const { header, responses } = await this.member.read(ranges, this.stop);
       const [ready = NONE, delayed = NONE] = responses.map(({ responseRange }) => responseRange);
-      const hasAllReady = this.ready.learn(ready, readyLimit);
-      const hasAllDelayed = this.delayed.learn(delayed, delayedLimit);
-      if (hasAllReady && hasAllDelayed) {
-        return { revision: at ?? header.revision, ready: ready.kvs, delayed: delayed.kvs };
+      const nowMs = runtime.wallMs();
+      const horizonMs = this.delayed.learn(delayed, delayedLimit, nowMs);
+      if (this.ready.learn(ready, limit) !== undefined && horizonMs !== undefined) {
+        return { revision: at ?? header.revision, ready: ready.kvs, delayed: delayed.kvs, nowMs, horizonMs };
       }
     }
   }
@@ -141,24 +158,23 @@ export class Taker {
   }
 
   /** Watches until a job is due, and the other workers have had their time to take it. */
-  private async idle(head: Head, given: AbortSignal): Promise<readonly []> {
+  private async idle(head: Head): Promise<readonly []> {
     const { member } = this;
     const { scope } = member;
-    const stop = linkedTo(given, member.lease.signal);
+    const stop = linkedTo(this.stop);
     const timers = new Map<string, Timer>();
-    const expect = (job: KeyValue, id = idOf(job.key)): void => {
-      const { atMs, isDelayed } = turnOf(scope, job);
-      const waitMs = (isDelayed ? Math.max(0, atMs - runtime.wallMs()) : 0) + member.pauseMsFor(job.modRevision);
+    const wakeAt = (id: string, dueMs: number, revision: number): void => {
+      const waitMs = Math.max(0, dueMs - runtime.wallMs()) + member.pauseMsFor(revision);
       const timer = runtime.timerAt(runtime.steadyMs() + waitMs, () => stop.abort(null));
       timers.set(id, timer);
     };
-    this.isContended = false;
-    for (const job of [...head.due, ...head.notDue]) {
-      expect(job);
-    }
-    if (head.horizon !== undefined) {
-      expect(head.horizon, "the jobs that were not read");
-    }
+    const expect = (job: KeyValue): void => {
+      const { atMs, isDelayed } = turnOf(scope, job);
+      wakeAt(idOf(job.key), isDelayed ? atMs : 0, job.modRevision);
+    };
+    this.turnsInLine = 0;
+    [...head.due, ...head.notDue].forEach(expect);
+    wakeAt("the jobs that were not read", head.horizonMs, head.revision);
     try {
       const request = { ...scope.span({ prefix: WAITING }), startRevision: head.revision + 1 };
       for await (const { events } of scope.core.watches.from(request, { signal: stop.signal })) {

@@ -47,7 +47,7 @@ export class WorkQueue<V> implements Api.Queue<V> {
     return { waiting, running, failed };
   }
 
-  failed(options: Pick<Api.ListOptions, "limit" | "after" | keyof Api.RequestOptions> = {}): Api.Pages<Api.FailedJob<V>> {
+  failed(options: Pick<Api.ListOptions, "limit" | "reverse" | "after" | keyof Api.RequestOptions> = {}): Api.Pages<Api.FailedJob<V>> {
     return pagesOf(
       () => this.#readFailed(checked(LIST_JOBS, options)),
       (job) => job,

@@ -2,6 +2,7 @@
 import type { WorkOptions } from "../api.js";
 import { boundsOf } from "../calls/caller.js";
 import { checkWhole, hasCode } from "../checks.js";
+import type { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
 import { GuardLost } from "../store/commit.js";
 import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.js";
@@ -51,33 +52,34 @@ class Worker<V> {
       try {
         await this.serve(await Member.join(this.scope, { ttlSeconds: this.ttlSeconds, signal }));
       } catch (error) {
-        const isUnreachable = round === 0 && hasCode(error, "connection");
+        const isUnreachable = round === 0 && hasCode(error, "connection") && (error as StoreError).outcome === "not-applied";
         if (isUnreachable || error instanceof GuardLost || !(mayPass(error) || hasCode(error, "lost"))) {
           this.stop.abort(error);
         }
         await backOff(round, { endsAt: NEVER, signal });
       }
     }
-    await Promise.all(this.runs);
+    await this.untilClosed(Promise.all(this.runs));
     return signal.reason;
   }
 
   /** Takes jobs until the worker stops or the lease is lost. The lease is given back when their handlers have ended. */
   private async serve(member: Member<V>): Promise<void> {
-    const onError = (error: unknown): void => this.onError(member, error);
-    const stop = linkedTo(this.stop.signal, member.lease.signal);
-    await this.fillPlaces(member, stop.signal).catch(onError);
+    const { signal } = linkedTo(this.stop.signal, member.lease.signal);
+    await this.fillPlaces(member, signal).catch(
+      (error: unknown) => (signal.aborted && error === signal.reason) || this.onError(member, error),
+    );
     const released = Promise.all(this.runs).then(() => member.lease.release());
     if (this.stop.signal.aborted) {
-      await released;
+      await this.untilClosed(released);
     }
   }
 
   private async fillPlaces(member: Member<V>, stop: AbortSignal): Promise<void> {
     const { task, runs } = this;
     const onError = (error: unknown): void => this.onError(member, error);
-    member.keepRecovering(await member.recover(task.tries), task.tries).catch(onError);
-    const taker = new Taker(member);
+    member.keepRecovering(await member.recover(task, stop), task).catch(onError);
+    const taker = new Taker(member, stop);
     while (!stop.aborted) {
       if (runs.size >= this.places) {
         await waitFor({ endsAt: NEVER, signal: stop }, (wake) => {
@@ -85,7 +87,7 @@ class Worker<V> {
         });
         continue;
       }
-      for (const claim of await taker.take(this.places - runs.size, stop)) {
+      for (const claim of await taker.take(this.places - runs.size)) {
         const run = new JobRun(task, member, claim)
           .run()
           .catch(onError)
@@ -96,6 +98,11 @@ class Worker<V> {
         runs.add(run);
       }
     }
+  }
+
+  /** After `close` nothing is left to record, so a handler that ignores its signal is not waited for. */
+  private untilClosed(work: Promise<unknown>): Promise<void> {
+    return waitFor({ endsAt: NEVER, signal: this.scope.core.closing }, (wake) => void work.then(wake));
   }
 
   /** A member that is lost is replaced. Any other failure would come again, so it stops the worker. */

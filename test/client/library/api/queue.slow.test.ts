@@ -2,6 +2,7 @@
 import { deepEqual, equal, fail, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { type ClientEvent, connect, type Job, json, type Queue, type WorkOptions } from "../../../../src/client/index.js";
+import { testOnBoth } from "../../../support/stores.js";
 import { PATIENCE_MS, pause } from "../../../support/wait.js";
 import { eventually, patient } from "../faults/cast.js";
 import { atOnce, testCases } from "./cases.js";
@@ -249,6 +250,75 @@ testCases("the work queue", {
     }
   },
 
+  async "whatever a handler throws is kept as text, and a throw after the completion undoes nothing"(db, { events }) {
+    const queue = db.as(json<number>()).queue("q");
+    const thrown = [undefined, "text", Object.create(null), { status: 503 }, Object.assign(new Error(), { message: { code: 7 } })];
+    await atOnce(thrown.length + 1, (at) => queue.add(at));
+    const ended: Array<Job<number>> = [];
+    const handler = async (job: Job<number>) => {
+      ended.push(job);
+      await (job.value === thrown.length ? job.complete() : undefined);
+      throw thrown[job.value];
+    };
+    await using _ = worker(queue, handler, { tries: 1 });
+    await settles(queue, thrown.length);
+    const errors = (await queue.failed({ reverse: true }).toArray()).map(({ error }) => error).reverse();
+    deepEqual(errors.slice(0, 4), ["undefined", "text", "[Object: null prototype] {}", "{ status: 503 }"]);
+    await eventually("the report", () =>
+      events.some((event) => event.kind === "background-error" && /after it was completed/.test(event.error.message)),
+    );
+    await rejects(ended[0]?.complete() ?? fail(), { message: /await complete inside its handler/ });
+  },
+
+  async "a worker refuses somebody's data under its name, and leaves it as it is"(db) {
+    for (const key of ["running/42", "running/host/42", "waiting/now/42", "waiting/later/42"]) {
+      await db.put(`q/${key}`, "7");
+      await rejects(
+        db.queue("q").work(() => fail()),
+        { code: "refused", message: /42' is no job/ },
+      );
+      deepEqual([...(await db.getAll())], [[`q/${key}`, "7"]]);
+      await db.delete(`q/${key}`);
+    }
+  },
+
+  async "jobs that were lost together twice come back apart, and close does not wait for a handler"(_, { client, servers }) {
+    const queue = client.queue("crashing");
+    await atOnce(3, () => queue.add(""));
+    const options = { concurrency: 3, retryMs: 3_600_000 };
+    for (const tries of [1, 2]) {
+      const other = patient(servers.endpoints);
+      const ended = other.queue("crashing").work(() => new Promise(() => {}), options);
+      await eventually(
+        "three tries",
+        async () =>
+          (await client.getAll({ prefix: "crashing/running/" }).then((all) => [...all.values()].join())) === `${tries},${tries},${tries}`,
+      );
+      await Promise.all([other.close(), ended]);
+    }
+    await using last = worker(queue, () => {}, options);
+    await eventually("one job to end", async () => JSON.stringify(await queue.count()) === JSON.stringify({ ...EMPTY, waiting: 2 }));
+    void last;
+  },
+
+  async "a worker that is stopped during an outage begins no further job"(_, { client, servers }) {
+    const relay = await servers.relay();
+    await using cut = connect(relay.endpoint, { timeoutMs: PATIENCE_MS });
+    const [queue, stop] = [client.queue("stopped"), new AbortController()];
+    await atOnce(2, () => queue.add(""));
+    let hasBegun = false;
+    const handler = async (job: Job<string>) => {
+      await job.complete();
+      relay.delayMs = 300;
+      hasBegun = true;
+    };
+    const ended = rejects(cut.queue("stopped").work(handler, { signal: stop.signal }), { name: "AbortError" });
+    await eventually("the first job", () => hasBegun);
+    stop.abort();
+    await ended;
+    deepEqual(await queue.count(), { ...EMPTY, waiting: 1 });
+  },
+
   async "a worker fails at once if no server listens"(_, { servers }) {
     const relay = await servers.relay();
     await using nowhere = connect(relay.endpoint);
@@ -258,4 +328,28 @@ testCases("the work queue", {
       { code: "connection" },
     );
   },
+});
+
+const SMALL = { settings: { quota_bytes: 2 ** 21 }, etcdFlags: [`--quota-backend-bytes=${2 ** 21}`] };
+
+testOnBoth("a worker outlasts a full store", SMALL, async (servers) => {
+  let refusals = 0;
+  const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
+  await using db = patient(servers.endpoints);
+  await using other = patient(servers.endpoints, { observe });
+  await atOnce(3, () => db.queue("q").add(""));
+  for (let size = 50_000, key = 0; size >= 1; key++) {
+    size = await db.put(`filler/${key}`, "x".repeat(size)).then(
+      () => size,
+      () => Math.floor(size / 10),
+    );
+  }
+  await using _ = worker(other.queue("q"), () => {});
+  await eventually("refusals", () => refusals > 2);
+  await db.deleteRange({ prefix: "filler/" });
+  await servers.ask(0, "kv/compaction", { revision: await db.revision(), physical: true });
+  await servers.ask(0, "maintenance/defragment");
+  const { alarms = [] } = await servers.ask<{ alarms?: object[] }>(0, "maintenance/alarm", { action: "GET" });
+  await Promise.all(alarms.map((alarm) => servers.ask(0, "maintenance/alarm", { ...alarm, action: "DEACTIVATE" })));
+  await settles(db.queue("q"));
 });
