@@ -42,7 +42,7 @@ async function serve(context: TestContext, onCall: Answer, maxConcurrentStreams 
     sockets.add(socket);
   });
   server.on("sessionError", () => undefined);
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.on("error", () => undefined);
     stream.resume().on("end", () => onCall(stream, ++seen.calls, cut));
   });

@@ -1,7 +1,7 @@
 /** A client that follows its cluster, with servers that only name their cluster and members. test/tools/commands/following.slow.test.ts has real ones. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";
-import { createServer, type Http2Session } from "node:http2";
+import { createServer, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -21,7 +21,7 @@ async function serve(t: TestContext, clusterId: bigint, { members = [] as string
   const calls: string[] = [];
   const sessions = new Set<Http2Session>();
   const server = createServer().on("session", (session) => sessions.add(session));
-  server.on("stream", (stream, headers) => {
+  server.on("stream", (stream: ServerHttp2Stream, headers) => {
     const name = headers[":path"]?.split("/").at(-1) ?? "";
     calls.push(name);
     const listed = name === "MemberList" ? members.map((member) => ({ clientUrls: member === "" ? [] : [`http://${member}`] })) : [];

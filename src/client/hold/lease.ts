@@ -78,7 +78,7 @@ export class HeldLease {
   }
 
   /** The user's side of the lease, with `more` fields. `signal` must abort whenever that of the lease does. */
-  handle<More extends object>(more: More, signal = this.controller.signal): Held & More {
+  handle<More extends object>(more: More, signal: AbortSignal = this.controller.signal): Held & More {
     const release = (): Promise<void> => this.release();
     const checkClock = (): AbortSignal => this.signal;
     return {
