@@ -5,9 +5,9 @@
 import { deepEqual, equal, fail, match, ok, rejects } from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { type } from "arktype";
-import fc from "fast-check";
 import * as v from "valibot";
 import { z } from "zod";
+import { fc } from "../../../../src/base/testing/fast-check.js";
 import { SEED, sized } from "../../../../src/base/testing/run-settings.js";
 import { type Client, json, type Schema, type Store, StoreError } from "../../../../src/client/index.js";
 import { testCases } from "./cases.js";
