@@ -59,7 +59,7 @@ async function work(actor: Actor, signal: AbortSignal): Promise<void> {
     }
   };
   const result = await call(actor, { name: "work", options, takes: "work" }, () => queueOf(actor).work(handler, options));
-  actor.demand(STOPS, running === 0, `work ends before ${running} handlers`);
+  actor.demand(STOPS, running === 0 || actor.isClosed, `work ends before ${running} handlers`);
   const error = result.ok ? undefined : result.error;
   const code = codeOf(error);
   const isRefused = code === "permission-denied" || (code === "unauthenticated" && !weather.isCalm(from)); // `call` judges these
