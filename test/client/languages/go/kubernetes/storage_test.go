@@ -11,12 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/apis/example"
 	"k8s.io/apiserver/pkg/features"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/apiserver/pkg/storage/etcd3"
 	storagefeature "k8s.io/apiserver/pkg/storage/feature"
 	suite "k8s.io/apiserver/pkg/storage/testing"
+	"k8s.io/apiserver/pkg/storage/testing/correctness"
 	"k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-base/featuregate"
 	gatetesting "k8s.io/component-base/featuregate/testing"
@@ -53,7 +55,7 @@ var objectTests = []storageTest{
 	{"Create", hooked(suite.RunTestCreate, storedCheck)},
 	{"CreateWithTTL", plain(suite.RunTestCreateWithTTL)},
 	{"CreateWithKeyExist", plain(suite.RunTestCreateWithKeyExist)},
-	{"Get", plain(suite.RunTestGet)},
+	{"Get", hooked(suite.RunTestGet, revisionRaiser)},
 	{"KeySchema", plain(suite.RunTestKeySchema)},
 	{"UnconditionalDelete", plain(suite.RunTestUnconditionalDelete)},
 	{"ConditionalDelete", plain(suite.RunTestConditionalDelete)},
@@ -72,6 +74,15 @@ var objectTests = []storageTest{
 	{"GuaranteedUpdateChecksStoredData", transforming(suite.RunTestGuaranteedUpdateChecksStoredData)},
 	{"GuaranteedUpdateWithConflict", plain(suite.RunTestGuaranteedUpdateWithConflict)},
 	{"GuaranteedUpdateWithSuggestionAndConflict", plain(suite.RunTestGuaranteedUpdateWithSuggestionAndConflict)},
+	{"OptimisticConcurrency", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestOptimisticConcurrency(ctx, t, s, false, s.lists)
+	}},
+	{"DeleteOnce", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestDeleteOnce(ctx, t, s, s.prefix, s.codec)
+	}},
+	{"UpdateOnce", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestUpdateOnce(ctx, t, s, s.prefix, s.codec)
+	}},
 	{"TransformationFailure", transforming(suite.RunTestTransformationFailure)},
 	{"GetListNonRecursive", func(ctx context.Context, t *testing.T, s *store) {
 		suite.RunTestGetListNonRecursive(ctx, t, s.raiseRevision, s)
@@ -98,7 +109,19 @@ var watchTests = []storageTest{
 	{"WatchErrorIsBlockingFurtherEvents", transforming(suite.RunWatchErrorIsBlockingFurtherEvents)},
 	{"WatchContextCancel", plain(suite.RunTestWatchContextCancel)},
 	{"WatcherTimeout", plain(suite.RunTestWatcherTimeout)},
-	{"WatchDeleteEventObjectHaveLatestRV", plain(suite.RunTestWatchDeleteEventObjectHaveLatestRV)},
+	{"WatchDeleteEventObjectHaveLatestRV", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestWatchDeleteEventObjectHaveLatestRV(ctx, t, s, true, false, nil)
+	}},
+	{"WatchDeleteEventWithoutPrevKV", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestWatchDeleteEventObjectHaveLatestRV(ctx, t, s, true, true, nil)
+	}},
+	{"WatchWithoutPrevKVReverseError", func(ctx context.Context, t *testing.T, s *store) {
+		s.parseKey = func(string) (string, string, error) { return "", "", errRotten }
+		suite.RunTestWatchWithoutPrevKVReverseError(ctx, t, s, errRotten)
+	}},
+	{"WatchMultiKeyTransaction", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestWatchMultiKeyTransaction(ctx, t, s, s.client.Client)
+	}},
 	{"WatchInitializationSignal", plain(suite.RunTestWatchInitializationSignal)},
 	{"ProgressNotify", hooked(suite.RunOptionalTestProgressNotify, revisionRaiser)},
 	{"WatchDispatchBookmarkEvents", func(ctx context.Context, t *testing.T, s *store) {
@@ -157,10 +180,13 @@ var compactingListTests = []storageTest{
 	{"CompactRevision", func(ctx context.Context, t *testing.T, s *store) {
 		suite.RunTestCompactRevision(ctx, t, s, s.raiseRevision, s.compact)
 	}},
+	{"WatchResync", func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestWatchResync(ctx, t, s, false, false, s.compact, nil, nil)
+	}},
 }
 
 // These compare the keys in error messages.
-var expectsNoPrefix = map[string]bool{"GetListWithErrorAggregation": true, "GetListWithoutErrorAggregation": true}
+var expectsNoPrefix = map[string]bool{"Get": true, "GetListWithErrorAggregation": true, "GetListWithoutErrorAggregation": true}
 
 type gates = map[featuregate.Feature]bool
 
@@ -212,6 +238,15 @@ func TestStorage(t *testing.T) {
 	runLists(t, listTests)
 	runLists(t, compactingListTests)
 	runAll(t, []storageTest{{"WatchFromZero", hooked(suite.RunTestWatchFromZero, compaction)}}, "", streaming, neverFellBack)
+}
+
+// Kubernetes compares every answer with its model of a store. The model starts at revision 1 and the test compacts, so it cannot
+// share a cluster with TestStorage.
+func TestModel(t *testing.T) {
+	s := openStore(t, "")
+	t.Cleanup(func() { streamed(t, s) })
+	keyOf := func(pod runtime.Object) (string, error) { return storage.NamespaceKeyFunc("/pods/", pod) }
+	correctness.RunTestCorrectness(t.Context(), t, s, s.prefix, keyOf, s.compact)
 }
 
 // What `kubectl get events` asks of the store, under the default feature gates: pages of 500 objects. This test is our own.

@@ -52,6 +52,8 @@ type store struct {
 	current atomic.Pointer[value.Transformer]
 	lists   *suite.KubernetesRecorder
 	reads   *suite.KVRecorder
+	// Finds a pod's name and namespace in its key. A test may replace it before it watches.
+	parseKey storage.ReverseKeyFunc
 }
 
 func newPod() runtime.Object     { return &example.Pod{} }
@@ -74,11 +76,12 @@ func openStore(t *testing.T, prefix string) *store {
 	require.NoError(t, err)
 
 	s := &store{
-		client: client,
-		prefix: prefix,
-		codec:  &breakableCodec{Codec: podCodec(t)},
-		usual:  suite.NewPrefixTransformer([]byte(valueMark), false),
-		lists:  suite.NewKubernetesRecorder(client.Kubernetes),
+		client:   client,
+		prefix:   prefix,
+		codec:    &breakableCodec{Codec: podCodec(t)},
+		usual:    suite.NewPrefixTransformer([]byte(valueMark), false),
+		lists:    suite.NewKubernetesRecorder(client.Kubernetes),
+		parseKey: suite.PodReverseKeyFunc("/pods", true),
 	}
 	s.use(s.usual)
 	s.reads = suite.NewKVRecorder(client.KV, s.lists)
@@ -91,12 +94,15 @@ func openStore(t *testing.T, prefix string) *store {
 	leases.ReuseDurationSeconds = 1
 	versioner := storage.APIObjectVersioner{}
 	decoder := etcd3.NewDefaultDecoder(s.codec, versioner)
-	layer, err := etcd3.New(client, compactor, s.codec, newPod, newPodList, s.prefix, "/pods/", pods, s, leases, decoder, versioner)
+	parseKey := func(key string) (string, string, error) { return s.parseKey(key) }
+	layer, err := etcd3.New(client, compactor, s.codec, newPod, newPodList, parseKey, s.prefix, "/pods/", pods, s, leases, decoder, versioner)
 	require.NoError(t, err)
 	t.Cleanup(layer.Close)
 	s.Interface = layer
 	return s
 }
+
+func (s *store) UnderlyingStorage() storage.Interface { return s.Interface }
 
 func (s *store) use(transformer value.Transformer) (undo func()) {
 	before := s.current.Swap(&transformer)
