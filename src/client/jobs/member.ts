@@ -13,6 +13,7 @@ import { put } from "../store/writes.js";
 import { insist, NEVER, waitFor } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
 import { EVENT_TYPE, type KeyValue, KV, type RangeRequest, type TxnResponse } from "../wire/etcd.js";
+import { idOf } from "../wire/keys.js";
 import { failed, partOf, type Retries, RUNNING, standingOf, WORKERS, waiting } from "./layout.js";
 
 /** The second member to act on an event waits this long for the first. Each further such pause doubles the number that have acted. */
@@ -26,6 +27,10 @@ export class Member<V> {
   readonly scope: Scope<V>;
   /** The names of all members, sorted. */
   private names: readonly string[] = [];
+  /** The claims whose tries are not over, each with what to do if the store lacks it. */
+  private readonly held = new Map<Guard, () => void>();
+  /** That of the newest claim. One that is still on its way here has a higher one. */
+  private lastFence = 0;
 
   /** Joins the queue of `scope`. */
   static async join<V>(scope: Scope<V>, options: HoldOptions): Promise<Member<V>> {
@@ -56,6 +61,13 @@ export class Member<V> {
     return this.insist((options) => commit(this.scope, txn, options), signal);
   }
 
+  /** Counts a claim as ours until the returned function is called. */
+  hold(claim: Guard, onGone: () => void): () => void {
+    this.held.set(claim, onGone);
+    this.lastFence = claim.fence;
+    return () => this.held.delete(claim);
+  }
+
   /** Reads ranges at one revision. */
   read(ranges: readonly RangeRequest[], signal?: AbortSignal): Promise<TxnResponse> {
     const success = ranges.map((requestRange) => ({ requestRange }));
@@ -79,9 +91,22 @@ export class Member<V> {
     const [members = [], claims = []] = responses.map(({ responseRange }) => responseRange?.kvs);
     this.setNames(members.map(({ key }) => partOf(key, -1)));
     const alive = new Set(this.names);
-    const orphans = claims.filter(({ key }) => !alive.has(partOf(key, -2)));
+    const orphans = [...claims.filter(({ key }) => !alive.has(partOf(key, -2))), ...this.reconcile(claims, header.revision)];
     await Promise.all(orphans.map((claim, at) => this.write(this.release(claim, retries, at), signal)));
     return header.revision;
+  }
+
+  /** A restore undoes claims, and brings back some whose tries are over. Tells the former, and returns the latter. */
+  private reconcile(claims: readonly KeyValue[], revision: number): readonly KeyValue[] {
+    const own = new Map(claims.filter(({ key }) => partOf(key, -2) === this.name).map((claim) => [idOf(claim.key), claim]));
+    for (const [{ key, fence }, onGone] of this.held) {
+      if (own.get(idOf(key))?.createRevision === fence) {
+        own.delete(idOf(key));
+      } else if (fence <= revision) {
+        onGone();
+      }
+    }
+    return [...own.values()].filter(({ createRevision }) => createRevision <= this.lastFence);
   }
 
   /** Recovers whenever a member leaves after `revision`. Rejects when the lease ends. */

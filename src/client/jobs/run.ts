@@ -42,7 +42,8 @@ export class JobRun<V> {
 
   /** Rejects if it could not record how the try ended. */
   async run(): Promise<void> {
-    const { member, valueKey } = this;
+    const { member, claim, valueKey } = this;
+    const letGo = member.hold(claim, () => this.completion ?? this.controller.abort(new GuardLost(claim)));
     try {
       const [stored] = (await member.insist((options) => member.scope.core.caller.read(KV.range, { key: valueKey }, options))).kvs;
       const failure = await this.handle(stored?.value).then(
@@ -55,6 +56,7 @@ export class JobRun<V> {
         await this.settle({ requestDeleteRange: { key: valueKey } });
       }
     } finally {
+      letGo();
       this.controller.abort(new StoreError("the job is over", { code: "lost", outcome: "unknown" }));
     }
   }
