@@ -206,18 +206,23 @@ testCases("the work queue", {
 
   async "a claim whose answer is lost is found again"(_, { client, servers }) {
     const relay = await servers.relay();
-    await using cut = connect(relay.endpoint, { timeoutMs: PATIENCE_MS });
     const [queue, seen] = [client.queue("cut"), [] as number[]];
-    await atOnce(60, () => queue.add(""));
+    const counts = { answered: 0, failed: 0 };
+    const observe = (event: ClientEvent) => {
+      if (event.kind === "request" && event.method === "Txn") {
+        counts[event.error === undefined ? "answered" : "failed"]++;
+        // The first looks for dead workers, and the second for jobs. The claim comes next.
+        void (counts.answered === 2 && counts.failed === 0 && relay.lose("answers"));
+      }
+    };
+    await using cut = connect(relay.endpoint, { timeoutMs: 2000, observe });
+    await queue.add("");
     await using one = worker(cut.queue("cut"), ({ tries }) => seen.push(tries), { ttlSeconds: 600 });
-    await eventually("a job", () => seen.length > 0);
-    for (let resets = 0; resets < 40 && seen.length < 60; resets++) {
-      relay.delayMs = 3;
-      await pause(20 + resets);
-      relay.reset();
-    }
+    await eventually("the claim to time out", () => counts.failed > 0);
+    deepEqual([await queue.count(), seen], [{ ...EMPTY, running: 1 }, []]);
+    relay.reset();
     await settles(queue);
-    deepEqual(seen, Array(60).fill(1));
+    deepEqual(seen, [1]);
     void one;
   },
 
