@@ -89,7 +89,7 @@ export class Lockstep {
   /** Moves the clocks, and runs the servers until none has work. */
   async pass(millis: number): Promise<void> {
     this.nowMs += millis;
-    for (let hadWork = true; hadWork; ) {
+    for (let hadWork = true; hadWork;) {
       await nextTurn(); // the client reads and writes
       hadWork = false;
       for (const server of this.servers) {

@@ -88,7 +88,7 @@ export class SimCluster {
     const history = await this.answer(caller, (now) => now, isOpen);
     const eventOf = ({ key, createRevision, modRevision, version, value, lease }: Pair): Uint8Array =>
       encodeFields([Number(version === 0), encodeFields([key, createRevision, modRevision, version, value, lease])]);
-    for (let revision = startRevision; isOpen() && !this.isDown && this.history === history; ) {
+    for (let revision = startRevision; isOpen() && !this.isDown && this.history === history;) {
       const pairs = history.writes[revision - 2];
       if (revision < history.compacted) {
         throw new Compacted(history.compacted);

@@ -149,7 +149,7 @@ export class Actor {
 
   /** Calls `look` again and again for `ms`, or until it returns false or the work ends. */
   async poll(ms: number, look: () => boolean): Promise<void> {
-    for (const end = this.now + ms; look() && this.isWorking && this.now < end; ) {
+    for (const end = this.now + ms; look() && this.isWorking && this.now < end;) {
       await this.sleep(POLL_MS);
     }
   }

@@ -39,7 +39,7 @@ export async function maybeRecover(first: FinishedRun, prng: Prng): Promise<Fail
   if (cluster.protocol.decided === 0 || scenario.held.length > 0 || (!isBlocked && !nextChance(prng, chance))) {
     return null;
   }
-  for (let age = first; ; ) {
+  for (let age = first; ;) {
     const next = await recover(age, prng);
     if (!(next instanceof RecoveredRun)) {
       return next;

@@ -89,7 +89,7 @@ class Shrinking {
   }
 
   async simplify(): Promise<void> {
-    for (let again = true; again && !this.isOver; ) {
+    for (let again = true; again && !this.isOver;) {
       again = false;
       let candidates = simplerScenarios(this.best);
       for (let i = 0; i < candidates.length; i++) {

@@ -55,7 +55,7 @@ export function readWithin(files: SyncFiles, file: string | number, bytesMax: nu
     checkSize(size, bytesMax);
     const pieces: Uint8Array[] = [];
     let bytes = 0;
-    for (let room = new Uint8Array(size + PIECE_BYTES); ; ) {
+    for (let room = new Uint8Array(size + PIECE_BYTES); ;) {
       const count = files.readSync(descriptor, room);
       if (count === 0) {
         return pieces.length === 1 ? (pieces[0] as Uint8Array) : concatBytes(pieces); // a file comes whole, and is not copied

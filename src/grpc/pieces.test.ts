@@ -93,7 +93,7 @@ test("a message reader gives the same messages for any cut of the bytes", () => 
         const bytes = Buffer.from(concatBytes(messages.map(grpcMessage)));
         const seen: Uint8Array[] = [];
         const reader = new MessageReader(1000, (message) => seen.push(message) > 0);
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           const next = at + (cuts.next().value as number);
           assert.equal(reader.push(bytes.subarray(at, next), LENDER), undefined);
           bytes.fill(0xff, at, Math.min(next, bytes.length));

@@ -25,9 +25,7 @@ export type ToServer =
   | { readonly kind: "answer"; readonly id: number; readonly answer: Uint8Array | ApiError };
 /** A message from a server to `synod up`. */
 export type ToSupervisor =
-  | { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array }
-  | Warning
-  | Traced;
+  { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array } | Warning | Traced;
 /** A warning or an error from the server's log. */
 export type Warning = { readonly kind: "warning"; readonly code: string; readonly text: string };
 /** A line of the log that `synod up --trace` shows. `at` is in nanoseconds of a clock that all processes of the machine share. */

@@ -104,7 +104,7 @@ function inWords(bytes: Buffer): string {
     return bytes.toString("latin1").split("\r\n")[0] ?? "";
   }
   const words: string[] = [];
-  for (let at = 0; at + HEADER_BYTES <= bytes.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= bytes.length;) {
     const length = bytes.readUIntBE(at, 3);
     const name = FRAMES[bytes.readUInt8(at + 3)] ?? "UNKNOWN";
     const payload = bytes.subarray(at + HEADER_BYTES, at + HEADER_BYTES + length);

@@ -139,7 +139,7 @@ export class ProductionLoad implements Load {
     if (this.has(bytes, CANCELED)) {
       this.tally.fail("a watch was canceled");
     }
-    for (let from = 0; cursor.set(bytes, from, bytes.length).find(EVENT, WIRE_BYTES); ) {
+    for (let from = 0; cursor.set(bytes, from, bytes.length).find(EVENT, WIRE_BYTES);) {
       from = cursor.end;
       this.check(watcher, bytes, cursor.from, cursor.end);
     }

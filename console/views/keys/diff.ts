@@ -58,7 +58,7 @@ function middle(a: string[], b: string[]): readonly DiffLine[] {
 /** Leaves out what says nothing new: all but CONTEXT equal lines beside a difference, and the end of very long differences. */
 function shortened(lines: readonly DiffLine[]): readonly DiffLine[] {
   const shown: DiffLine[] = [];
-  for (let from = 0; from < lines.length; ) {
+  for (let from = 0; from < lines.length;) {
     const { kind } = lines[from] as DiffLine;
     let end = from + 1;
     while (lines[end]?.kind === kind) {

@@ -152,7 +152,7 @@ export class SimCaller implements Calls {
     const [{ cluster, startedAtMs }, { store }] = [member, member.cluster];
     signal.addEventListener("abort", () => store.wakeWatchers());
     let hangs = false;
-    for (let revision = from + Number(cluster.watchFault === "skips"); ; ) {
+    for (let revision = from + Number(cluster.watchFault === "skips"); ;) {
       signal.throwIfAborted();
       if (member.state === "down" || member.startedAtMs !== startedAtMs || cluster.store !== store) {
         throw failure("connection", endpoint);

@@ -116,7 +116,7 @@ export async function watch(actor: Actor): Promise<void> {
 export async function watchNumbers(actor: Actor): Promise<void> {
   const { history } = actor;
   const [start, signal, seen] = [history.revision, actor.signalAfter(4000), [] as number[]];
-  for (let after: number | undefined = start; after !== undefined && !actor.isClosed; ) {
+  for (let after: number | undefined = start; after !== undefined && !actor.isClosed;) {
     try {
       for await (const { revision } of actor.store.as(json()).watch({ prefix: "data/" }, { after, signal })) {
         seen.push(revision);

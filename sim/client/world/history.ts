@@ -85,7 +85,7 @@ export class History {
 
   /** A server is about to apply these commands. */
   noteExpiries(payload: Uint8Array): void {
-    for (const cursor = new BatchCursor(payload); cursor.nextGroup(); ) {
+    for (const cursor = new BatchCursor(payload); cursor.nextGroup();) {
       while (cursor.nextCommand()) {
         const from = readSignature(payload, cursor.commandFrom, cursor.commandEnd, { caller: NOBODY, passwordStamp: 0 });
         const command = decodeCommand(payload.subarray(from, cursor.commandEnd));

@@ -86,7 +86,7 @@ export async function* readUndecoded<I>(
     stream.halfClose();
     for (;;) {
       // On a thin link a response may take longer than the silence.
-      for (let seenBytes = -1; arrived.length === 0 && stream.partialBytes > seenBytes && signal?.aborted !== true; ) {
+      for (let seenBytes = -1; arrived.length === 0 && stream.partialBytes > seenBytes && signal?.aborted !== true;) {
         seenBytes = stream.partialBytes;
         stream.resume();
         await keepAlive(waitFor(bounds(), onArrival));

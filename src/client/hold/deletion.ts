@@ -14,7 +14,7 @@ export async function untilDeleted(
   signal: AbortSignal,
 ): Promise<void> {
   const options = { signal, isBackground: true };
-  for (let seenAt = revision; ; ) {
+  for (let seenAt = revision; ;) {
     try {
       for await (const { events } of watches.from({ key, startRevision: seenAt + 1 }, options)) {
         if (events.some(({ type }) => type === EVENT_TYPE.delete)) {

@@ -144,7 +144,7 @@ export class HeldLease {
   /** Never rejects: the clock decides when failures have gone on for too long. */
   private async keepRenewing(grant: Renewal): Promise<void> {
     const { signal } = this.controller;
-    for (let last = grant, failures = 0; !signal.aborted; ) {
+    for (let last = grant, failures = 0; !signal.aborted;) {
       await waitFor({ endsAt: last.sentAt + last.ttlMs * RENEW_AFTER_SHARE, signal });
       const renewal = await this.renew(grant.ttlMs).catch((error: unknown) => {
         this.failure = error;

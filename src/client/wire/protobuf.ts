@@ -109,7 +109,7 @@ export class LazyList<T> implements Iterable<T> {
 
   *[Symbol.iterator](): Generator<T, void> {
     for (const run of this.runs) {
-      for (const reader = new Reader(run); reader.isBefore(run.length); ) {
+      for (const reader = new Reader(run); reader.isBefore(run.length);) {
         reader.number();
         yield reader.value(this.type) as T;
       }

@@ -25,7 +25,7 @@ export class Fields {
     this.input = input;
     this.from = from;
     this.end = end;
-    for (reader.begin(input, from, end); reader.next(); ) {
+    for (reader.begin(input, from, end); reader.next();) {
       const { field } = reader;
       const value = readValue();
       if (field < FIELDS_END) {
@@ -41,7 +41,7 @@ export class Fields {
 
   repeated(id: number): Uint8Array[] {
     const list: Uint8Array[] = [];
-    for (reader.begin(this.input, this.from, this.end); reader.next(); ) {
+    for (reader.begin(this.input, this.from, this.end); reader.next();) {
       const value = readValue();
       if (reader.field === id) {
         list.push(asBytes(value));

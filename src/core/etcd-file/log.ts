@@ -25,7 +25,7 @@ export type LogEntry = { readonly index: number; readonly change: Change | undef
 /** Each record follows its length, and is padded to 8 bytes. Zeros end the log. Throws MalformedBytes at a record that is cut short. */
 export function* recordsOf(log: Uint8Array): Generator<{ readonly type: bigint; readonly data: Fields }, void> {
   const view = new DataView(log.buffer, log.byteOffset, log.length);
-  for (let at = LENGTH_BYTES; at <= log.length; ) {
+  for (let at = LENGTH_BYTES; at <= log.length;) {
     const length = view.getUint32(at - LENGTH_BYTES, true);
     if (length === 0) {
       return;

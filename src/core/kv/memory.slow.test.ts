@@ -173,7 +173,7 @@ test("a scan of 100,000 keys in slices streams, stays at its revision, and ends 
   const { revision } = store;
   let pairs = 0;
   const scan = store.openRange({ ...ALL, keysOnly: true }, () => pairs++);
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     isDone = scan.step(1000);
     put(store, `key/new${pairs}`, "later");
     run(store, { kind: "deleteRange", key: keyOf(pairs) });

@@ -34,7 +34,7 @@ export class TornSessions implements ReplySink {
     const session = new Session(torn.id, new Uint8Array(), torn.owner);
     const seen = new Set<number>();
     for (const payload of this.past) {
-      for (const cursor = new BatchCursor(payload); cursor.nextGroup(); ) {
+      for (const cursor = new BatchCursor(payload); cursor.nextGroup();) {
         while (cursor.nextCommand()) {
           if (cursor.session === torn.id) {
             session.jumpTo(cursor.firstUnacked);

@@ -13,7 +13,7 @@ function link() {
     /** Data waits for `micros`, and then the queue is empty. */
     full(micros: number, bytesASecond: number, every = RECEIPT_EVERY): void {
       congestion.note(now, true);
-      for (const end = now + micros; now < end; ) {
+      for (const end = now + micros; now < end;) {
         now += every;
         congestion.note(now, now < end, (bytesASecond * every) / SECOND);
       }

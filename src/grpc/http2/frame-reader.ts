@@ -91,7 +91,7 @@ export class FrameReader {
     const { sink } = this;
     this.lent = frames;
     this.isGathered = isGathered;
-    for (let at = 0; at < frames.length && sink.reading; ) {
+    for (let at = 0; at < frames.length && sink.reading;) {
       const ahead = sink.takeAhead(frames, at);
       if (ahead > 0) {
         at = ahead;

@@ -235,7 +235,7 @@ export class WireClient {
 export function messagesOf(frames: readonly SeenFrame[]): Buffer[] {
   const bytes = Buffer.concat(frames.filter((frame) => frame.type === FRAME.DATA).map((frame) => frame.payload));
   const messages: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = readU32(bytes, at + 1);
     messages.push(bytes.subarray(at + 5, at + 5 + length));
     at += 5 + length;

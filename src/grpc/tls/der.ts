@@ -24,7 +24,7 @@ export function valuesIn(bytes: Buffer): readonly Value[] {
 
 /** For a sequence of any length. */
 export function* eachValueIn(bytes: Buffer): Generator<Value, void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at + 1] ?? LONG_FORM;
     const lengthBytes = first < LONG_FORM ? 0 : first - LONG_FORM;
     const from = at + 2 + lengthBytes;

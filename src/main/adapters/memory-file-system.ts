@@ -126,7 +126,7 @@ class MemoryFile implements File {
 
 /** Cuts `bytes`, which belong at `position` of a file, at the borders of its pages. */
 function* piecesOf(bytes: Uint8Array, position: number) {
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const offset = (position + from) % PAGE_BYTES;
     const piece = bytes.subarray(from, from + PAGE_BYTES - offset);
     yield { number: Math.floor((position + from) / PAGE_BYTES), offset, piece };

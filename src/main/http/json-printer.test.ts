@@ -53,7 +53,7 @@ function printInPieces(schema: DescMessage, bytes: Uint8Array, step: number, sli
   const slices: Buffer[] = [];
   for (let at = 0; at < bytes.length; at += step) {
     printer.add(bytes.slice(at, at + step));
-    for (let stop = "full"; stop !== "starved"; ) {
+    for (let stop = "full"; stop !== "starved";) {
       stop = printer.print(sliceBytes);
       slices.push(jsonText.take());
       if (stop === "ended") {

@@ -58,7 +58,7 @@ export function printEach<T>(items: Iterable<T>, lineOf: (item: T) => Line): Pro
 export async function printWith<T>(items: Iterable<T>, add: (piece: Piece, item: T) => void): Promise<void> {
   const piece = new Piece();
   const rest = items[Symbol.iterator]();
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     hasMore = fill(piece, rest, add);
     await writeStdout(piece.take());
   }

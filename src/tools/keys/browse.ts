@@ -110,7 +110,7 @@ async function readLevelIn(caller: Caller, prefix: string, spans: Spans, options
 /** Counts each key under its own path or that of its folder, and gives the last path. */
 function countInto(level: Map<string, number>, pairs: readonly KeyValue[], prefixBytes: number): string {
   let path = "";
-  for (let at = 0; at < pairs.length; ) {
+  for (let at = 0; at < pairs.length;) {
     const from = at++;
     const { key } = pairs[from] as KeyValue;
     const folderBytes = key.indexOf(SLASH, prefixBytes) + 1;

@@ -18,7 +18,7 @@ export function addJsonString(piece: Piece, bytes: Uint8Array, skip = 0): void {
   const result = piece.reserve(ENTRY_BYTES * (bytes.length + 1));
   let { length } = piece;
   result[length++] = QUOTE;
-  for (let at = skip; at < bytes.length; ) {
+  for (let at = skip; at < bytes.length;) {
     const byte = bytes[at] as number;
     if (byte >= 0x20 && byte < 0x7f && byte !== QUOTE && byte !== BACKSLASH) {
       result[length++] = byte;

@@ -73,7 +73,7 @@ export async function mergedOf(target: Calls, change: Change): Promise<Request> 
   const success: RequestOp[] = [];
   const { events } = change;
   const puts = change.puts.map(({ key }) => key).sort(Buffer.compare);
-  for (let at = 0; at < events.length; ) {
+  for (let at = 0; at < events.length;) {
     const event = events.at(at);
     const { key } = event.kv;
     // A transaction may not put a key within a range that it deletes.

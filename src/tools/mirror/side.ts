@@ -74,7 +74,7 @@ export class Side {
   /** Who answers at `address`, if anybody. It needs no quorum. `waitsForDns`: a slow lookup does not count as silence. */
   async headerAt(address: string, { waitsForDns = false } = {}): Promise<ResponseHeader | undefined> {
     // The attempt in which a lookup ends may have no time left for the answer.
-    for (let attempts = waitsForDns ? 2 : 1; ; ) {
+    for (let attempts = waitsForDns ? 2 : 1; ;) {
       try {
         return (await this.caller.at(address, Maintenance.status, {}, { timeoutMs: ANSWER_MS })).header;
       } catch (error) {

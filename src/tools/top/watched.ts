@@ -88,7 +88,7 @@ export class Watched implements Source {
   }
 
   private async follow(span: Required<Span>, revision: number): Promise<never> {
-    for (let after = revision; ; ) {
+    for (let after = revision; ;) {
       try {
         for await (const { events } of this.watches.from({ ...span, startRevision: after + 1 }, {})) {
           for (const { kv } of events) {

@@ -22,7 +22,7 @@ function importsOf(texts: readonly { readonly path: string; readonly text: strin
 /** The files that are part of a circle or lead to one: what is left when files that import none of the rest are taken away, again and again. */
 function circular(imports: Imports): readonly string[] {
   const left = new Map(imports);
-  for (let before = -1; before !== left.size; ) {
+  for (let before = -1; before !== left.size;) {
     before = left.size;
     for (const [path, imported] of left) {
       if (!imported.some((one) => left.has(one))) {

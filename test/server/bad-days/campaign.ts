@@ -16,7 +16,7 @@ export async function playCampaign(day: Day): Promise<void> {
   const plan = new Plan(seedPrng(SEED), { servers: SERVERS, hasNetwork: true, canLose: false, hasUsers: false, smallDisks: [] });
   const nemesis = new Nemesis({ cluster: day.servers.cluster, network, disks: new Map(), users: null, tell: console.error });
   await day.watchThrough(0, async () => {
-    for (let played = 0; played < ROUNDS; ) {
+    for (let played = 0; played < ROUNDS;) {
       const leader = await day.servers.leader();
       const round = plan.nextRound();
       const faults = round.faults.flatMap(({ afterMs, fault }) => aimed(fault, leader).map((one) => ({ afterMs, fault: one })));

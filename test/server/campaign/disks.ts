@@ -28,7 +28,7 @@ export class SmallDisk {
   fill(): void {
     const file = openSync(this.filler, "a");
     try {
-      for (let bytes = FILL_SLICE_BYTES; bytes >= SMALLEST_SLICE_BYTES; ) {
+      for (let bytes = FILL_SLICE_BYTES; bytes >= SMALLEST_SLICE_BYTES;) {
         bytes = writeZeros(file, bytes) ? bytes : bytes / 2;
       }
     } finally {

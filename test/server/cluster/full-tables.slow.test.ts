@@ -152,7 +152,7 @@ async function leaveSession(app: Visitor, at: number): Promise<void> {
 async function fillWatchers(app: Visitor): Promise<void> {
   const stream = app.open("gRPC", Watch.method.watch, undefined, "");
   const isRefused = (): boolean => stream.heard.some(({ response }) => (response as WatchResponse | undefined)?.canceled !== false);
-  for (let sent = 0; !isRefused(); ) {
+  for (let sent = 0; !isRefused();) {
     for (const end = sent + 1000; sent < end; sent++) {
       stream.send({ requestUnion: { case: "createRequest", value: { key: bytes("swapped") } } });
     }

@@ -107,7 +107,7 @@ for (const store of ["Synod", "etcd"] as const) {
     const writer = new Writer(MEMBERS.map((member) => `${nameOf(member)}:2379`));
     let longestMs = 0;
     try {
-      for (let restarts = 0; restarts < RESTARTS; ) {
+      for (let restarts = 0; restarts < RESTARTS;) {
         const members = shuffled(prng, MEMBERS).slice(0, pick(prng, [1, 2]));
         await Promise.all(members.map((member) => pods.stop(member, pick(prng, ["SIGTERM", "SIGKILL"] as const))));
         if (members.length === 1) {

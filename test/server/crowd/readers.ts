@@ -74,7 +74,7 @@ async function* grpcMessages(stream: Readable): AsyncGenerator<Buffer> {
   let missing = PREFIX_BYTES;
   for await (const chunk of stream) {
     chunks.push(chunk);
-    for (missing -= chunk.length; missing <= 0; ) {
+    for (missing -= chunk.length; missing <= 0;) {
       const bytes = chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks);
       const end = PREFIX_BYTES + bytes.readUInt32BE(1);
       const isWhole = end <= bytes.length;

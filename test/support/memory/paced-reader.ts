@@ -172,7 +172,7 @@ export class PacedReader {
   private async read(onBegun: () => void): Promise<ReadOutcome> {
     let broken: string | undefined;
     const chunks: AsyncIterator<Buffer> = this.answer.body[Symbol.asyncIterator]();
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const next = await chunks.next().catch((error: unknown) => messageOf(error));
       if (typeof next === "string") {
         broken = next;

@@ -27,7 +27,7 @@ type Page = { header: { revision: string }; kvs?: { key: string }[]; more?: bool
 
 async function keysOf(servers: Servers) {
   const hash = createHash("sha256");
-  for (let [key, count] = [btoa("\0"), 0]; ; ) {
+  for (let [key, count] = [btoa("\0"), 0]; ;) {
     const { header, kvs = [], more } = await servers.ask<Page>(0, "kv/range", { key, range_end: btoa("\0"), limit: PAGE_KEYS });
     hash.update(JSON.stringify(kvs));
     count += kvs.length;

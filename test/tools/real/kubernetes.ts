@@ -60,7 +60,7 @@ async function update(api: ApiServer): Promise<string> {
 async function listInPages(api: ApiServer): Promise<string> {
   await forEachKind(async (kind) => {
     const listed: string[] = [];
-    for (let token: string | undefined = ""; token !== undefined; ) {
+    for (let token: string | undefined = ""; token !== undefined;) {
       const { names, next } = await list(api, `${kind}?limit=${PAGE_OBJECTS}&continue=${token}`);
       assert.equal(names.length, PAGE_OBJECTS);
       listed.push(...names);

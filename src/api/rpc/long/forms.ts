@@ -86,7 +86,7 @@ function* writeValue(field: number, list: PairList, index: number): Writing {
   list.find(index, found);
   const length = found.valueEnd - found.valueFrom;
   writer.head(field, length);
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const bytes = Math.min(length - done, piece.room);
     writer.copy(found.bytes, found.valueFrom + done, found.valueFrom + done + bytes);
     done += bytes;

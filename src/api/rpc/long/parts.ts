@@ -64,7 +64,7 @@ class Fixed implements Part {
 
   *write(): Writing {
     const { bytes } = this;
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const end = Math.min(bytes.length, from + piece.room);
       piece.writer.copy(bytes, from, end);
       from = end;
@@ -161,7 +161,7 @@ export function partsOfRuns(runs: readonly Run[], slices: () => Iterable<PairLis
       return bytes;
     },
     *write() {
-      for (let left = count * form.stride; left > 0; ) {
+      for (let left = count * form.stride; left > 0;) {
         if (list === undefined || from === list.length) {
           list = present<PairList>(lists.next().value, "the slices have the same items each time");
           from = 0;

@@ -81,7 +81,7 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
 /** The version of each key that existed at revision `at`, if it was written by revision `writtenLast`. */
 function* rowsAt(mvcc: Mvcc, at: number, writtenLast: number): Paced<Row> {
   const cursor = new IndexCursor(mvcc.index, FIRST_KEY, OPEN_END);
-  for (let isDone = writtenLast === 0; !isDone; ) {
+  for (let isDone = writtenLast === 0; !isDone;) {
     const newest: Row[] = [];
     cursor.resume();
     while (newest.length < SLICE_UNITS && newest.at(-1) !== NO_ROW) {

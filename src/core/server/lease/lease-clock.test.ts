@@ -36,7 +36,7 @@ class World {
   /** Ticks for `millis`; returns the ids of the leases whose End is due meanwhile, each with its time. They end, unless `loses`. */
   run(millis: number, loses = false): (readonly [id: number, at: number])[] {
     const due: (readonly [number, number])[] = [];
-    for (const end = this.now + millis; this.now < end; ) {
+    for (const end = this.now + millis; this.now < end;) {
       this.now += TICK_MS;
       this.ends.tick();
       for (const { id } of this.ends.takeOverdue()) {

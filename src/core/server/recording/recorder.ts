@@ -22,9 +22,7 @@ export const ASKED_MAX = 256;
 
 /** `slot`: SLOT_ZERO stands for the newest. `ballot`: empty for the last election. */
 export type Subject =
-  | { readonly kind: "slot"; readonly slot: Slot }
-  | { readonly kind: "slowest" }
-  | { readonly kind: "election"; readonly ballot: string };
+  { readonly kind: "slot"; readonly slot: Slot } | { readonly kind: "slowest" } | { readonly kind: "election"; readonly ballot: string };
 
 export type RecorderOptions = {
   readonly clock: Pick<Clock, "nowMicros" | "wallMillis">;

@@ -80,7 +80,7 @@ export class CallerQueue<T> {
   keep(isKept: (item: T) => boolean): readonly T[] {
     const items: T[] = [];
     for (const lane of this.lanes.values()) {
-      for (let entry = lane.entries.first; entry !== undefined; ) {
+      for (let entry = lane.entries.first; entry !== undefined;) {
         const { item, after } = entry;
         isKept(item) ? items.push(item) : this.remove(lane, entry);
         entry = after;

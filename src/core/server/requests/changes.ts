@@ -13,8 +13,7 @@ import type { ReplicaDriver } from "../loop/replica-driver.js";
 
 /** `slot`: where the change was decided, 0 where nothing had to be changed. `isOpen`: it may have been made, or may be yet. */
 export type ChangeOutcome =
-  | { readonly ok: true; readonly slot: Slot }
-  | { readonly ok: false; readonly text: string; readonly isOpen: boolean };
+  { readonly ok: true; readonly slot: Slot } | { readonly ok: false; readonly text: string; readonly isOpen: boolean };
 
 export type ChangesOptions = {
   readonly clock: Pick<Clock, "nowMicros">;

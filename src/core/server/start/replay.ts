@@ -58,7 +58,7 @@ export async function replayStored(store: KvStore, log: Log, directory: string, 
 /** The values from slot `from` on that are applied at once. */
 export function pieceOf(durable: Durable, from: Slot, last: Slot): readonly Batch[] {
   const piece: Batch[] = [];
-  for (let bytes = 0; from + piece.length <= last && bytes < PIECE_BYTES && piece.length < PIECE_SLOTS; ) {
+  for (let bytes = 0; from + piece.length <= last && bytes < PIECE_BYTES && piece.length < PIECE_SLOTS;) {
     const batch = present(heldValue(durable, slotOf(from + piece.length)), "the log holds its decided slots");
     piece.push(batch);
     bytes += batchBytes(batch);

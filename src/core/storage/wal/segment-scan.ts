@@ -123,7 +123,7 @@ export type SegmentMark = Pick<SegmentHeader, "generation" | "salt" | "version">
 /** Every batch and seal of the segment that is whole and in its place, also behind damage. */
 export async function* soundBatches(file: File, segment: SegmentMark): AsyncIterable<ScannedBatch> {
   const reader = new WindowReader({ read: (position, length) => readAround(file, position, length) });
-  for (let position = BLOCK_BYTES, size = await file.size(); position < size; ) {
+  for (let position = BLOCK_BYTES, size = await file.size(); position < size;) {
     const header = decodeBatchHeader(await reader.view(position, BATCH_HEADER_BYTES));
     const isInPlace = header !== null && isOf(header, segment) && !header.continued && alignUp(header.previousEnd) === position;
     const body = isInPlace ? await readBody(reader, position, header, segment) : null;

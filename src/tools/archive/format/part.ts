@@ -73,7 +73,7 @@ export function decodePart(content: Uint8Array): PartContent {
 
 /** The encoded events of a part, as views: see `pairOf`. One revision may have millions, so nobody should keep them. */
 export function* eventsIn({ framed }: PartContent): Generator<Uint8Array, void> {
-  for (const reader = new FieldReader().begin(framed); reader.next(); ) {
+  for (const reader = new FieldReader().begin(framed); reader.next();) {
     yield reader.bytes();
   }
 }

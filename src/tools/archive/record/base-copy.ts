@@ -67,7 +67,7 @@ async function* piecesOf(source: Source, pieceBytes: number): AsyncGenerator<{ r
   for await (const response of source.snapshot()) {
     checksum.update(last.blob);
     last = response;
-    for (let rest = response.blob; rest.length > 0; ) {
+    for (let rest = response.blob; rest.length > 0;) {
       if (filled === room.length) {
         yield { content: room, revision: response.header.revision };
         [room, spare, filled] = [spare, room, 0];

@@ -113,7 +113,7 @@ export function isSame(then: Pair | undefined, now: KeyValue | undefined): boole
 }
 
 export function* keysOf(store: Earlier, { key, rangeEnd }: Required<Span>): Generator<Uint8Array, undefined> {
-  for (const walk = store.walkKeys(key, rangeEnd); walk.next(); ) {
+  for (const walk = store.walkKeys(key, rangeEnd); walk.next();) {
     if (walk.state === "exists") {
       const copy = Buffer.from(walk.bytes.subarray(walk.keyFrom, walk.keyFrom + walk.keyLength));
       walk.park();
@@ -124,7 +124,7 @@ export function* keysOf(store: Earlier, { key, rangeEnd }: Required<Span>): Gene
 
 /** Goes on at the newest revision after a compaction. The pages need not show one revision, as each key has a guard of its own. */
 export async function* currentPairs(caller: Caller, span: Required<Span>): AsyncGenerator<readonly KeyValue[], void> {
-  for (let { key } = span; ; ) {
+  for (let { key } = span; ;) {
     try {
       for await (const { pairs } of readPages(caller, { ...span, key }, {})) {
         const last = pairs.at(-1);

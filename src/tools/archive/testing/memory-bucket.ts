@@ -29,7 +29,7 @@ export class MemoryBucket implements Bucket {
 
   /** Like S3, it makes each page when it is asked for. */
   async *pages(prefix: string, after = ""): AsyncGenerator<readonly StoredObject[]> {
-    for (let cursor: string | undefined = after; cursor !== undefined; ) {
+    for (let cursor: string | undefined = after; cursor !== undefined;) {
       const from: string = cursor;
       const names = [...this.objects.keys()].filter((name) => name.startsWith(prefix) && name > from).sort();
       cursor = names.length > this.pageObjects ? names[this.pageObjects - 1] : undefined;

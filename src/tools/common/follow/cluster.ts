@@ -53,7 +53,7 @@ const ANSWERED_TIMEOUTS_MAX = 12;
  * waits behind other bytes. Behind a very large delete the server says itself that it had no time, and may compact that delete next.
  */
 export async function whileAlive<T>(source: Source, ask: () => Promise<T>, stop?: AbortSignal): Promise<T> {
-  for (let answered = 0; ; ) {
+  for (let answered = 0; ;) {
     const before = source.receivedBytes;
     try {
       return await ask();

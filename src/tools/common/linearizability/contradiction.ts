@@ -230,7 +230,7 @@ class Shrinking {
   /** Drops ever smaller runs of operations as long as the rest stays bad. */
   byForgetting(history: readonly Operation[]): readonly Operation[] {
     let left = history;
-    for (let size = Math.ceil(left.length / 2); size >= 1; ) {
+    for (let size = Math.ceil(left.length / 2); size >= 1;) {
       const before = left;
       left = this.withoutRunsOf(size, left);
       if (size > 1) {
@@ -244,7 +244,7 @@ class Shrinking {
 
   private withoutRunsOf(size: number, history: readonly Operation[]): readonly Operation[] {
     let left = history;
-    for (let from = 0; from < left.length && !this.isSpent; ) {
+    for (let from = 0; from < left.length && !this.isSpent;) {
       const fewer = forget(left, { from, end: from + size }, this.originals);
       const gone = left.length - fewer.length;
       const isLess = gone > 0 || fewer.some((operation, i) => operation !== left[i]);
