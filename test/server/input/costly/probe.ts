@@ -22,10 +22,11 @@ function begin(): () => Cost {
   profiler.start();
   return () => {
     const { user, system } = process.cpuUsage(cpu);
-    const seen = profiler.stop().statistics.flatMap(({ beforeGC, afterGC }) => {
+    const seen = profiler.stop().statistics.flatMap(({ gcType, beforeGC, afterGC }) => {
       const young = beforeGC.heapSpaceStatistics.find(({ spaceName }) => spaceName === "new_space")?.spaceUsedSize ?? 0;
       const [before, after] = [beforeGC.heapStatistics, afterGC.heapStatistics];
-      return [before.usedHeapSize - young + before.externalMemory, after.usedHeapSize + after.externalMemory];
+      const unseen = gcType === "IncrementalMarking" ? young : 0; // the start of marking collects nothing
+      return [before.usedHeapSize - young + before.externalMemory, after.usedHeapSize - unseen + after.externalMemory];
     });
     return { bytes: Math.max(heldBytes(), ...seen) - bytes, cpuMs: (user + system) / 1000 };
   };
