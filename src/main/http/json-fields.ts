@@ -13,9 +13,9 @@ const INT64_MAX = 2n ** 63n - 1n;
 /** Node would decode the low byte of such a character as base64. */
 const WIDE_CHARACTER = /[\u0100-\uffff]/;
 
-/** The depth of `json` must be bounded. Throws an Error that says what is wrong. */
-export function bytesOfValue(schema: DescMessage, json: JsonValue): Uint8Array {
-  const writer = new MessageWriter();
+/** The depth of `json` must be bounded. `textLength` is that of its text. Throws an Error that says what is wrong. */
+export function bytesOfValue(schema: DescMessage, json: JsonValue, textLength: number): Uint8Array {
+  const writer = new MessageWriter(Math.ceil((textLength * 3) / 4)); // a long request is mostly base64
   writeMessage(writer, schema, json);
   return writer.finish();
 }

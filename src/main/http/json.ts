@@ -25,7 +25,7 @@ export function bytesOfEachJson(schema: DescMessage, text: string): readonly Uin
 }
 
 function messageOf(schema: DescMessage, text: string): Uint8Array {
-  return bytesOfValue(schema, text.trim() === "" ? {} : JSON.parse(text));
+  return bytesOfValue(schema, text.trim() === "" ? {} : JSON.parse(text), text.length);
 }
 
 /** Cuts `text` after each outermost bracket, and quotes its long numbers. Throws as soon as it has seen too many tokens or levels. */

@@ -23,10 +23,19 @@ export class MessageWriter {
   private readonly heads: Head[] = [];
   /** The size of the heads whose length is known. */
   private headBytes = 0;
+  private readonly expectedBytes: number;
+
+  /** A message that outgrows the scratch array gets room for `expectedBytes` at once, and so need not grow again. */
+  constructor(expectedBytes = 0) {
+    this.expectedBytes = expectedBytes;
+  }
 
   /** The bytes of all that was written, in an array of their own. */
   finish(): Uint8Array {
     const { bytes, at: end } = this.values;
+    if (bytes !== scratch && this.heads.length === 0) {
+      return this.values.written();
+    }
     const result = new FieldWriter().begin(uncleared(end + this.headBytes));
     let copied = 0;
     for (const { tag, at, length } of this.heads) {
@@ -110,7 +119,7 @@ export class MessageWriter {
     const needed = values.at + HEAD_BYTES_MAX + length;
     if (needed > values.bytes.length) {
       const written = values.written();
-      values.begin(uncleared(needed + written.length)).copy(written);
+      values.begin(uncleared(needed <= this.expectedBytes ? this.expectedBytes : needed + written.length)).copy(written);
     }
     return values;
   }
