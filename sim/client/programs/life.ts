@@ -84,8 +84,10 @@ export function begin(actor: Actor): void {
   for (const rounds of programs) {
     const restMs = rounds === PROGRAMS[0] ? 500 : actor.pick(hasJobs ? [2000, 5000] : [500, 3000, 3000]);
     actor.spawn(async () => {
-      for (; actor.isWorking; await actor.sleep(actor.upTo(restMs))) {
+      while (actor.isWorking) {
         await actor.pick(rounds)(actor);
+        const pauseMs = actor.upTo(restMs);
+        await actor.sleep(actor.isClosed ? 0 : pauseMs); // after `close` a rest would look like work that goes on
       }
     }, startsAt - actor.now);
   }
