@@ -27,8 +27,10 @@ export class RawChannel {
   token = "";
   private readonly client: Client;
 
-  constructor(address: string, security: ChannelCredentials = credentials.createInsecure()) {
+  /** With TLS, an IP address needs a `serverName`: grpc-js would send the address as the name, which Node 26 refuses. */
+  constructor(address: string, security: ChannelCredentials = credentials.createInsecure(), serverName?: string) {
     this.client = new Client(address, security, {
+      ...(serverName && { "grpc.ssl_target_name_override": serverName }),
       "grpc.enable_retries": 0,
       "grpc.use_local_subchannel_pool": 1,
       "grpc.max_receive_message_length": 64 * 1024 * 1024,

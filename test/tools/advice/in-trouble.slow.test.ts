@@ -79,6 +79,8 @@ const OF_THE_RUN = /(?<=took = |"took":")[\d.]+[mµ]?s|(?<=^lease )\w{16}|(?<=re
 const TIMED_OUT = /(?<="error":")(?:context deadline exceeded|[^"]* in time[^"]*)/g;
 /** What ours keeps of etcdctl 3.5, as docs/reference/commands.md says. */
 const OF_RELEASE_35 = /,"name":""|,"clientURLS":\[.*?\]|(?<=alarm:\w+) |(?<=^Finished defragmenting .*\])\. took.*/gm;
+/** Go's protobuf adds a space between fields in about half of all builds, so that nobody relies on its text. */
+const OF_THE_BUILD = /(?<=^memberID:\d+ ) /gm;
 
 async function startLearner(desk: Desk): Promise<Running> {
   await desk.run(`etcdctl ${ADD} --learner`);
@@ -106,7 +108,7 @@ for (const [name, { cause, again, flags = "", endless }] of Object.entries(TROUB
         await desk.run(again);
       }
       const shown = await desk.run(`${program} ${flags} ${command} 2>&- && echo 0 || echo $?`, own);
-      return shown.replace(OF_RELEASE_35, "").replace(OF_THE_RUN, "X").replace(TIMED_OUT, "timed out");
+      return shown.replace(OF_RELEASE_35, "").replace(OF_THE_BUILD, "").replace(OF_THE_RUN, "X").replace(TIMED_OUT, "timed out");
     };
     for (const command of COMMANDS.filter((one) => !endless?.test(one))) {
       equal(await shownBy("etcdctl", command, ours), await shownBy(REAL, command, etcds), command);

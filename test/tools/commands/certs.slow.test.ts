@@ -68,7 +68,7 @@ test("servers without a common secret form a cluster, and no user passes as one 
     equal(await run(`etcdctl get city --endpoints https://127.0.0.3:${port} ${as("root")}`), "city\nParis\n");
   }
   const [ca, cert, key] = ["ca.crt", "user-root.crt", "user-root.key"].map((name) => readFileSync(join(cwd, "synod-certs", name)));
-  const stranger = new RawChannel(`127.0.0.2:${paxosPort}`, credentials.createSsl(ca, key, cert));
+  const stranger = new RawChannel(`127.0.0.2:${paxosPort}`, credentials.createSsl(ca, key, cert), "localhost");
   t.after(() => stranger.close());
   equal((await stranger.call("/keyvaluestore.MultiPaxos/GetValue", new Uint8Array())).code, "UNAUTHENTICATED");
 });

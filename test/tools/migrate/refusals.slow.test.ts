@@ -108,7 +108,7 @@ test("the way back names its tool and its etcd, and refuses what they would not 
     {},
     1,
   );
-  const alone = 'mkdir -p only; for name in synod node flock; do ln -sf "$(command -v $name)" only; done; PATH=$PWD/only';
+  const alone = 'mkdir -p only; for name in synod node flock readlink; do ln -sf "$(command -v $name)" only; done; PATH=$PWD/only';
   const real = (await one.run("command -v etcdutl")).trim();
   wrapper(one, `exec ${real} "$@"`, "/bin/echo etcdctl version: 3.4.23");
   await one.refuses(`${alone}; ${back}`, /etcdutl was not found/, {}, 1);
@@ -168,13 +168,13 @@ test("files in the way stop a switch, and verify refuses the old cluster and a c
   await one.refuses(`etcdctl put a 1; etcdctl put a 2; etcdctl compact 3; ${verify}`, /the revision of the move is compacted/, {}, 1);
 });
 
-test("a cluster at the level of version 0.1.0 cannot be fenced, but its stopped directory can be copied", { skip }, async () => {
+test("a cluster of version 0.1.0 passes the check, and its stopped directory can be copied", { skip }, async () => {
   await using site = await Site.create({ size: 1 });
   const one = site.at(0);
   const { address } = unpack(RELEASES[0], one.folder).alone;
   one.env["FLAGS"] += ` --data-dir stopped --initial-advertise-peer-urls http://${address} --initial-cluster member0=http://${address}`;
   await site.start("Synod");
-  await one.refuses(back, /cannot be fenced at its level/, {}, 1);
+  assert.match(await one.run(back), /^member0 can move to etcd/);
   await site.stop();
   assert.match(await one.run(commandOf("copy", "etcd", "--accept unknown-settings")), /^Copied [1-9]\d* keys /);
 });
