@@ -64,7 +64,7 @@ test("a release sets the version and packs", { skip: !existsSync(join(ROOT, ".gi
       ["synod-client", "synodctl"],
     ]) {
       run(copy, "tar", "-xzf", `dist/release/${name}-${NEXT}.tgz`, "-C", "dist/release");
-      assert.match(run(copy, process.execPath, `dist/release/package/bin/${program}`, "--version"), new RegExp(NEXT));
+      assert.match(run(copy, `dist/release/package/bin/${program}`, "--version"), new RegExp(NEXT));
     }
   });
 });

@@ -38,7 +38,7 @@ async function ask(
   call: (channel: RawChannel) => Promise<CallResult>,
 ): Promise<CallResult> {
   const pair = own === null ? [] : [readFileSync(source(`${own}-key`)), readFileSync(source(own))];
-  const channel = new RawChannel(cluster.server(0).clientAddress, credentials.createSsl(readFileSync(source(ca)), ...pair));
+  const channel = new RawChannel(cluster.server(0).clientAddress, credentials.createSsl(readFileSync(source(ca)), ...pair), "localhost");
   const result = await call(channel);
   channel.close();
   return result;
