@@ -30,18 +30,24 @@ const AS_CONDITION = [
 ] as const;
 const NO_DRY_RUN = ["to see what it would delete, read the keys", "dryRun"] as const;
 const NO_LIMIT = ["a deletion has no limit; read the keys, and delete those", "limit"] as const;
+const AFTER = ["startAfter", "cursor"];
+const NO_CURSOR = ["only a listing goes on after a key; give a range with `from`", "after", ...AFTER] as const;
 
 export const REQUEST: Shape = { name: "the options", known: BOUNDS };
-export const READ: Shape = { ...REQUEST, known: [...BOUNDS, "at", "stale"], vital: { at: AT }, misplaced: [AS_RANGE] };
+export const READ: Shape = { ...REQUEST, known: [...BOUNDS, "at", "stale"], vital: { at: AT }, misplaced: [AS_RANGE, NO_CURSOR] };
 const ORDER = { limit: [], reverse: ["desc", "descending"] };
-const AFTER = ["startAfter", "cursor"];
 export const HISTORY: Shape = {
   ...READ,
   known: [...READ.known, "limit", "reverse"],
   vital: { at: AT, ...ORDER },
   misplaced: [AS_RANGE, ["for earlier values give a revision as `at`", "after"]],
 };
-export const LIST: Shape = { ...READ, known: [...HISTORY.known, "after"], vital: { at: AT, ...ORDER, after: AFTER } };
+export const LIST: Shape = {
+  ...READ,
+  known: [...HISTORY.known, "after"],
+  vital: { at: AT, ...ORDER, after: AFTER },
+  misplaced: [AS_RANGE],
+};
 export const LIST_STEP: Shape = {
   ...REQUEST,
   known: ["limit", "reverse", "after"],
@@ -55,8 +61,8 @@ export const PUT: Shape = {
   misplaced: [AS_CONDITION],
 };
 export const PUT_STEP: Shape = { ...PUT, known: ["lease", "ttlSeconds"] };
-export const DELETE: Shape = { ...REQUEST, misplaced: [AS_RANGE, AS_CONDITION, NO_LIMIT, NO_DRY_RUN] };
-export const LIVE: Shape = { ...REQUEST, misplaced: [AS_RANGE] };
+export const DELETE: Shape = { ...REQUEST, misplaced: [AS_RANGE, AS_CONDITION, NO_LIMIT, NO_CURSOR, NO_DRY_RUN] };
+export const LIVE: Shape = { ...REQUEST, misplaced: [AS_RANGE, NO_CURSOR, ["a live map has all keys of its range", "limit"]] };
 export const HOLD: Shape = { ...REQUEST, known: [...BOUNDS, "ttlSeconds"], vital: { ttlSeconds: TTL } };
 export const ADD: Shape = {
   ...REQUEST,
@@ -79,6 +85,7 @@ export const WATCH: Shape = {
   ...READ,
   known: ["after", "previous", "signal"],
   vital: { after: ["at", ...AT, "startRevision", "fromRevision", "since"], previous: ["prevKv", "withPreviousKV"] },
+  misplaced: [AS_RANGE],
 };
 export const PLAN: Shape = { name: "the plan", known: ["if", "do", "else"], vital: { else: ["otherwise", "failure"] } };
 export const RANGE: Shape = {
@@ -87,7 +94,7 @@ export const RANGE: Shape = {
   vital: { to: ["end", "rangeEnd", "until", "stop", "before", "lt", "lte"], from: ["start", "gt", "gte"] },
   misplaced: [["it belongs in the options, after the range", "at", "after", "limit", "reverse", "previous"]],
 };
-export const DELETED_RANGE: Shape = { ...RANGE, misplaced: [NO_LIMIT, NO_DRY_RUN] };
+export const DELETED_RANGE: Shape = { ...RANGE, misplaced: [NO_LIMIT, NO_CURSOR, NO_DRY_RUN] };
 export const CONNECT: Shape = {
   name: "the options of connect",
   known: ["timeoutMs", "dialTimeoutMs", "waitForStartMs", "silenceMs", "tls", "login", "discover", "observe", "secret", "failsFast"],

@@ -2,7 +2,7 @@
 import type { Condition, Entry, Lock, Plan, Planner, RequestOptions, Step } from "../api.js";
 import { checkWhole, invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
-import { checked, checkFields, DELETED_RANGE, LIST_STEP, PLAN, PUT_STEP } from "../fields.js";
+import { checked, checkFields, DELETE, DELETED_RANGE, LIST_STEP, PLAN, PUT_STEP } from "../fields.js";
 import { lifetimeOf, type Scope } from "../scope.js";
 import { createdAt, exists, hasValue, writtenAt } from "../wire/compares.js";
 import { type Compare, KV, type ResponseOp, SORT_ORDER } from "../wire/etcd.js";
@@ -58,7 +58,8 @@ export function plannerOf<V>(scope: Scope<V>): Planner<V> {
       const requestPut = { ...scope.pair(key, value), ...lifetimeOf(checked(PUT_STEP, options)) };
       return step({ requestPut }, () => undefined, scope.guards);
     },
-    delete(what) {
+    delete(what, options: unknown = undefined) {
+      checkFields(DELETE, options); // the types have no options, but JavaScript may pass those of a listing
       const requestDeleteRange = scope.keyOrSpan(what, DELETED_RANGE);
       return step({ requestDeleteRange }, (response) => response?.responseDeleteRange?.deleted ?? 0, scope.guards);
     },
