@@ -13,7 +13,7 @@ async function read(file: string): Promise<Record<string, string>> {
 const READ: ReadonlyArray<readonly [file: string, values: Record<string, string>]> = [
   ['{\n "a": { "b" : [ 1, "x ]\\" y" ] },\n "c": {}, "d":null}', { a: '{"b":[1,"x ]\\" y"]}', c: "{}", d: "null" }],
   ['{"id": 12345678901234567890, "v": [1.10, 1e999, -0]}', { id: "12345678901234567890", v: "[1.10,1e999,-0]" }],
-  ["id: 12345678901234567890\nv: [1.10, 1e999, -0]", { id: "12345678901234567890", v: "[1.10,1e999,-0]" }],
+  ["id: 12345678901234567890\nv: [1.10, 1e+999, -0]", { id: "12345678901234567890", v: "[1.10,1e+999,-0]" }],
   [
     "a: [True, ~, 'no', '1', !!str 2, 1.2.3, 2024-01-02, 9:30]\nb:",
     { a: '[true,null,"no","1","2","1.2.3","2024-01-02","9:30"]', b: "null" },
@@ -31,6 +31,7 @@ const tenfold = (level: number): string => `l${level}: &l${level} [${Array(10).f
 const REFUSED: ReadonlyArray<readonly [file: string, message: RegExp]> = [
   ["a:\n  paused: no", /^line 2: 'no' may be a boolean or text/],
   ...["010", "0x1F", "1_000", "+1", ".5", "1.", "-.inf", ".NaN"].map((text) => [`a: [${text}]`, /is not a number in JSON/] as const),
+  ["commit: 12e4567", /may be a number or a hash; expected 12e\+4567 or "12e4567"/],
   ['a: !!int "1"', /only the tag !!str/],
   ["a:\n  b: 1\n  b: 2", /^line 3: the field 'b' comes twice/],
   ['{"a": 1,\n "b": [NaN]}', /^line 2: .* not valid JSON/],

@@ -9,6 +9,8 @@ const BOOLEAN = /^(true|True|TRUE|false|False|FALSE)$/;
 const OLD_BOOLEAN = /^(yes|no|on|off)$/i;
 /** What some version of YAML takes for a number, such as 010, 0x1F, 1_000, +1, .5 and .inf. */
 const NUMBER = /^[-+]?(0[box][\da-f_]+|(\d[\d_]*(\.[\d_]*)?|\.\d[\d_]*)(e[-+]?\d+)?|\.inf|\.nan)$/i;
+/** A number in YAML 1.2, and text in 1.1. Short commit hashes can look like this. */
+const HASH = /^(0|[1-9]\d*)e\d+$/;
 
 /** Each top-level key with its value as JSON, in order. A key may come twice. Throws `YamlError`. */
 export function readYamlAsJson(text: string): ReadonlyArray<{ readonly key: string; readonly value: string; readonly line: number }> {
@@ -46,6 +48,9 @@ function jsonOfPlain(text: string, line: number): string {
   }
   if (!NUMBER.test(text)) {
     return JSON.stringify(text);
+  }
+  if (HASH.test(text)) {
+    throw new YamlError(`'${text}' may be a number or a hash; expected ${text.replace("e", "e+")} or "${text}"`, line);
   }
   if (!isJson(text)) {
     throw new YamlError(`'${text}' is not a number in JSON; expected one such as 10 or 0.5, or "${text}"`, line);
