@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
+import { fc } from "../base/testing/fast-check.js";
 import type { Schema } from "./api.js";
 import { json } from "./codecs.js";
 
@@ -47,6 +49,11 @@ const set = (fields: object) => (read: object) => ({ ...read, ...fields });
 const inMs = z.object({ timeout: z.number().transform((seconds) => seconds * 1000), runs: z.number() });
 const items = z.object({ items: z.array(z.object({ id: z.number() })) });
 const mutating = z.any().transform((input) => Object.assign(input, { n: input.n * 2 }));
+const renaming = z.object({ api_key: z.string().optional(), n: z.number() }).transform(({ api_key, n }) => ({ apiKey: api_key, n }));
+const events = z.array(z.object({ at: z.coerce.date(), n: z.number().optional() }));
+const [DAY_1, DAY_2] = ['"at":"2020-01-01T00:00:00Z"', '"at":"2020-01-02T00:00:00.123456789Z"'];
+const THREE_ITEMS = '{"items":[{"id":1,"new":1},{"id":2,"new":2},{"id":3,"new":3}]}';
+const withIds = (...ids: number[]) => set({ items: ids.map((id) => ({ id })) });
 const shared = { n: 1 };
 
 function cycle(): unknown {
@@ -128,7 +135,12 @@ const UPDATED: ReadonlyArray<Update<string>> = [
   [inMs, '{"timeout":5,"runs":0,"new":[1]}', (read) => Object.assign(read, { runs: 1 }), '{"timeout":5,"runs":1,"new":[1]}'],
   [z.object({ a: z.object({ n: z.number() }) }), '{"a":{"n":1,"new":2}}', set({ a: { n: 3 } }), '{"a":{"n":3,"new":2}}'],
   [z.looseObject({ a: z.string().trim() }), '{"a":" x "}', set({ n: 1 }), '{"a":" x ","n":1}'],
-  [z.looseObject({ a: z.number().default(1) }), "{}", set({ n: 1 }), '{"n":1}'],
+  [z.looseObject({ a: z.number().default(1) }), "{}", set({ n: 1 }), '{"a":1,"n":1}'],
+  [z.object({ a: z.number().default(1) }), '{"a":2,"new":3}', () => ({}), '{"new":3}'],
+  [z.array(z.object({ a: z.number().default(1) })), "[{}]", (read) => read, '[{"a":1}]'],
+  [z.looseObject({ a: inMs.shape.timeout.default(5000) }), "{}", set({ n: 1 }), '{"n":1}'],
+  [z.looseObject({ a: z.number().catch(0) }), '{"a":"bad"}', set({ n: 1 }), '{"a":"bad","n":1}'],
+  [renaming, '{"api_key":"x","n":0}', set({ n: 1 }), '{"api_key":"x","n":1}'],
   [z.looseObject({ a: z.number().default(1) }), "{}", set({ a: 2 }), '{"a":2}'],
   [z.object({ a: z.any().default({ tags: [] }) }), "{}", (read) => read.a.tags.push(1) && read, '{"a":{"tags":[1]}}'],
   [v.object({ tags: v.fallback(v.array(v.number()), []) }), "{}", (read) => read.tags.push(1) && read, '{"tags":[1]}'],
@@ -139,6 +151,16 @@ const UPDATED: ReadonlyArray<Update<string>> = [
   [mutating, '{"n":1}', set({ a: 1 }), '{"n":1,"a":1}'],
   [items, '{"items":[{"id":1,"new":2}]}', (read) => ({ items: [...read.items, { id: 3 }] }), '{"items":[{"id":1,"new":2},{"id":3}]}'],
   [items, '{"items":[{"id":1},{"id":2}],"new":3}', set({ items: [{ id: 2 }] }), '{"items":[{"id":2}],"new":3}'],
+  [items, THREE_ITEMS, withIds(2), '{"items":[{"id":2,"new":2}]}'],
+  [items, THREE_ITEMS, withIds(0, 1, 2, 9, 3), '{"items":[{"id":0},{"id":1,"new":1},{"id":2,"new":2},{"id":9},{"id":3,"new":3}]}'],
+  [items, '{"items":[{"id":1,"new":1},{"id":1,"new":2}]}', withIds(), '{"items":[]}'],
+  [events, `[{${DAY_1}},{${DAY_2}}]`, (read) => read.reverse(), `[{${DAY_2}},{${DAY_1}}]`],
+  [events, `[{${DAY_1}},{${DAY_2}}]`, (read) => [read[0], { ...read[1], n: 1 }], `[{${DAY_1}},{${DAY_2},"n":1}]`],
+  [events, `[{${DAY_1}},{${DAY_2}}]`, (read) => [read[1], { at: new Date(0) }], `[{${DAY_2}},{"at":${EPOCH}}]`],
+  [z.array(z.string().trim()), '[" a","b"]', (read) => read.reverse(), '["b"," a"]'],
+  [revived((list) => list.filter(Boolean)), '{"a":[0,1]}', set({ a: [1, 2] }), '{"a":[0,1,2]}'],
+  [none, '{"ids":[1,9007199254740993]}', (read) => ({ ids: read.ids.slice(1) }), '{"ids":[9007199254740993]}'],
+  [none, '[{"w":1.0,"n":0},{"w":2.0}]', (read) => [{ ...read[0], n: 1 }, read[1]], '[{"w":1.0,"n":1},{"w":2.0}]'],
   [z.array(z.coerce.date()), `[${EPOCH}, ${EPOCH}]`, (read) => read.slice(1), `[${EPOCH}]`],
   [z.looseObject({ at: z.coerce.date() }), '{"at":5}', set({ n: 1 }), '{"at":5,"n":1}'],
   [z.looseObject({ at: z.coerce.date() }), '{"at":5}', set({ at: new Date(0) }), `{"at":${EPOCH}}`],
@@ -153,9 +175,10 @@ const UPDATED: ReadonlyArray<Update<string>> = [
   [z.object({ n: z.number() }), '{"n":0,"id":9007199254740993}', set({ n: 1 }), '{"n":1,"id":9007199254740993}'],
   [none, '{"a":1.0,"b":[-0.0,1000000000000000000000]}', set({ n: 1 }), '{"a":1.0,"b":[-0.0,1000000000000000000000],"n":1}'],
   [none, "[1.50]", (read) => [...read, 2], "[1.50,2]"],
+  [none, '{"a":0.10000000000000001,"b":1e+30}', (read) => ({ c: read.a, d: read.b }), '{"c":0.1,"d":1e+30}'],
   [none, '{"id":9007199254740993}', set({ id: 1 }), '{"id":1}'],
   [none, "[9007199254740993]", (read) => [...read, 1], "[9007199254740993,1]"],
-  [none, "[1.0, 1e3, 0.50000000000000000000, 0e5]", (read) => read.reverse(), "[0,0.5,1000,1]"],
+  [none, "[1.0, 1e3, 0.50000000000000000000, 0e5]", (read) => read.reverse(), "[0e5,0.50000000000000000000,1e3,1.0]"],
   [none, '{"a":[9007199254740993]}', set({ a: {} }), '{"a":{}}'],
   [none, '{ "a": 1 }', set(JSON.parse('{"__proto__":{"b":2}}')), '{"a":1,"__proto__":{"b":2}}'],
   [none, '{ "__proto__": 1, "constructor": 2 }', () => ({}), "{}"],
@@ -165,11 +188,19 @@ const NOT_UPDATED: ReadonlyArray<Update<RegExp>> = [
   [inMs, '{"timeout":5,"runs":0}', set({ timeout: 6000 }), /^timeout is a number, and would read back as another number;/],
   [inMs, '{"timeout":5,"runs":0}', set({ extra: 1 }), /^extra is a number, and would be lost;/],
   [items, '{"items":[{"id":1,"new":2}]}', set({ items: [{ id: 3 }] }), /^the change of items would erase items\[0\]\.new; .*z\.looseObj/],
-  [z.array(z.string().trim()), '[" a","b"]', (read) => read.reverse(), /^the change of it would rewrite \[0\];/],
+  [items, THREE_ITEMS, withIds(2, 1, 3), /^the change of items would erase items\[\d\]\.new;/],
+  [items, '{"items":[{"id":1,"new":1},{"id":1,"new":2}]}', withIds(1), /^the change of items would erase items\[\d\]\.new;/],
+  [events, `[{${DAY_1}},{${DAY_2}}]`, (read) => read.map(set({ n: 1 })), /^the change of it would rewrite \[\d\]\.at; [^;]* stored\. To/],
+  [renaming, '{"api_key":"x","n":0}', set({ apiKey: undefined }), /^apiKey cannot be removed, because it is stored under another name;/],
+  [z.record(z.string().toLowerCase(), z.number()), '{"Eve":1,"ada":2}', () => ({ ada: 2 }), /^eve cannot be removed/],
+  [z.any().transform(({ key }) => ({ auth: { key } })), '{"key":1}', () => ({ auth: {} }), /^auth\.key cannot be removed/],
   [revived(({ x }) => new Point(x)), '{"a":{"x":1,"y":2}}', set({ a: new Point(3) }), /^the change of a would erase a\.y;/],
   [revived((list) => new Set(list)), '{"a":[1]}', set({ a: new Set([2]) }), /^the change of a would rewrite a;/],
   [revived((cents) => new Hidden(cents)), '{"a":5}', set({ a: new Hidden(6) }), /^a is a Hidden,/],
-  [none, '{"ids":[1,9007199254740993]}', (read) => ({ ids: read.ids.slice(1) }), /^the change of ids would round ids\[1\];/],
+  [none, '{"open":{"id":9007199254740993}}', (read) => ({ done: read.open }), /^done would get a number that was rounded/],
+  [none, '{"id":9007199254740993,"all":[]}', (read) => ({ ...read, all: [read.id] }), /^all\[0\] would get a number that was rounded/],
+  [none, "[9007199254740992,9007199254740993]", (read) => read.slice(1), /^the change of it would round \[1\];/],
+  [none, '[1,{"id":9007199254740993}]', (read) => [{ ...read[1], n: 1 }], /^the change of it would round \[1\]\.id;/],
   [none, '{ "a": [] }', set({ a: Object.assign([], { ada: 1 }) }), /^a is an array, .* named fields/],
   [none, '{"a":1}', set({ b: new Date(0) }), /^b is a Date,/],
   [none, '{ "a": 1 }', set({ b: [new Date(0)] }), /^b\[0\] is a Date,/],
@@ -203,6 +234,59 @@ test("an update that cannot do so is refused with the field's path", () => {
   for (const [schema, stored, change, message] of NOT_UPDATED) {
     assert.throws(() => update(schema, stored, change), { message });
   }
+});
+
+test("property: whatever is done to an array, each element that stays keeps what the program did not see, or the update is refused", () => {
+  const schema = z.array(z.object({ id: z.number(), at: z.coerce.date(), n: z.number() }));
+  const keptOf = (id: number, hasUnknown: boolean): string => `{"id":${id},${DAY_2},${hasUnknown ? `"new":${id},` : ""}`;
+  const step = fc.record({ kind: fc.constantFrom("remove", "insert", "edit", "to the front"), at: fc.nat(5) });
+  const outcomes = new Set<boolean>();
+  const property = fc.property(fc.nat(6), fc.boolean(), fc.array(step, { maxLength: 3 }), (length, hasUnknown, steps) => {
+    const stored = `[${Array.from({ length }, (_, id) => `${keptOf(id, hasUnknown)}"n":0}`)}]`;
+    const given = json(schema).decode(Buffer.from(stored));
+    for (const { kind, at } of steps) {
+      const taken = kind === "insert" ? [{ id: -1, at: new Date(0), n: 0 }] : given.splice(at, 1);
+      const put = kind === "remove" ? [] : taken.map((element) => (kind === "edit" ? { ...element, n: 1 } : element));
+      given.splice(kind === "to the front" ? 0 : at, 0, ...put);
+    }
+    const expected = given.map(({ id, n }) => (id < 0 ? `{"id":-1,"at":${EPOCH},"n":${n}}` : `${keptOf(id, hasUnknown)}"n":${n}}`));
+    const mustPass = steps.every(({ kind }) => kind === "remove") || (!hasUnknown && steps.length === 1);
+    let source: string | undefined;
+    try {
+      source = update(schema, stored, () => given);
+    } catch (error) {
+      assert.match(mustPass ? "no refusal" : String(error), /the change of it would (erase|rewrite) \[\d\]/);
+    }
+    outcomes.add(source === undefined);
+    if (source !== undefined) {
+      assert.deepEqual(JSON.parse(source), JSON.parse(`[${expected}]`));
+    }
+  });
+  fc.assert(property, { numRuns: 1000 });
+  assert.equal(outcomes.size, 2);
+});
+
+test("a default is written as the program saw it, whether or not the clock moves between the reads", () => {
+  for (const [id, stepMs] of [
+    [z.string(), 0],
+    [z.string(), 1],
+    [z.string().transform(BigInt), 1],
+  ] as const) {
+    let reads = 0;
+    const schema = z.object({ id, seenAt: z.number().default(() => 1 + stepMs * Math.floor(reads++ / 2)) });
+    assert.equal(update(schema, '{"id":"5"}', set({ seenAt: 1 })), '{"id":"5","seenAt":1}');
+  }
+});
+
+test("a codec that is made from json() keeps its own stored form in an update", () => {
+  const plain = json();
+  const codec = {
+    ...plain,
+    encode: (value: unknown) => gzipSync(plain.encode(value)),
+    decode: (stored: Uint8Array) => plain.decode(gunzipSync(stored)),
+  };
+  const revised = codec.revise?.(codec.encode({ n: 1 }), { n: 2 }) ?? "";
+  assert.deepEqual(codec.decode(Buffer.from(revised)), { n: 2 });
 });
 
 test("a value that the codec cannot read can be replaced", () => {

@@ -43,8 +43,8 @@ export function isScalar(value: unknown): boolean {
 }
 
 /** Never what the object inherits, such as `constructor`. */
-export function fieldOf(object: Fields, name: string): unknown {
-  return Object.hasOwn(object, name) ? object[name] : undefined;
+export function fieldOf(value: unknown, name: string): unknown {
+  return isObject(value) && Object.hasOwn(value, name) ? Reflect.get(value, name) : undefined;
 }
 
 export function classOf(value: object): string {
@@ -88,6 +88,24 @@ export function differenceOf(given: unknown, read: unknown, path?: Path): Differ
     }
     if (!compareTop(pair, todo)) {
       return pair.owner ?? pair;
+    }
+  }
+  return undefined;
+}
+
+/** The path of a field, at any depth, that `value` has and each of `others` lacks. What the fields hold does not count. */
+export function extraField(value: unknown, others: readonly unknown[]): Path {
+  const found = new Map<unknown, { readonly path: Path; readonly others: readonly unknown[] }>([[value, { path: undefined, others }]]);
+  for (const [whole, beside] of found) {
+    for (const [name, part] of isPlainObject(whole) || isPlainArray(whole) ? Object.entries(whole) : []) {
+      const path = below(beside.path, Array.isArray(whole) ? Number(name) : name);
+      const parts = beside.others.map((other) => fieldOf(other, name));
+      if (part !== undefined && parts.every((other) => other === undefined)) {
+        return path;
+      }
+      if (isObject(part) && !found.has(part)) {
+        found.set(part, { path, others: parts }); // the loop goes on to it
+      }
     }
   }
   return undefined;

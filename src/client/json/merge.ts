@@ -1,81 +1,143 @@
 /** Puts the changes that a program made to a value into the stored JSON, and leaves the rest of that as it is. */
-import { below, differenceOf, type Fields, fieldOf, isObject, isPlainArray, isPlainObject, isSame, type Path } from "./compare.js";
-import { unseen } from "./refusals.js";
-import { stringify, tryStringify } from "./source.js";
+import {
+  below,
+  differenceOf,
+  extraField,
+  type Fields,
+  fieldOf,
+  isObject,
+  isPlainArray,
+  isPlainObject,
+  isSame,
+  type Path,
+} from "./compare.js";
+import { isAppended, matchElements } from "./elements.js";
+import { isRespelled, isRounded, numbersIn, parseMasked, stringifyMasked } from "./numbers.js";
+import { rounded, unseen } from "./refusals.js";
+import { tryStringify } from "./source.js";
 
-/** One part of a value: as it is stored, as the program got it, and as the program gave it back. */
-type Versions = { readonly path: Path; readonly stored: unknown; readonly read: unknown; readonly given: unknown };
+/**
+ * A value as the program got it, and as it gave it back. `echo` is what a reader would get if `given` were stored as a whole. It tells a
+ * default from a field that the schema has renamed or converted: only the former can be written back.
+ */
+type Values<Part = unknown> = { readonly read: Part; readonly given: Part; readonly echo: unknown };
+/** One part of a value. */
+type Versions<Part = unknown> = Values<Part> & { readonly path: Path; readonly stored: Part };
 
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
+/** The new JSON text. */
+export function merge(source: string, values: Values): string {
+  return new Merge(source).run(values);
+}
 
-/** The new JSON text. A default that the program left as it was is written only with `writesDefaults`. */
-export function merge(source: string, read: unknown, given: unknown, writesDefaults: boolean): string {
-  const mask = crypto.randomUUID();
-  const todo: Array<{ readonly path: Path; readonly stored: Fields; readonly read: Fields; readonly given: Fields }> = [];
-  /** Returns what to store. An object is changed in place, when its turn comes. */
-  const mergePart = ({ path, stored, read, given }: Versions): unknown => {
-    if (isPlainObject(stored) && isPlainObject(read) && isPlainObject(given)) {
-      todo.push({ path, stored, read, given });
-      return stored;
+class Merge {
+  private readonly mask = crypto.randomUUID();
+  /** Stored objects whose fields are still to be changed, in place. */
+  private readonly todo: Array<Versions<Fields>> = [];
+  private readonly source: string;
+  /** What the program got for the stored integers that JavaScript cannot hold, such as ids of 64 bits. */
+  private readonly roundedIds: ReadonlySet<number>;
+
+  constructor(source: string) {
+    this.source = source;
+    const numbers = numbersIn(source).filter(isRounded).map(Number);
+    this.roundedIds = new Set(numbers.filter((number) => Math.abs(number) > Number.MAX_SAFE_INTEGER));
+  }
+
+  run(values: Values): string {
+    const { source, mask, todo } = this;
+    const merged = this.mergePart({ ...values, path: undefined, stored: parseMasked(source, mask, isRespelled) });
+    for (let next = todo.pop(); next !== undefined; next = todo.pop()) {
+      this.mergeFields(next);
     }
-    const isKept = isSame(given, read) && !(writesDefaults && stored === undefined);
-    return isKept ? stored : replacement({ path, stored, read, given }, mask);
-  };
-  const merged = mergePart({ path: undefined, stored: parseMasked(source, mask, isRespelled), read, given });
-  for (let next = todo.pop(); next !== undefined; next = todo.pop()) {
-    for (const name of Object.keys({ ...next.read, ...next.given })) {
-      const stored = fieldOf(next.stored, name);
-      const value = mergePart({ path: below(next.path, name), stored, read: fieldOf(next.read, name), given: fieldOf(next.given, name) });
-      if (value !== stored) {
-        Object.defineProperty(next.stored, name, { value, enumerable: true }); // to assign `__proto__` would make no field
+    return stringifyMasked(merged, mask);
+  }
+
+  private mergeFields({ path, stored, read, given, echo }: Versions<Fields>): void {
+    for (const name of Object.keys({ ...read, ...given })) {
+      const before = fieldOf(stored, name);
+      const values = { read: fieldOf(read, name), given: fieldOf(given, name), echo: fieldOf(echo, name) };
+      const value = this.mergePart({ path: below(path, name), stored: before, ...values });
+      if (value !== before) {
+        Object.defineProperty(stored, name, { value, enumerable: true }); // to assign `__proto__` would make no field
       }
     }
   }
-  return stringifyMasked(merged, mask);
-}
 
-/**
- * What to store for a changed part that is not merged by its fields. Nothing tells which element of an array became which, so an array
- * may only grow at its end, unless the program has seen all that it holds.
- */
-function replacement({ path, stored, read, given }: Versions, mask: string): unknown {
-  if (!isObject(stored) || !isObject(given)) {
+  /** Returns what to store. */
+  private mergePart(part: Versions): unknown {
+    return areAll(isPlainArray, part) ? this.mergeElements(part) : this.mergeWhole(part);
+  }
+
+  /** An object is merged when its turn comes. Anything else is kept or replaced. */
+  private mergeWhole(part: Versions): unknown {
+    if (areAll(isPlainObject, part)) {
+      this.todo.push(part);
+      return part.stored;
+    }
+    const { stored, read, given, echo } = part;
+    // The program may have set a field to its default on purpose, and a default may depend on the clock.
+    const isDefault = stored === undefined && isSame(given, echo);
+    return isSame(given, read) && !isDefault ? stored : this.replace(part);
+  }
+
+  /** Elements keep their stored form. Fields that the program has not seen stay only if they cannot end up in the wrong element. */
+  private mergeElements(part: Versions<unknown[]>): unknown {
+    const { path, stored, read, given, echo } = part;
+    if (stored.length !== read.length) {
+      return isAppended(part) ? stored.concat(given.slice(read.length)) : this.replace(part); // the schema hides or adds elements
+    }
+    const matching = matchElements(part);
+    if (matching === undefined || (!matching.isCertain && extraField(stored, [read]) !== undefined)) {
+      return this.replace(part);
+    }
+    const { origins, missing } = matching;
+    const newCount = origins.filter((origin) => origin === undefined).length;
+    const elementAt = (from: number, at: number): Versions => ({
+      path: below(path, from),
+      stored: stored[from],
+      read: read[from],
+      given: given[at],
+      echo: fieldOf(echo, `${at}`),
+    });
+    // One new element in place of one that is missing is either its edit, or shares with it only what reads the same.
+    const edited = newCount === 1 && missing.length === 1 ? missing[0] : undefined;
+    for (const from of newCount > 0 && edited === undefined ? missing : []) {
+      this.refuseUnseen(path, elementAt(from, 0));
+    }
+    return origins.map((origin = edited, at) =>
+      origin === undefined ? this.checkNew(below(path, at), given[at]) : this.mergeWhole(elementAt(origin, at)),
+    );
+  }
+
+  /** Returns the given part, unless the stored one holds more than the program has seen. */
+  private replace(part: Versions): unknown {
+    const { path, stored, read, given } = part;
+    const isOtherKind = isPlainObject(read) ? isPlainArray(given) : isPlainArray(read) && isPlainObject(given);
+    if (isObject(given) && isObject(stored) && !isOtherKind) {
+      this.refuseUnseen(path, part);
+    }
+    return this.checkNew(path, given);
+  }
+
+  /** Returns a part that is written as it was given. The program may have moved or copied a rounded id there. */
+  private checkNew(path: Path, given: unknown): unknown {
+    const { roundedIds } = this;
+    if (roundedIds.size > 0 && numbersIn(tryStringify(given) ?? "").some((number) => roundedIds.has(Number(number)))) {
+      throw rounded(path);
+    }
     return given;
   }
-  if (isPlainArray(stored) && isPlainArray(read) && isPlainArray(given) && isSame(given.slice(0, read.length), read)) {
-    return stored.concat(given.slice(read.length));
+
+  private refuseUnseen(changed: Path, { path, stored, read }: Versions): void {
+    const { mask } = this;
+    const held = parseMasked(stringifyMasked(stored, mask), mask, isRounded); // to respell a number is no reason to refuse
+    const lost = differenceOf(held, JSON.parse(tryStringify(read) ?? "null"), path);
+    if (lost !== undefined) {
+      throw unseen(changed, lost, typeof lost.given === "string" && lost.given.startsWith(mask));
+    }
   }
-  const isOtherKind = isPlainObject(read) ? isPlainArray(given) : isPlainArray(read) && isPlainObject(given);
-  if (isOtherKind) {
-    return given;
-  }
-  const held = parseMasked(stringifyMasked(stored, mask), mask, isRounded); // to respell a number is no reason to refuse
-  const lost = differenceOf(held, JSON.parse(tryStringify(read) ?? "null"), path);
-  if (lost !== undefined) {
-    throw unseen(path, lost, typeof lost.given === "string" && lost.given.startsWith(mask));
-  }
-  return given;
 }
 
-/** Makes a string of each number that `isMasked`: `mask`, which no value has, and then the number as it is written. */
-function parseMasked(source: string, mask: string, isMasked: (number: string) => boolean): unknown {
-  return JSON.parse(source.replace(STRING_OR_NUMBER, (token) => (!token.startsWith('"') && isMasked(token) ? `"${mask}${token}"` : token)));
-}
-
-function stringifyMasked(value: unknown, mask: string): string {
-  return stringify(value).replace(new RegExp(`"${mask}([^"]+)"`, "g"), "$1");
-}
-
-/** Whether JavaScript writes it otherwise. To a reader in Python or Go, 1.0 is not 1, and 1e+21 is no integer. */
-function isRespelled(number: string): boolean {
-  return number !== String(Number(number));
-}
-
-function isRounded(number: string): boolean {
-  return isRespelled(number) && digitsOf(number) !== digitsOf(String(Number(number)));
-}
-
-/** The significant digits: "15" for both 1.50 and 15e2. */
-function digitsOf(number: string): string {
-  return /[1-9](?:\d*[1-9])?/.exec(number.replace(/\.|e.*/gi, ""))?.[0] ?? "";
+function areAll<Part>(isKind: (value: unknown) => value is Part, part: Versions): part is Versions<Part> {
+  return isKind(part.stored) && isKind(part.read) && isKind(part.given);
 }

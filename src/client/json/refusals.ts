@@ -2,6 +2,7 @@
 import { classOf, type Difference, isObject, isPlainArray, isPlainObject, isScalar, namesIn, type Path } from "./compare.js";
 
 const PATH_LENGTH_MAX = 200;
+const REPLACE = "To replace the whole value, use put; in a transaction, delete the key before that";
 const REMEDIES: Readonly<Record<string, string>> = {
   "a Date": "store it as a string or a number, or use a schema that revives it, such as z.coerce.date()",
   "a Promise": "await it",
@@ -28,8 +29,23 @@ export function circular(path: Path): TypeError {
 /** For a change of `whole` that would take with it a part which the reader did not get as it is stored. */
 export function unseen(whole: Path, { path, read }: Difference, isRounded: boolean): TypeError {
   const fate = isRounded ? "round" : read === undefined ? "erase" : "rewrite";
-  const remedy = isRounded ? "store such a number as a string" : "use a schema that reads it as it is stored, such as z.looseObject";
-  return new TypeError(`the change of ${nameOf(whole)} would ${fate} ${nameOf(path)}; ${remedy}, or replace the whole value with put`);
+  const remedy = {
+    round: "store such a number as a string",
+    erase: "use a schema that shows it, such as z.looseObject",
+    rewrite: "use a schema that reads it as it is stored",
+  }[fate];
+  return new TypeError(`the change of ${nameOf(whole)} would ${fate} ${nameOf(path)}; ${remedy}. ${REPLACE}`);
+}
+
+export function rounded(path: Path): TypeError {
+  return new TypeError(`${nameOf(path)} would get a number that was rounded when it was read; store such a number as a string`);
+}
+
+/** For a field that the program has removed, but that the schema makes from a stored one of another name. */
+export function surviving(path: Path): TypeError {
+  return new TypeError(
+    `${nameOf(path)} cannot be removed, because it is stored under another name; use a schema that keeps names. ${REPLACE}`,
+  );
 }
 
 /** Such as `items[2].at`. */

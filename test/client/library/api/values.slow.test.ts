@@ -273,8 +273,8 @@ async function checkUpdates(raw: Store<string>, schema: Schema<Value> | undefine
       }
       deepEqual(normal(await db.get("k")), normal({ ...read, [field]: given }));
       const after = (await own.get("k")) ?? fail();
-      const othersIn = (source: string): unknown => normal({ ...JSON.parse(source), [field]: undefined });
-      deepEqual(othersIn(after), othersIn(before.value));
+      const othersIn = (source: string, defaults = {}): unknown => normal({ ...defaults, ...JSON.parse(source), [field]: undefined });
+      deepEqual(othersIn(after), othersIn(before.value, schema && { level: 1 }));
       // As text too, because JSON.parse would round both sides alike.
       for (const [other, member] of members) {
         ok(other === field || after.includes(member), `${after} lacks ${member}`);
