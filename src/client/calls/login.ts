@@ -37,7 +37,10 @@ export class Login {
       } catch (error) {
         const isRefused =
           error instanceof StoreError && error.code === "unauthenticated" && (kind === "read" || error.outcome === "not-applied");
-        if (!isRefused || !(isFirst || (this.accepted.has(token) && hasServerCode(error, "invalid-auth-token")))) {
+        const hasExpired = this.accepted.has(token) && hasServerCode(error, "invalid-auth-token");
+        // etcd refuses a request if any user or role changes while it is under way.
+        const isOvertaken = this.hasPassword && hasServerCode(error, "auth-revision-old");
+        if (!isRefused || !(isFirst || hasExpired || isOvertaken)) {
           throw error;
         }
         this.token.forget(token);

@@ -276,7 +276,7 @@ export class Watches {
   private onRefused(watcher: Watcher, error: unknown): void {
     const { login } = this.caller;
     // The new token can expire too, while its stream waits at a frozen server.
-    const mayPass = !watcher.wasRefused || (login?.hasPassword === true && hasServerCode(error, "invalid-auth-token"));
+    const mayPass = !watcher.wasRefused || (login?.hasPassword === true && hasServerCode(error, "invalid-auth-token", "auth-revision-old"));
     if (login !== undefined && mayPass && hasCode(error, "unauthenticated", "permission-denied")) {
       watcher.wasRefused = true;
       login.token.forget(this.token);

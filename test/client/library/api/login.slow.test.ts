@@ -61,6 +61,24 @@ testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
     }
   });
 
+  await t.test("writes succeed while other users and roles change", async () => {
+    await servers.logIn("root", "pass:word");
+    let isOver = false;
+    const writers = atOnce(8, async (index) => {
+      while (!isOver) {
+        await db.put(`beside/${index}`, "");
+      }
+    });
+    const changes = (async () => {
+      for (let role = 0; role < 200; role++) {
+        await servers.ask(0, "auth/role/add", { name: `other-${role}` });
+        await servers.logIn("root", "pass:word");
+      }
+    })();
+    await Promise.all([writers, changes.finally(() => (isOver = true))]);
+    await db.deleteRange({ prefix: "beside/" });
+  });
+
   await t.test("writes during a change of the password all succeed, each once", async () => {
     await servers.logIn("root", "pass:word");
     let isChanged = false;
