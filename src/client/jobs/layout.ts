@@ -104,6 +104,11 @@ export function turnOf(scope: Scope<unknown>, { key }: Pick<KeyValue, "key">): {
   return { atMs: Number.parseInt(name.slice((isDelayed ? LATER : NOW).length), 10) / 1000, isDelayed };
 }
 
+/** The time, in milliseconds, with which the id of a job begins. */
+export function addedAtMs({ key }: Pick<KeyValue, "key">): number {
+  return Number.parseInt(partOf(key, -1), 10) / 1000;
+}
+
 /** A time as it stands in keys. */
 export function timeText(timeMs: number): string {
   return digitsOf(Math.min(Number.MAX_SAFE_INTEGER, Math.ceil(timeMs) * 1000));

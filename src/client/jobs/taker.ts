@@ -8,10 +8,11 @@
 import { hasCode } from "../checks.js";
 import { runtime, type Timer } from "../runtime.js";
 import type { Guard, Operation } from "../store/commit.js";
-import { linkedTo } from "../waiting.js";
+import { linkedTo, NEVER } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
 import { EVENT_TYPE, type KeyValue } from "../wire/etcd.js";
 import { idOf } from "../wire/keys.js";
+import { Floor } from "./floor.js";
 import { Front } from "./front.js";
 import { LATER, LINE, NOW, running, type Standing, standingOf, turnOf, WAITING } from "./layout.js";
 import type { Member } from "./member.js";
@@ -45,6 +46,10 @@ export class Taker {
   private readonly stop: AbortSignal;
   private readonly ready: Front;
   private readonly delayed: Front;
+  private readonly floors: readonly [ready: Floor, delayed: Floor];
+  /** The lowest revision that a floor has reported since the last read began. A read at or after it has missed a job. */
+  private loweredAt = NEVER;
+  private onLowered = (): void => {};
   /** How many more times the worker lines up, unless it meets another. */
   private turnsInLine = 0;
 
@@ -53,6 +58,11 @@ export class Taker {
     this.stop = stop;
     this.ready = new Front(member.scope, NOW);
     this.delayed = new Front(member.scope, LATER);
+    const onLowered = (revision: number): void => {
+      this.loweredAt = Math.min(this.loweredAt, revision);
+      this.onLowered();
+    };
+    this.floors = [new Floor(member.scope, NOW, stop, onLowered), new Floor(member.scope, LATER, stop, onLowered)];
   }
 
   /** Claims up to `places` jobs. Without any to claim, it waits until there may be one, and resolves with none. */
@@ -126,16 +136,21 @@ export class Taker {
   private async readFronts(limit: number, at: number | undefined) {
     const delayedLimit = Math.max(limit, DELAYED_READ_MIN);
     for (;;) {
+      const [readyFromMs = 0, delayedFromMs = 0] = this.floors.map(({ atMs }) => atMs);
+      this.loweredAt = NEVER;
       const ranges = [
-        { ...this.ready.span, limit, revision: at },
-        { ...this.delayed.span, limit: delayedLimit, revision: at },
+        { ...this.ready.span(readyFromMs), limit, revision: at },
+        { ...this.delayed.span(delayedFromMs), limit: delayedLimit, revision: at },
       ];
       const { header, responses } = await this.member.read(ranges, this.stop);
       const [ready = NONE, delayed = NONE] = responses.map(({ responseRange }) => responseRange);
       const nowMs = runtime.wallMs();
       const horizonMs = this.delayed.learn(delayed, delayedLimit, nowMs);
       if (this.ready.learn(ready, limit) !== undefined && horizonMs !== undefined) {
-        return { revision: at ?? header.revision, ready: ready.kvs, delayed: delayed.kvs, nowMs, horizonMs };
+        const revision = at ?? header.revision;
+        this.floors[0].learn({ fromMs: readyFromMs, first: ready.kvs[0], revision }, nowMs);
+        this.floors[1].learn({ fromMs: delayedFromMs, first: delayed.kvs[0], revision }, nowMs);
+        return { revision, ready: ready.kvs, delayed: delayed.kvs, nowMs, horizonMs };
       }
     }
   }
@@ -175,6 +190,8 @@ export class Taker {
     this.turnsInLine = 0;
     [...head.due, ...head.notDue].forEach(expect);
     wakeAt("the jobs that were not read", head.horizonMs, head.revision);
+    this.onLowered = () => this.loweredAt <= head.revision && stop.abort(null);
+    this.onLowered();
     try {
       const request = { ...scope.span({ prefix: WAITING }), startRevision: head.revision + 1 };
       for await (const { events } of scope.core.watches.from(request, { signal: stop.signal })) {
