@@ -16,8 +16,11 @@ import { EVENT_TYPE, type KeyValue, KV, type RangeRequest, type TxnResponse } fr
 import { idOf } from "../wire/keys.js";
 import { failed, partOf, type Retries, RUNNING, standingOf, WORKERS, waiting } from "./layout.js";
 
-/** The second member to act on an event waits this long for the first. Each further such pause doubles the number that have acted. */
-const TURN_MS = 50;
+/**
+ * The second member to act on an event waits for the first: this long, or on a slow link for so many round trips. Each further such pause
+ * doubles the number that have acted.
+ */
+const TURN = { ms: 50, roundTrips: 3 };
 
 export class Member<V> {
   readonly name: string;
@@ -31,21 +34,26 @@ export class Member<V> {
   private readonly held = new Map<Guard, () => void>();
   /** That of the newest claim. One that is still on its way here has a higher one. */
   private lastFence = 0;
+  /** The time of the fastest read so far. */
+  private roundTripMs = NEVER;
+  /** Aborts when the worker shall take no more jobs. */
+  private readonly stop: AbortSignal;
 
   /** Joins the queue of `scope`. */
-  static async join<V>(scope: Scope<V>, options: HoldOptions): Promise<Member<V>> {
+  static async join<V>(scope: Scope<V>, options: HoldOptions & { readonly signal: AbortSignal }): Promise<Member<V>> {
     const lease = await grantLease(scope.core, scope.key(WORKERS), options);
     try {
       const key = scope.key(WORKERS + leaseText(lease.id));
       const fence = await put(scope, { key, value: new Uint8Array() }, { lease: leaseText(lease.id), signal: options.signal });
-      return new Member(scope, lease, { key, fence });
+      return new Member(scope, lease, { key, fence }, options.signal);
     } catch (error) {
       void lease.release();
       throw error;
     }
   }
 
-  private constructor(scope: Scope<V>, lease: HeldLease, guard: Guard) {
+  private constructor(scope: Scope<V>, lease: HeldLease, guard: Guard, stop: AbortSignal) {
+    this.stop = stop;
     this.name = leaseText(lease.id);
     this.lease = lease;
     this.guard = guard;
@@ -54,7 +62,16 @@ export class Member<V> {
 
   /** Repeats a request until it is answered, or `signal` aborts. A write must change nothing if it arrives twice. */
   insist<T>(ask: (options: { readonly signal: AbortSignal }) => Promise<T>, signal = this.lease.signal): Promise<T> {
-    return insist(() => ask({ signal }), { endsAt: NEVER, signal }, mayPass);
+    return insist(
+      () => ask({ signal }),
+      { endsAt: NEVER, signal },
+      (error) => this.waitsOut(error),
+    );
+  }
+
+  /** An outage ends with the lease at the latest. A full store still renews that, so a worker that stops does not wait for room. */
+  waitsOut(error: unknown): boolean {
+    return !(this.stop.aborted && hasCode(error, "no-space")) && mayPass(error);
   }
 
   write(txn: Txn, signal?: AbortSignal): Promise<TxnResponse> {
@@ -71,7 +88,12 @@ export class Member<V> {
   /** Reads ranges at one revision. */
   read(ranges: readonly RangeRequest[], signal?: AbortSignal): Promise<TxnResponse> {
     const success = ranges.map((requestRange) => ({ requestRange }));
-    return this.insist((options) => this.scope.core.caller.read(KV.txn, { success }, options), signal);
+    return this.insist(async (options) => {
+      const sentAt = runtime.steadyMs();
+      const response = await this.scope.core.caller.read(KV.txn, { success }, options);
+      this.roundTripMs = Math.min(this.roundTripMs, runtime.steadyMs() - sentAt);
+      return response;
+    }, signal);
   }
 
   /**
@@ -81,7 +103,7 @@ export class Member<V> {
   pauseMsFor(revision: number): number {
     const first = Math.imul(revision, GOLDEN_RATIO) >>> 0;
     const place = (this.names.indexOf(this.name) + Math.floor((first / 2 ** 32) * this.names.length)) % this.names.length;
-    return TURN_MS * Math.log2(1 + place);
+    return Math.max(TURN.ms, TURN.roundTrips * this.roundTripMs) * Math.log2(1 + place);
   }
 
   /** Gives out again the jobs of members that are gone, or fails those without a try left. Resolves with the revision it read. */
@@ -92,7 +114,10 @@ export class Member<V> {
     this.setNames(members.map(({ key }) => partOf(key, -1)));
     const alive = new Set(this.names);
     const orphans = [...claims.filter(({ key }) => !alive.has(partOf(key, -2))), ...this.reconcile(claims, header.revision)];
-    await Promise.all(orphans.map((claim, at) => this.write(this.release(claim, retries, at), signal)));
+    // A job that ends its process takes those beside it along. So from their second try on, they come back one after the other.
+    let repeated = 0;
+    const releases = orphans.map((claim) => this.release(claim, retries, standingOf(claim).tries > 1 ? repeated++ * retries.retryMs : 0));
+    await Promise.all(releases.map((txn) => this.write(txn, signal)));
     return header.revision;
   }
 
@@ -142,12 +167,10 @@ export class Member<V> {
     this.names = names;
   }
 
-  /** A job that ends its process takes those beside it along. So from their second loss on, they come back one after the other. */
-  private release(claim: KeyValue, { tries, retryMs }: Retries, place: number): Txn {
+  private release(claim: KeyValue, { tries }: Retries, delayMs: number): Txn {
     const { scope } = this;
     const { key, modRevision } = claim;
     const job = standingOf(claim);
-    const delayMs = job.tries > 1 ? place * retryMs : 0;
     const requestPut = job.tries < tries ? waiting(scope, job, delayMs) : failed(scope, job, "its worker died or lost its claim");
     return { compare: [writtenAt(key, modRevision)], success: [{ requestDeleteRange: { key } }, { requestPut }] };
   }

@@ -1,12 +1,13 @@
 /** One try of one job: its handler, and then its completion or failure. A job whose work may be unfinished must never be completed. */
 import { isError } from "../../base/errors.js";
 import type { Job, Transaction } from "../api.js";
+import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
 import { commit, GuardLost, type Operation } from "../store/commit.js";
 import { transact } from "../store/transact.js";
 import { guardedView } from "../store/views.js";
-import { linkedTo } from "../waiting.js";
+import { insist, linkedTo, NEVER } from "../waiting.js";
 import { KV } from "../wire/etcd.js";
 import { asBuffer } from "../wire/keys.js";
 import { failed, type Retries, VALUES, waiting } from "./layout.js";
@@ -84,7 +85,7 @@ export class JobRun<V> {
         void member.lease.signal; // looks at the clock
         return controller.signal;
       },
-      guard: (view) => guardedView(member.scope.core, view, [member.guard, claim]),
+      guard: (view) => guardedView(member.scope.core, view, [...member.scope.guards, claim]),
       complete: (body) => this.onComplete(body),
     };
   }
@@ -102,16 +103,28 @@ export class JobRun<V> {
   private async complete<T>(body: Body<V, T>): Promise<T> {
     const { member, claim } = this;
     const scope = this.task.home.guardedBy(member.guard, claim);
-    const result = await transact(scope, body, { signal: member.lease.signal }, [claim.key, this.valueKey]);
-    this.isComplete = true;
-    return result;
+    const { signal } = member.lease;
+    let doubt: StoreError | undefined;
+    // The claim lets only one attempt commit. `busy` is left to the next try, because a body may conflict with itself for ever.
+    const mayPass = (error: unknown): boolean => {
+      doubt ??= error instanceof StoreError && error.outcome === "unknown" ? error : undefined;
+      return !hasCode(error, "busy") && member.waitsOut(error);
+    };
+    try {
+      const result = await insist(() => transact(scope, body, { signal }, [claim.key, this.valueKey]), { endsAt: NEVER, signal }, mayPass);
+      this.isComplete = true;
+      return result;
+    } catch (error) {
+      throw doubt ?? error; // the claim may be gone because an earlier attempt has committed
+    }
   }
 
   private async fail(cause: unknown): Promise<void> {
     const { task, claim } = this;
     const { scope, lease } = this.member;
     lease.signal.throwIfAborted(); // the handler has likely thrown for that reason
-    const pauseMs = Math.min(task.retryMs * 2 ** Math.min(claim.tries - 1, 32), Math.max(task.retryMs, RETRY_MS_MAX));
+    const doubledMs = Math.min(task.retryMs * 2 ** Math.min(claim.tries - 1, 32), RETRY_MS_MAX);
+    const pauseMs = Math.max(1, task.retryMs, doubledMs); // without any, the job would keep its place in front of the others
     const error = isError(cause) && typeof cause.message === "string" ? cause.message : describe(cause);
     const when = this.isComplete ? "after it was completed" : `in try ${claim.tries} of ${task.tries}`;
     scope.core.warn(new StoreError(`the job '${asBuffer(this.valueKey)}' threw ${when}: ${error}`, { code: "job-failed" }, cause));

@@ -2,8 +2,10 @@
 import { deepEqual, equal, fail, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { type ClientEvent, connect, type Job, json, type Queue, type WorkOptions } from "../../../../src/client/index.js";
-import { testOnBoth } from "../../../support/stores.js";
-import { PATIENCE_MS, pause } from "../../../support/wait.js";
+import { NOW, queueScopes } from "../../../../src/client/jobs/layout.js";
+import type { Scope } from "../../../../src/client/scope.js";
+import { type Status, testOnBoth } from "../../../support/stores.js";
+import { PATIENCE_MS, pause, within } from "../../../support/wait.js";
 import { eventually, patient } from "../faults/cast.js";
 import { atOnce, testCases } from "./cases.js";
 
@@ -25,6 +27,19 @@ function worker<V>(queue: Queue<V>, handler: (job: Job<V>) => unknown, options: 
 
 function settles(queue: Queue<unknown>, failed = 0): Promise<void> {
   return eventually("the jobs to end", async () => JSON.stringify(await queue.count()) === JSON.stringify({ ...EMPTY, failed }));
+}
+
+/** Notes where in the folder of due jobs each read of a worker begins. No server tells that, and timing it would be no test. */
+function noteStartsOfReads(queue: Queue<string>): readonly string[] {
+  const { caller } = (queueScopes.get(queue) as Scope<string>).core;
+  const starts: string[] = [];
+  const read = caller.read.bind(caller);
+  caller.read = (method, request, options) => {
+    const [, start] = `${Object(request).success?.[0]?.requestRange?.key}`.split(NOW);
+    starts.push(...(start === undefined ? [] : [start]));
+    return read(method, request, options);
+  };
+  return starts;
 }
 
 function gate() {
@@ -76,6 +91,84 @@ testCases("the work queue", {
     );
     await queue.add(2500, { delayMs: 100 });
     await eventually("the job with the shortest delay", () => seen[2500] === 2500);
+  },
+
+  async "a worker reads behind the jobs that are gone, and still finds one that is put back before them"(db) {
+    const queue = db.queue("q");
+    const starts = noteStartsOfReads(queue);
+    const [seen, hold] = [[] as string[], gate()];
+    const handler = ({ value }: Job<string>) => {
+      seen.push(value);
+      ok(value !== "old" || seen.includes("long"));
+      return value === "long" ? hold.opened : undefined;
+    };
+    const old = await queue.add("old");
+    await using _ = worker(queue, handler, { tries: 1 });
+    for (const _rise of [1, 2]) {
+      const gone = await queue.add("");
+      await eventually("a read that begins behind that job", async () => {
+        await queue.add("");
+        return (starts.at(-1) ?? "") > gone;
+      });
+    }
+    await queue.add("long");
+    await eventually("the worker to be busy", () => seen.includes("long"));
+    await queue.retry(old);
+    hold.open();
+    await settles(queue);
+    deepEqual(seen.slice(-2), ["long", "old"]);
+  },
+
+  async "an idle worker takes delayed jobs that lay behind those that it has read"(db) {
+    const queue = db.queue("q");
+    await atOnce(20, () => db.transact((tx) => numbers(60).map(() => tx.add(queue, "", { delayMs: 3500 }))));
+    await queue.add("", { delayMs: 400 });
+    await using _ = worker(queue, () => {}, { concurrency: 32 });
+    await settles(queue);
+  },
+
+  async "a job that fails holds no other up, even without a pause"(db) {
+    const queue = db.queue("q");
+    await db.transact((tx) => ["bad", "good"].map((value) => tx.add(queue, value)));
+    const seen: string[] = [];
+    await using _ = worker(queue, ({ value }) => ok(seen.push(value) && value === "good"), { tries: 2, retryMs: 0 });
+    await settles(queue, 1);
+    deepEqual(seen, ["bad", "good", "bad"]);
+  },
+
+  async "the jobs of a guarded queue write nothing once its lock is lost"(db) {
+    const lock = await db.lock("lock");
+    await db.queue("q").add("");
+    const outcomes: unknown[] = [];
+    const handler = async (job: Job<string>) => {
+      await lock.release();
+      outcomes.push(
+        await job
+          .guard(db)
+          .put("result", "late")
+          .catch(({ code }) => code),
+      );
+    };
+    await rejects(lock.guard(db).queue("q").work(handler), { code: "lost" });
+    deepEqual([outcomes, await db.get("result")], [["lost"], undefined]);
+  },
+
+  async "complete waits through an outage that the claim outlasts"(_, { client, servers }) {
+    const relay = await servers.relay();
+    let failures = 0;
+    const observe = (event: ClientEvent) => {
+      void (event.kind === "request" && event.error !== undefined && ++failures === 2 && relay.reset());
+    };
+    await using cut = connect(relay.endpoint, { timeoutMs: 1000, observe });
+    await client.queue("outage").add("");
+    const handler = (job: Job<string>) => {
+      relay.lose("everything");
+      return job.complete((tx) => tx.put("outage-result", `try ${job.tries}`));
+    };
+    await using one = worker(cut.queue("outage"), handler, { tries: 1, ttlSeconds: 600 });
+    await settles(client.queue("outage"));
+    equal(await client.get("outage-result"), "try 1");
+    void one;
   },
 
   async "a delayed job waits for its time, and holds no other up"(db) {
@@ -247,9 +340,13 @@ testCases("the work queue", {
         return events.length === 0;
       });
       const before = await client.revision();
-      await queue.add(400);
-      await settles(queue);
-      equal((await client.revision()) - before, 3, "the job is added, claimed and completed");
+      for (const value of numbers(5)) {
+        await queue.add(400 + value);
+        await settles(queue);
+      }
+      equal((await client.revision()) - before, 5 * 3, "a job is added, claimed and completed");
+      // A claim that fails raises no revision. One worker needs four transactions for a job, and all together more than 40.
+      ok(events.filter(isWrite).length < 5 * 20, `${events.filter(isWrite).length} transactions for five jobs`);
     } finally {
       await Promise.all([...clients.map((one) => one.close()), ...ended]);
     }
@@ -357,4 +454,16 @@ testOnBoth("a worker outlasts a full store", SMALL, async (servers) => {
   const { alarms = [] } = await servers.ask<{ alarms?: object[] }>(0, "maintenance/alarm", { action: "GET" });
   await Promise.all(alarms.map((alarm) => servers.ask(0, "maintenance/alarm", { ...alarm, action: "DEACTIVATE" })));
   await settles(db.queue("q"));
+});
+
+testOnBoth("a worker that waits for room can be stopped", {}, async (servers) => {
+  let refusals = 0;
+  const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
+  await using db = patient(servers.endpoints, { observe });
+  await atOnce(2, () => db.queue("q").add(""));
+  const { header } = await servers.ask<Status>(0, "maintenance/status");
+  const raiseAlarm = () => servers.ask(0, "maintenance/alarm", { action: "ACTIVATE", alarm: "NOSPACE", memberID: header.member_id });
+  const one = worker(db.queue("q"), raiseAlarm);
+  await eventually("refusals", () => refusals > 2);
+  await within("the worker to end", one[Symbol.asyncDispose]());
 });
