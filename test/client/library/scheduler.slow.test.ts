@@ -9,7 +9,7 @@ import { after, test } from "node:test";
 import { json } from "../../../src/client/index.js";
 import { ending, startProgram } from "../../support/processes.js";
 import { testOnBoth } from "../../support/stores.js";
-import { until, within } from "../../support/wait.js";
+import { pause, until, within } from "../../support/wait.js";
 import { Examples } from "./examples.js";
 import { eventually, patient } from "./faults/cast.js";
 import { THREE } from "./faults/outage.js";
@@ -60,7 +60,15 @@ testOnBoth("the scheduler completes each run once, while its processes and the s
     await eventually("further results", async () => (await db.count({ prefix: "results/" })) >= before + 3);
   };
   await db.put("tasks/report", JSON.stringify({ everyMs: EVERY_MS, url: target.url }));
-  const first = [start(), start(), start()];
+  const first: ChildProcess[] = [];
+  for await (const _term of db.elect("clock", "the test")) {
+    first.push(start(), start(), start());
+    await eventually("three workers", async () => (await db.count({ prefix: "runs/workers/" })) === 3);
+    await eventually("three more candidates", async () => (await db.count({ prefix: "clock/" })) === 4);
+    await pause(2 * EVERY_MS);
+    assert.equal(await db.get("next/report"), undefined, "only the leader keeps the time");
+    break;
+  }
   await goesOn();
 
   // The leader dies with the others, and in the middle of jobs.
