@@ -29,17 +29,15 @@ function settles(queue: Queue<unknown>, failed = 0): Promise<void> {
   return eventually("the jobs to end", async () => JSON.stringify(await queue.count()) === JSON.stringify({ ...EMPTY, failed }));
 }
 
-/** Notes where in the folder of due jobs each read of a worker begins. No server tells that, and timing it would be no test. */
-function noteStartsOfReads(queue: Queue<string>): readonly string[] {
+/** Calls `before` with the start of each read of due jobs, and sends the read afterwards. No server tells where a read has begun. */
+function beforeEachLook(queue: Queue<string>, before: (start: string) => unknown): void {
   const { caller } = (queueScopes.get(queue) as Scope<string>).core;
-  const starts: string[] = [];
   const read = caller.read.bind(caller);
-  caller.read = (method, request, options) => {
+  caller.read = async (method, request, options) => {
     const [, start] = `${Object(request).success?.[0]?.requestRange?.key}`.split(NOW);
-    starts.push(...(start === undefined ? [] : [start]));
+    await (start === undefined ? undefined : before(start));
     return read(method, request, options);
   };
-  return starts;
 }
 
 function gate() {
@@ -95,28 +93,29 @@ testCases("the work queue", {
 
   async "a worker reads behind the jobs that are gone, and still finds one that is put back before them"(db) {
     const queue = db.queue("q");
-    const starts = noteStartsOfReads(queue);
-    const [seen, hold] = [[] as string[], gate()];
-    const handler = ({ value }: Job<string>) => {
-      seen.push(value);
-      ok(value !== "old" || seen.includes("long"));
-      return value === "long" ? hold.opened : undefined;
-    };
     const old = await queue.add("old");
+    const state = { start: "", hasSeenLast: false, isPutBack: false };
+    beforeEachLook(queue, async (start) => {
+      state.start = start;
+      // The worst moment: the read has its range already, and the watch of an idle worker begins after it.
+      if (state.hasSeenLast && !state.isPutBack) {
+        state.isPutBack = await queue.retry(old);
+      }
+    });
+    const handler = ({ value }: Job<string>) => {
+      state.hasSeenLast ||= value === "last";
+      ok(value !== "old" || state.isPutBack);
+    };
     await using _ = worker(queue, handler, { tries: 1 });
     for (const _rise of [1, 2]) {
       const gone = await queue.add("");
       await eventually("a read that begins behind that job", async () => {
         await queue.add("");
-        return (starts.at(-1) ?? "") > gone;
+        return state.start > gone;
       });
     }
-    await queue.add("long");
-    await eventually("the worker to be busy", () => seen.includes("long"));
-    await queue.retry(old);
-    hold.open();
+    await queue.add("last");
     await settles(queue);
-    deepEqual(seen.slice(-2), ["long", "old"]);
   },
 
   async "an idle worker takes delayed jobs that lay behind those that it has read"(db) {
