@@ -137,7 +137,19 @@ const UPDATED: ReadonlyArray<Update<string>> = [
   [z.looseObject({ a: z.string().trim() }), '{"a":" x "}', set({ n: 1 }), '{"a":" x ","n":1}'],
   [z.looseObject({ a: z.number().default(1) }), "{}", set({ n: 1 }), '{"a":1,"n":1}'],
   [z.object({ a: z.number().default(1) }), '{"a":2,"new":3}', () => ({}), '{"new":3}'],
-  [z.array(z.object({ a: z.number().default(1) })), "[{}]", (read) => read, '[{"a":1}]'],
+  [
+    z.object({ a: z.number().default(1), b: z.string().transform(Number) }),
+    '{"a":2,"b":"3","new":4}',
+    () => ({ b: 3 }),
+    '{"b":"3","new":4}',
+  ],
+  [z.record(z.string().toLowerCase(), z.number()), '{"Eve":1}', set({ n: 1 }), '{"Eve":1,"n":1}'],
+  [
+    revived((list) => list.toReversed()),
+    '{"a":[{"id":1,"admin":true},{"id":2}]}',
+    set({ n: 1 }),
+    '{"a":[{"id":1,"admin":true},{"id":2}],"n":1}',
+  ],
   [z.looseObject({ a: inMs.shape.timeout.default(5000) }), "{}", set({ n: 1 }), '{"n":1}'],
   [z.looseObject({ a: z.number().catch(0) }), '{"a":"bad"}', set({ n: 1 }), '{"a":"bad","n":1}'],
   [renaming, '{"api_key":"x","n":0}', set({ n: 1 }), '{"api_key":"x","n":1}'],
@@ -151,8 +163,6 @@ const UPDATED: ReadonlyArray<Update<string>> = [
   [mutating, '{"n":1}', set({ a: 1 }), '{"n":1,"a":1}'],
   [items, '{"items":[{"id":1,"new":2}]}', (read) => ({ items: [...read.items, { id: 3 }] }), '{"items":[{"id":1,"new":2},{"id":3}]}'],
   [items, '{"items":[{"id":1},{"id":2}],"new":3}', set({ items: [{ id: 2 }] }), '{"items":[{"id":2}],"new":3}'],
-  [items, THREE_ITEMS, withIds(2), '{"items":[{"id":2,"new":2}]}'],
-  [items, THREE_ITEMS, withIds(0, 1, 2, 9, 3), '{"items":[{"id":0},{"id":1,"new":1},{"id":2,"new":2},{"id":9},{"id":3,"new":3}]}'],
   [items, '{"items":[{"id":1,"new":1},{"id":1,"new":2}]}', withIds(), '{"items":[]}'],
   [events, `[{${DAY_1}},{${DAY_2}}]`, (read) => read.reverse(), `[{${DAY_2}},{${DAY_1}}]`],
   [events, `[{${DAY_1}},{${DAY_2}}]`, (read) => [read[0], { ...read[1], n: 1 }], `[{${DAY_1}},{${DAY_2},"n":1}]`],
@@ -188,6 +198,7 @@ const NOT_UPDATED: ReadonlyArray<Update<RegExp>> = [
   [inMs, '{"timeout":5,"runs":0}', set({ timeout: 6000 }), /^timeout is a number, and would read back as another number;/],
   [inMs, '{"timeout":5,"runs":0}', set({ extra: 1 }), /^extra is a number, and would be lost;/],
   [items, '{"items":[{"id":1,"new":2}]}', set({ items: [{ id: 3 }] }), /^the change of items would erase items\[0\]\.new; .*z\.looseObj/],
+  [items, THREE_ITEMS, withIds(1, 2), /^the change of items would erase items\[\d\]\.new;/], // they may be 2 and 3, counted down
   [items, THREE_ITEMS, withIds(2, 1, 3), /^the change of items would erase items\[\d\]\.new;/],
   [items, '{"items":[{"id":1,"new":1},{"id":1,"new":2}]}', withIds(1), /^the change of items would erase items\[\d\]\.new;/],
   [events, `[{${DAY_1}},{${DAY_2}}]`, (read) => read.map(set({ n: 1 })), /^the change of it would rewrite \[\d\]\.at; [^;]* stored\. To/],
@@ -250,7 +261,7 @@ test("property: whatever is done to an array, each element that stays keeps what
       given.splice(kind === "to the front" ? 0 : at, 0, ...put);
     }
     const expected = given.map(({ id, n }) => (id < 0 ? `{"id":-1,"at":${EPOCH},"n":${n}}` : `${keptOf(id, hasUnknown)}"n":${n}}`));
-    const mustPass = steps.every(({ kind }) => kind === "remove") || (!hasUnknown && steps.length === 1);
+    const mustPass = !hasUnknown && (steps.length === 1 || steps.every(({ kind }) => kind === "remove"));
     let source: string | undefined;
     try {
       source = update(schema, stored, () => given);
@@ -267,14 +278,14 @@ test("property: whatever is done to an array, each element that stays keeps what
 });
 
 test("a default is written as the program saw it, whether or not the clock moves between the reads", () => {
-  for (const [id, stepMs] of [
-    [z.string(), 0],
-    [z.string(), 1],
-    [z.string().transform(BigInt), 1],
+  for (const [unknown, stepMs] of [
+    ["", 0],
+    ["", 1],
+    [',"new":1', 1],
   ] as const) {
     let reads = 0;
-    const schema = z.object({ id, seenAt: z.number().default(() => 1 + stepMs * Math.floor(reads++ / 2)) });
-    assert.equal(update(schema, '{"id":"5"}', set({ seenAt: 1 })), '{"id":"5","seenAt":1}');
+    const schema = z.object({ n: z.number(), seenAt: z.number().default(() => 1 + stepMs * Math.floor(reads++ / 2)) });
+    assert.equal(update(schema, `{"n":0${unknown}}`, set({ seenAt: 1 })), `{"n":0${unknown},"seenAt":1}`);
   }
 });
 

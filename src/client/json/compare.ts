@@ -4,6 +4,7 @@
 export type Path = { readonly parent: Path; readonly step: string | number; readonly depth: number } | undefined;
 export type Difference = { readonly path: Path; readonly given: unknown; readonly read: unknown };
 export type Fields = Record<string, unknown>;
+type Field = { readonly whole: object; readonly name: string; readonly path: Path };
 /** Two parts to compare. If they stand for the contents of two instances, or for named fields of two arrays, `owner` has those. */
 type Pair = Difference & { readonly owner: Difference | undefined };
 
@@ -93,22 +94,25 @@ export function differenceOf(given: unknown, read: unknown, path?: Path): Differ
   return undefined;
 }
 
-/** The path of a field, at any depth, that `value` has and each of `others` lacks. What the fields hold does not count. */
-export function extraField(value: unknown, others: readonly unknown[]): Path {
-  const found = new Map<unknown, { readonly path: Path; readonly others: readonly unknown[] }>([[value, { path: undefined, others }]]);
-  for (const [whole, beside] of found) {
-    for (const [name, part] of isPlainObject(whole) || isPlainArray(whole) ? Object.entries(whole) : []) {
+/** The outermost fields, at any depth, that `value` has and each of `others` lacks. What the fields hold does not count. */
+export function extraFields(value: unknown, others: readonly unknown[]): readonly Field[] {
+  const extras: Field[] = [];
+  const todo = new Map<unknown, { readonly path: Path; readonly others: readonly unknown[] }>([[value, { path: undefined, others }]]);
+  for (const [whole, beside] of todo) {
+    if (!isPlainObject(whole) && !isPlainArray(whole)) {
+      continue;
+    }
+    for (const [name, part] of Object.entries(whole)) {
       const path = below(beside.path, Array.isArray(whole) ? Number(name) : name);
       const parts = beside.others.map((other) => fieldOf(other, name));
       if (part !== undefined && parts.every((other) => other === undefined)) {
-        return path;
-      }
-      if (isObject(part) && !found.has(part)) {
-        found.set(part, { path, others: parts }); // the loop goes on to it
+        extras.push({ whole, name, path });
+      } else if (isObject(part) && !todo.has(part)) {
+        todo.set(part, { path, others: parts }); // the loop goes on to it
       }
     }
   }
-  return undefined;
+  return extras;
 }
 
 /** Whether the two are alike but for their parts, which it adds to `todo`. */

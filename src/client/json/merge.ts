@@ -2,7 +2,7 @@
 import {
   below,
   differenceOf,
-  extraField,
+  extraFields,
   type Fields,
   fieldOf,
   isObject,
@@ -11,22 +11,19 @@ import {
   isSame,
   type Path,
 } from "./compare.js";
-import { isAppended, matchElements } from "./elements.js";
+import { matchElements } from "./elements.js";
 import { isRespelled, isRounded, numbersIn, parseMasked, stringifyMasked } from "./numbers.js";
 import { rounded, unseen } from "./refusals.js";
 import { tryStringify } from "./source.js";
 
-/**
- * A value as the program got it, and as it gave it back. `echo` is what a reader would get if `given` were stored as a whole. It tells a
- * default from a field that the schema has renamed or converted: only the former can be written back.
- */
-type Values<Part = unknown> = { readonly read: Part; readonly given: Part; readonly echo: unknown };
+/** A value as the program got it, and as it gave it back. */
+type Values<Part = unknown> = { readonly read: Part; readonly given: Part };
 /** One part of a value. */
 type Versions<Part = unknown> = Values<Part> & { readonly path: Path; readonly stored: Part };
 
-/** The new JSON text. */
-export function merge(source: string, values: Values): string {
-  return new Merge(source).run(values);
+/** The new JSON text. A default that the program left as it was is written only with `writesDefaults`. */
+export function merge(source: string, values: Values, writesDefaults: boolean): string {
+  return new Merge(source, writesDefaults).run(values);
 }
 
 class Merge {
@@ -34,11 +31,13 @@ class Merge {
   /** Stored objects whose fields are still to be changed, in place. */
   private readonly todo: Array<Versions<Fields>> = [];
   private readonly source: string;
+  private readonly writesDefaults: boolean;
   /** What the program got for the stored integers that JavaScript cannot hold, such as ids of 64 bits. */
   private readonly roundedIds: ReadonlySet<number>;
 
-  constructor(source: string) {
+  constructor(source: string, writesDefaults: boolean) {
     this.source = source;
+    this.writesDefaults = writesDefaults;
     const numbers = numbersIn(source).filter(isRounded).map(Number);
     this.roundedIds = new Set(numbers.filter((number) => Math.abs(number) > Number.MAX_SAFE_INTEGER));
   }
@@ -52,11 +51,10 @@ class Merge {
     return stringifyMasked(merged, mask);
   }
 
-  private mergeFields({ path, stored, read, given, echo }: Versions<Fields>): void {
+  private mergeFields({ path, stored, read, given }: Versions<Fields>): void {
     for (const name of Object.keys({ ...read, ...given })) {
       const before = fieldOf(stored, name);
-      const values = { read: fieldOf(read, name), given: fieldOf(given, name), echo: fieldOf(echo, name) };
-      const value = this.mergePart({ path: below(path, name), stored: before, ...values });
+      const value = this.mergePart({ path: below(path, name), stored: before, read: fieldOf(read, name), given: fieldOf(given, name) });
       if (value !== before) {
         Object.defineProperty(stored, name, { value, enumerable: true }); // to assign `__proto__` would make no field
       }
@@ -74,39 +72,36 @@ class Merge {
       this.todo.push(part);
       return part.stored;
     }
-    const { stored, read, given, echo } = part;
-    // The program may have set a field to its default on purpose, and a default may depend on the clock.
-    const isDefault = stored === undefined && isSame(given, echo);
-    return isSame(given, read) && !isDefault ? stored : this.replace(part);
+    const { stored, read, given } = part;
+    const isKept = isSame(given, read) && !(this.writesDefaults && stored === undefined);
+    return isKept ? stored : this.replace(part);
   }
 
-  /** Elements keep their stored form. Fields that the program has not seen stay only if they cannot end up in the wrong element. */
+  /**
+   * Elements keep their stored form. An edit can make one element look like another, so fields that the program has not seen could end
+   * up in the wrong one. An array that has such fields may thus only grow at its end, or be cleared.
+   */
   private mergeElements(part: Versions<unknown[]>): unknown {
-    const { path, stored, read, given, echo } = part;
-    if (stored.length !== read.length) {
-      return isAppended(part) ? stored.concat(given.slice(read.length)) : this.replace(part); // the schema hides or adds elements
+    const { path, stored, read, given } = part;
+    if (isSame(given.slice(0, read.length), read)) {
+      const added = given.slice(read.length);
+      return stored.concat(added.map((element, at) => this.checkNew(below(path, read.length + at), element)));
     }
-    const matching = matchElements(part);
-    if (matching === undefined || (!matching.isCertain && extraField(stored, [read]) !== undefined)) {
-      return this.replace(part);
+    const matching = extraFields(stored, [read]).length === 0 ? matchElements(part) : undefined;
+    if (matching === undefined) {
+      return given.length === 0 ? given : this.replace(part);
     }
     const { origins, missing } = matching;
+    const gone = missing.map((at) => ({ path: below(path, at), stored: stored[at], read: read[at], given: undefined }));
     const newCount = origins.filter((origin) => origin === undefined).length;
-    const elementAt = (from: number, at: number): Versions => ({
-      path: below(path, from),
-      stored: stored[from],
-      read: read[from],
-      given: given[at],
-      echo: fieldOf(echo, `${at}`),
-    });
-    // One new element in place of one that is missing is either its edit, or shares with it only what reads the same.
-    const edited = newCount === 1 && missing.length === 1 ? missing[0] : undefined;
-    for (const from of newCount > 0 && edited === undefined ? missing : []) {
-      this.refuseUnseen(path, elementAt(from, 0));
+    // One new element in place of one that is gone is either its edit, or shares with it only what reads the same.
+    const edited = newCount === 1 && gone.length === 1 ? gone[0] : undefined;
+    for (const element of newCount > 0 && edited === undefined ? gone : []) {
+      this.refuseUnseen(path, element);
     }
-    return origins.map((origin = edited, at) =>
-      origin === undefined ? this.checkNew(below(path, at), given[at]) : this.mergeWhole(elementAt(origin, at)),
-    );
+    const mergeNew = (at: number): unknown =>
+      edited === undefined ? this.checkNew(below(path, at), given[at]) : this.mergeWhole({ ...edited, given: given[at] });
+    return origins.map((origin, at) => (origin === undefined ? mergeNew(at) : stored[origin]));
   }
 
   /** Returns the given part, unless the stored one holds more than the program has seen. */

@@ -1,6 +1,6 @@
 /** Writes a value over the JSON from which it was read, and checks that it reads back as it was given. */
 import type { Schema } from "../api.js";
-import { differenceOf, extraField } from "./compare.js";
+import { differenceOf, extraFields } from "./compare.js";
 import { merge } from "./merge.js";
 import { changed, surviving } from "./refusals.js";
 import { parse, tryStringify } from "./source.js";
@@ -11,24 +11,42 @@ export function revise<V>(source: string | undefined, given: V, schema: Schema<V
   if (source === undefined || read === undefined || tryStringify(read) === source) {
     return undefined;
   }
-  const echo = schema && tryParse(tryStringify(given), schema);
-  let merged = merge(source, { read, given, echo });
-  let readBack = parse(merged, schema);
-  if (differenceOf(given, readBack) !== undefined) {
-    // There is no echo if the schema refuses its own output. A default that has moved meanwhile must be written all the same.
-    merged = merge(source, { read, given, echo: given });
-    readBack = parse(merged, schema);
+  const write = (writesDefaults: boolean): string => checked(merge(source, { read, given }, writesDefaults), given, schema);
+  if (schema === undefined) {
+    return write(false);
   }
+  // Defaults are written as by a put: the program may have set them on purpose, and they may depend on the clock. But if the schema hides
+  // a field, what looks like a default may be that field under another name. The other way is for what does not read back otherwise.
+  const showsAll = extraFields(JSON.parse(source), [read]).length === 0;
+  try {
+    return write(showsAll);
+  } catch {
+    return write(!showsAll);
+  }
+}
+
+function checked<V>(merged: string, given: V, schema: Schema<V> | undefined): string {
+  const readBack = parse(merged, schema);
   const difference = differenceOf(given, readBack);
   if (difference !== undefined) {
     throw changed(difference);
   }
-  // A field that was not given is a default if the echo has it too. Otherwise it comes from a stored field that no reader sees.
-  const survivor = schema && extraField(readBack, [given, echo]);
-  if (survivor !== undefined && extraField(JSON.parse(merged), [readBack]) !== undefined) {
-    throw surviving(survivor);
+  if (schema !== undefined && extraFields(readBack, [given]).length > 0) {
+    // A field that was not given is a default only if it also comes without the stored fields that the schema hides.
+    const [survivor] = extraFields(readBack, [given, tryParse(withoutHidden(merged, readBack), schema)]);
+    if (survivor !== undefined) {
+      throw surviving(survivor.path);
+    }
   }
   return merged;
+}
+
+function withoutHidden(source: string, read: unknown): string {
+  const stored: unknown = JSON.parse(source);
+  for (const { whole, name } of extraFields(stored, [read]).filter(({ whole }) => !Array.isArray(whole))) {
+    Reflect.deleteProperty(whole, name);
+  }
+  return JSON.stringify(stored);
 }
 
 function tryParse<V>(source: string | undefined, schema: Schema<V> | undefined): V | undefined {

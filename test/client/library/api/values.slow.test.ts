@@ -273,8 +273,9 @@ async function checkUpdates(raw: Store<string>, schema: Schema<Value> | undefine
       }
       deepEqual(normal(await db.get("k")), normal({ ...read, [field]: given }));
       const after = (await own.get("k")) ?? fail();
-      const othersIn = (source: string, defaults = {}): unknown => normal({ ...defaults, ...JSON.parse(source), [field]: undefined });
-      deepEqual(othersIn(after), othersIn(before.value, schema && { level: 1 }));
+      // The schema's default may be written, with the value that the program saw.
+      const othersIn = (source: string): unknown => normal({ ...(schema && { level: 1 }), ...JSON.parse(source), [field]: undefined });
+      deepEqual(othersIn(after), othersIn(before.value));
       // As text too, because JSON.parse would round both sides alike.
       for (const [other, member] of members) {
         ok(other === field || after.includes(member), `${after} lacks ${member}`);
