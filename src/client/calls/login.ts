@@ -3,7 +3,8 @@ import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import type { ConnectOptions } from "../api.js";
 import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
-import { type Bounds, within } from "../waiting.js";
+import { runtime } from "../runtime.js";
+import { type Bounds, backOff, within } from "../waiting.js";
 import { Auth } from "../wire/etcd.js";
 import { hasServerCode } from "./call-error.js";
 import type { RequestKind, Servers } from "./servers.js";
@@ -28,7 +29,8 @@ export class Login {
 
   /** Runs one attempt with a token, and again with a new one if that was refused. If the new one has never worked, a third would not help. */
   async run<T>(send: (token: Metadata, isFirst: boolean) => Promise<T>, bounds: Bounds, kind: RequestKind): Promise<T> {
-    for (let isFirst = true; ; isFirst = false) {
+    for (let round = 0; ; round++) {
+      const isFirst = round === 0;
       const token = await this.token.get(bounds);
       try {
         const result = await send(token, isFirst);
@@ -44,6 +46,12 @@ export class Login {
           throw error;
         }
         this.token.forget(token);
+        if (isOvertaken && !isFirst) {
+          await backOff(round - 1, bounds);
+          if (runtime.steadyMs() >= bounds.endsAt) {
+            throw error;
+          }
+        }
       }
     }
   }
