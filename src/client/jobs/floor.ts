@@ -38,7 +38,7 @@ export class Floor {
     this.onLowered = onLowered;
   }
 
-  /** Raises the floor to the first job, if a rise is due. It stays below `nowMs`, up to which the read must have reached. */
+  /** Raises the floor to the first job, but not beyond the present, if a rise is due. A read without a job must have gone that far. */
   learn({ fromMs, first, revision }: Read, nowMs: number): void {
     const { lastRise } = this;
     const endMs = Math.floor(Math.min(nowMs, first === undefined ? nowMs : turnOf(this.scope, first).atMs));

@@ -1,7 +1,7 @@
 /**
  * Reads the first jobs of a folder at a cost that does not grow with the folder. A server counts all keys of a range, however few it
  * returns. So a long folder is read only up to a time, which is chosen from the last answer to leave about `KEYS_AIM` keys in the range.
- * Where too many delayed jobs are due in the same millisecond, that time is the one at which they were added.
+ * If more delayed jobs than that are due in one millisecond, the range ends amid them. They are sorted by the time of their adding.
  */
 import type { Scope } from "../scope.js";
 import { NEVER } from "../waiting.js";

@@ -1,13 +1,12 @@
 /** One try of one job: its handler, and then its completion or failure. A job whose work may be unfinished must never be completed. */
 import { isError } from "../../base/errors.js";
 import type { Job, Transaction } from "../api.js";
-import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
 import { commit, GuardLost, type Operation } from "../store/commit.js";
 import { transact } from "../store/transact.js";
 import { guardedView } from "../store/views.js";
-import { insist, linkedTo, NEVER } from "../waiting.js";
+import { linkedTo } from "../waiting.js";
 import { KV } from "../wire/etcd.js";
 import { asBuffer } from "../wire/keys.js";
 import { failed, type Retries, VALUES, waiting } from "./layout.js";
@@ -103,15 +102,14 @@ export class JobRun<V> {
   private async complete<T>(body: Body<V, T>): Promise<T> {
     const { member, claim } = this;
     const scope = this.task.home.guardedBy(member.guard, claim);
-    const { signal } = member.lease;
     let doubt: StoreError | undefined;
-    // The claim lets only one attempt commit. `busy` is left to the next try, because a body may conflict with itself for ever.
-    const mayPass = (error: unknown): boolean => {
+    // A commit may be repeated although its outcome is unknown, because the claim lets only one through.
+    const waitsOut = (error: unknown): boolean => {
       doubt ??= error instanceof StoreError && error.outcome === "unknown" ? error : undefined;
-      return !hasCode(error, "busy") && member.waitsOut(error);
+      return member.waitsOut(error);
     };
     try {
-      const result = await insist(() => transact(scope, body, { signal }, [claim.key, this.valueKey]), { endsAt: NEVER, signal }, mayPass);
+      const result = await transact(scope, body, { signal: member.lease.signal }, { spent: [claim.key, this.valueKey], waitsOut });
       this.isComplete = true;
       return result;
     } catch (error) {

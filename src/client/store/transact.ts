@@ -12,7 +12,7 @@ import { checked, LIST_STEP, PUT_STEP } from "../fields.js";
 import type { Put } from "../hold/ttl-leases.js";
 import { newJob, scopeOfQueue } from "../jobs/layout.js";
 import { lifetimeOf, type Scope } from "../scope.js";
-import type { Bounds } from "../waiting.js";
+import { type Bounds, backOff } from "../waiting.js";
 import { notWrittenAfter, writtenAt } from "../wire/compares.js";
 import { type Compare, type KeyValue, KV } from "../wire/etcd.js";
 import { contains, idOf, type Span, spanThrough } from "../wire/keys.js";
@@ -27,12 +27,20 @@ type Write = Put & { readonly key: Uint8Array };
 /** Pairs, and the revision at which they were read. */
 type Snapshot = Pick<Page, "pairs" | "revision">;
 
-/** Runs `body` until it commits or the time is over. The commit also deletes the keys `spent`. */
+/** How the transaction that completes a job differs from others. */
+type Completion = {
+  /** The commit also deletes these keys. */
+  readonly spent?: readonly Uint8Array[];
+  /** Whether to run the body again after this error of one of its reads, or of its commit. */
+  readonly waitsOut?: (error: unknown) => boolean;
+};
+
+/** Runs `body` until it commits or the time is over. */
 export async function transact<V, T>(
   scope: Scope<V>,
   body: (tx: Transaction<V>) => Promise<T> | T,
   options: RequestOptions,
-  spent: readonly Uint8Array[] = [],
+  { spent = [], waitsOut }: Completion = {},
 ): Promise<T> {
   const { core } = scope;
   const bounds = boundsOf(options);
@@ -49,6 +57,11 @@ export async function transact<V, T>(
         return result;
       }
     } catch (error) {
+      if (run.failures.has(error) && waitsOut?.(error) === true) {
+        await backOff(conflicts, bounds);
+        bounds.signal?.throwIfAborted();
+        continue;
+      }
       if (!run.isCompacted) {
         throw error;
       }
@@ -96,6 +109,8 @@ function transactionOf<V>(run: Run, scope: Scope<V>): Transaction<V> {
 class Run {
   /** The store forgot the revision while the body read it, so the body has to run again. */
   isCompacted = false;
+  /** The errors of its own requests. The body may throw others of the same kind. */
+  readonly failures = new Set<unknown>();
   /** The stored form of each value that the body has read. */
   readonly shown = new Map<string, Uint8Array | undefined>();
   private readonly core: Core;
@@ -176,6 +191,7 @@ class Run {
     try {
       return (await commit({ core, guards: [...guards, ...lockGuards] }, txn, this.bounds)).succeeded;
     } catch (error) {
+      this.failures.add(error);
       throw hasServerCode(error, "too-many-operations") ? this.withCounts(error as StoreError) : error;
     }
   }
@@ -200,6 +216,7 @@ class Run {
       }
       return await readAt((await this.firstRead).revision);
     } catch (error) {
+      this.failures.add(error);
       this.isCompacted ||= !this.isOver && hasCode(error, "compacted");
       throw error;
     }

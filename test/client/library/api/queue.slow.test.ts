@@ -170,6 +170,16 @@ testCases("the work queue", {
     void one;
   },
 
+  async "complete does not wait for another store that its body uses"(db, { servers }) {
+    const relay = await servers.relay();
+    await using other = connect(relay.endpoint);
+    relay.close();
+    const queue = db.queue("q");
+    await queue.add("");
+    await using _ = worker(queue, (job) => job.complete(() => other.get("k")), { tries: 1 });
+    await settles(queue, 1);
+  },
+
   async "a delayed job waits for its time, and holds no other up"(db) {
     const queue = db.queue("q");
     const addedAt = Date.now();
