@@ -1,4 +1,5 @@
 /** Whom the page calls as. It only decides what the page offers: the servers decide what is allowed. */
+import type { Permission } from "../../src/api/gen/etcd/auth_pb.js";
 
 /** The role that allows everything. */
 export const ROOT_ROLE = "root";
@@ -10,6 +11,8 @@ export class Identity {
   readonly token: string;
   /** The user's roles; undefined until they are known. */
   roles: readonly string[] | undefined;
+  /** Those of all its roles; none for root. */
+  permissions: readonly Permission[] = [];
   /** Rises with each change of any user or role. */
   rightsRevision = 0n;
 

@@ -13,7 +13,7 @@ import { CallError, CODE, hasServerCode, needsLogin, refusalOf } from "./call-er
 import { inOrder } from "./choose.js";
 import { type CallOptions, callAt } from "./http-call.js";
 import { type StreamMethod, streamAt } from "./http-stream.js";
-import { Identity } from "./identity.js";
+import { Identity, ROOT_ROLE } from "./identity.js";
 import { Patience } from "./patience.js";
 import { Probes } from "./probes.js";
 import { Statuses } from "./statuses.js";
@@ -103,7 +103,10 @@ export class Members {
     if (!enabled) {
       this.end(identity);
     } else if (authRevision !== identity.rightsRevision) {
-      identity.roles = (await this.read(Auth.method.userGet, { name: identity.user })).roles;
+      const { roles } = await this.read(Auth.method.userGet, { name: identity.user });
+      const answers = roles.includes(ROOT_ROLE) ? [] : await Promise.all(roles.map((role) => this.read(Auth.method.roleGet, { role })));
+      identity.roles = roles;
+      identity.permissions = answers.flatMap(({ perm }) => perm);
       identity.rightsRevision = authRevision;
     }
   }
