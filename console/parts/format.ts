@@ -7,6 +7,11 @@ export function countText(count: number | bigint): string {
   return COUNT.format(count);
 }
 
+/** `1 key`, `9,000 keys` */
+export function counted(count: number | bigint, noun: string): string {
+  return `${countText(count)} ${noun}${Number(count) === 1 ? "" : "s"}`;
+}
+
 /** Sizes and durations, as the command line writes them. */
 export { formatBytes as sizeText, formatDuration as spanText, timeText as duration } from "../../src/base/quantities.js";
 

@@ -9,6 +9,15 @@ export type SetDraft = (name: KeyName, draft: Draft | undefined) => void;
 
 let kept: Drafts = new Map();
 
+/** Whether typed text would be lost with the drafts. */
+export function hasUnsaved(): boolean {
+  return kept.size > 0;
+}
+
+export function dropDrafts(): void {
+  kept = new Map();
+}
+
 export function useDrafts(): readonly [Drafts, SetDraft] {
   const [drafts, setDrafts] = useState(kept);
   const setDraft: SetDraft = (name, draft) => {

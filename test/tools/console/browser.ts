@@ -6,7 +6,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { getuid } from "node:process";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { secretOf } from "../../../src/grpc/tls/secret.js";
 import { makeToken, TOKEN_MS } from "../../../src/main/http/token.js";
 import { type Cluster, type ClusterOptions, withCluster } from "../../support/cluster.js";
@@ -99,6 +99,14 @@ async function open(browser: Browser, url: string, look: Look, complaints: strin
   });
   await page.goto(url);
   return page;
+}
+
+/** A quick typist needs this long for each key. */
+const KEYSTROKE_MS = 80;
+
+/** Types as a person does, key by key, so that the page draws and polls in between. */
+export function typeInto(box: Locator, text: string): Promise<void> {
+  return box.pressSequentially(text, { delay: KEYSTROKE_MS });
 }
 
 /** Nobody is shut out: axe-core finds nothing, and nothing has to be scrolled sideways. */
