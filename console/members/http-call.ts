@@ -37,13 +37,14 @@ export async function callAt<I extends DescMessage, O extends DescMessage>(
   return fromJson(method.output, response.body, { ignoreUnknownFields: true });
 }
 
-/** Headers and body of a call. `token`: "" without one. */
+/** What `fetch` needs for a call. `token`: "" without one. */
 export function contentOf<I extends DescMessage>(
   input: I,
   request: MessageInitShape<I>,
   token: string,
-): Pick<RequestInit, "headers" | "body"> {
+): Pick<RequestInit, "credentials" | "headers" | "body"> {
   return {
+    credentials: "include", // by default a browser shows its client certificate only to the page's own server
     headers: { "content-type": "application/json", ...(token !== "" && { authorization: `Bearer ${token}` }) },
     body: JSON.stringify(toJson(input, create(input, request))),
   };
