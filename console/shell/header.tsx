@@ -1,11 +1,10 @@
 /** The top of the page: views, the server behind the page, and the cluster's health, in one word. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { useCluster, useMembers } from "../members/context.js";
-import { storeLogin } from "../members/token.js";
-import { shownText } from "../parts/key-name.js";
+import { useCluster } from "../members/context.js";
 import { Pebbles } from "../parts/pebbles.js";
 import type { View } from "../views/views.js";
+import { Logout } from "./logout.js";
 import { fragmentOf } from "./route.js";
 import { switchTheme } from "./theme.js";
 
@@ -64,21 +63,6 @@ function Newcomers(): JSX.Element | null {
       A server joined: reload
     </button>
   ) : null;
-}
-
-/** Loading the page again drops all that it held. */
-function Logout(): JSX.Element | null {
-  const { user, token } = useMembers().identity;
-  const logOut = (): void => {
-    storeLogin(sessionStorage, { user: "", token: "" });
-    history.replaceState(null, "", "#"); // the address may name a key
-    location.reload();
-  };
-  return token === "" ? null : (
-    <button type="button" class="bare small logout" onClick={logOut}>
-      Log out <span class="strong">{shownText(user)}</span>
-    </button>
-  );
 }
 
 function ClusterState(): JSX.Element | null {
