@@ -15,7 +15,7 @@ const SHOWN_MAX = 10;
 export function Callers(): JSX.Element {
   const members = useMembers();
   const servers = useCluster()?.rows ?? [];
-  const news = useNews<Reading & { readonly atMs: number }>(EVERY_MS, async (endpoint, kept) => {
+  const { news } = useNews<Reading & { readonly atMs: number }>(EVERY_MS, async (endpoint, kept) => {
     const reading = await members.askAt(endpoint, Clients.method.traffic, {}).then(
       (answer) => readingOf(answer, kept?.answer),
       () => ({ answer: kept?.answer, gap: GAP.silent }),

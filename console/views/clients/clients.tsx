@@ -36,7 +36,7 @@ function Lists(): JSX.Element | null {
   const answering = useCluster()?.rows.filter(({ status }) => status !== undefined) ?? [];
   // Only the coordinator knows how much time leases have left.
   const first = coordinatorOf(answering)?.endpoint ?? members.via;
-  const news = useNews(EVERY_MS, async (endpoint) => {
+  const { news } = useNews(EVERY_MS, async (endpoint) => {
     const watchesOnly = endpoint !== first;
     return { endpoint, watchesOnly, answer: await members.askAt(endpoint, Clients.method.list, { watchesOnly }) };
   });

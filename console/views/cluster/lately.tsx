@@ -4,6 +4,7 @@ import { type Happening, Recording } from "../../../src/api/gen/recording_pb.js"
 import { useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
 import { timeOfDay } from "../../parts/format.js";
+import { Old } from "../../parts/old.js";
 import { namedBy, newestOf } from "./happenings.js";
 
 const EVERY_MS = 1000;
@@ -12,16 +13,17 @@ const KEPT = 100;
 
 export function Lately(): JSX.Element {
   const members = useMembers();
-  const lists = useNews(EVERY_MS, async (endpoint, kept: readonly Happening[] = []) => {
+  const { news, error } = useNews(EVERY_MS, async (endpoint, kept: readonly Happening[] = []) => {
     const { happenings } = await members.askAt(endpoint, Recording.method.happenings, { after: kept.at(-1)?.number ?? 0n });
     return [...kept, ...happenings.map((one) => namedBy(endpoint, one))].slice(-KEPT);
   });
-  const events = newestOf(lists.values(), SHOWN);
+  const events = newestOf(news.values(), SHOWN);
   return (
     <section class="lately" aria-labelledby="lately">
       <h2 id="lately" class="aloud">
         Recent events
       </h2>
+      <Old error={error} />
       <ol>
         {events.map(({ atMs, text }) => (
           <li key={`${atMs} ${text}`}>

@@ -4,8 +4,9 @@ import { Recording } from "../../../../src/api/gen/recording_pb.js";
 import { useMembers } from "../../../members/context.js";
 import { useNews } from "../../../members/news.js";
 import { countText, duration } from "../../../parts/format.js";
+import { Old } from "../../../parts/old.js";
 import { useCalm } from "../../../parts/use-calm.js";
-import { added, lastSecond, ratesOf, seriesOf, type Told } from "./series.js";
+import { added, lastSecond, pointOf, ratesOf, seriesOf, type Told } from "./series.js";
 import { nameOfLatency, nameOfRate, Strip } from "./strip.js";
 
 /** Lines move this often, numbers once a second. */
@@ -16,21 +17,24 @@ const WAITS_MS = 1000;
 /** `elections`: when they were. */
 export function Rates({ elections }: { readonly elections: readonly number[] }): JSX.Element {
   const members = useMembers();
-  const news = useNews(EVERY_MS, async (endpoint, kept: Told | undefined) =>
+  const { news, error } = useNews(EVERY_MS, async (endpoint, kept: Told | undefined) =>
     added(kept, await members.askAt(endpoint, Recording.method.observe, { after: kept?.newest ?? 0n })),
   );
   const told = [...news.values()];
   const { points, endMs, pauses } = seriesOf(told);
-  const { writes, medianUs, p99Us } = useCalm(lastSecond(told), endMs);
-  const isWaiting = pauses.some(({ isOpen, fromMs }) => isOpen && (medianUs === undefined || endMs - fromMs >= WAITS_MS));
+  const calm = useCalm(lastSecond(told), endMs);
+  const isCurrent = error === undefined && told.length > 0;
+  const { writes, medianUs, p99Us } = isCurrent ? calm : pointOf([]);
+  const isWaiting = isCurrent && pauses.some(({ isOpen, fromMs }) => isOpen && (medianUs === undefined || endMs - fromMs >= WAITS_MS));
   const shared = { endMs, pauses, elections };
   return (
     <section aria-label="The last two minutes" class="rates">
+      <Old error={error} />
       <div class="strip">
         <p>
           <span class="small soft">Writes</span>
           <br />
-          <b>{countText(writes < 1 ? writes : Math.round(writes))}</b> <span class="soft">a second</span>
+          <b>{isCurrent ? countText(writes < 1 ? writes : Math.round(writes)) : "–"}</b> <span class="soft">a second</span>
         </p>
         <Strip {...shared} label="Writes a second" lines={[ratesOf(points)]} nameOf={nameOfRate} namesGaps />
       </div>
