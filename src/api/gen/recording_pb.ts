@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file recording.proto.
  */
 export const file_recording: GenFile = /*@__PURE__*/
-  fileDesc("Cg9yZWNvcmRpbmcucHJvdG8SBXN5bm9kIh8KDk9ic2VydmVSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIn4KD09ic2VydmVSZXNwb25zZRIcCgZwaWVjZXMYASADKAsyDC5zeW5vZC5QaWVjZRIYCgRnYXBzGAIgAygLMgouc3lub2QuR2FwEg4KBm5ld2VzdBgDIAEoBBIPCgd3YWl0aW5nGAQgASgNEhIKCndhaXRpbmdfbXMYBSABKA0iXQoFUGllY2USDgoGbnVtYmVyGAEgASgEEg4KBndyaXRlcxgCIAEoDRINCgVyZWFkcxgDIAEoDRIRCglsYXRlbmNpZXMYBCADKA0SEgoKbG9uZ2VzdF91cxgFIAEoDSIpCgNHYXASDwoHZnJvbV9tcxgBIAEoBBIRCglsZW5ndGhfbXMYAiABKA0iIgoRSGFwcGVuaW5nc1JlcXVlc3QSDQoFYWZ0ZXIYASABKAQiOgoSSGFwcGVuaW5nc1Jlc3BvbnNlEiQKCmhhcHBlbmluZ3MYASADKAsyEC5zeW5vZC5IYXBwZW5pbmciOAoJSGFwcGVuaW5nEg4KBm51bWJlchgBIAEoBBINCgVhdF9tcxgCIAEoBBIMCgR0ZXh0GAMgASgJIlAKDFRyYWNlUmVxdWVzdBIOCgRzbG90GAEgASgESAASEQoHc2xvd2VzdBgCIAEoCEgAEhIKCGVsZWN0aW9uGAMgASgJSABCCQoHc3ViamVjdCKQAQoNVHJhY2VSZXNwb25zZRIMCgRzbG90GAEgASgEEg4KBmJhbGxvdBgCIAEoCRIeCgdtb21lbnRzGAMgAygLMg0uc3lub2QuTW9tZW50Eg4KBndyaXRlcxgEIAEoDRISCgpyZXBsaWNhX2lkGAUgASgEEg0KBWF0X21zGAYgASgEEg4KBmdhcF91cxgHIAEoBCJECgZNb21lbnQSDQoFYXRfdXMYASABKAQSDAoEc3RlcBgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEgwKBHBlZXIYBCABKAQyvAEKCVJlY29yZGluZxI4CgdPYnNlcnZlEhUuc3lub2QuT2JzZXJ2ZVJlcXVlc3QaFi5zeW5vZC5PYnNlcnZlUmVzcG9uc2USQQoKSGFwcGVuaW5ncxIYLnN5bm9kLkhhcHBlbmluZ3NSZXF1ZXN0Ghkuc3lub2QuSGFwcGVuaW5nc1Jlc3BvbnNlEjIKBVRyYWNlEhMuc3lub2QuVHJhY2VSZXF1ZXN0GhQuc3lub2QuVHJhY2VSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("Cg9yZWNvcmRpbmcucHJvdG8SBXN5bm9kIh8KDk9ic2VydmVSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIn4KD09ic2VydmVSZXNwb25zZRIcCgZwaWVjZXMYASADKAsyDC5zeW5vZC5QaWVjZRIYCgRnYXBzGAIgAygLMgouc3lub2QuR2FwEg4KBm5ld2VzdBgDIAEoBBIPCgd3YWl0aW5nGAQgASgNEhIKCndhaXRpbmdfbXMYBSABKA0iXQoFUGllY2USDgoGbnVtYmVyGAEgASgEEg4KBndyaXRlcxgCIAEoDRINCgVyZWFkcxgDIAEoDRIRCglsYXRlbmNpZXMYBCADKA0SEgoKbG9uZ2VzdF91cxgFIAEoDSIpCgNHYXASDwoHZnJvbV9tcxgBIAEoBBIRCglsZW5ndGhfbXMYAiABKA0iIgoRSGFwcGVuaW5nc1JlcXVlc3QSDQoFYWZ0ZXIYASABKAQiOgoSSGFwcGVuaW5nc1Jlc3BvbnNlEiQKCmhhcHBlbmluZ3MYASADKAsyEC5zeW5vZC5IYXBwZW5pbmciOAoJSGFwcGVuaW5nEg4KBm51bWJlchgBIAEoBBINCgVhdF9tcxgCIAEoBBIMCgR0ZXh0GAMgASgJIlAKDFRyYWNlUmVxdWVzdBIOCgRzbG90GAEgASgESAASEQoHc2xvd2VzdBgCIAEoCEgAEhIKCGVsZWN0aW9uGAMgASgJSABCCQoHc3ViamVjdCKzAQoNVHJhY2VSZXNwb25zZRIMCgRzbG90GAEgASgEEg4KBmJhbGxvdBgCIAEoCRIeCgdtb21lbnRzGAMgAygLMg0uc3lub2QuTW9tZW50Eg4KBndyaXRlcxgEIAEoDRISCgpyZXBsaWNhX2lkGAUgASgEEg0KBWF0X21zGAYgASgEEg4KBmdhcF91cxgHIAEoBBIOCgZ2b3RlcnMYCCADKAQSEQoJdGllX2JyZWFrGAkgASgEIkQKBk1vbWVudBINCgVhdF91cxgBIAEoBBIMCgRzdGVwGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSDAoEcGVlchgEIAEoBDK8AQoJUmVjb3JkaW5nEjgKB09ic2VydmUSFS5zeW5vZC5PYnNlcnZlUmVxdWVzdBoWLnN5bm9kLk9ic2VydmVSZXNwb25zZRJBCgpIYXBwZW5pbmdzEhguc3lub2QuSGFwcGVuaW5nc1JlcXVlc3QaGS5zeW5vZC5IYXBwZW5pbmdzUmVzcG9uc2USMgoFVHJhY2USEy5zeW5vZC5UcmFjZVJlcXVlc3QaFC5zeW5vZC5UcmFjZVJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message synod.ObserveRequest
@@ -245,7 +245,8 @@ export type TraceRequest = Message<"synod.TraceRequest"> & {
     case: "slowest";
   } | {
     /**
-     * A ballot as "round.replica"; empty: the last election in which this server saw somebody begin to coordinate.
+     * A ballot as "round.replica"; empty: the last election in which this server saw somebody begin to coordinate, once its
+     * record is complete.
      *
      * @generated from field: string election = 3;
      */
@@ -313,6 +314,20 @@ export type TraceResponse = Message<"synod.TraceResponse"> & {
    * @generated from field: uint64 gap_us = 7;
    */
   gapUs: bigint;
+
+  /**
+   * The ReplicaIds of the voters of that time. Empty where they are not known, and from servers up to 0.8.0.
+   *
+   * @generated from field: repeated uint64 voters = 8;
+   */
+  voters: bigint[];
+
+  /**
+   * The voter with which half of them were a quorum; 0 where only a majority was one.
+   *
+   * @generated from field: uint64 tie_break = 9;
+   */
+  tieBreak: bigint;
 };
 
 /**

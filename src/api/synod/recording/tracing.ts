@@ -19,6 +19,8 @@ export function tracing(
     slot: BigInt(trace.slot),
     writes: trace.writes,
     atMs: BigInt(trace.wallMs),
+    voters: trace.voters.map(BigInt),
+    tieBreak: BigInt(trace.tieBreak),
     moments: trace.moments.map(({ at, step, message, peer }) => ({ atUs: BigInt(at), step, message, peer: BigInt(peer) })),
     ...("ballot" in trace ? { ballot: trace.ballot, gapUs: BigInt(trace.gap) } : {}),
   };

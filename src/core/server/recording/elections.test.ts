@@ -4,14 +4,15 @@ import { test } from "node:test";
 import type { Effect, Event } from "../../../paxos/terms/effect.js";
 import { SLOT_ZERO } from "../../../paxos/terms/ids.js";
 import { Elections, type ElectionsOptions } from "./elections.js";
+import { UNKNOWN_ELECTORATE } from "./electorate.js";
 
 /** What server 1 tells after it has won against server 3, and has then followed these coordinators; null for none. */
 function toldAfter(...coordinators: ReadonlyArray<number | null>): readonly string[] {
   const told: string[] = [];
   const elections = new Elections({
-    replica: { durable: { replica: 1 }, peers: new Map() } as unknown as ElectionsOptions["replica"],
+    replica: { durable: { replica: 1 }, peers: new Map(), decided: 0, configurations: [] } as unknown as ElectionsOptions["replica"],
     onElection: () => {},
-    traceOf: () => ({ slot: SLOT_ZERO, moments: [], writes: 0, wallMs: 0 }),
+    traceOf: () => ({ slot: SLOT_ZERO, moments: [], writes: 0, wallMs: 0, ...UNKNOWN_ELECTORATE }),
     tell: (text) => told.push(text),
   });
   const step = (now: number, ...effects: readonly unknown[]) => elections.step({ kind: "tick", now } as Event, effects as Effect[]);

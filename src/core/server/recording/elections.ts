@@ -7,10 +7,11 @@ import { timeText } from "../../../base/quantities.js";
 import { type Ballot, equalBallots, formatBallot } from "../../../paxos/terms/ballot.js";
 import type { Batch } from "../../../paxos/terms/batch.js";
 import type { Effect, Event } from "../../../paxos/terms/effect.js";
-import { type Address, type Micros, type ReplicaId, SLOT_ZERO, type Slot, UNASSIGNED } from "../../../paxos/terms/ids.js";
+import { type Address, type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.js";
 import type { Message, Prepare, Propose } from "../../../paxos/terms/message.js";
 import type { ReplicaState } from "../../../paxos/terms/state.js";
-import type { ElectionTrace, Moment, SlotTrace } from "./moment.js";
+import { electorateAt, UNKNOWN_ELECTORATE } from "./electorate.js";
+import type { ElectionTrace, Electorate, Moment, SlotTrace } from "./moment.js";
 
 export const ELECTIONS_MAX = 8;
 /** Limits the moments of one election, however often a server repeats a message. */
@@ -37,6 +38,8 @@ type Election = {
   readonly moments: Moment[];
   /** When this server saw the candidate coordinate. */
   wonAt: Micros | null;
+  /** The voters at `wonAt`. */
+  electorate: Electorate;
   /** The first slot proposed after the election. */
   slot: Slot;
   /** The time from the last write before the election to the first one after it, if this server took over; 0 if either is missing. */
@@ -47,7 +50,7 @@ type Election = {
 };
 
 export type ElectionsOptions = {
-  readonly replica: Pick<ReplicaState, "durable" | "peers" | "stalled">;
+  readonly replica: Pick<ReplicaState, "durable" | "peers" | "stalled" | "decided" | "configurations" | "options">;
   /** An election goes on: the slots are worth recording too. */
   readonly onElection: () => void;
   readonly traceOf: (slot: Slot, first: readonly Moment[]) => SlotTrace;
@@ -93,10 +96,10 @@ export class Elections {
     }
   }
 
-  /** The election of `ballot`, or the last finished one if `ballot` is empty. Null if it is not kept. */
+  /** The election of `ballot`, or the last one that was won if `ballot` is empty. Null if it is not kept, or that last one is not over. */
   trace(ballot: string): ElectionTrace | null {
     if (ballot === "") {
-      return this.kept.findLast(({ trace }) => trace !== null)?.trace ?? null;
+      return this.kept.findLast(({ wonAt }) => wonAt !== null)?.trace ?? null;
     }
     const election = this.kept.find((kept) => formatBallot(kept.ballot) === ballot);
     return election === undefined ? null : (election.trace ?? this.traceOf(election));
@@ -168,7 +171,9 @@ export class Elections {
     this.former = null;
     const election = this.openAt(ballot);
     if (election?.wonAt === null) {
+      const { replica } = this.options;
       election.wonAt = now;
+      election.electorate = electorateAt(replica, slotAfter(replica.decided));
       if (active) {
         note(election, { at: now, step: "coordinates", message: "", peer: UNASSIGNED });
       }
@@ -219,7 +224,8 @@ export class Elections {
     if (known !== undefined) {
       return known;
     }
-    const election = { ballot, begunAt: now, moments: [], wonAt: null, slot: SLOT_ZERO, gap: 0, former: null, trace: null };
+    const outcome = { wonAt: null, electorate: UNKNOWN_ELECTORATE, slot: SLOT_ZERO, gap: 0, former: null, trace: null };
+    const election = { ballot, begunAt: now, moments: [], ...outcome };
     this.kept = [...this.kept, election].slice(-ELECTIONS_MAX);
     this.open = [...this.open, election].slice(-ELECTIONS_MAX);
     this.options.onElection();
@@ -254,8 +260,8 @@ export class Elections {
     return true;
   }
 
-  private traceOf({ ballot, moments, slot, gap }: Election): ElectionTrace {
-    return { ...this.options.traceOf(slot, moments), ballot: formatBallot(ballot), gap };
+  private traceOf({ ballot, moments, slot, gap, electorate }: Election): ElectionTrace {
+    return { ...this.options.traceOf(slot, moments), ...electorate, ballot: formatBallot(ballot), gap };
   }
 }
 

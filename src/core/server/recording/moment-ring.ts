@@ -77,7 +77,7 @@ export class MomentRing {
   }
 
   /** The moments of `slot` in order of time, and how many writes were proposed in it here. */
-  trace(slot: Slot): Omit<SlotTrace, "wallMs"> {
+  trace(slot: Slot): Pick<SlotTrace, "slot" | "moments" | "writes"> {
     const moments: Moment[] = [];
     let writes = 0;
     this.each((i) => {

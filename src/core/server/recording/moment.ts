@@ -11,8 +11,16 @@ export type Moment = {
   readonly peer: ReplicaId;
 };
 
+/** Who voted at some time. */
+export type Electorate = {
+  /** Empty if they are not known. */
+  readonly voters: readonly ReplicaId[];
+  /** The voter with which half of them were a quorum; UNASSIGNED where only a majority was one. */
+  readonly tieBreak: ReplicaId;
+};
+
 /** The moments of one slot, in order. */
-export type SlotTrace = {
+export type SlotTrace = Electorate & {
   readonly slot: Slot;
   readonly moments: readonly Moment[];
   /** How many writes this server proposed in it; 0 where another one did. */

@@ -133,6 +133,29 @@ test("an election without writes has no gap, and elections are kept although nob
   match(successor.happenings.after(0).at(-1)?.text ?? "", /^Server \d took over from server 1, whose process had ended\.$/);
 });
 
+test("an election and a write keep the voters of their time, also after the dead coordinator has lost its vote", async () => {
+  const cluster = await TestCluster.started(5, { quorum: "shrinking", removeAfterMs: 5000 });
+  const electorateOf = (subject: Subject): string => {
+    const trace = cluster.server(coordinatorOf(cluster)).recorder.trace(subject);
+    return `${trace?.voters.join()}; tie-break ${trace?.tieBreak}`;
+  };
+  const write = async (): Promise<SlotTrace> => {
+    const { recorder } = cluster.server(coordinatorOf(cluster));
+    recorder.watch();
+    await cluster.outcomeOf(cluster.put(coordinatorOf(cluster), "apple", "red"));
+    await cluster.run(SETTLED_MS);
+    return present(recorder.trace(NEWEST), "a write is recorded");
+  };
+  cluster.kill(0);
+  await cluster.until(() => cluster.coordinator() !== undefined);
+  const before = await write();
+  await cluster.run(8000);
+  const after = await write();
+  match(electorateOf({ kind: "slot", slot: after.slot }), /^2,3,4,5; tie-break [2-5]$/);
+  equal(electorateOf({ kind: "slot", slot: before.slot }), "1,2,3,4,5; tie-break 0");
+  equal(electorateOf(LAST_ELECTION), "1,2,3,4,5; tie-break 0");
+});
+
 test("to be recorded changes nothing of what servers do", async () => {
   const run = async (isRecorded: boolean): Promise<readonly unknown[]> => {
     const cluster = await TestCluster.started(3);

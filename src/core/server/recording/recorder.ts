@@ -6,11 +6,11 @@
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import type { Effect, Event } from "../../../paxos/terms/effect.js";
 import { type Micros, SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.js";
-import type { ReplicaState } from "../../../paxos/terms/state.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Trace } from "../../ports/trace.js";
 import type { Logger } from "../terms/logger.js";
-import { Elections } from "./elections.js";
+import { Elections, type ElectionsOptions } from "./elections.js";
+import { electorateAt } from "./electorate.js";
 import type { ElectionTrace, Moment, SlotTrace } from "./moment.js";
 import { Slots } from "./slots.js";
 import { SETTLED_MICROS, Slowest } from "./slowest.js";
@@ -26,7 +26,7 @@ export type Subject =
 
 export type RecorderOptions = {
   readonly clock: Pick<Clock, "nowMicros" | "wallMillis">;
-  readonly replica: Pick<ReplicaState, "durable" | "peers" | "stalled">;
+  readonly replica: ElectionsOptions["replica"];
   readonly log: Logger;
 };
 
@@ -113,10 +113,11 @@ export class Recorder implements Trace {
 
   /** The moments of `slot`, after those of the election that preceded it. */
   private traceOf(slot: Slot, first: readonly Moment[]): SlotTrace {
-    const { clock } = this.options;
+    const { clock, replica } = this.options;
     const found = slot === SLOT_ZERO ? undefined : this.slots?.trace(slot);
     const moments = [...first, ...(found?.moments ?? [])].sort((a, b) => a.at - b.at);
     const age = clock.nowMicros() - (moments[0]?.at ?? 0);
-    return { slot, moments, writes: found?.writes ?? 0, wallMs: clock.wallMillis() - Math.round(age / MICROS_A_MILLI) };
+    const wallMs = clock.wallMillis() - Math.round(age / MICROS_A_MILLI);
+    return { slot, moments, writes: found?.writes ?? 0, wallMs, ...electorateAt(replica, slot) };
   }
 }

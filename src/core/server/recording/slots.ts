@@ -91,7 +91,7 @@ export class Slots {
     return this.ring.newestAnswered(before);
   }
 
-  trace(slot: Slot): Omit<SlotTrace, "wallMs"> {
+  trace(slot: Slot): Pick<SlotTrace, "slot" | "moments" | "writes"> {
     return this.ring.trace(slot);
   }
 

@@ -2,10 +2,11 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { type Slot, slot } from "../../../paxos/terms/ids.js";
+import { UNKNOWN_ELECTORATE } from "./electorate.js";
 import { SETTLED_MICROS, SLOW_KEPT_MICROS, Slowest } from "./slowest.js";
 
 const MINUTE = 60_000_000;
-const traceOf = (at: Slot) => ({ slot: at, moments: [], writes: 1, wallMs: 0 });
+const traceOf = (at: Slot) => ({ slot: at, moments: [], writes: 1, wallMs: 0, ...UNKNOWN_ELECTORATE });
 
 test("the slowest slot stands until it is too old, and the slowest since then follows it", () => {
   const slowest = new Slowest();
