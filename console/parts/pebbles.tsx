@@ -4,11 +4,17 @@ import type { JSX } from "preact";
 const STEP = 14;
 const BAR_ROOM = 3;
 
-export function Pebbles({ have, of }: { readonly have: number; readonly of: number }): JSX.Element | null {
+type Props = {
+  readonly have: number;
+  readonly of: number;
+  /** A majority by default. Half is enough with the voter that breaks ties. */
+  readonly needed?: number;
+};
+
+export function Pebbles({ have, of, needed = Math.floor(of / 2) + 1 }: Props): JSX.Element | null {
   if (of === 0) {
     return null;
   }
-  const needed = Math.floor(of / 2) + 1;
   const xOf = (index: number): number => 6 + index * STEP + (index >= needed ? BAR_ROOM : 0);
   const bar = xOf(needed - 1) + STEP / 2 + BAR_ROOM / 2;
   const width = xOf(of - 1) + 6;

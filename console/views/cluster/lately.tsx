@@ -3,9 +3,9 @@ import type { JSX } from "preact";
 import { type Happening, Recording } from "../../../src/api/gen/recording_pb.js";
 import { useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
-import { timeOfDay } from "../../parts/format.js";
 import { Old } from "../../parts/old.js";
 import { namedBy, newestOf } from "./happenings.js";
+import { momentText } from "./moment-text.js";
 
 const EVERY_MS = 1000;
 const SHOWN = 8;
@@ -27,7 +27,7 @@ export function Lately(): JSX.Element {
       <ol>
         {events.map(({ atMs, text }) => (
           <li key={`${atMs} ${text}`}>
-            <time class="soft">{timeOfDay(atMs)}</time>
+            <time class="soft">{momentText(atMs)}</time>
             <span>{text.split("`").map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</span>
           </li>
         ))}

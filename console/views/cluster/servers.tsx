@@ -5,7 +5,8 @@ import { useCluster } from "../../members/context.js";
 import { countText } from "../../parts/format.js";
 import { coordinatorOf, partOf, ServerGlyph } from "../../parts/server-glyph.js";
 
-export function Servers(): JSX.Element {
+/** `former`: servers of the diagram that are no members any more. They come first, as their lines do. */
+export function Servers({ former = [] }: { readonly former?: readonly bigint[] }): JSX.Element {
   const rows = useCluster()?.rows ?? [];
   const coordinator = coordinatorOf(rows);
   return (
@@ -22,6 +23,13 @@ export function Servers(): JSX.Element {
         </tr>
       </thead>
       <tbody>
+        {former.map((replicaId) => (
+          <tr key={String(replicaId)}>
+            <td colSpan={3} class="former soft">
+              Server {String(replicaId)} was removed or replaced
+            </td>
+          </tr>
+        ))}
         {rows.map((row) => (
           <Server key={`${row.replicaId} ${row.paxosAddress}`} {...{ row, coordinator }} />
         ))}

@@ -35,7 +35,7 @@ export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Ele
           {clients}
           {since !== undefined &&
             health.state !== "healthy" &&
-            ` This began at ${timeOfDay(since)}, ${Math.round((atMs - since) / MS_A_SECOND)} s ago.`}
+            ` This page first saw it at ${timeOfDay(since)}, ${Math.round((atMs - since) / MS_A_SECOND)} s ago.`}
         </dd>
         <dt>Data</dt>
         <dd>{data}</dd>

@@ -124,9 +124,10 @@ function quantile(pieces: readonly Piece[], share: number): number | undefined {
 
 /** Several servers report the same gap. The longest report is what clients felt. */
 function pausesOf(lists: readonly Told[], newest: bigint, endMs: number): readonly Pause[] {
-  const over = lists.flatMap(({ gaps }) =>
-    gaps.map(({ fromMs, lengthMs }): Pause => ({ fromMs: Number(fromMs), endMs: Number(fromMs) + lengthMs, isOpen: false })),
-  );
+  const over = lists
+    .flatMap(({ gaps }) => gaps)
+    .map(({ fromMs, lengthMs }): Pause => ({ fromMs: Number(fromMs), endMs: Number(fromMs) + lengthMs, isOpen: false }))
+    .filter((pause) => pause.endMs > endMs - SHOWN_PIECES * PIECE_MS); // a dead server's list keeps its old gaps
   const open = lists.flatMap(({ waitingSinceMs, newest: last }): Pause[] =>
     waitingSinceMs === undefined || newest - last > PIECES_A_SECOND ? [] : [{ fromMs: waitingSinceMs, endMs, isOpen: true }],
   );

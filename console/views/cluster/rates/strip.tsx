@@ -57,9 +57,18 @@ function Lines({ label, lines, nameOf, endMs, pauses, elections, namesGaps, widt
           {nameOf(most / 2)}
         </text>
       )}
-      {elections.map((ms) => (
-        <rect key={ms} class="election" x={Math.max(0, xOf(ms))} y={top} width={GAP_WIDTH_MIN} height={bottom - top} />
-      ))}
+      {elections
+        .filter((ms) => xOf(ms) >= 0)
+        .map((ms) => (
+          <rect
+            key={ms}
+            class="election"
+            x={Math.min(xOf(ms), width - GAP_WIDTH_MIN)}
+            y={top}
+            width={GAP_WIDTH_MIN}
+            height={bottom - top}
+          />
+        ))}
       {pauses.map((pause) => (
         <Gap key={pause.fromMs} {...placeOf(pause, xOf, width)} top={top} bottom={bottom} name={named.get(pause)} />
       ))}

@@ -2,7 +2,7 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { type MomentSchema, type TraceResponse, TraceResponseSchema } from "../../../../src/api/gen/recording_pb.js";
 
-export const VOTERS = [1n, 2n, 3n, 4n, 5n];
+const VOTERS = [1n, 2n, 3n, 4n, 5n];
 const COORDINATOR = 3n;
 
 type Moment = readonly [trueUs: number, step: string, message?: string, peer?: bigint];
@@ -25,6 +25,7 @@ function record(
 ): TraceResponse {
   return create(TraceResponseSchema, {
     replicaId: server,
+    voters: VOTERS,
     ...more,
     moments: [...moments]
       .sort(([a], [b]) => a - b)
@@ -91,6 +92,13 @@ export function recordedElection(timing: Timing): readonly [TraceResponse, ...Tr
       { ballot: "8.3" },
     );
   });
-  own.push([askedUs + 1000, "coordinates"], [askedUs + 1100, "sent", "propose"], [askedUs + 1600, "stored"], [askedUs + 2000, "decided"]);
+  // As at a real server, the promise that completes the quorum and the first proposal are one step, with one time.
+  const wonUs =
+    own
+      .filter(([, step]) => step === "received")
+      .map(([us]) => us)
+      .sort((a, b) => a - b)[1] ?? 0;
+  own.push([wonUs, "coordinates"], [wonUs, "sent", "propose"], [askedUs + 1600, "stored"]);
+  own.push([askedUs + 1800, "received", "accepted", 2n], [askedUs + 2000, "received", "accepted", 4n], [askedUs + 2000, "decided"]);
   return [record(COORDINATOR, timing, own, { ballot: "8.3", slot: 12n, gapUs: 38_000n }), ...others];
 }

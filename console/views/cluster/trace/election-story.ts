@@ -1,14 +1,14 @@
 /** How a server took over, from the moment it missed the coordinator to the first write after it, told step by step. */
 import type { TraceResponse } from "../../../../src/api/gen/recording_pb.js";
-import { duration } from "../../../parts/format.js";
-import { arrowsOf, disksOf, type Mark, type Picture, type Scene, type Seen, type Step, sceneOf } from "./picture.js";
-import { majorityOf } from "./write-story.js";
+import { countText, duration } from "../../../parts/format.js";
+import { arrowsOf, disksOf, factsOf, type Mark, type Picture, type Scene, type Seen, type Step, sceneOf } from "./picture.js";
+import { neededOf, participantsOf, progressText, quorumText, type Vote, votesOf } from "./quorum.js";
 
 /** Room after the last moment that is told, as a share of what came after the coordinator was missed. */
 const TAIL_SHARE = 0.1;
 
 /** `record` is that of the server that took over; undefined where it is not there. */
-export function electionStory(record: TraceResponse, others: readonly TraceResponse[], voters: readonly bigint[]): Picture | undefined {
+export function electionStory(record: TraceResponse, others: readonly TraceResponse[]): Picture | undefined {
   const reference = fromMissed(record);
   const scene = withLead(sceneOf(reference, others));
   const self = reference.replicaId;
@@ -20,48 +20,33 @@ export function electionStory(record: TraceResponse, others: readonly TraceRespo
     return undefined;
   }
   const missed = own("missed");
-  const [proposed, decided] = [own("sent", "propose"), own("decided")];
+  const decided = own("decided");
   const endUs = Math.max(coordinates.atUs, decided?.atUs ?? 0);
-  const gapUs = Number(reference.gapUs);
+  const totalUs = Number(reference.gapUs);
   const former = missed === undefined || missed.peer === self ? undefined : missed.peer;
+  const promises = votesOf(scene, "promise", "coordinates");
+  const needed = neededOf(reference, promises);
+  const hasLead = former !== undefined && missed !== undefined && missed.atUs > 0;
   const steps: readonly Step[] = [
-    ...(former === undefined || gapUs === 0 ? [] : [{ atUs: 0, have: 0, text: `Server ${former} coordinates. This is its last write.` }]),
+    ...(hasLead ? [{ atUs: 0, have: 0, text: `Server ${former} coordinates. This is its last write.` }] : []),
     ...(missed === undefined ? [] : [{ atUs: missed.atUs, have: 0, text: missedText(self, former) }]),
+    { atUs: asked.atUs, have: 1, text: ballotText(reference) },
+    ...promiseSteps(reference, promises, needed),
     {
-      atUs: asked.atUs,
-      have: 1,
-      text: `Server ${self} numbers its attempt: ballot ${reference.ballot}, higher than any before. It asks for promises.`,
+      atUs: coordinates.atUs,
+      have: promises.length,
+      text: `${quorumText(reference, promises.length, "promised")} Server ${self} coordinates.`,
     },
-    ...promiseSteps(scene, coordinates, voters.length),
-    ...(proposed === undefined
-      ? []
-      : [
-          {
-            atUs: proposed.atUs,
-            have: 0,
-            text: "It proposes again what had been accepted, and the writes that waited. Each is applied once.",
-          },
-        ]),
-    ...(decided === undefined ? [] : [{ atUs: decided.atUs, have: majorityOf(voters.length), text: endText(gapUs) }]),
+    ...firstSlotSteps(scene, own("sent", "propose"), decided),
   ];
   const marks: readonly Mark[] = [
     ...(missed === undefined || former === undefined ? [] : [{ server: former, atUs: missed.atUs, text: "not heard", isBad: true }]),
     { server: self, atUs: coordinates.atUs, text: "coordinates" },
     ...(decided === undefined ? [] : [{ server: self, atUs: decided.atUs, text: "decided" }]),
   ];
-  return {
-    kind: "election",
-    coordinator: self,
-    voters: voters.length,
-    arrows: arrowsOf(scene, voters).filter(({ leavesUs }) => leavesUs <= endUs),
-    disks: disksOf(scene),
-    marks,
-    steps: [...steps].sort((a, b) => a.atUs - b.atUs),
-    lengthUs: endUs + (endUs - (missed?.atUs ?? 0)) * TAIL_SHARE,
-    totalUs: gapUs,
-    errorUs: scene.errorUs,
-    atMs: Number(reference.atMs),
-  };
+  const arrows = arrowsOf(scene, participantsOf(scene)).filter(({ leavesUs }) => leavesUs <= endUs);
+  const lengthUs = endUs + (endUs - (missed?.atUs ?? 0)) * TAIL_SHARE;
+  return { kind: "election", ...factsOf(scene), arrows, disks: disksOf(scene), marks, lengthUs, needed, steps, totalUs };
 }
 
 /** Without what the server did before it missed the coordinator, such as refusing another candidate: that belongs to other ballots. */
@@ -84,23 +69,30 @@ function missedText(self: bigint, former: bigint | undefined): string {
     : `Server ${self} no longer hears server ${former}, and stands for election.`;
 }
 
-/** The own promise is the first. */
-function promiseSteps({ moments, reference }: Scene, coordinates: Seen, voters: number): readonly Step[] {
-  const needed = majorityOf(voters);
-  const promises = moments.filter(
-    ({ server, step, message, atUs }) =>
-      server === reference.replicaId && step === "received" && message === "promise" && atUs <= coordinates.atUs,
-  );
-  return promises.slice(0, needed - 1).map(({ peer, atUs }, index): Step => {
+function ballotText({ replicaId, ballot, voters }: TraceResponse): string {
+  const asks = voters.length === 1 ? "It is the only voter." : "It asks for promises.";
+  return `Server ${replicaId} numbers its attempt: ballot ${ballot}, higher than any that it has seen. ${asks}`;
+}
+
+/** The promises after its own that were too few. The step in which it coordinates tells of the rest. */
+function promiseSteps(reference: TraceResponse, promises: readonly Vote[], needed: number): readonly Step[] {
+  return promises.slice(1, needed === 0 ? -1 : needed - 1).map(({ server, atUs }, index): Step => {
     const have = index + 2;
-    const text =
-      have === needed
-        ? `${have} of ${voters} have promised: a quorum. Server ${reference.replicaId} coordinates.`
-        : `Server ${peer} promises to accept nothing under a lower ballot. ${needed} promises are needed.`;
-    return { atUs, have, text };
+    return {
+      atUs,
+      have,
+      text: `Server ${server} promises to accept nothing under a lower ballot.${progressText(reference, have, needed)}`,
+    };
   });
 }
 
-function endText(gapUs: number): string {
-  return `A quorum has them on disk.${gapUs === 0 ? " No client had to wait." : ` No write for ${duration(gapUs)}, and none is lost.`}`;
+/** The record does not say what the first slot holds: an earlier write, a new one, or a change of the members. */
+function firstSlotSteps(scene: Scene, proposed: Seen | undefined, decided: Seen | undefined): readonly Step[] {
+  const { slot, gapUs } = scene.reference;
+  const proposal = `It proposes its first slot, ${countText(slot)}. A value that may have been decided before keeps its slot.`;
+  const decision = `A quorum has that slot on disk.${gapUs === 0n ? "" : ` No write for ${duration(Number(gapUs))}.`}`;
+  return [
+    ...(proposed === undefined ? [] : [{ atUs: proposed.atUs, have: 0, text: proposal }]),
+    ...(decided === undefined ? [] : [{ atUs: decided.atUs, have: votesOf(scene, "accepted", "decided").length, text: decision }]),
+  ];
 }

@@ -1,86 +1,87 @@
-/** Follows one write or one election through the servers: what to follow, the diagram beside the table of servers, and a sentence for each step. */
+/** Follows one write or one election through the servers: what to follow, its picture, and why there is none. */
 
 import type { JSX } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
-import { runs } from "../../../../src/api/operator/gather.js";
-import { present } from "../../../../src/base/assert.js";
-import { useCluster, useMembers } from "../../../members/context.js";
-import { usePoll } from "../../../members/poll.js";
-import { duration, timeOfDay } from "../../../parts/format.js";
-import { Pebbles } from "../../../parts/pebbles.js";
-import { coordinatorOf } from "../../../parts/server-glyph.js";
-import { useShortcuts } from "../../../shell/shortcuts.js";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { duration } from "../../../parts/format.js";
+import { Old } from "../../../parts/old.js";
 import { Servers } from "../servers.js";
-import { Legend } from "./legend.js";
-import type { Period, Picture } from "./picture.js";
-import { type Playback, usePlayback } from "./playback.js";
-import { pictureOf, type Subject } from "./records.js";
-import { scaleOf } from "./scale.js";
-import { SpaceTime } from "./space-time.js";
+import type { Picture } from "./picture.js";
+import { usePlayback } from "./playback.js";
+import { Player } from "./player.js";
+import { type Subject, usePicture } from "./records.js";
 import { TestWrite } from "./test-write.js";
 
-const LOOK_MS = 1000;
-/** The slowest write and the last election change rarely. */
-const KEPT_EVERY_MS = 5000;
+const NO_WRITE = "Servers record writes while this view is open. The next one is drawn here.";
+const NOTHING: Readonly<Record<Subject, string>> = {
+  newest: NO_WRITE,
+  slowest: NO_WRITE,
+  election: "The coordinator has no complete record of its election.",
+};
+const HELD = "This write stays until you choose Play or “newest write”.";
 
-/** `onElection` is called with the time of an election that was found. */
+/** `onElection` is called with the time of each election that is found. */
 export function Follow({ onElection }: { readonly onElection: (atMs: number) => void }): JSX.Element {
-  const members = useMembers();
-  const cluster = useCluster();
-  const [subject, setSubject] = useState<Subject>("newest");
-  const [picture, setPicture] = useState<Picture>();
-  /** The picture has played to its end. It stays until there is a newer write. */
-  const [isPlayed, setPlayed] = useState(false);
-  const { value: kept } = usePoll(KEPT_EVERY_MS, async () => {
-    const now = present(cluster, "this is drawn once the servers answered");
-    const [slowest, election] = await Promise.all([pictureOf(members, now, "slowest"), pictureOf(members, now, "election")]);
-    if (election !== undefined) {
-      onElection(election.atMs);
-    }
-    return { slowest, election };
-  });
-  const { value: newest, error } = usePoll(LOOK_MS, async () =>
-    subject === "newest" && (picture === undefined || isPlayed) && cluster !== undefined
-      ? await pictureOf(members, cluster, "newest")
-      : undefined,
-  );
-  const show = (next: Picture | undefined): void => {
-    setPicture(next);
-    setPlayed(false);
+  const [{ subject, round }, setChoice] = useState<{ readonly subject: Subject; readonly round: number }>({ subject: "newest", round: 0 });
+  const wantsNewer = useRef(true);
+  const polled = {
+    newest: usePicture("newest", { mayChange: () => wantsNewer.current, round }),
+    slowest: usePicture("slowest"),
+    election: usePicture("election"),
   };
-  useEffect(() => {
-    if (subject === "newest" && newest !== undefined && newest.totalUs !== picture?.totalUs) {
-      show(newest);
-    }
-  }, [newest]);
-  const follow = (wanted: Subject): void => {
-    setSubject(wanted);
-    show(wanted === "newest" ? undefined : kept?.[wanted]);
-  };
-  const choices = [
-    { id: "newest", text: "newest write", isThere: true },
-    { id: "slowest", text: `slowest ${lengthOf(kept?.slowest)}`, isThere: kept?.slowest !== undefined },
-    { id: "election", text: `election ${lengthOf(kept?.election)}`, isThere: kept?.election !== undefined },
-  ] as const;
+  const election = polled.election.value;
+  const wanted = polled[subject].value;
+  const picture = wanted ?? (subject === "newest" ? election : undefined);
+  const playback = usePlayback(picture);
+  wantsNewer.current = subject === "newest" && (wanted === undefined || playback.mode === "over");
+  // A write that is playing is not asked for, so the election's poll tells whether the coordinator answers.
+  const error = polled[subject].error ?? polled.election.error;
+  useEffect(() => election && onElection(election.atMs), [election]);
+  const nothing = error === undefined ? NOTHING[subject] : "";
+  const meanwhile = picture === undefined ? "" : `This is the last election. ${nothing}`;
   return (
     <section class="follow" aria-labelledby="follow">
-      <div class="row">
-        <h2 id="follow">Follow</h2>
-        <div class="choice">
-          {choices.map(({ id, text, isThere }) => (
-            <button type="button" key={id} aria-pressed={id === subject} disabled={!isThere} onClick={() => follow(id)}>
-              {id === "election" && <span class="roomy">last </span>}
-              {text}
-            </button>
-          ))}
+      <Choices
+        {...{ subject, election }}
+        slowest={polled.slowest.value}
+        onChoose={(next) => setChoice({ subject: next, round: round + 1 })}
+      />
+      {picture === undefined ? <Nothing text={nothing} /> : <Player {...{ picture, playback }} />}
+      {subject === "newest" && (
+        <div class="meanwhile">
+          <TestWrite />
+          <p class="soft">{wanted === undefined ? meanwhile : playback.mode === "held" && HELD}</p>
         </div>
-      </div>
-      {picture === undefined ? (
-        <Nothing flaw={error instanceof Error ? error.message : ""} meanwhile={kept?.election ?? kept?.slowest} />
-      ) : (
-        <Playing key={`${picture.kind} ${picture.atMs} ${picture.totalUs}`} picture={picture} onEnd={() => setPlayed(true)} />
       )}
+      <Old error={error} />
     </section>
+  );
+}
+
+type ChoicesProps = {
+  readonly subject: Subject;
+  readonly slowest: Picture | undefined;
+  readonly election: Picture | undefined;
+  readonly onChoose: (subject: Subject) => void;
+};
+
+function Choices({ subject, slowest, election, onChoose }: ChoicesProps): JSX.Element {
+  const choices = [
+    { id: "newest", text: "newest write" },
+    { id: "slowest", text: `slowest ${lengthOf(slowest)}` },
+    { id: "election", text: `election ${lengthOf(election)}` },
+  ] as const;
+  return (
+    <div class="row">
+      <h2 id="follow">Follow</h2>
+      <div class="choice">
+        {choices.map(({ id, text }) => (
+          <button type="button" key={id} aria-pressed={id === subject} onClick={() => onChoose(id)}>
+            {id === "election" && <span class="roomy">last </span>}
+            {text}
+          </button>
+        ))}
+      </div>
+    </div>
   );
 }
 
@@ -88,91 +89,11 @@ function lengthOf(picture: Picture | undefined): string {
   return picture === undefined || picture.totalUs === 0 ? "" : duration(picture.totalUs);
 }
 
-/** `flaw`: why the record could not be read; empty where it could. `meanwhile` is drawn until there is a write. */
-function Nothing({ flaw, meanwhile }: { readonly flaw: string; readonly meanwhile: Picture | undefined }): JSX.Element {
-  const isWorking = coordinatorOf(useCluster()?.rows ?? []) !== undefined;
-  const idle = "Servers record writes while this view is open. The next one is drawn here.";
-  const unread = `The servers' record of the newest write could not be read: ${flaw}`;
-  if (isWorking && flaw === "" && meanwhile !== undefined) {
-    return (
-      <>
-        <Playing key={meanwhile.atMs} picture={meanwhile} onEnd={() => {}} />
-        <div class="meanwhile">
-          <p class="soft">
-            This is the {meanwhile.kind === "election" ? "last election" : "slowest write"}. {idle}
-          </p>
-          <TestWrite />
-        </div>
-      </>
-    );
-  }
+function Nothing({ text }: { readonly text: string }): JSX.Element {
   return (
     <div class="time">
       <Servers />
-      <div class="nothing">
-        <p class="soft">{isWorking ? (flaw === "" ? idle : unread) : "No server coordinates, so no write is under way."}</p>
-        {isWorking && <TestWrite />}
-      </div>
-    </div>
-  );
-}
-
-function Playing({ picture, onEnd }: { readonly picture: Picture; readonly onEnd: () => void }): JSX.Element {
-  const playback = usePlayback(picture, onEnd);
-  const rows = useCluster()?.rows ?? [];
-  const servers = rows.filter(({ replicaId }) => replicaId > 0).map(({ replicaId }) => BigInt(replicaId));
-  const away = rows.flatMap((row) => (runs(row) || row.replicaId === 0 ? [] : [BigInt(row.replicaId)]));
-  const scale = useMemo(() => scaleOf(picture), [picture]);
-  const periods = useMemo(() => {
-    const throughout = (server: bigint, kind: Period["kind"]): Period => ({ server, kind, fromUs: 0, endUs: picture.lengthUs });
-    return [throughout(picture.coordinator, "coordinates"), ...away.map((server) => throughout(server, "away"))];
-  }, [picture, away.join()]);
-  const step = picture.steps[playback.step];
-  return (
-    <>
-      <Controls {...playback} picture={picture} />
-      <div class="time">
-        <Servers />
-        <SpaceTime {...{ picture, scale, servers, periods }} nameOf={String} place={playback.place} />
-      </div>
-      <div class="told">
-        <Pebbles have={step?.have ?? 0} of={picture.voters} />
-        <p aria-live={playback.isPlaying ? "off" : "polite"}>
-          <span class="soft">
-            {playback.step + 1}/{picture.steps.length}
-          </span>{" "}
-          {step?.text}
-        </p>
-        <Legend kind={picture.kind} disks={picture.disks} />
-      </div>
-    </>
-  );
-}
-
-function Controls({ picture, isPlaying, slowness, toggle, move }: Playback & { readonly picture: Picture }): JSX.Element {
-  useShortcuts([
-    { keys: [" "], label: "Play or pause", act: toggle },
-    { keys: ["ArrowLeft", "ArrowRight"], label: "Step back, forward", act: (key) => move(key === "ArrowLeft" ? -1 : 1) },
-  ]);
-  const error = picture.errorUs === null ? "one clock uncertain" : `clocks ± ${duration(picture.errorUs)}`;
-  return (
-    <div class="row controls">
-      <span
-        class="small soft"
-        title="By how much the lines of two servers may be shifted against each other: their clocks are compared by their messages."
-      >
-        {timeOfDay(picture.atMs)}, {error}
-      </span>
-      <button type="button" class="bare" onClick={() => move(-1)}>
-        ◂ Back
-      </button>
-      <button type="button" class="play" onClick={toggle}>
-        {isPlaying ? "Pause" : "Play"}
-      </button>
-      <button type="button" class="bare" onClick={() => move(1)}>
-        Step ▸
-      </button>
-      <span class="small soft slowness">{Number(slowness.toPrecision(1)).toLocaleString("en-US")}× slower</span>
+      <p class="nothing soft">{text}</p>
     </div>
   );
 }

@@ -53,11 +53,14 @@ export type Diagram = {
 };
 
 export type Picture = Diagram & {
+  /** That of its record. */
+  readonly id: string;
   readonly kind: "write" | "election";
   /** The server that coordinates. */
   readonly coordinator: bigint;
-  /** How many servers voted. */
-  readonly voters: number;
+  /** The voters of that time, and how many of them it took. Empty and 0 where the record names none. */
+  readonly voters: readonly bigint[];
+  readonly needed: number;
   readonly steps: readonly Step[];
   /** From the request to the answer; of an election, how long no write was answered. 0 where nobody knows. */
   readonly totalUs: number;
@@ -76,6 +79,11 @@ export type Scene = {
   readonly moments: readonly Seen[];
   readonly errorUs: number | null;
 };
+
+/** Tells one recorded write or election from another. */
+export function idOf({ replicaId, ballot, slot }: TraceResponse): string {
+  return `${replicaId} ${ballot} ${slot}`;
+}
 
 /** `reference` is the trace of the server that coordinates. */
 export function sceneOf(reference: TraceResponse, others: readonly TraceResponse[]): Scene {
@@ -99,6 +107,11 @@ export function sceneOf(reference: TraceResponse, others: readonly TraceResponse
     moments: moments.sort((a, b) => a.atUs - b.atUs),
     errorUs: errors.includes(null) ? null : Math.max(...errors.map((error) => error ?? 0)),
   };
+}
+
+/** What every picture takes from its records as it is. */
+export function factsOf({ reference, errorUs }: Scene): Pick<Picture, "id" | "coordinator" | "voters" | "errorUs" | "atMs"> {
+  return { id: idOf(reference), coordinator: reference.replicaId, voters: reference.voters, errorUs, atMs: Number(reference.atMs) };
 }
 
 /** Each disk write, from the message or local proposal that caused it until it is stored. */

@@ -3,9 +3,11 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { present } from "../../../../src/base/assert.js";
 import { fc } from "../../../../src/base/testing/fast-check.js";
-import { EVEN, recordedElection, recordedWrite, type Timing, VOTERS } from "../testing/records.js";
+import { EVEN, recordedElection, recordedWrite, type Timing } from "../testing/records.js";
 import { offsetsFrom } from "./align.js";
 import { electionStory } from "./election-story.js";
+import type { Picture } from "./picture.js";
+import { heldAt } from "./playback.js";
 import { scaleOf } from "./scale.js";
 import { writeStory } from "./write-story.js";
 
@@ -39,7 +41,7 @@ test("no arrow runs backwards, and every message to a voter is drawn", () => {
   fc.assert(
     fc.property(timings, (timing) => {
       const [reference, ...others] = recordedWrite(timing);
-      const { arrows } = present(writeStory(reference, others, VOTERS), "it was answered");
+      const { arrows } = present(writeStory(reference, others), "it was answered");
       ok(arrows.every(({ leavesUs, arrivesUs, fate }) => arrivesUs >= leavesUs && fate === "arrived"));
       equal(arrows.filter(({ message }) => message === "propose").length, 4);
     }),
@@ -48,17 +50,17 @@ test("no arrow runs backwards, and every message to a voter is drawn", () => {
 
 test("a write: each step has a sentence, up to the answer", () => {
   const [reference, ...others] = recordedWrite(EVEN);
-  const picture = present(writeStory(reference, others, VOTERS), "it was answered");
+  const picture = present(writeStory(reference, others), "it was answered");
   deepEqual(
     picture.steps.map(({ have, text }) => [have, text]),
     [
       [0, "A write reaches server 3, the coordinator."],
       [0, "It proposes the write for slot 184,268 of the log, and writes it to its own disk."],
-      [1, "Server 3 has it on disk. That is an acceptance, and 3 are needed."],
-      [2, "2 of 5 have accepted. 3 are needed."],
-      [3, "3 of 5 have accepted. That is a quorum, more than half: the write is decided for good."],
-      [3, "The client has its answer after 0.48 ms."],
-      [3, "The next message informs the others that it is decided. They apply it, too."],
+      [1, "Server 3 has it on disk, and so has accepted it. That is 1 of 5, and 3 are needed."],
+      [2, "Server 1 has it on disk, and so has accepted it. That is 2 of 5, and 3 are needed."],
+      [3, "3 of 5 have accepted: a quorum. The write is decided for good."],
+      [3, "It is applied and answered after 0.48 ms."],
+      [3, "The next message informs the others that it is decided. Those that get it apply it, too."],
     ],
   );
   equal(picture.errorUs, 80);
@@ -68,11 +70,11 @@ test("a write: each step has a sentence, up to the answer", () => {
 test("a slow write says what took the time", () => {
   const textOf = (timing: Partial<Timing>): string => {
     const [reference, ...others] = recordedWrite({ ...EVEN, ...timing }, { writes: 12 });
-    return present(writeStory(reference, others, VOTERS), "it was answered").steps.at(-2)?.text ?? "";
+    return present(writeStory(reference, others), "it was answered").steps.at(-2)?.text ?? "";
   };
   match(
     textOf({ diskUs: (server) => 5000 + Number(server) }),
-    /^The client has its answer after 5\.2 ms\. Most of the time it waited for the disk of server 2\.$/,
+    /^It is applied and answered after 5\.2 ms\. Most of the time it waited for the disk of server 2\.$/,
   );
   match(textOf({ wayUs: () => 3000 }), /Most of the time it was on its way to server 2 and back\.$/);
 });
@@ -82,37 +84,37 @@ test("a server without a record is drawn as unseen, one that never answered as o
   const without = others.filter(({ replicaId }) => replicaId !== 4n);
   const fateTo = (picture: ReturnType<typeof writeStory>) =>
     picture?.arrows.find(({ message, to }) => message === "propose" && to === 4n)?.fate;
-  equal(fateTo(writeStory(reference, without, VOTERS)), "unseen");
+  equal(fateTo(writeStory(reference, without)), "unseen");
   const moments = reference.moments.filter(({ peer }) => peer !== 4n);
-  equal(fateTo(writeStory({ ...reference, moments }, without, VOTERS)), "lost");
+  equal(fateTo(writeStory({ ...reference, moments }, without)), "lost");
 });
 
 test("an Inform to a server that accepted, and shows no record, is not drawn as lost", () => {
   const [reference] = recordedWrite(EVEN);
   const inform = reference.moments.slice(-1).map((last) => ({ ...last, step: "sent", message: "inform", peer: 4n }));
-  const picture = writeStory({ ...reference, moments: [...reference.moments, ...inform] }, [], VOTERS);
+  const picture = writeStory({ ...reference, moments: [...reference.moments, ...inform] }, []);
   equal(picture?.arrows.find(({ message }) => message === "inform")?.fate, "unseen");
 });
 
 test("nothing is drawn of a write without an answer", () => {
   const [reference, ...others] = recordedWrite(EVEN);
-  equal(writeStory({ ...reference, moments: reference.moments.slice(0, 3) }, others, VOTERS), undefined);
-  equal(writeStory({ ...reference, moments: [] }, [], VOTERS), undefined);
+  equal(writeStory({ ...reference, moments: reference.moments.slice(0, 3) }, others), undefined);
+  equal(writeStory({ ...reference, moments: [] }, []), undefined);
 });
 
 test("an election: from the last write before it to the first one after it; the waiting is drawn short", () => {
   const [reference, ...others] = recordedElection(EVEN);
-  const picture = present(electionStory(reference, others, VOTERS), "somebody took over");
+  const picture = present(electionStory(reference, others), "somebody took over");
   deepEqual(
     picture.steps.map(({ have, text }) => [have, text]),
     [
       [0, "Server 1 coordinates. This is its last write."],
       [0, "Server 3 no longer hears server 1, and stands for election."],
-      [1, "Server 3 numbers its attempt: ballot 8.3, higher than any before. It asks for promises."],
-      [2, "Server 2 promises to accept nothing under a lower ballot. 3 promises are needed."],
+      [1, "Server 3 numbers its attempt: ballot 8.3, higher than any that it has seen. It asks for promises."],
+      [2, "Server 2 promises to accept nothing under a lower ballot. That is 2 of 5, and 3 are needed."],
       [3, "3 of 5 have promised: a quorum. Server 3 coordinates."],
-      [0, "It proposes again what had been accepted, and the writes that waited. Each is applied once."],
-      [3, "A quorum has them on disk. No write for 38 ms, and none is lost."],
+      [0, "It proposes its first slot, 12. A value that may have been decided before keeps its slot."],
+      [3, "A quorum has that slot on disk. No write for 38 ms."],
     ],
   );
   const { at, back, rests } = scaleOf(picture);
@@ -128,5 +130,41 @@ test("an election: an answer to another candidate before it stays out of the pic
   const first = present(reference.moments[0], "the record begins with the coordinator being missed");
   const refusal = { ...first, atUs: first.atUs - 30_000n, step: "sent", message: "nack", peer: 2n };
   const withRefusal = { ...reference, moments: [refusal, ...reference.moments] };
-  deepEqual(electionStory(withRefusal, others, VOTERS), electionStory(reference, others, VOTERS));
+  deepEqual(electionStory(withRefusal, others), electionStory(reference, others));
+});
+
+const textsOf = (picture: Picture | undefined): readonly string[] => present(picture, "it is recorded").steps.map(({ text }) => text);
+
+test("half of the voters are told as a quorum only if the record has them go on, by the tie-break", () => {
+  const [reference, ...others] = recordedElection(EVEN);
+  const four = { ...reference, voters: [1n, 2n, 3n, 4n], tieBreak: 2n };
+  match(textsOf(electionStory(four, others)).join(" "), /That is 2 of 4, and 3 are needed\. 3 of 4 have promised: a quorum\./);
+  const half = present(electionStory({ ...four, moments: four.moments.filter(({ peer }) => peer < 4n) }, others), "it was won");
+  equal(half.steps[3]?.text, "2 of 4 have promised: a quorum, since server 2 breaks ties. Server 3 coordinates.");
+  equal(half.needed, 2);
+});
+
+test("a repeated answer counts once, and that of a server without a vote not at all", () => {
+  const [reference, ...others] = recordedWrite(EVEN);
+  const moments = reference.moments.flatMap((one) => (one.step === "received" ? [one, one, { ...one, peer: 9n }] : [one]));
+  deepEqual(textsOf(writeStory({ ...reference, moments }, others)), textsOf(writeStory(reference, others)));
+});
+
+test("the record of an older server names no voters, so no count is claimed", () => {
+  for (const [[reference, ...others], story] of [
+    [recordedWrite(EVEN), writeStory],
+    [recordedElection(EVEN), electionStory],
+  ] as const) {
+    const texts = textsOf(story({ ...reference, voters: [] }, others)).join(" ");
+    match(texts, /A quorum has (accepted|promised)\./);
+    equal(/\d of \d|needed/.test(texts), false, texts);
+  }
+});
+
+test("steps that have the same time are each shown", () => {
+  const [reference, ...others] = recordedElection(EVEN);
+  const picture = present(electionStory(reference, others), "it was won");
+  const [quorum, proposal] = [heldAt(picture, 4), heldAt(picture, 5)];
+  equal(quorum.place, proposal.place);
+  deepEqual([quorum.step, proposal.step], [4, 5]);
 });

@@ -20,15 +20,12 @@ const HARMLESS = {
   success: [{ request: { case: "requestPut" as const, value: { key } } }],
 };
 
-export function TestWrite(): JSX.Element {
+/** The button stays once a write is drawn, so that it keeps the focus. */
+export function TestWrite(): JSX.Element | null {
   const members = useMembers();
   const [problem, setProblem] = useState("");
   if (!members.identity.isRoot) {
-    return (
-      <p class="soft">
-        Try <code>synod put city Paris</code>.
-      </p>
-    );
+    return null;
   }
   const write = (): void => {
     members.write(KV.method.txn, HARMLESS).then(
