@@ -1,8 +1,8 @@
 /**
  * How two texts differ, line by line. The work and the answer are bounded, since values may have a megabyte: what differs in very many places is
- * shown as replaced, long stretches of equal lines are left out, and long lines are cut around the difference.
+ * shown as replaced, long stretches of equal lines are left out, and long lines keep only the surroundings of their differences.
  */
-import { diffArrays } from "diff";
+import { type Change, diffArrays, diffChars } from "diff";
 
 export type DiffLine = {
   readonly kind: "same" | "added" | "removed" | "skipped";
@@ -17,6 +17,10 @@ const EDITS_MAX = 1000;
 /** Lines of one difference that are shown. */
 const STRETCH_MAX = 200;
 const LINE_CHARACTERS_MAX = 400;
+/** Equal characters shown beside a difference in a long line. */
+const CONTEXT_CHARACTERS = 60;
+/** The time for comparing all long lines of two texts. After it, only a line's common start and end count as equal. */
+const LINES_MS_MAX = 200;
 
 export function diffLines(before: string, after: string): readonly DiffLine[] {
   if (before === after) {
@@ -24,14 +28,7 @@ export function diffLines(before: string, after: string): readonly DiffLine[] {
   }
   const a = linesOf(before);
   const b = linesOf(after);
-  let begin = 0;
-  while (begin < a.length && begin < b.length && a[begin] === b[begin]) {
-    begin++;
-  }
-  let end = 0;
-  while (end < a.length - begin && end < b.length - begin && a[a.length - 1 - end] === b[b.length - 1 - end]) {
-    end++;
-  }
+  const [begin, end] = commonEndsOf(a, b);
   const same = (lines: readonly string[]): DiffLine[] => lines.map((text) => ({ kind: "same", text }));
   return shortened([
     ...same(a.slice(0, begin)),
@@ -76,30 +73,62 @@ function shortened(lines: readonly DiffLine[]): readonly DiffLine[] {
     }
     from = end;
   }
-  return shown.map((line, index) => cut(line, partnerOf(shown, index)));
+  return withLongLinesCut(shown);
 }
 
-/** The line that a removed or an added one is best compared with. */
-function partnerOf(lines: readonly DiffLine[], index: number): string {
-  const { kind } = lines[index] as DiffLine;
-  const partner = kind === "removed" ? lines[index + 1] : lines[index - 1];
-  const isPair = (kind === "removed" && partner?.kind === "added") || (kind === "added" && partner?.kind === "removed");
-  return isPair ? (partner?.text ?? "") : "";
+/** The nth added line of a difference is compared with its nth removed one. */
+function withLongLinesCut(lines: readonly DiffLine[]): readonly DiffLine[] {
+  const texts = lines.map(({ text }) => (text.length > LINE_CHARACTERS_MAX ? endsOf(text, LINE_CHARACTERS_MAX / 2) : text));
+  const endsAt = performance.now() + LINES_MS_MAX;
+  let removed: Array<{ readonly at: number; readonly text: string }> = [];
+  for (const [at, { kind, text }] of lines.entries()) {
+    const partner = kind === "added" ? removed.shift() : undefined;
+    if (kind === "removed") {
+      removed.push({ at, text });
+    } else if (kind === "same") {
+      removed = [];
+    } else if (partner !== undefined && Math.max(text.length, partner.text.length) > LINE_CHARACTERS_MAX) {
+      [texts[partner.at], texts[at]] = aroundDifferences(partner.text, text, endsAt);
+    }
+  }
+  return lines.map(({ kind }, at) => ({ kind, text: texts[at] ?? "" }));
 }
 
-/** A long line keeps its place of the first difference from `partner`. */
-function cut(line: DiffLine, partner: string): DiffLine {
-  const { kind, text } = line;
-  if (text.length <= LINE_CHARACTERS_MAX) {
-    return line;
+/** Two lines without most of what they share. Every place where they differ is kept, such as my change and somebody else's. */
+function aroundDifferences(a: string, b: string, endsAt: number): readonly [string, string] {
+  const [begin, end] = commonEndsOf(a, b);
+  const [middleA, middleB] = [a.slice(begin, a.length - end), b.slice(begin, b.length - end)];
+  const timeout = endsAt - performance.now();
+  const changes = (timeout > 0 ? diffChars(middleA, middleB, { timeout, maxEditLength: EDITS_MAX }) : undefined) ?? [
+    { value: middleA, removed: true, added: false },
+    { value: middleB, removed: false, added: true },
+  ];
+  const same = (value: string): Omit<Change, "count"> => ({ value, removed: false, added: false });
+  const parts = [same(a.slice(0, begin)), ...changes, same(a.slice(a.length - end))];
+  const without = (other: "added" | "removed"): string =>
+    parts
+      .filter((part) => !part[other])
+      .map(({ value, added, removed }) => endsOf(value, added || removed ? LINE_CHARACTERS_MAX / 2 : CONTEXT_CHARACTERS))
+      .join("");
+  return [without("added"), without("removed")];
+}
+
+/** The start and the end of a text, each `length` long. */
+function endsOf(text: string, length: number): string {
+  return text.length <= 2 * length ? text : `${text.slice(0, length)} … ${text.slice(-length)}`;
+}
+
+/** How many items two sequences share at their start, and how many more at their end. */
+function commonEndsOf(a: ArrayLike<string>, b: ArrayLike<string>): readonly [number, number] {
+  let begin = 0;
+  while (begin < a.length && begin < b.length && a[begin] === b[begin]) {
+    begin++;
   }
-  let at = 0;
-  while (at < partner.length && text[at] === partner[at]) {
-    at++;
+  let end = 0;
+  while (end < a.length - begin && end < b.length - begin && a[a.length - 1 - end] === b[b.length - 1 - end]) {
+    end++;
   }
-  const from = Math.max(0, Math.min(at - LINE_CHARACTERS_MAX / 4, text.length - LINE_CHARACTERS_MAX));
-  const end = from + LINE_CHARACTERS_MAX;
-  return { kind, text: `${from > 0 ? "…" : ""}${text.slice(from, end)}${end < text.length ? "…" : ""}` };
+  return [begin, end];
 }
 
 const FIELD = /^\s*"([^"]+)": (.*?),?$/;

@@ -95,6 +95,14 @@ test("the difference of two megabytes is short, and shows where it is", () => {
   ok(added !== undefined && added.text.length < 1000 && added.text.includes("xbx"));
 });
 
+test("long lines show every place where they differ", () => {
+  const fields = Array.from({ length: 2000 }, (_, index) => `field${index}=0`);
+  const [theirs, mine] = [fields.with(1500, "THEIRS").join(), fields.with(3, "MINE").with(1900, "ALSO").join()];
+  const [removed, , added] = diffLines(`${theirs}\nold`, `${mine}\nnew`).map(({ text }) => text);
+  ok(removed?.includes(",THEIRS,") && removed.includes(",field3=0,") && removed.length < 1000, removed);
+  ok(added?.includes(",MINE,") && added.includes(",field1500=0,") && added.includes(",ALSO,") && added.length < 1000, added);
+});
+
 test("a difference in one line names the fields", () => {
   const brief = (a: string, b: string): string => inBrief(diffLines(...comparable(bytes(a), bytes(b))));
   equal(
