@@ -4,23 +4,23 @@ import { useEffect, useRef, useState } from "preact/hooks";
 /** The newest answer, kept while later ones fail; `error` is from the latest attempt. */
 export type Polled<T> = { readonly value: T | undefined; readonly error: unknown };
 
-/**
- * Calls `ask` every `everyMs`, measured from start to start, while the tab is visible.
- * A new `subject` restarts it and drops the old answer.
- */
-export function usePoll<T>(everyMs: number, ask: (signal: AbortSignal) => Promise<T>, subject = ""): Polled<T> {
+/** The time from one start to the next, in milliseconds. It may be a function of the last answer, but then the same one at each drawing. */
+export type Pace<T> = number | ((value: T | undefined) => number);
+
+/** Calls `ask` again and again while the tab is visible. A new `subject` restarts it and drops the old answer. */
+export function usePoll<T>(pace: Pace<T>, ask: (signal: AbortSignal) => Promise<T>, subject = ""): Polled<T> {
   const [polled, setPolled] = useState<Polled<T> & { readonly subject: string }>({ value: undefined, error: undefined, subject });
   const latest = useRef(ask);
   latest.current = ask;
   useEffect(() => {
     const stopped = new AbortController();
-    void poll(everyMs, {
+    void poll(pace, {
       signal: stopped.signal,
       ask: () => latest.current(stopped.signal),
       tell: (next) => setPolled((old) => ({ value: old.subject === subject ? old.value : undefined, error: undefined, ...next, subject })),
     });
     return () => stopped.abort();
-  }, [everyMs, subject]);
+  }, [pace, subject]);
   return polled.subject === subject ? polled : { value: undefined, error: undefined };
 }
 
@@ -30,7 +30,7 @@ type Poll<T> = {
   readonly tell: (next: { readonly value: T } | { readonly error: unknown }) => void;
 };
 
-async function poll<T>(everyMs: number, { signal, ask, tell }: Poll<T>): Promise<void> {
+async function poll<T>(pace: Pace<T>, { signal, ask, tell }: Poll<T>): Promise<void> {
   while (!signal.aborted) {
     const begun = performance.now();
     const next = await ask().then(
@@ -40,6 +40,7 @@ async function poll<T>(everyMs: number, { signal, ask, tell }: Poll<T>): Promise
     if (!signal.aborted) {
       tell(next);
     }
+    const everyMs = typeof pace === "number" ? pace : pace("value" in next ? next.value : undefined);
     await pause(begun + everyMs - performance.now());
     await visible();
   }

@@ -1,10 +1,10 @@
 /** How long the leases of the keys in view have left. It asks seldom and counts down between: a lease that is kept alive is renewed often. */
 import { useEffect, useState } from "preact/hooks";
-import { Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
+import { Lease, type LeaseTimeToLiveResponse } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { useMembers } from "../../members/context.js";
 import { usePoll } from "../../members/poll.js";
 
-const ASK_EVERY_MS = 5000;
+const ASK_EVERY_SECONDS_MAX = 5;
 const SECOND = 1000;
 /** About one screen of rows. Further leases wait until they come into view. */
 const LEASES_MAX = 60;
@@ -15,13 +15,19 @@ export type Remaining = {
   readonly ofSeconds: number;
 };
 
+/** Asks again before the count of a lease reaches zero, since it may have been renewed. */
+function paceOf(last: { readonly answers: readonly LeaseTimeToLiveResponse[] } | undefined): number {
+  const seconds = last?.answers.map(({ TTL }) => Number(TTL)).filter((left) => left >= 0) ?? [];
+  return Math.max(1, Math.min(ASK_EVERY_SECONDS_MAX, ...seconds)) * SECOND;
+}
+
 /** The remaining time of each lease that is known; a lease that is gone has none. */
 export function useLeases(leases: readonly bigint[]): ReadonlyMap<bigint, Remaining> {
   const members = useMembers();
   const wanted = [...new Set(leases)].filter((lease) => lease !== 0n).slice(0, LEASES_MAX);
   const [now, setNow] = useState(Date.now());
   const { value } = usePoll(
-    ASK_EVERY_MS,
+    paceOf,
     async (signal) => {
       const answers = await Promise.all(wanted.map((ID) => members.read(Lease.method.leaseTimeToLive, { ID }, { signal })));
       return { answers, atMs: Date.now() };
