@@ -3,7 +3,7 @@
 import type { Refusal } from "../../src/api/operator/gather.js";
 
 /** Status codes of gRPC that the page tells apart. */
-export const CODE = { permissionDenied: 7, unavailable: 14, unauthenticated: 16 } as const;
+export const CODE = { deadlineExceeded: 4, permissionDenied: 7, unavailable: 14, unauthenticated: 16 } as const;
 
 /** The servers' codes for a caller that has to log in. */
 const NEEDS_LOGIN = ["user-empty", "invalid-auth-token", "auth-revision-old"];

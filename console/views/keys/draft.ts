@@ -9,8 +9,11 @@ import type { Members } from "../../members/members.js";
 import { bytesOf, type KeyName } from "../../parts/key-name.js";
 import type { Version } from "./key-log.js";
 
-/** A version that a change was made to; undefined where the key did not exist. */
-export type Base = Pick<Version, "revision" | "value"> | undefined;
+/** The state of a key that a change was made to. Without a value the key did not exist, at least since `revision`. */
+export type Base = Pick<Version, "revision" | "value" | "lease">;
+
+/** The base of a new key. */
+export const ABSENT: Base = { revision: 0n, value: undefined, lease: 0n };
 
 export type Draft = {
   readonly base: Base;
@@ -18,15 +21,23 @@ export type Draft = {
   readonly value: Uint8Array | undefined;
   /** "conflict": it was not saved, since somebody changed the key; `base` is now what they wrote. */
   readonly step: "write" | "review" | "conflict";
+  /** The key's lease when the change was begun. */
+  readonly lease: bigint;
   /** The revision whose value is brought back. */
   readonly restores?: bigint;
 };
 
-export function isChanged({ base, value }: Draft): boolean {
-  return base?.value === undefined || value === undefined ? base?.value !== value : !equalBytes(base.value, value);
+export function isChanged({ base, value }: Pick<Draft, "base" | "value">): boolean {
+  return base.value === undefined || value === undefined ? base.value !== value : !equalBytes(base.value, value);
 }
 
-export type Outcome = { readonly kind: "saved"; readonly revision: bigint } | { readonly kind: "conflict"; readonly base: Base };
+/** Whether a person has typed the draft's value, which would be lost with it. */
+export function isTyped(draft: Draft): boolean {
+  return draft.value !== undefined && draft.restores === undefined && isChanged(draft);
+}
+
+/** "already": the key was as wanted, by somebody else's write or by an attempt whose answer was lost. `now`: the key after it. */
+export type Outcome = { readonly kind: "saved" | "already" | "conflict"; readonly now: Base };
 
 /**
  * Saves a draft if the key is still as in its `base`, and keeps the key's lease. Asking twice is safe, so another server is asked where one does
@@ -34,7 +45,7 @@ export type Outcome = { readonly kind: "saved"; readonly revision: bigint } | { 
  */
 export async function save(members: Pick<Members, "read">, name: KeyName, { base, value }: Draft): Promise<Outcome> {
   const key = bytesOf(name);
-  const exists = base?.value !== undefined;
+  const exists = base.value !== undefined;
   const change =
     value === undefined
       ? ({ case: "requestDeleteRange", value: { key } } as const)
@@ -53,12 +64,10 @@ export async function save(members: Pick<Members, "read">, name: KeyName, { base
   });
   const revision = header?.revision ?? 0n;
   if (succeeded) {
-    return { kind: "saved", revision };
+    return { kind: "saved", now: { revision, value, lease: base.lease } };
   }
   const answer = responses[0]?.response;
   const pair = answer?.case === "responseRange" ? answer.value.kvs[0] : undefined;
-  const now: Base = pair && { revision: pair.modRevision, value: pair.value };
-  return isChanged({ base: now, value, step: "review" })
-    ? { kind: "conflict", base: now }
-    : { kind: "saved", revision: now?.revision ?? revision };
+  const now: Base = pair === undefined ? { ...ABSENT, revision } : { revision: pair.modRevision, value: pair.value, lease: pair.lease };
+  return { kind: isChanged({ base: now, value }) ? "conflict" : "already", now };
 }

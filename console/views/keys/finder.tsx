@@ -1,63 +1,49 @@
 /** The left half: a search over all keys, and the tree of them while nothing is searched. */
-import type { JSX } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { ComponentChildren, JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
 import { useCluster, useMembers } from "../../members/context.js";
-import { usePoll } from "../../members/poll.js";
-import { countText, sizeText } from "../../parts/format.js";
-import { foldersOf, type KeyName, nameOfText } from "../../parts/key-name.js";
+import { useRights } from "../../members/rights.js";
+import { counted, sizeText, whenText } from "../../parts/format.js";
+import type { KeyName } from "../../parts/key-name.js";
+import { Old } from "../../parts/old.js";
 import { useShortcuts } from "../../shell/shortcuts.js";
-import type { Drafts } from "./drafts.js";
-import { KeyTree } from "./key-tree.js";
+import type { Reading } from "./reading.js";
 import { RowTable } from "./row-table.js";
-import { type Found, NOTHING_FOUND, search } from "./search.js";
-import type { Row } from "./tree.js";
+import type { Row, Viewport } from "./tree.js";
+import { type Found, useSearch } from "./use-search.js";
+import { useTree } from "./use-tree.js";
 
-const REFRESH_EVERY_MS = 1000;
-/** A search begins when a person has stopped typing for this long. */
-const TYPING_MS = 200;
+/** A list that is older than this says so. */
+const FRESH_MS_MAX = 5000;
+const NO_ROWS: readonly Row[] = [];
 
 type Props = {
-  readonly selected: KeyName | undefined;
-  readonly drafts: Drafts;
+  /** The key or folder beside the tree. A new object brings its row into view again. */
+  readonly selected: { readonly name: KeyName } | undefined;
   readonly onSelect: (name: KeyName) => void;
   readonly onCreate: () => void;
+  /** Stands below the rows. */
+  readonly children: ComponentChildren;
 };
 
-export function Finder({ selected, drafts, onSelect, onCreate }: Props): JSX.Element {
-  const members = useMembers();
+export function Finder({ selected, onSelect, onCreate, children }: Props): JSX.Element {
   const box = useRef<HTMLInputElement>(null);
-  const [text, setText] = useState("");
+  const [typed, setTyped] = useState("");
   const [withDeleted, setWithDeleted] = useState(false);
-  const [, draw] = useState({});
-  const tree = useMemo(() => new KeyTree(members, () => draw({})), [members]);
-  const { rightsRevision } = members.identity; // rights change what is listed, and move no revision of the store
-  useEffect(() => (rightsRevision === 0n ? undefined : tree.reload()), [tree, rightsRevision]);
-  const { found, error: searchError } = useSearch(text, withDeleted);
-  const inView = useRef<readonly Row[]>([]);
+  const [viewport, setViewport] = useState<Viewport>({ from: 0, end: 0 });
+  const text = typed.trim();
+  const isTree = text === "";
+  const tree = useTree({ viewport, withDeleted, wanted: selected, isHidden: !isTree || viewport.end === 0 });
+  const search = useSearch(text, withDeleted);
+  const { value: reading, error } = isTree ? tree : search;
   useShortcuts([{ keys: ["/"], label: "Search keys", act: () => box.current?.focus() }]);
-  useEffect(() => tree.reveal(foldersOf(selected ?? ("" as KeyName))), [tree, selected]);
-  const { error } = usePoll(REFRESH_EVERY_MS, async (signal) => {
-    const more = inView.current.find((row) => row.kind === "more");
-    if (text === "") {
-      await (more === undefined ? tree.refresh(inView.current, signal) : tree.loadMore(more));
-    }
-  });
-  const onView = (rows: readonly Row[]): void => {
-    inView.current = rows;
-    for (const row of rows) {
-      if (row.kind === "more") {
-        tree.loadMore(row).catch(() => {}); // the poll tries again, and tells the error
-      }
+  const onOpen = (row: Row): void => {
+    if (row.kind === "entry") {
+      (row.entry.folder === undefined ? onSelect : tree.toggle)(row.entry.name);
+    } else if (row.kind === "earlier") {
+      tree.rewind(row.prefix);
     }
   };
-  const rows = useMemo(
-    () =>
-      text === ""
-        ? tree.rows
-        : found.entries.map((entry) => ({ kind: "entry", entry, depth: 0, isOpen: false, label: entry.name }) as const),
-    [text, found, tree.rows],
-  );
-  const problem = text === "" ? error : searchError;
   return (
     <section class="finder" aria-label="Keys">
       <div class="find">
@@ -66,84 +52,62 @@ export function Finder({ selected, drafts, onSelect, onCreate }: Props): JSX.Ele
           type="search"
           placeholder="Any part of a key"
           aria-label="Search keys"
-          value={text}
-          onInput={({ currentTarget }) => setText(currentTarget.value.trim())}
+          value={typed}
+          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
         />
-        <button type="button" disabled={!members.identity.mayWrite} onClick={onCreate}>
-          New key
-        </button>
+        {useRights().mayWriteSome && (
+          <button type="button" onClick={onCreate}>
+            New key
+          </button>
+        )}
       </div>
+      <Old error={error} />
       <RowTable
-        key={text === "" ? "tree" : "found"}
-        label={text === "" ? "Keys by prefix" : "Keys found"}
-        rows={rows}
+        key={text}
+        label={isTree ? "Keys by prefix" : "Keys found"}
+        rows={isTree ? tree.rows : (search.value?.rows ?? NO_ROWS)}
         selected={selected}
-        drafts={drafts}
         marked={text}
-        onOpen={({ entry }) => (entry.folder === undefined ? onSelect(entry.name) : tree.toggle(entry.name))}
-        onView={onView}
+        onOpen={onOpen}
+        onViewport={setViewport}
       />
+      {children}
       <div class="row small soft below">
-        <span role="status">
-          {problem instanceof Error ? `The keys cannot be read now: ${problem.message}` : <Counts text={text} found={found} />}
+        <span>
+          <span role="status">{isTree ? <Totals /> : error === undefined && foundText(search.value)}</span> {ageText(reading)}
         </span>
         <label class="push">
-          <input
-            type="checkbox"
-            checked={withDeleted}
-            onChange={({ currentTarget: { checked } }) => {
-              setWithDeleted(checked);
-              tree.showDeleted(checked);
-            }}
-          />{" "}
-          Deleted keys too
+          <input type="checkbox" checked={withDeleted} onChange={({ currentTarget }) => setWithDeleted(currentTarget.checked)} /> Deleted
+          keys too
         </label>
       </div>
     </section>
   );
 }
 
-function useSearch(text: string, withDeleted: boolean): { readonly found: Found; readonly error: unknown } {
-  const members = useMembers();
-  const [state, setState] = useState<{ readonly found: Found; readonly error: unknown }>({ found: NOTHING_FOUND, error: undefined });
-  useEffect(() => {
-    const stopped = new AbortController();
-    const { signal } = stopped;
-    const begin = (): void => {
-      const tell = (found: Found): void => setState({ found, error: undefined });
-      search(members, { text: nameOfText(text), withDeleted, signal }, tell).catch((error: unknown) => {
-        if (!signal.aborted) {
-          setState({ found: NOTHING_FOUND, error });
-        }
-      });
-    };
-    setState({ found: NOTHING_FOUND, error: undefined });
-    const timer = text === "" ? undefined : setTimeout(begin, TYPING_MS);
-    return () => {
-      clearTimeout(timer);
-      stopped.abort();
-    };
-  }, [members, text, withDeleted]);
-  return state;
-}
-
-function Counts({ text, found: { entries, searched, state } }: { readonly text: string; readonly found: Found }): JSX.Element {
+function Totals(): JSX.Element {
   const cluster = useCluster();
   const status = cluster?.rows.find(({ endpoint }) => endpoint === cluster.via)?.status;
-  const { isLimited } = useMembers().identity;
-  if (text === "" && isLimited) {
+  if (useMembers().identity.isLimited) {
     return <>Only the keys that you may read are listed.</>;
   }
-  if (text === "") {
-    return (
-      <>{status && `${countText(status.keys)} keys, ${sizeText(Number(status.dataBytes))} of ${sizeText(Number(status.quotaBytes))}.`}</>
-    );
+  return (
+    <>{status && `${counted(status.keys, "key")}, ${sizeText(Number(status.dataBytes))} of ${sizeText(Number(status.quotaBytes))}.`}</>
+  );
+}
+
+function foundText(found: Found | undefined): string {
+  if (found === undefined) {
+    return "Searching …";
   }
-  const count = entries.length === 0 ? "No key" : entries.length === 1 ? "1 key" : `${countText(entries.length)} keys`;
-  const rest = {
-    searching: `The server has searched ${countText(searched)} keys …`,
-    all: `The server searched all ${countText(searched)} keys.`,
-    enough: "There may be more: type more of the key.",
-  }[state];
-  return <>{`${count} found. ${rest}`}</>;
+  const count = found.rows.length === 0 ? "No key" : counted(found.rows.length, "key");
+  return found.isWhole ? `${count} found.` : `${count} found. There may be more: type more of the key.`;
+}
+
+function ageText(reading: Reading | undefined): string {
+  if (reading?.mayBeOld === true) {
+    return "No quorum confirms this list, so it may be out of date.";
+  }
+  const now = Date.now();
+  return reading !== undefined && now - reading.atMs > FRESH_MS_MAX ? `Listed ${whenText(reading.atMs, now)}.` : "";
 }

@@ -1,6 +1,6 @@
 /**
- * Everything that happens to one key, as it happens: its history, and a watch from there on. When the server behind the page dies, the watch goes
- * on at another one from the last revision, so that no version is missed. A hidden tab watches nothing: browsers allow few connections to a host.
+ * Everything that happens to one key, as it happens: its history, and a watch from there on. When the watch ends, both begin again, since only
+ * the history tells when the versions in between were written. A hidden tab watches nothing: browsers allow few connections to a host.
  */
 import type { Event } from "../../../src/api/gen/etcd/data_pb.js";
 import { Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
@@ -27,18 +27,13 @@ export type Follower = {
 export async function followKey(members: Pick<Members, "read" | "stream">, name: KeyName, follower: Follower): Promise<void> {
   const { signal, change, fail } = follower;
   const key = bytesOf(name);
-  /** The last revision delivered; undefined means start from the history. */
-  let revision: bigint | undefined;
   while (!signal.aborted) {
     await visible();
     try {
-      if (revision === undefined) {
-        const log = logOf(await members.read(Keyspace.method.history, { key }, { signal }));
-        revision = log.revision;
-        change(() => log);
-        fail(undefined);
-      }
-      revision = await watchFrom(members, key, revision, follower);
+      const log = logOf(await members.read(Keyspace.method.history, { key }, { signal }), Date.now());
+      change(() => log);
+      fail(undefined);
+      await watchFrom(members, key, log.revision, follower);
     } catch (error) {
       if (!signal.aborted) {
         fail(error);
@@ -52,27 +47,18 @@ export async function followKey(members: Pick<Members, "read" | "stream">, name:
   }
 }
 
-/** Watches until the stream ends; returns where to go on, undefined where the history does not reach back so far. */
-async function watchFrom(
-  members: Pick<Members, "stream">,
-  key: Uint8Array,
-  from: bigint,
-  { signal, change, fail }: Follower,
-): Promise<bigint | undefined> {
+/** Watches until the stream ends. */
+async function watchFrom(members: Pick<Members, "stream">, key: Uint8Array, from: bigint, { signal, change }: Follower): Promise<void> {
   const request = { requestUnion: { case: "createRequest", value: { key, startRevision: from + 1n } } } as const;
   const shown = signalWhileShown(signal);
   const teller = new Teller((events) => change((log) => log && withEvents(log, events, Date.now())));
-  let revision = from;
   try {
     for await (const { events, canceled } of members.stream(Watch.method.watch, request, shown.signal)) {
-      fail(undefined);
       if (canceled) {
-        return undefined;
+        return;
       }
       teller.add(events);
-      revision = events.at(-1)?.kv?.modRevision ?? revision;
     }
-    return revision;
   } finally {
     shown.end();
     teller.flush();

@@ -68,13 +68,13 @@ export function History({ log, onRestore, onMore }: Props): JSX.Element {
   );
 }
 
-/** `9 min ago`; `before 21:03` for what is older than the server that was asked. */
-function writtenText({ afterMs, beforeMs }: Version): string {
-  const now = Date.now();
-  if (beforeMs === 0) {
-    return "just now";
+/** `9 min ago`. Of what is older than the server that was asked, only a bound is known: `over 9 min ago`, `before 21:03`. */
+export function writtenText({ afterMs, beforeMs }: Version): string {
+  const when = whenText(beforeMs, Date.now());
+  if (afterMs !== 0) {
+    return when;
   }
-  return afterMs === 0 ? `before ${whenText(beforeMs, now).replace("just now", "now")}` : whenText(beforeMs, now);
+  return when === "just now" ? "earlier" : `${when.endsWith(" ago") ? "over" : "before"} ${when}`;
 }
 
 type BriefProps = { readonly version: Version; readonly before: Version | undefined; readonly isOldest: boolean };

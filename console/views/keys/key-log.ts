@@ -13,7 +13,7 @@ export type Version = {
   readonly version: bigint;
   /** 0n: none. */
   readonly lease: bigint;
-  /** It was written between the two, in milliseconds since 1970; 0 where that is not known. */
+  /** It was written between the two, in milliseconds since 1970; `afterMs` is 0 where that is not known. */
   readonly afterMs: number;
   readonly beforeMs: number;
 };
@@ -32,17 +32,19 @@ export type KeyLog = {
 const VERSIONS_MAX = 500;
 const VALUE_BYTES_MAX = 32 * 1024 * 1024;
 
-export function logOf({ versions, revision, compactedRevision, more }: HistoryResponse): KeyLog {
-  return { versions: versions.map(versionOf), revision, compactedRevision, hasMore: more };
+export function logOf({ versions, revision, compactedRevision, more }: HistoryResponse, nowMs: number): KeyLog {
+  return { versions: versions.map((version) => versionOf(version, nowMs)), revision, compactedRevision, hasMore: more };
 }
 
-/** With the next older versions. */
-export function withOlder(log: KeyLog, { versions, more }: HistoryResponse): KeyLog {
-  return { ...log, versions: [...log.versions, ...versions.map(versionOf)], hasMore: more };
+/** With `older`, the versions before the revision `before`, unless the log no longer ends there. */
+export function withOlder(log: KeyLog, before: bigint, older: KeyLog): KeyLog {
+  return log.versions.at(-1)?.revision === before
+    ? { ...log, versions: [...log.versions, ...older.versions], hasMore: older.hasMore }
+    : log;
 }
 
-function versionOf({ revision, value, deleted, version, lease, afterMs, beforeMs }: KeyVersion): Version {
-  return { revision, value: deleted ? undefined : value, version, lease, afterMs: Number(afterMs), beforeMs: Number(beforeMs) };
+function versionOf({ revision, value, deleted, version, lease, afterMs, beforeMs }: KeyVersion, nowMs: number): Version {
+  return { revision, value: deleted ? undefined : value, version, lease, afterMs: Number(afterMs), beforeMs: Number(beforeMs) || nowMs };
 }
 
 /** With the events of a watch, which are in order. Those that are known already say nothing new. */

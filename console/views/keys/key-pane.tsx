@@ -1,18 +1,22 @@
-/** The right half: one key with its value, its history, and the change that somebody prepares. */
+/** The right half: one key with its value, its history, and the change that somebody prepares. A name that ends in "/" is a folder too. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
 import { utf8Decode } from "../../../src/base/utf8.js";
 import { isDenied } from "../../members/call-error.js";
-import { useMembers } from "../../members/context.js";
-import { countText, sizeText, whenText } from "../../parts/format.js";
-import { bytesOf, type KeyName, textOf } from "../../parts/key-name.js";
+import { useCluster, useMembers } from "../../members/context.js";
+import { useRights } from "../../members/rights.js";
+import { countText, sizeText } from "../../parts/format.js";
+import { bytesOf, foldersOf, type KeyName, ROOT, textOf } from "../../parts/key-name.js";
+import { Old } from "../../parts/old.js";
 import { ReadOnly } from "../../parts/read-only.js";
-import type { Draft } from "./draft.js";
+import { fragmentOf } from "../../shell/route.js";
+import { ABSENT, type Draft, type Outcome } from "./draft.js";
 import { Editor } from "./editor.js";
+import { FolderPane } from "./folder/folder-pane.js";
 import { followKey } from "./follow-key.js";
-import { History } from "./history.js";
-import { type KeyLog, type Version, withOlder } from "./key-log.js";
+import { History, writtenText } from "./history.js";
+import { type KeyLog, logOf, type Version, withOlder } from "./key-log.js";
 import { useLeases } from "./use-leases.js";
 import { Value } from "./value.js";
 
@@ -20,72 +24,95 @@ type Props = {
   readonly name: KeyName;
   readonly draft: Draft | undefined;
   readonly onDraft: (draft: Draft | undefined) => void;
+  readonly onSaved: () => void;
 };
 
+type Change = Omit<Draft, "base" | "lease">;
+
 /** Drawn anew for each key: `key={name}`. */
-export function KeyPane({ name, draft, onDraft }: Props): JSX.Element {
+export function KeyPane({ name, draft, onDraft, onSaved }: Props): JSX.Element {
+  const { log, error, loadOlder } = useKeyLog(name);
+  const [saved, setSaved] = useState<Outcome | undefined>(undefined);
+  const { isLimited } = useMembers().identity;
+  const mayWrite = useRights().mayWrite(name);
+  const newest = log?.versions[0];
+  const isFolder = name.endsWith("/");
+  const begin = (change: Change): void => {
+    setSaved(undefined);
+    onDraft({ ...change, base: newest ?? ABSENT, lease: newest?.lease ?? 0n });
+  };
+  const restore = ({ value, revision }: Version): void => begin({ value, restores: revision, step: "review" });
+  const finish = (outcome: Outcome): void => {
+    setSaved(outcome);
+    onDraft(undefined);
+    onSaved();
+  };
+  return (
+    <>
+      <Path name={name} />
+      {isFolder && <FolderPane prefix={name} />}
+      {isFolder && newest !== undefined && <h3 class="itself">The key of this very name</h3>}
+      {log !== undefined && !(isFolder && newest === undefined) && <Facts newest={newest} />}
+      <ReadOnly />
+      {isLimited && !mayWrite && newest !== undefined && <p class="small soft">You may read this key, but not change it.</p>}
+      {!isFolder && (isDenied(error) ? <p class="note hot">You may not read this key.</p> : <Old error={error} />)}
+      <div>
+        {draft !== undefined && <Editor name={name} draft={draft} newest={newest} onChange={onDraft} onDone={finish} />}
+        {draft === undefined && log !== undefined && newest !== undefined && (
+          <>
+            <Present newest={newest} versions={log.versions} onBegin={mayWrite ? begin : undefined} />
+            <div role="status">
+              {saved !== undefined && newest.revision <= saved.now.revision && <p class="note">{savedText(saved)}</p>}
+            </div>
+            <History log={log} onRestore={mayWrite ? restore : undefined} onMore={loadOlder} />
+          </>
+        )}
+      </div>
+    </>
+  );
+}
+
+/** The versions of a key, which follow the store, its compactions and the user's rights. */
+function useKeyLog(name: KeyName): { readonly log: KeyLog | undefined; readonly error: unknown; readonly loadOlder: () => void } {
   const members = useMembers();
   const [log, setLog] = useState<KeyLog | undefined>(undefined);
   const [error, setError] = useState<unknown>(undefined);
-  const [saved, setSaved] = useState("");
+  const compacted = Math.max(0, ...(useCluster()?.rows ?? []).map(({ status }) => Number(status?.compactedRevision ?? 0)));
   useEffect(() => {
     const stopped = new AbortController();
     void followKey(members, name, { signal: stopped.signal, change: setLog, fail: setError });
     return () => stopped.abort();
-  }, [members, name, members.identity.rightsRevision]);
-  const newest = log?.versions[0];
-  const onMore = async (): Promise<void> => {
+  }, [members, name, members.identity.rightsRevision, compacted]);
+  const loadOlder = async (): Promise<void> => {
     const before = log?.versions.at(-1)?.revision ?? 0n;
-    const older = await members.read(Keyspace.method.history, { key: bytesOf(name), before });
-    setLog((now) => now && withOlder(now, older));
+    const older = logOf(await members.read(Keyspace.method.history, { key: bytesOf(name), before }), Date.now());
+    setLog((now) => now && withOlder(now, before, older));
   };
-  const begin = (next: Omit<Draft, "base">): void => {
-    setSaved("");
-    onDraft({ ...next, base: newest });
-  };
+  return { log, error, loadOlder: () => void loadOlder().catch(setError) };
+}
+
+/** The name, in which each folder leads to its own page. */
+function Path({ name }: { readonly name: KeyName }): JSX.Element {
+  const folders = foldersOf(name).filter((folder) => folder !== name);
+  const behind = (folder: KeyName | undefined, whole: KeyName): string => textOf(whole.slice((folder ?? ROOT).length) as KeyName);
   return (
-    <>
-      <h2 class="path">{textOf(name)}</h2>
-      {log !== undefined && <Facts newest={newest} />}
-      <ReadOnly />
-      {error instanceof Error && (
-        <p class="note hot" role="status">
-          {isDenied(error) ? "You may not read this key." : `This key may have changed: ${error.message}. The page tries again.`}
-        </p>
-      )}
-      {draft !== undefined && (log !== undefined || draft.base === undefined) ? (
-        <Editor
-          key={draft.step}
-          name={name}
-          draft={draft}
-          log={log}
-          onChange={onDraft}
-          onSaved={(revision, isDelete) => {
-            setSaved(`${isDelete ? "Deleted" : "Saved"} at revision ${countText(revision)}.`);
-            onDraft(undefined);
-          }}
-        />
-      ) : (
-        <>
-          {newest !== undefined && <Present newest={newest} versions={log?.versions ?? []} onBegin={begin} />}
-          {saved !== "" && (
-            <p class="note" role="status">
-              {saved}
-            </p>
-          )}
-          {log !== undefined && newest !== undefined && (
-            <History
-              log={log}
-              onRestore={
-                members.identity.mayWrite ? ({ value, revision }) => begin({ value, restores: revision, step: "review" }) : undefined
-              }
-              onMore={() => void onMore().catch(setError)}
-            />
-          )}
-        </>
-      )}
-    </>
+    <h2 class="path">
+      {folders.map((folder, index) => (
+        <a key={folder} href={fragmentOf("keys", textOf(folder))}>
+          {behind(folders[index - 1], folder)}
+        </a>
+      ))}
+      {behind(folders.at(-1), name)}
+    </h2>
   );
+}
+
+function savedText({ kind, now }: Outcome): string {
+  const revision = `revision ${countText(now.revision)}`;
+  if (now.value === undefined) {
+    return kind === "saved" ? `Deleted at ${revision}.` : "The key is deleted already.";
+  }
+  return kind === "saved" ? `Saved at ${revision}.` : `The key has this value already, since ${revision}.`;
 }
 
 function Facts({ newest }: { readonly newest: Version | undefined }): JSX.Element {
@@ -93,14 +120,14 @@ function Facts({ newest }: { readonly newest: Version | undefined }): JSX.Elemen
   if (newest === undefined) {
     return <p class="facts">does not exist</p>;
   }
-  const { revision, version, value, lease, beforeMs } = newest;
+  const { revision, version, value, lease } = newest;
   return (
     <p class="facts">
       <span>
         revision <b>{countText(revision)}</b>
       </span>
       {value === undefined ? (
-        <span class="fire strong">deleted {whenText(beforeMs || Date.now(), Date.now())}</span>
+        <span class="fire strong">deleted {writtenText(newest)}</span>
       ) : (
         <>
           <span>
@@ -127,21 +154,17 @@ const EDITED_BYTES_MAX = 200_000;
 type PresentProps = {
   readonly newest: Version;
   readonly versions: readonly Version[];
-  readonly onBegin: (draft: Omit<Draft, "base">) => void;
+  /** Undefined where the user may not change the key. */
+  readonly onBegin: ((change: Change) => void) | undefined;
 };
 
 /** The value as it is, or the way back to the last one. */
-function Present({ newest: { value }, versions, onBegin }: PresentProps): JSX.Element {
-  const { mayWrite } = useMembers().identity;
+function Present({ newest: { value }, versions, onBegin }: PresentProps): JSX.Element | null {
   const last = versions.find((version) => version.value !== undefined);
   if (value === undefined) {
-    return (
+    return onBegin === undefined || last?.lease !== 0n ? null : (
       <div class="row actions">
-        <button
-          type="button"
-          disabled={!mayWrite || last?.lease !== 0n}
-          onClick={() => last && onBegin({ value: last.value, restores: last.revision, step: "review" })}
-        >
+        <button type="button" onClick={() => onBegin({ value: last.value, restores: last.revision, step: "review" })}>
           Restore …
         </button>
       </div>
@@ -153,18 +176,22 @@ function Present({ newest: { value }, versions, onBegin }: PresentProps): JSX.El
   return (
     <Value value={value}>
       <div class="row push">
-        <button
-          type="button"
-          disabled={!mayWrite || obstacle !== ""}
-          title={obstacle === "" ? undefined : `${obstacle}: write it with a program.`}
-          onClick={() => onBegin({ value, step: "write" })}
-        >
-          Edit
-        </button>
+        {onBegin && (
+          <button
+            type="button"
+            disabled={obstacle !== ""}
+            title={obstacle === "" ? undefined : `${obstacle}: write it with a program.`}
+            onClick={() => onBegin({ value, step: "write" })}
+          >
+            Edit
+          </button>
+        )}
         <Copy text={text} />
-        <button type="button" disabled={!mayWrite} onClick={() => onBegin({ value: undefined, step: "review" })}>
-          Delete …
-        </button>
+        {onBegin && (
+          <button type="button" onClick={() => onBegin({ value: undefined, step: "review" })}>
+            Delete …
+          </button>
+        )}
       </div>
     </Value>
   );

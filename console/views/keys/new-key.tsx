@@ -1,18 +1,32 @@
 /** A key that does not exist yet: its name and its value. From the review on it is a draft like any other. */
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
-import { type KeyName, nameOfText } from "../../parts/key-name.js";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { utf8Encode } from "../../../src/base/utf8.js";
+import { useRights } from "../../members/rights.js";
+import { type KeyName, nameOf, nameOfText, textOf } from "../../parts/key-name.js";
+import { ABSENT, isTyped } from "./draft.js";
+import { changeDrafts, type Drafts, EMPTY_FORM, type NewKeyForm, setDraft } from "./drafts.js";
 import { ValueBox } from "./editor.js";
+import { onceOnly } from "./review.js";
 
-type Props = { readonly onReview: (name: KeyName, value: Uint8Array) => void; readonly onDiscard: () => void };
+type Props = { readonly drafts: Drafts; readonly onReview: (name: KeyName) => void };
 
-export function NewKey({ onReview, onDiscard }: Props): JSX.Element {
+export function NewKey({ drafts: { form, ofKeys }, onReview }: Props): JSX.Element {
   const box = useRef<HTMLInputElement>(null);
-  const [text, setText] = useState("");
-  const [value, setValue] = useState(new Uint8Array());
+  useLayoutEffect(() => box.current?.focus(), []);
+  const change = (next: Partial<NewKeyForm>): void => changeDrafts({ form: { ...form, ...next } });
+  const close = (): void => changeDrafts({ form: EMPTY_FORM, isFormShown: false });
+  const [asTyped, unescaped] = [nameOf(utf8Encode(form.text)), nameOfText(form.text)];
+  const name = form.hasEscapes ? unescaped : asTyped;
+  const earlier = ofKeys.get(name);
+  const mayWrite = useRights().mayWrite(name);
   const review = (): void => {
+    const taken = earlier !== undefined && isTyped(earlier) ? "You have an unsaved change of this key. Save or discard that first." : "";
+    box.current?.setCustomValidity(name === "" || mayWrite ? taken : "You may not write a key of this name.");
     if (box.current?.reportValidity() === true) {
-      onReview(nameOfText(text), value);
+      setDraft(name, { base: ABSENT, value: form.value, step: "review", lease: 0n });
+      close();
+      onReview(name);
     }
   };
   return (
@@ -27,20 +41,37 @@ export function NewKey({ onReview, onDiscard }: Props): JSX.Element {
         type="text"
         class="mono"
         required
+        autocapitalize="none"
         spellcheck={false}
         placeholder="app/checkout/limits"
-        value={text}
-        onInput={({ currentTarget }) => setText(currentTarget.value)}
+        value={form.text}
+        onInput={({ currentTarget }) => {
+          currentTarget.setCustomValidity("");
+          change({ text: currentTarget.value });
+        }}
       />
+      {form.text.includes("\\") && (
+        <p class="small soft escapes">
+          <label>
+            <input
+              type="checkbox"
+              checked={form.hasEscapes}
+              onChange={({ currentTarget }) => change({ hasEscapes: currentTarget.checked })}
+            />{" "}
+            Read backslashes as escapes, such as <code>\xff</code>.
+          </label>{" "}
+          Lists show a plain backslash twice, and this key as <code>{textOf(name)}</code>
+        </p>
+      )}
       <span class="small soft" aria-hidden="true">
         Value
       </span>
-      <ValueBox value={value} onInput={(next) => setValue(new Uint8Array(next))} onReview={review} />
+      <ValueBox value={form.value} onInput={(value) => change({ value })} onReview={review} />
       <div class="row actions">
         <button type="button" class="main" onClick={review}>
           Review change
         </button>
-        <button type="button" class="bare" onClick={onDiscard}>
+        <button type="button" class="bare" onClick={onceOnly(close)}>
           Discard
         </button>
       </div>

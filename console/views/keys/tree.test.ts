@@ -5,7 +5,7 @@ import { create } from "@bufbuild/protobuf";
 import { Event_EventType, EventSchema } from "../../../src/api/gen/etcd/data_pb.js";
 import { HistoryResponseSchema } from "../../../src/api/gen/keyspace_pb.js";
 import { type KeyName, ROOT } from "../../parts/key-name.js";
-import { logOf, withEvents } from "./key-log.js";
+import { logOf, withEvents, withOlder } from "./key-log.js";
 import { type Entry, type Listing, merged, rowsOf, stretchesOf } from "./tree.js";
 
 /** `app/` is a folder, `app` a key. */
@@ -14,11 +14,15 @@ function entry(name: string, revision = 1): Entry {
   return { name: name as KeyName, folder, valueBytes: 1, revision, lease: 0n, isDeleted: false, changedMs: 0 };
 }
 
-const listing = (names: readonly string[], next = ""): Listing => ({ entries: names.map((name) => entry(name)), next: next as KeyName });
+const listing = (names: readonly string[], next = ""): Listing => ({
+  from: ROOT,
+  entries: names.map((name) => entry(name)),
+  next: next as KeyName,
+});
 const told = ({ entries, next }: Listing): string => `${entries.map(({ name }) => name).join(" ")} > ${next}`;
 
 test("an answer replaces the stretch of keys that it speaks of, and nothing else", () => {
-  const page = (from: string, names: readonly string[], next: string) => ({ prefix: ROOT, from: from as KeyName, ...listing(names, next) });
+  const page = (from: string, names: readonly string[], next: string) => ({ ...listing(names, next), from: from as KeyName });
   const first = merged(undefined, page("", ["a", "b/"], "c"), 7);
   equal(told(first), "a b/ > c");
   const second = merged(first, page("c", ["c", "d", "e/"], ""), 7);
@@ -28,12 +32,14 @@ test("an answer replaces the stretch of keys that it speaks of, and nothing else
   equal(told(merged(second, page("c", ["c", "d"], "e/x"), 7)), "a b/ c d e/ > ", "the next key is the first one in a folder");
   equal(told(merged(first, page("a", ["a"], "b/1"), 7)), "a b/ > c", "what was loaded behind stays");
   equal(told(merged(second, page("d", [], ""), 7)), "a b/ c > ");
+  equal(told(merged(second, page("e/", ["e/"], "f"), 7)), "a b/ c d e/ > f", "a complete listing has grown");
+  equal(told(merged(first, page("x", ["x"], ""), 7)), "x > ", "a page far behind begins a new listing");
 });
 
 test("news are marked: newer revisions, and keys where there was none; not what is loaded for the first time", () => {
   const old = listing(["a", "c"], "d");
   const entries = [entry("a", 1), entry("b", 9), entry("c", 2), entry("d", 9)];
-  const { entries: now } = merged(old, { prefix: ROOT, from: ROOT, entries, next: ROOT }, 7);
+  const { entries: now } = merged(old, { from: ROOT, entries, next: ROOT }, 7);
   deepEqual(
     now.map(({ changedMs }) => changedMs),
     [0, 7, 7, 0],
@@ -44,16 +50,20 @@ test("rows: open folders with what is in them, and what is not loaded yet", () =
   const itself = { ...entry("app/"), folder: undefined };
   const listings = new Map([
     [ROOT, listing(["app/", "b/", "c"])],
-    ["app/" as KeyName, { entries: [itself, entry("app/x/"), entry("app/y")], next: "app/z" as KeyName }],
+    ["app/" as KeyName, { from: ROOT, entries: [itself, entry("app/x/"), entry("app/y")], next: "app/z" as KeyName }],
   ]);
   const rows = rowsOf(listings, new Set(["app/", "b/"] as KeyName[]));
   deepEqual(
-    rows.map((row) => `${row.depth} ${row.kind === "more" ? `more of ${row.prefix}` : `${row.label}${row.isOpen ? " open" : ""}`}`),
+    rows.map(
+      (row) =>
+        `${row.depth} ${row.kind !== "entry" ? `${row.kind} of ${row.prefix}` : `${row.entry.name.slice(row.prefix.length)}${row.isOpen ? " open" : ""}`}`,
+    ),
     ["0 app/ open", "1 ", "1 x/", "1 y", "1 more of app/", "0 b/ open", "1 more of b/", "0 c"],
   );
-  deepEqual(stretchesOf(rows.slice(2, 8)), [
-    { prefix: "app/", from: "app/x/", limit: 2 },
-    { prefix: "", from: "b/", limit: 2 },
+  deepEqual(stretchesOf(listings, rows, { from: 2, end: 12 }), [
+    { prefix: "", from: "app0", limit: 10 },
+    { prefix: "app/", from: "app/\0", limit: 500 },
+    { prefix: "b/", from: "", limit: 500 },
   ]);
 });
 
@@ -68,17 +78,19 @@ test("a key's log goes on with a watch, which may begin with what is known", () 
   });
   const put = (modRevision: bigint) => create(EventSchema, { type: Event_EventType.PUT, kv: { modRevision, value, version: 1n } });
   const deleted = create(EventSchema, { type: Event_EventType.DELETE, kv: { modRevision: 11n } });
-  const log = withEvents(logOf(history), [put(7n), put(10n), deleted], 100);
+  const log = withEvents(logOf(history, 50), [put(7n), put(10n), deleted], 100);
   deepEqual(
     log.versions.map(({ revision, value: at, beforeMs }) => [revision, at?.length, beforeMs]),
     [
       [11n, undefined, 100],
       [10n, 1, 100],
       [7n, 1, 5],
-      [5n, undefined, 0],
+      [5n, undefined, 50],
     ],
   );
   equal(log.revision, 11n);
+  const older = logOf(create(HistoryResponseSchema, { versions: [{ revision: 3n, value }] }), 50);
+  equal(withOlder(withOlder(log, 5n, older), 5n, older).versions.length, 5, "the same older versions come once");
   const events = Array.from({ length: 2000 }, (_, index) => put(BigInt(index + 20)));
   const long = withEvents(log, events, 100);
   deepEqual([long.versions[0]?.revision, long.versions.length, long.hasMore], [2019n, 500, true]);

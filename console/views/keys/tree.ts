@@ -3,7 +3,7 @@
  * It must never lose a place: a newer answer replaces just the stretch of keys that it covers.
  */
 import type { KeyEntry } from "../../../src/api/gen/keyspace_pb.js";
-import { joined, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
+import { foldersOf, joined, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
 
 /** A key, or a folder with the sums of its keys. */
 export type Entry = {
@@ -20,12 +20,10 @@ export type Entry = {
   readonly changedMs: number;
 };
 
-/** The loaded part of a folder: everything before `next`, which is "" if the folder is complete. */
-export type Listing = { readonly entries: readonly Entry[]; readonly next: KeyName };
+/** A stretch of a folder: its entries from the key `from` on, and before `next`. ROOT stands for the folder's start, and for its end. */
+export type Listing = { readonly from: KeyName; readonly entries: readonly Entry[]; readonly next: KeyName };
+/** The loaded stretch of each folder. */
 export type Listings = ReadonlyMap<KeyName, Listing>;
-
-/** One answer: the entries of `prefix` from `from` on up to `next`. */
-export type Page = { readonly prefix: KeyName; readonly from: KeyName; readonly entries: readonly Entry[]; readonly next: KeyName };
 
 export function entryOf(prefix: KeyName, { name, keys, atLeast, valueBytes, revision, lease, deleted }: KeyEntry): Entry {
   const whole = joined(prefix, nameOf(name));
@@ -40,21 +38,20 @@ export function entryOf(prefix: KeyName, { name, keys, atLeast, valueBytes, revi
   };
 }
 
-/** The listing with the stretch of `page` as the page has it. */
-export function merged(old: Listing | undefined, page: Page, nowMs: number): Listing {
-  if (old === undefined) {
-    return { entries: page.entries, next: page.next };
+/** The listing with the stretch of `page` as the page has it. A page that does not touch the listing replaces it. */
+export function merged(old: Listing | undefined, page: Listing, nowMs: number): Listing {
+  if (old === undefined || page.from < old.from || (old.next !== ROOT && page.from > old.next)) {
+    return page;
   }
   const before = old.entries.filter(({ name }) => name < page.from);
   const behind = page.next === ROOT ? [] : old.entries.filter((entry) => isBehind(entry, page.next));
-  const known = new Map(old.entries.map((entry) => [entry.name, entry]));
+  const known = new Map(old.entries.slice(before.length, old.entries.length - behind.length).map((entry) => [entry.name, entry]));
   const entries = page.entries.map((entry) => {
     const last = known.get(entry.name);
     const isNews = last === undefined ? isLoaded(old, entry.name) : entry.revision > last.revision;
     return { ...entry, changedMs: isNews ? nowMs : (last?.changedMs ?? 0) };
   });
-  const isWhole = page.next === ROOT || old.next === ROOT;
-  return { entries: [...before, ...entries, ...behind], next: isWhole ? ROOT : page.next > old.next ? page.next : old.next };
+  return { from: old.from, entries: [...before, ...entries, ...behind], next: behind.length === 0 ? page.next : old.next };
 }
 
 function isLoaded({ next }: Listing, name: KeyName): boolean {
@@ -66,19 +63,11 @@ function isBehind({ name, folder }: Entry, next: KeyName): boolean {
   return name >= next || (folder !== undefined && next.startsWith(name));
 }
 
-/** A row of the tree. `more`: the rest of a folder, which is loaded when the row comes into view. */
-export type Row = { readonly depth: number } & (
-  | {
-      readonly kind: "entry";
-      readonly entry: Entry;
-      readonly isOpen: boolean /** The part of the name that is shown. */;
-      readonly label: KeyName;
-    }
-  | ({ readonly kind: "more" } & Rest)
+/** A row of the tree, in the folder `prefix`. "earlier" and "more" stand for the parts of that folder before and behind its listing. */
+export type Row = { readonly depth: number; readonly prefix: KeyName } & (
+  | { readonly kind: "entry"; readonly entry: Entry; readonly isOpen: boolean }
+  | { readonly kind: "earlier" | "more" }
 );
-
-/** The part of a folder that is not loaded: from the key `from` on. */
-export type Rest = { readonly prefix: KeyName; readonly from: KeyName };
 
 /** All rows of the tree in order, folders in `open` with what is in them. */
 export function rowsOf(listings: Listings, open: ReadonlySet<KeyName>): readonly Row[] {
@@ -88,16 +77,19 @@ export function rowsOf(listings: Listings, open: ReadonlySet<KeyName>): readonly
     const { prefix } = top;
     const depth = stack.length - 1;
     const listing = listings.get(prefix);
+    if (top.at === 0 && listing !== undefined && listing.from !== ROOT) {
+      rows.push({ kind: "earlier", prefix, depth });
+    }
     const entry = listing?.entries[top.at++];
     if (entry === undefined) {
-      if (listing === undefined || listing.next !== ROOT) {
-        rows.push({ kind: "more", prefix, from: listing?.next ?? ROOT, depth });
+      if (listing?.next !== ROOT) {
+        rows.push({ kind: "more", prefix, depth });
       }
       stack.pop();
       continue;
     }
     const isOpen = entry.folder !== undefined && open.has(entry.name);
-    rows.push({ kind: "entry", entry, isOpen, depth, label: entry.name.slice(prefix.length) as KeyName });
+    rows.push({ kind: "entry", entry, isOpen, depth, prefix });
     if (isOpen) {
       stack.push({ prefix: entry.name, at: 0 });
     }
@@ -105,22 +97,47 @@ export function rowsOf(listings: Listings, open: ReadonlySet<KeyName>): readonly
   return rows;
 }
 
-/** The stretches of folders that `rows` show: what has to be asked for again to see changes in them. */
-export function stretchesOf(
-  rows: readonly Row[],
-): ReadonlyArray<{ readonly prefix: KeyName; readonly from: KeyName; readonly limit: number }> {
-  const stretches = new Map<KeyName, { readonly prefix: KeyName; readonly from: KeyName; limit: number }>();
-  for (const row of rows) {
-    if (row.kind === "entry") {
-      const { name } = row.entry;
-      const prefix = name.slice(0, name.length - row.label.length) as KeyName;
-      const stretch = stretches.get(prefix);
-      if (stretch === undefined) {
-        stretches.set(prefix, { prefix, from: name, limit: 1 });
-      } else {
-        stretch.limit++;
-      }
+/** The places of rows that are drawn, [from, end). There is room for all of them, also where the rows end earlier. */
+export type Viewport = { readonly from: number; readonly end: number };
+
+/** What to ask for: `limit` entries of the folder `prefix`, from the key `from` on. */
+export type Stretch = { readonly prefix: KeyName; readonly from: KeyName; readonly limit: number };
+
+/** The entries that are loaded at once where a listing has to grow. */
+export const PAGE_ENTRIES = 500;
+
+/**
+ * The stretches of folders in which a change would show in the viewport. A new key may come between any two rows. So they begin right behind
+ * the row above the viewport, and each is long enough to fill it.
+ */
+export function stretchesOf(listings: Listings, rows: readonly Row[], viewport: Viewport): readonly Stretch[] {
+  const [above, below] = [rows[viewport.from - 1], rows[viewport.end]];
+  const shown = rows.slice(viewport.from, viewport.end);
+  const startOf = (prefix: KeyName): KeyName => listings.get(prefix)?.from ?? ROOT;
+  const starts = new Map<KeyName, KeyName>();
+  let prefix = ROOT;
+  for (const folder of foldersOf(above?.prefix ?? ROOT)) {
+    if (below?.prefix.startsWith(folder) !== true) {
+      starts.set(prefix, behindFolder(folder));
+    }
+    prefix = folder;
+  }
+  if (above?.kind === "entry") {
+    const { name, folder } = above.entry;
+    starts.set(prefix, folder === undefined ? (`${name}\0` as KeyName) : behindFolder(name));
+  } else if (above?.kind !== "more") {
+    starts.set(prefix, startOf(prefix));
+  }
+  for (const row of [above, ...shown]) {
+    if (row?.kind === "entry" && row.isOpen) {
+      starts.set(row.entry.name, startOf(row.entry.name));
     }
   }
-  return [...stretches.values()];
+  const growing = new Set(shown.flatMap((row) => (row.kind === "more" ? [row.prefix] : [])));
+  return [...starts].map(([prefix, from]) => ({ prefix, from, limit: growing.has(prefix) ? PAGE_ENTRIES : viewport.end - viewport.from }));
+}
+
+/** The first name behind all keys of a folder: "0" follows "/". */
+function behindFolder(folder: KeyName): KeyName {
+  return `${folder.slice(0, -1)}0` as KeyName;
 }

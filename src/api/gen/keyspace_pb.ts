@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file keyspace.proto.
  */
 export const file_keyspace: GenFile = /*@__PURE__*/
-  fileDesc("Cg5rZXlzcGFjZS5wcm90bxIFc3lub2QiaQoRTGlzdFByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgMEgwKBGZyb20YAiABKAwSDQoFbGltaXQYAyABKA0SDwoHZGVsZXRlZBgEIAEoCBIWCg5rbm93bl9yZXZpc2lvbhgFIAEoBCJ9ChJMaXN0UHJlZml4UmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSIAoHZW50cmllcxgCIAMoCzIPLnN5bm9kLktleUVudHJ5EgwKBG5leHQYAyABKAwSEQoJdW5jaGFuZ2VkGAQgASgIEhIKCm1heV9iZV9vbGQYBSABKAgipQEKCEtleUVudHJ5EgwKBG5hbWUYASABKAwSDAoEa2V5cxgCIAEoBBIQCghhdF9sZWFzdBgDIAEoCBITCgt2YWx1ZV9ieXRlcxgEIAEoBBIQCghyZXZpc2lvbhgFIAEoBBINCgVsZWFzZRgGIAEoAxIPCgdkZWxldGVkGAcgASgIEhYKCWtleV9ieXRlcxgIIAEoBEgAiAEBQgwKCl9rZXlfYnl0ZXMiOwoMVXNhZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIMCgRmcm9tGAIgASgMEg0KBWRlcHRoGAMgASgNIlMKDVVzYWdlUmVzcG9uc2USIAoHZW50cmllcxgBIAMoCzIPLnN5bm9kLktleUVudHJ5EgwKBG5leHQYAiABKAwSEgoKbWF5X2JlX29sZBgDIAEoCCJNCg9GaW5kS2V5c1JlcXVlc3QSDAoEdGV4dBgBIAEoDBIMCgRmcm9tGAIgASgMEg0KBWxpbWl0GAMgASgNEg8KB2RlbGV0ZWQYBCABKAgiegoQRmluZEtleXNSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIgCgdlbnRyaWVzGAIgAygLMg8uc3lub2QuS2V5RW50cnkSDAoEbmV4dBgDIAEoDBIQCghzZWFyY2hlZBgEIAEoBBISCgptYXlfYmVfb2xkGAUgASgIIjwKDkhpc3RvcnlSZXF1ZXN0EgsKA2tleRgBIAEoDBIOCgZiZWZvcmUYAiABKAQSDQoFbGltaXQYAyABKA0ihgEKD0hpc3RvcnlSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIjCgh2ZXJzaW9ucxgCIAMoCzIRLnN5bm9kLktleVZlcnNpb24SDAoEbW9yZRgDIAEoCBIaChJjb21wYWN0ZWRfcmV2aXNpb24YBCABKAQSEgoKbWF5X2JlX29sZBgFIAEoCCKDAQoKS2V5VmVyc2lvbhIQCghyZXZpc2lvbhgBIAEoBBINCgV2YWx1ZRgCIAEoDBIPCgdkZWxldGVkGAMgASgIEg0KBWxlYXNlGAQgASgDEg8KB3ZlcnNpb24YBSABKAQSEAoIYWZ0ZXJfbXMYBiABKAQSEQoJYmVmb3JlX21zGAcgASgEMvgBCghLZXlzcGFjZRJBCgpMaXN0UHJlZml4Ehguc3lub2QuTGlzdFByZWZpeFJlcXVlc3QaGS5zeW5vZC5MaXN0UHJlZml4UmVzcG9uc2USMgoFVXNhZ2USEy5zeW5vZC5Vc2FnZVJlcXVlc3QaFC5zeW5vZC5Vc2FnZVJlc3BvbnNlEjsKCEZpbmRLZXlzEhYuc3lub2QuRmluZEtleXNSZXF1ZXN0Ghcuc3lub2QuRmluZEtleXNSZXNwb25zZRI4CgdIaXN0b3J5EhUuc3lub2QuSGlzdG9yeVJlcXVlc3QaFi5zeW5vZC5IaXN0b3J5UmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("Cg5rZXlzcGFjZS5wcm90bxIFc3lub2QiVwoRTGlzdFByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgMEgwKBGZyb20YAiABKAwSDQoFbGltaXQYAyABKA0SDwoHZGVsZXRlZBgEIAEoCEoECAUQBiKCAQoSTGlzdFByZWZpeFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEEiAKB2VudHJpZXMYAiADKAsyDy5zeW5vZC5LZXlFbnRyeRIMCgRuZXh0GAMgASgMEhIKCm1heV9iZV9vbGQYBSABKAgSEAoIc2VhcmNoZWQYBiABKARKBAgEEAUipQEKCEtleUVudHJ5EgwKBG5hbWUYASABKAwSDAoEa2V5cxgCIAEoBBIQCghhdF9sZWFzdBgDIAEoCBITCgt2YWx1ZV9ieXRlcxgEIAEoBBIQCghyZXZpc2lvbhgFIAEoBBINCgVsZWFzZRgGIAEoAxIPCgdkZWxldGVkGAcgASgIEhYKCWtleV9ieXRlcxgIIAEoBEgAiAEBQgwKCl9rZXlfYnl0ZXMiOwoMVXNhZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIMCgRmcm9tGAIgASgMEg0KBWRlcHRoGAMgASgNIlMKDVVzYWdlUmVzcG9uc2USIAoHZW50cmllcxgBIAMoCzIPLnN5bm9kLktleUVudHJ5EgwKBG5leHQYAiABKAwSEgoKbWF5X2JlX29sZBgDIAEoCCJNCg9GaW5kS2V5c1JlcXVlc3QSDAoEdGV4dBgBIAEoDBIMCgRmcm9tGAIgASgMEg0KBWxpbWl0GAMgASgNEg8KB2RlbGV0ZWQYBCABKAgiegoQRmluZEtleXNSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIgCgdlbnRyaWVzGAIgAygLMg8uc3lub2QuS2V5RW50cnkSDAoEbmV4dBgDIAEoDBIQCghzZWFyY2hlZBgEIAEoBBISCgptYXlfYmVfb2xkGAUgASgIIjwKDkhpc3RvcnlSZXF1ZXN0EgsKA2tleRgBIAEoDBIOCgZiZWZvcmUYAiABKAQSDQoFbGltaXQYAyABKA0ihgEKD0hpc3RvcnlSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIjCgh2ZXJzaW9ucxgCIAMoCzIRLnN5bm9kLktleVZlcnNpb24SDAoEbW9yZRgDIAEoCBIaChJjb21wYWN0ZWRfcmV2aXNpb24YBCABKAQSEgoKbWF5X2JlX29sZBgFIAEoCCKDAQoKS2V5VmVyc2lvbhIQCghyZXZpc2lvbhgBIAEoBBINCgV2YWx1ZRgCIAEoDBIPCgdkZWxldGVkGAMgASgIEg0KBWxlYXNlGAQgASgDEg8KB3ZlcnNpb24YBSABKAQSEAoIYWZ0ZXJfbXMYBiABKAQSEQoJYmVmb3JlX21zGAcgASgEMvgBCghLZXlzcGFjZRJBCgpMaXN0UHJlZml4Ehguc3lub2QuTGlzdFByZWZpeFJlcXVlc3QaGS5zeW5vZC5MaXN0UHJlZml4UmVzcG9uc2USMgoFVXNhZ2USEy5zeW5vZC5Vc2FnZVJlcXVlc3QaFC5zeW5vZC5Vc2FnZVJlc3BvbnNlEjsKCEZpbmRLZXlzEhYuc3lub2QuRmluZEtleXNSZXF1ZXN0Ghcuc3lub2QuRmluZEtleXNSZXNwb25zZRI4CgdIaXN0b3J5EhUuc3lub2QuSGlzdG9yeVJlcXVlc3QaFi5zeW5vZC5IaXN0b3J5UmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * @generated from message synod.ListPrefixRequest
@@ -46,13 +46,6 @@ export type ListPrefixRequest = Message<"synod.ListPrefixRequest"> & {
    * @generated from field: bool deleted = 4;
    */
   deleted: boolean;
-
-  /**
-   * The `revision` of an answer that the caller has: while it is the newest, nothing is listed again.
-   *
-   * @generated from field: uint64 known_revision = 5;
-   */
-  knownRevision: bigint;
 };
 
 /**
@@ -88,18 +81,18 @@ export type ListPrefixResponse = Message<"synod.ListPrefixResponse"> & {
   next: Uint8Array;
 
   /**
-   * Nothing was written since `known_revision`: there are no entries.
-   *
-   * @generated from field: bool unchanged = 4;
-   */
-  unchanged: boolean;
-
-  /**
    * No quorum confirmed within a second that this is the newest state: it is what this server has.
    *
    * @generated from field: bool may_be_old = 5;
    */
   mayBeOld: boolean;
+
+  /**
+   * The number of keys that this call looked at, deleted ones too. A caller that polls can pace itself by it.
+   *
+   * @generated from field: uint64 searched = 6;
+   */
+  searched: bigint;
 };
 
 /**
@@ -245,7 +238,7 @@ export const UsageResponseSchema: GenMessage<UsageResponse> = /*@__PURE__*/
  */
 export type FindKeysRequest = Message<"synod.FindKeysRequest"> & {
   /**
-   * Bytes anywhere in a key. The letters a to z match in either case.
+   * Bytes anywhere in a key. Letters match in either case; in what is not UTF-8, only a to z do.
    *
    * @generated from field: bytes text = 1;
    */

@@ -121,17 +121,30 @@ test("deleted keys are listed on demand, until compaction passes them", async ()
   deepEqual(await kit.listAll({ deleted: true }), [["a/ 1 keys 1 B @3", "c 0 B @8 deleted"]]);
 });
 
-test("a key names its lease, and an unchanged store is not listed again", async () => {
+test("a key names its lease, and a listing says how many keys it looked at", async () => {
   const kit = new Kit();
   const lease = leaseId(-7n);
   kit.apply({ kind: "grantLease", lease, ttlSeconds: 60 });
   kit.apply({ kind: "put", key: bytes("k"), value: bytes(""), lease });
-  const { entries, revision } = await kit.ask(listPrefix, {});
+  const { entries } = await kit.ask(listPrefix, {});
   equal(entries[0]?.lease, lease);
-  const again = await kit.ask(listPrefix, { knownRevision: revision });
-  deepEqual([again.unchanged, again.entries.length, again.revision], [true, 0, revision]);
-  kit.put("l");
-  equal((await kit.ask(listPrefix, { knownRevision: revision })).entries.length, 2);
+  kit.put("l/1");
+  kit.put("l/2");
+  kit.delete("l/2");
+  equal((await kit.ask(listPrefix, {})).searched, 3n);
+});
+
+test("a search ignores the case of all letters", async () => {
+  const kit = new Kit();
+  const keys = ["ÄPFEL/1", "äpfel/2", "apfel/3", "ΟΔΟΣ", "Москва"];
+  for (const key of keys) {
+    kit.apply({ kind: "put", key: Buffer.from(key), value: bytes("") });
+  }
+  const find = async (wanted: string) =>
+    (await kit.ask(findKeys, { text: Buffer.from(wanted) })).entries.map(({ name }) => `${Buffer.from(name)}`);
+  deepEqual(await find("äPf"), ["ÄPFEL/1", "äpfel/2"]);
+  deepEqual(await find("мОСК"), ["Москва"]);
+  deepEqual([await find("οδοσ"), await find("οδος")], [["ΟΔΟΣ"], ["ΟΔΟΣ"]]);
 });
 
 test("a very large folder is counted in part, and does not hide what follows it", async () => {

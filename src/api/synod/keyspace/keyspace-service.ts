@@ -4,7 +4,7 @@
  */
 
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { ALL_KEYS, type Ranges } from "../../../core/kv/auth/ranges.js";
+import type { Ranges } from "../../../core/kv/auth/ranges.js";
 import type { Keys } from "../../../core/kv/auth/rights.js";
 import type { ReadWaiter } from "../../../core/server/requests/reads.js";
 import type { Server } from "../../../core/server/server.js";
@@ -56,17 +56,14 @@ export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rp
       return isDone;
     });
   return [
-    make(Keyspace.method.listPrefix, ({ prefix, from, limit, deleted, knownRevision }, reader) => {
+    make(Keyspace.method.listPrefix, ({ prefix, from, limit, deleted }, reader) => {
       const { store } = server;
       const { mayBeOld, readable } = reader;
       const revision = BigInt(store.revision);
-      // A change of rights changes the listing, but not the revision.
-      if (knownRevision === revision && readable === ALL_KEYS) {
-        reader.reply({ revision, unchanged: true, mayBeOld });
-        return;
-      }
       const page = new PrefixPage(prefix, { store, readable, from, limit, withDeleted: deleted });
-      gather(page, reader, ({ entries, next }) => reader.reply({ revision, entries, next, mayBeOld }));
+      gather(page, reader, ({ entries, next, searched }) =>
+        reader.reply({ revision, entries, next, searched: BigInt(searched), mayBeOld }),
+      );
     }),
     make(Keyspace.method.usage, ({ prefix, from, depth }, reader) => {
       const { mayBeOld, readable } = reader;

@@ -1,0 +1,189 @@
+/** The question before a change is saved, with its difference. A second Enter or click must never answer a question that nobody has read. */
+import type { JSX } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { messageOf } from "../../../src/base/errors.js";
+import { utf8Decode } from "../../../src/base/utf8.js";
+import { CallError, CODE, isDenied } from "../../members/call-error.js";
+import { useCluster, useMembers } from "../../members/context.js";
+import { countText } from "../../parts/format.js";
+import type { KeyName } from "../../parts/key-name.js";
+import { Difference } from "./difference.js";
+import { type Base, type Draft, isChanged, isTyped, type Outcome, save } from "./draft.js";
+import { isJson } from "./json-text.js";
+import { formsOf } from "./value-forms.js";
+
+export type StepProps = {
+  readonly name: KeyName;
+  readonly draft: Draft;
+  /** The key's newest version, as far as it is known. */
+  readonly newest: Base | undefined;
+  /** Undefined gives the draft up. */
+  readonly onChange: (draft: Draft | undefined) => void;
+  /** The key is as the draft wanted it. */
+  readonly onDone: (outcome: Outcome) => void;
+};
+
+/** Ignores the second click of a double click, which was aimed at the button that stood here before. */
+export function onceOnly(act: () => void): (event: MouseEvent) => void {
+  return ({ detail }) => (detail > 1 ? undefined : act());
+}
+
+export function Review(props: StepProps): JSX.Element {
+  const { draft, newest, onChange } = props;
+  const { base, value, step } = draft;
+  const { isBusy, error, onSave } = useSave(props);
+  const first = useRef<HTMLButtonElement>(null);
+  useLayoutEffect(() => first.current?.focus({ preventScroll: true }), []);
+  const isConflict = step === "conflict";
+  const canEdit = value !== undefined && formsOf(value).text !== undefined;
+  const focused = !isConflict && isTyped(draft) ? "save" : canEdit ? "edit" : "keep";
+  const edit = (): void => onChange({ ...draft, step: "write" });
+  const discard = (): void => onChange(undefined);
+  return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: it only hears the Escape of its buttons
+    <div onKeyDown={({ key }) => key === "Escape" && (isTyped(draft) ? edit() : discard())}>
+      {isConflict ? <Conflict draft={draft} /> : <p class="strong question">{questionOf(draft)}</p>}
+      <Difference before={base.value} after={value} />
+      <Warnings draft={draft} />
+      {!isBusy && <Moved draft={draft} newest={newest} />}
+      {error !== undefined && <Failure draft={draft} error={error} />}
+      <div class="row actions">
+        <button
+          ref={focused === "save" ? first : null}
+          type="button"
+          class={isConflict || value === undefined ? "hot" : "main"}
+          disabled={!isChanged(draft)}
+          aria-disabled={isBusy}
+          onClick={onceOnly(onSave)}
+        >
+          {saveText(draft)}
+        </button>
+        {canEdit && (
+          <button ref={focused === "edit" ? first : null} type="button" onClick={onceOnly(edit)}>
+            {isConflict ? "Edit mine" : "Edit"}
+          </button>
+        )}
+        <button ref={focused === "keep" ? first : null} type="button" class="bare" onClick={onceOnly(discard)}>
+          {isConflict ? "Keep theirs" : value === undefined ? "Keep it" : "Discard"}
+        </button>
+      </div>
+      {!isConflict && <p class="small soft">{guardOf(draft)}</p>}
+    </div>
+  );
+}
+
+function useSave({ name, draft, onChange, onDone }: StepProps): {
+  readonly isBusy: boolean;
+  readonly error: unknown;
+  readonly onSave: () => void;
+} {
+  const members = useMembers();
+  const [state, setState] = useState<{ readonly isBusy: boolean; readonly error?: unknown }>({ isBusy: false });
+  const onSave = (): void => {
+    if (state.isBusy) {
+      return;
+    }
+    setState({ isBusy: true });
+    save(members, name, draft).then(
+      (outcome) => (outcome.kind === "conflict" ? onChange({ ...draft, base: outcome.now, step: "conflict" }) : onDone(outcome)),
+      (error: unknown) => setState({ isBusy: false, error }),
+    );
+  };
+  return { isBusy: state.isBusy, error: state.error, onSave };
+}
+
+/** Tells of a write that the draft is not based on. */
+export function Moved({ draft, newest }: Pick<StepProps, "draft" | "newest">): JSX.Element {
+  const { base } = draft;
+  const isMoved = newest !== undefined && newest.revision > base.revision && (newest.value ?? base.value) !== undefined;
+  const what =
+    base.value === undefined
+      ? "This key exists already"
+      : `Somebody ${newest?.value === undefined ? "deleted" : "changed"} this key meanwhile`;
+  return (
+    <div role="status">{isMoved && <p class="note hot">{`${what}, at revision ${countText(newest.revision)}.${keptText(draft)}`}</p>}</div>
+  );
+}
+
+function keptText(draft: Draft): string {
+  return isTyped(draft) ? " Your text is kept." : "";
+}
+
+function Conflict({ draft }: { readonly draft: Draft }): JSX.Element {
+  const { base, value } = draft;
+  const state =
+    base.value === undefined ? "The key is deleted now." : `The key has another value, of revision ${countText(base.revision)}.`;
+  return (
+    <div class="note hot" role="alert">
+      <p class="strong">{`Not ${value === undefined ? "deleted" : "saved"}. ${state}`}</p>
+      <p>{`Lines with − are what is stored${value === undefined ? "" : ", and lines with + are yours"}.${keptText(draft)}`}</p>
+    </div>
+  );
+}
+
+/** What saving would do, and the difference does not show. */
+function Warnings({ draft }: { readonly draft: Draft }): JSX.Element | null {
+  const { base, value, lease, restores } = draft;
+  if (value === undefined) {
+    return null;
+  }
+  const wasJson = base.value !== undefined && formsOf(base.value).json !== undefined;
+  return (
+    <>
+      {wasJson && !isJson(utf8Decode(value) ?? "") && (
+        <p class="note hot">This value was JSON. {restores === undefined ? "Your text" : "The older one"} is not.</p>
+      )}
+      {losesLease(draft) && <p class="note hot">This key had a lease when you began, and has none now. Once saved, it never expires.</p>}
+      {base.lease !== 0n && base.lease !== lease && (
+        <p class="note hot">This key has somebody's lease now, as a lock does. It keeps that lease, and ends with it.</p>
+      )}
+    </>
+  );
+}
+
+function losesLease({ base, lease }: Draft): boolean {
+  return lease !== 0n && base.lease === 0n;
+}
+
+function Failure({ draft, error }: { readonly draft: Draft; readonly error: unknown }): JSX.Element {
+  const isBlocked = useCluster()?.health.state === "blocked";
+  const done = draft.value === undefined ? "deleted" : "saved";
+  const isOpen = error instanceof CallError && (error.code === CODE.unavailable || error.code === CODE.deadlineExceeded);
+  const reason = isDenied(error) ? "you need the rights to read and to write this key" : messageOf(error).replace(/\.$/, "");
+  const outage = isBlocked ? "The cluster takes no writes now." : "No server confirmed the write.";
+  return (
+    <p class="note hot" role="alert">
+      {isOpen ? `${outage} The key may still be ${done} by this attempt, and another one is safe.` : `Not ${done}: ${reason}.`}
+      {keptText(draft)}
+    </p>
+  );
+}
+
+function questionOf({ base, value, restores }: Draft): string {
+  if (value === undefined) {
+    return `Delete this key?${base.lease === 0n ? " Until the next compaction you can restore it." : ""}`;
+  }
+  if (restores !== undefined) {
+    return `Restore revision ${countText(restores)}?`;
+  }
+  return base.value === undefined ? "Create this key?" : "Save this change?";
+}
+
+function saveText(draft: Draft): string {
+  const { base, value, step } = draft;
+  const revision = `revision ${countText(base.revision)}`;
+  if (value === undefined) {
+    return step === "conflict" ? `Delete ${revision} too` : "Delete";
+  }
+  const verb = step === "conflict" ? "Save mine" : "Save";
+  if (losesLease(draft)) {
+    return `${verb} without a lease`;
+  }
+  return step === "conflict" && base.value !== undefined ? `${verb} over ${revision}` : verb;
+}
+
+function guardOf({ base, value }: Draft): string {
+  const [does, done] = value === undefined ? ["Deletes", "deleted"] : ["Saves", "overwritten"];
+  const condition = base.value === undefined ? "does not exist" : `is still at revision ${countText(base.revision)}`;
+  return `${does} only if the key ${condition}. Otherwise nothing is ${done}, and you see what is stored.`;
+}
