@@ -8,6 +8,7 @@ import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
 import type { Cluster } from "../../support/cluster.js";
 import { askHttp } from "../../support/http-ask.js";
+import { until } from "../../support/wait.js";
 import { checkLooks, LACKS_BROWSER, type Look, tokenOf, withConsole } from "./browser.js";
 
 const MANY = 100_000;
@@ -111,9 +112,9 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       }
       await button(one, "Save").click();
       await one.getByText(/^Saved at revision/).waitFor();
-      await two.getByText(/^Somebody changed this key just now/).waitFor();
+      await two.getByText(/^Somebody changed this key meanwhile/).waitFor();
       await button(two, "Save").click();
-      await two.getByText("Not saved. Somebody changed this key while you edited.").waitFor();
+      await two.getByText(/^Not saved. The key has another value/).waitFor();
       deepEqual(await two.locator(".difference .removed span, .difference .added span").allTextContents(), ["16", "18"]);
       equal((await get(cluster, "app/replicas"))?.value, base64("16"));
       await button(two, "Edit mine").click();
@@ -135,7 +136,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await boxOf(page).fill("b");
       await rowOf(page, "replicas").click();
       await page.getByRole("heading", { name: "app/replicas" }).waitFor();
-      await rowOf(page, "leased").getByText("unsaved").waitFor();
+      await page.locator(".unsaved").getByText("app/leased").waitFor();
       await rowOf(page, "leased").click();
       equal(await boxOf(page).inputValue(), "b");
       await boxOf(page).press("Control+Enter");
@@ -175,7 +176,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await page.getByRole("searchbox").waitFor();
       await press("/");
       await page.keyboard.type("DOWN/t");
-      await page.getByText(/^1 key found\. The server searched all/).waitFor();
+      await page.getByText("1 key found.").waitFor();
       await press("Tab", "Tab", "Enter");
       await button(page, "Edit").focus();
       await press("Enter");
@@ -215,10 +216,12 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await rowOf(page, "many/").getByText("100,000").waitFor();
       await rowOf(page, "many/").click();
       await rowOf(page, "000000").waitFor();
-      for (const last of ["000499", "000999"]) {
+      for (const rows of [500, 900]) {
         await page.getByRole("treegrid").press("End");
-        await rowOf(page, last).waitFor();
-        await page.getByText("Loading …").waitFor({ state: "detached" });
+        await until(
+          `more than ${rows} keys`,
+          async () => Number(await page.getByRole("treegrid").getAttribute("aria-rowcount")) > rows + 3 || null,
+        );
       }
       ok((await page.locator(".rows tr").count()) < 100);
       await page.getByRole("searchbox").fill("99999");

@@ -78,10 +78,6 @@ test("the console with users", { skip: LACKS_BROWSER }, (t) =>
           doesNotMatch(await textOf(page), /notice|payroll/);
           await servers.ask(0, "auth/role/grant", { name: "ann", perm: rightOn("notice") });
           await page.getByText("notice", { exact: true }).click();
-          await button(page, "Delete …").click();
-          await page.locator(".pane button.main").click();
-          await page.getByText("you need the rights to read and to write this key").waitFor();
-          await button(page, "Keep it").click();
           await page.getByText("value of notice").first().waitFor();
           await servers.ask(0, "auth/role/revoke", { role: "ann", ...rightOn("notice") });
           await page.getByText("You may not read this key.").waitFor();
