@@ -32,6 +32,7 @@ import type { ElectOptions } from "./synod/elect.js";
 import { keyValueHandlers } from "./synod/key-value-service.js";
 import { keyspaceService } from "./synod/keyspace/keyspace-service.js";
 import { noteTimes } from "./synod/keyspace/revision-times.js";
+import { type LogoutOptions, logoutService } from "./synod/logout-service.js";
 import { memberService } from "./synod/member-service.js";
 import { multiPaxosService } from "./synod/multi-paxos-service.js";
 import { recordingService } from "./synod/recording/recording-service.js";
@@ -63,6 +64,7 @@ export type ServicesOptions = {
   /** Hands calls of synod.Trial to `synod up`; null where it did not start this server. */
   readonly trial: TrialCall | null;
   readonly proofs?: Proofs;
+  readonly endConsoleToken?: LogoutOptions["endConsoleToken"];
   /** See `WatchOptions`. */
   readonly fragmentBytesMax?: number | undefined;
   /** How often the newest revision is noted. Only simulations of many days set it. */
@@ -143,6 +145,7 @@ export function clientRpcs({
   call,
   trial,
   proofs,
+  endConsoleToken,
   fragmentBytesMax,
   noteEveryMs,
 }: ServicesOptions): readonly Rpc[] {
@@ -157,6 +160,7 @@ export function clientRpcs({
     raw(method.compareAndSet, { access: "writer", needs: "caught-up" }, compareAndSet),
     ...sessionService(server, random),
     ...statusService(server, { memoryBytes, isBreakable: trial !== null, proofs }),
+    ...logoutService({ server, logins: users.logins, endConsoleToken }),
     ...memberService({ server, call, waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),

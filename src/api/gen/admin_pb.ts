@@ -12,7 +12,69 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file admin.proto.
  */
 export const file_admin: GenFile = /*@__PURE__*/
-  fileDesc("CgthZG1pbi5wcm90bxIFc3lub2QiHgoNU3RhdHVzUmVxdWVzdBINCgVwcm9iZRgBIAEoCCL0BwoOU3RhdHVzUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoCRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIVCg1wYXhvc19hZGRyZXNzGAMgASgJEhIKCnJlcGxpY2FfaWQYBCABKAQSEgoKY2x1c3Rlcl9pZBgFIAEoCRIMCgRyb2xlGAYgASgJEg4KBmJhbGxvdBgHIAEoCRITCgtjb29yZGluYXRvchgIIAEoCRIUCgxkZWNpZGVkX3Nsb3QYCSABKAQSFAoMYXBwbGllZF9zbG90GAogASgEEgsKA2xhZxgLIAEoBBIMCgRsaXZlGAwgAygJEhwKBnZvdGVycxgNIAMoCzIMLnN5bm9kLlZvdGVyEhAKCHJldmlzaW9uGA4gASgEEhoKEmNvbXBhY3RlZF9yZXZpc2lvbhgPIAEoBBIMCgRrZXlzGBAgASgEEhIKCmRhdGFfYnl0ZXMYESABKAQSEwoLcXVvdGFfYnl0ZXMYEiABKAQSDAoEZnVsbBghIAEoCBIOCgZmZW5jZWQYKSABKAgSEgoKZGlza19ieXRlcxgTIAEoBBIUCgxtZW1vcnlfYnl0ZXMYFCABKAQSEQoJdXB0aW1lX21zGBUgASgEEhAKCGRhdGFfZGlyGBYgASgJEg8KB2Jsb2NrZWQYFyABKAkSEAoId2FybmluZ3MYGCADKAkSFQoNc25hcHNob3Rfc2xvdBgZIAEoBBISCgpzdGF0ZV9oYXNoGBogASgJEh4KB21lbWJlcnMYGyADKAsyDS5zeW5vZC5NZW1iZXISDAoEYm9vdBgcIAEoBBIRCglmYWlsX3JhdGUYHSABKAESKwoNY29uZmlndXJhdGlvbhgeIAEoCzIULnN5bm9kLkNvbmZpZ3VyYXRpb24SFwoPcmVtb3ZlX2FmdGVyX21zGB8gASgEEhEKCWJyZWFrYWJsZRggIAEoCBIOCgZxdW9ydW0YIiABKAkSEgoKZGl2ZXJnZW5jZRgjIAEoCRINCgVsZXZlbBgkIAEoDRIRCglsZXZlbF9tYXgYJSABKA0SGwoTc2VjcmV0X2ZpbmdlcnByaW50cxgmIAMoCRIRCgl0b2tlbl9rZXkYJyABKAkSEgoFc3R1Y2sYKiABKAlIAIgBARIxCgZhY2Nlc3MYKyADKAsyIS5zeW5vZC5TdGF0dXNSZXNwb25zZS5BY2Nlc3NFbnRyeRIYChBjbHVzdGVyX3NldHRpbmdzGCwgAygJEhIKCm1pbl92b3RlcnMYLSABKA0aLQoLQWNjZXNzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIICgZfc3R1Y2tKBAgoECkidAoNQ29uZmlndXJhdGlvbhINCgVlcG9jaBgBIAEoBBIMCgRzbG90GAIgASgEEhEKCXRpZV9icmVhaxgDIAEoBBIUCgdzZXR0bGVkGAQgASgISACIAQESEQoJdW5zZXR0bGVkGAUgAygEQgoKCF9zZXR0bGVkIkAKBVZvdGVyEhIKCnJlcGxpY2FfaWQYASABKAQSFQoNcGF4b3NfYWRkcmVzcxgCIAEoCRIMCgRsaXZlGAMgASgIIpwCCgZNZW1iZXISEgoKcmVwbGljYV9pZBgBIAEoBBIVCg1wYXhvc19hZGRyZXNzGAIgASgJEhYKDmNsaWVudF9hZGRyZXNzGAMgASgJEgwKBGtpbmQYBCABKAkSEQoJZWxlY3RhYmxlGAUgASgIEgwKBGxpdmUYBiABKAgSEAoDbGFnGAcgASgESACIAQESDAoEZGlzaxgIIAEoCRIMCgRuYW1lGAkgASgJEg8KB3ZlcnNpb24YCiABKAkSEQoJbGV2ZWxfbWF4GAsgASgNEhwKFGNvb3JkaW5hdG9yX3ByaW9yaXR5GAwgASgNEg8KB2Fic2VuY2UYDSABKAkSFwoPYW5zd2VyZWRfbGF0ZWx5GA4gASgIQgYKBF9sYWciKwoGVGFyZ2V0EhIKCmNsdXN0ZXJfaWQYASABKAkSDQoFZXBvY2gYAiABKAQitgEKFENoYW5nZU1lbWJlcnNSZXF1ZXN0EhEKB3Byb21vdGUYASABKARIABIQCgZyZW1vdmUYAiABKARIABIYCg5tb3ZlX3RpZV9icmVhaxgDIAEoBEgAEhUKC3JhaXNlX2xldmVsGAUgASgESAASDgoEbW92ZRgGIAEoBEgAEh0KBnRhcmdldBgEIAEoCzINLnN5bm9kLlRhcmdldBIPCgdhZGRyZXNzGAcgASgJQggKBmNoYW5nZSIlChVDaGFuZ2VNZW1iZXJzUmVzcG9uc2USDAoEc2xvdBgBIAEoBCJDCg9IYW5kb3ZlclJlcXVlc3QSEQoJc3VjY2Vzc29yGAEgASgJEh0KBnRhcmdldBgCIAEoCzINLnN5bm9kLlRhcmdldCInChBIYW5kb3ZlclJlc3BvbnNlEhMKC2Nvb3JkaW5hdG9yGAEgASgJIlIKDUJhY2t1cFJlcXVlc3QSDwoHd2FpdF9tcxgBIAEoBBIdCgZ0YXJnZXQYAiABKAsyDS5zeW5vZC5UYXJnZXQSEQoJbGV2ZWxfbWF4GAMgASgNIlQKCkJhY2t1cFBhcnQSDgoEZmlsZRgEIAEoDEgAEigKCGZpbGVfZW5kGAUgASgLMhQuc3lub2QuQmFja3VwRmlsZUVuZEgAQgYKBHBhcnRKBAgBEAQiLQoNQmFja3VwRmlsZUVuZBIMCgRzbG90GAEgASgEEg4KBnNoYTI1NhgCIAEoDDL8AQoFQWRtaW4SNQoGU3RhdHVzEhQuc3lub2QuU3RhdHVzUmVxdWVzdBoVLnN5bm9kLlN0YXR1c1Jlc3BvbnNlEkoKDUNoYW5nZU1lbWJlcnMSGy5zeW5vZC5DaGFuZ2VNZW1iZXJzUmVxdWVzdBocLnN5bm9kLkNoYW5nZU1lbWJlcnNSZXNwb25zZRI7CghIYW5kb3ZlchIWLnN5bm9kLkhhbmRvdmVyUmVxdWVzdBoXLnN5bm9kLkhhbmRvdmVyUmVzcG9uc2USMwoGQmFja3VwEhQuc3lub2QuQmFja3VwUmVxdWVzdBoRLnN5bm9kLkJhY2t1cFBhcnQwAWIGcHJvdG8z");
+  fileDesc("CgthZG1pbi5wcm90bxIFc3lub2QiHgoNTG9nb3V0UmVxdWVzdBINCgV0b2tlbhgBIAEoCSIlCg5Mb2dvdXRSZXNwb25zZRITCgtzdGF5c192YWxpZBgBIAEoCCITChFDaGVja1Rva2VuUmVxdWVzdCIUChJDaGVja1Rva2VuUmVzcG9uc2UiHgoNU3RhdHVzUmVxdWVzdBINCgVwcm9iZRgBIAEoCCL0BwoOU3RhdHVzUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoCRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIVCg1wYXhvc19hZGRyZXNzGAMgASgJEhIKCnJlcGxpY2FfaWQYBCABKAQSEgoKY2x1c3Rlcl9pZBgFIAEoCRIMCgRyb2xlGAYgASgJEg4KBmJhbGxvdBgHIAEoCRITCgtjb29yZGluYXRvchgIIAEoCRIUCgxkZWNpZGVkX3Nsb3QYCSABKAQSFAoMYXBwbGllZF9zbG90GAogASgEEgsKA2xhZxgLIAEoBBIMCgRsaXZlGAwgAygJEhwKBnZvdGVycxgNIAMoCzIMLnN5bm9kLlZvdGVyEhAKCHJldmlzaW9uGA4gASgEEhoKEmNvbXBhY3RlZF9yZXZpc2lvbhgPIAEoBBIMCgRrZXlzGBAgASgEEhIKCmRhdGFfYnl0ZXMYESABKAQSEwoLcXVvdGFfYnl0ZXMYEiABKAQSDAoEZnVsbBghIAEoCBIOCgZmZW5jZWQYKSABKAgSEgoKZGlza19ieXRlcxgTIAEoBBIUCgxtZW1vcnlfYnl0ZXMYFCABKAQSEQoJdXB0aW1lX21zGBUgASgEEhAKCGRhdGFfZGlyGBYgASgJEg8KB2Jsb2NrZWQYFyABKAkSEAoId2FybmluZ3MYGCADKAkSFQoNc25hcHNob3Rfc2xvdBgZIAEoBBISCgpzdGF0ZV9oYXNoGBogASgJEh4KB21lbWJlcnMYGyADKAsyDS5zeW5vZC5NZW1iZXISDAoEYm9vdBgcIAEoBBIRCglmYWlsX3JhdGUYHSABKAESKwoNY29uZmlndXJhdGlvbhgeIAEoCzIULnN5bm9kLkNvbmZpZ3VyYXRpb24SFwoPcmVtb3ZlX2FmdGVyX21zGB8gASgEEhEKCWJyZWFrYWJsZRggIAEoCBIOCgZxdW9ydW0YIiABKAkSEgoKZGl2ZXJnZW5jZRgjIAEoCRINCgVsZXZlbBgkIAEoDRIRCglsZXZlbF9tYXgYJSABKA0SGwoTc2VjcmV0X2ZpbmdlcnByaW50cxgmIAMoCRIRCgl0b2tlbl9rZXkYJyABKAkSEgoFc3R1Y2sYKiABKAlIAIgBARIxCgZhY2Nlc3MYKyADKAsyIS5zeW5vZC5TdGF0dXNSZXNwb25zZS5BY2Nlc3NFbnRyeRIYChBjbHVzdGVyX3NldHRpbmdzGCwgAygJEhIKCm1pbl92b3RlcnMYLSABKA0aLQoLQWNjZXNzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIICgZfc3R1Y2tKBAgoECkidAoNQ29uZmlndXJhdGlvbhINCgVlcG9jaBgBIAEoBBIMCgRzbG90GAIgASgEEhEKCXRpZV9icmVhaxgDIAEoBBIUCgdzZXR0bGVkGAQgASgISACIAQESEQoJdW5zZXR0bGVkGAUgAygEQgoKCF9zZXR0bGVkIkAKBVZvdGVyEhIKCnJlcGxpY2FfaWQYASABKAQSFQoNcGF4b3NfYWRkcmVzcxgCIAEoCRIMCgRsaXZlGAMgASgIIpwCCgZNZW1iZXISEgoKcmVwbGljYV9pZBgBIAEoBBIVCg1wYXhvc19hZGRyZXNzGAIgASgJEhYKDmNsaWVudF9hZGRyZXNzGAMgASgJEgwKBGtpbmQYBCABKAkSEQoJZWxlY3RhYmxlGAUgASgIEgwKBGxpdmUYBiABKAgSEAoDbGFnGAcgASgESACIAQESDAoEZGlzaxgIIAEoCRIMCgRuYW1lGAkgASgJEg8KB3ZlcnNpb24YCiABKAkSEQoJbGV2ZWxfbWF4GAsgASgNEhwKFGNvb3JkaW5hdG9yX3ByaW9yaXR5GAwgASgNEg8KB2Fic2VuY2UYDSABKAkSFwoPYW5zd2VyZWRfbGF0ZWx5GA4gASgIQgYKBF9sYWciKwoGVGFyZ2V0EhIKCmNsdXN0ZXJfaWQYASABKAkSDQoFZXBvY2gYAiABKAQitgEKFENoYW5nZU1lbWJlcnNSZXF1ZXN0EhEKB3Byb21vdGUYASABKARIABIQCgZyZW1vdmUYAiABKARIABIYCg5tb3ZlX3RpZV9icmVhaxgDIAEoBEgAEhUKC3JhaXNlX2xldmVsGAUgASgESAASDgoEbW92ZRgGIAEoBEgAEh0KBnRhcmdldBgEIAEoCzINLnN5bm9kLlRhcmdldBIPCgdhZGRyZXNzGAcgASgJQggKBmNoYW5nZSIlChVDaGFuZ2VNZW1iZXJzUmVzcG9uc2USDAoEc2xvdBgBIAEoBCJDCg9IYW5kb3ZlclJlcXVlc3QSEQoJc3VjY2Vzc29yGAEgASgJEh0KBnRhcmdldBgCIAEoCzINLnN5bm9kLlRhcmdldCInChBIYW5kb3ZlclJlc3BvbnNlEhMKC2Nvb3JkaW5hdG9yGAEgASgJIlIKDUJhY2t1cFJlcXVlc3QSDwoHd2FpdF9tcxgBIAEoBBIdCgZ0YXJnZXQYAiABKAsyDS5zeW5vZC5UYXJnZXQSEQoJbGV2ZWxfbWF4GAMgASgNIlQKCkJhY2t1cFBhcnQSDgoEZmlsZRgEIAEoDEgAEigKCGZpbGVfZW5kGAUgASgLMhQuc3lub2QuQmFja3VwRmlsZUVuZEgAQgYKBHBhcnRKBAgBEAQiLQoNQmFja3VwRmlsZUVuZBIMCgRzbG90GAEgASgEEg4KBnNoYTI1NhgCIAEoDDL2AgoFQWRtaW4SNQoGU3RhdHVzEhQuc3lub2QuU3RhdHVzUmVxdWVzdBoVLnN5bm9kLlN0YXR1c1Jlc3BvbnNlEkoKDUNoYW5nZU1lbWJlcnMSGy5zeW5vZC5DaGFuZ2VNZW1iZXJzUmVxdWVzdBocLnN5bm9kLkNoYW5nZU1lbWJlcnNSZXNwb25zZRI7CghIYW5kb3ZlchIWLnN5bm9kLkhhbmRvdmVyUmVxdWVzdBoXLnN5bm9kLkhhbmRvdmVyUmVzcG9uc2USMwoGQmFja3VwEhQuc3lub2QuQmFja3VwUmVxdWVzdBoRLnN5bm9kLkJhY2t1cFBhcnQwARI1CgZMb2dvdXQSFC5zeW5vZC5Mb2dvdXRSZXF1ZXN0GhUuc3lub2QuTG9nb3V0UmVzcG9uc2USQQoKQ2hlY2tUb2tlbhIYLnN5bm9kLkNoZWNrVG9rZW5SZXF1ZXN0Ghkuc3lub2QuQ2hlY2tUb2tlblJlc3BvbnNlYgZwcm90bzM");
+
+/**
+ * @generated from message synod.LogoutRequest
+ */
+export type LogoutRequest = Message<"synod.LogoutRequest"> & {
+  /**
+   * @generated from field: string token = 1;
+   */
+  token: string;
+};
+
+/**
+ * Describes the message synod.LogoutRequest.
+ * Use `create(LogoutRequestSchema)` to create a new message.
+ */
+export const LogoutRequestSchema: GenMessage<LogoutRequest> = /*@__PURE__*/
+  messageDesc(file_admin, 0);
+
+/**
+ * @generated from message synod.LogoutResponse
+ */
+export type LogoutResponse = Message<"synod.LogoutResponse"> & {
+  /**
+   * The token is a signed one, such as a JWT, which is valid until it expires.
+   *
+   * @generated from field: bool stays_valid = 1;
+   */
+  staysValid: boolean;
+};
+
+/**
+ * Describes the message synod.LogoutResponse.
+ * Use `create(LogoutResponseSchema)` to create a new message.
+ */
+export const LogoutResponseSchema: GenMessage<LogoutResponse> = /*@__PURE__*/
+  messageDesc(file_admin, 1);
+
+/**
+ * @generated from message synod.CheckTokenRequest
+ */
+export type CheckTokenRequest = Message<"synod.CheckTokenRequest"> & {
+};
+
+/**
+ * Describes the message synod.CheckTokenRequest.
+ * Use `create(CheckTokenRequestSchema)` to create a new message.
+ */
+export const CheckTokenRequestSchema: GenMessage<CheckTokenRequest> = /*@__PURE__*/
+  messageDesc(file_admin, 2);
+
+/**
+ * @generated from message synod.CheckTokenResponse
+ */
+export type CheckTokenResponse = Message<"synod.CheckTokenResponse"> & {
+};
+
+/**
+ * Describes the message synod.CheckTokenResponse.
+ * Use `create(CheckTokenResponseSchema)` to create a new message.
+ */
+export const CheckTokenResponseSchema: GenMessage<CheckTokenResponse> = /*@__PURE__*/
+  messageDesc(file_admin, 3);
 
 /**
  * @generated from message synod.StatusRequest
@@ -31,7 +93,7 @@ export type StatusRequest = Message<"synod.StatusRequest"> & {
  * Use `create(StatusRequestSchema)` to create a new message.
  */
 export const StatusRequestSchema: GenMessage<StatusRequest> = /*@__PURE__*/
-  messageDesc(file_admin, 0);
+  messageDesc(file_admin, 4);
 
 /**
  * @generated from message synod.StatusResponse
@@ -327,7 +389,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
  * Use `create(StatusResponseSchema)` to create a new message.
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
-  messageDesc(file_admin, 1);
+  messageDesc(file_admin, 5);
 
 /**
  * The newest configuration that this server knows.
@@ -376,7 +438,7 @@ export type Configuration = Message<"synod.Configuration"> & {
  * Use `create(ConfigurationSchema)` to create a new message.
  */
 export const ConfigurationSchema: GenMessage<Configuration> = /*@__PURE__*/
-  messageDesc(file_admin, 2);
+  messageDesc(file_admin, 6);
 
 /**
  * @generated from message synod.Voter
@@ -403,7 +465,7 @@ export type Voter = Message<"synod.Voter"> & {
  * Use `create(VoterSchema)` to create a new message.
  */
 export const VoterSchema: GenMessage<Voter> = /*@__PURE__*/
-  messageDesc(file_admin, 3);
+  messageDesc(file_admin, 7);
 
 /**
  * @generated from message synod.Member
@@ -505,7 +567,7 @@ export type Member = Message<"synod.Member"> & {
  * Use `create(MemberSchema)` to create a new message.
  */
 export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
-  messageDesc(file_admin, 4);
+  messageDesc(file_admin, 8);
 
 /**
  * The cluster that a call is meant for, as Status reported it. A server refuses if its cluster differs or its membership is newer.
@@ -531,7 +593,7 @@ export type Target = Message<"synod.Target"> & {
  * Use `create(TargetSchema)` to create a new message.
  */
 export const TargetSchema: GenMessage<Target> = /*@__PURE__*/
-  messageDesc(file_admin, 5);
+  messageDesc(file_admin, 9);
 
 /**
  * @generated from message synod.ChangeMembersRequest
@@ -600,7 +662,7 @@ export type ChangeMembersRequest = Message<"synod.ChangeMembersRequest"> & {
  * Use `create(ChangeMembersRequestSchema)` to create a new message.
  */
 export const ChangeMembersRequestSchema: GenMessage<ChangeMembersRequest> = /*@__PURE__*/
-  messageDesc(file_admin, 6);
+  messageDesc(file_admin, 10);
 
 /**
  * @generated from message synod.ChangeMembersResponse
@@ -619,7 +681,7 @@ export type ChangeMembersResponse = Message<"synod.ChangeMembersResponse"> & {
  * Use `create(ChangeMembersResponseSchema)` to create a new message.
  */
 export const ChangeMembersResponseSchema: GenMessage<ChangeMembersResponse> = /*@__PURE__*/
-  messageDesc(file_admin, 7);
+  messageDesc(file_admin, 11);
 
 /**
  * @generated from message synod.HandoverRequest
@@ -643,7 +705,7 @@ export type HandoverRequest = Message<"synod.HandoverRequest"> & {
  * Use `create(HandoverRequestSchema)` to create a new message.
  */
 export const HandoverRequestSchema: GenMessage<HandoverRequest> = /*@__PURE__*/
-  messageDesc(file_admin, 8);
+  messageDesc(file_admin, 12);
 
 /**
  * @generated from message synod.HandoverResponse
@@ -662,7 +724,7 @@ export type HandoverResponse = Message<"synod.HandoverResponse"> & {
  * Use `create(HandoverResponseSchema)` to create a new message.
  */
 export const HandoverResponseSchema: GenMessage<HandoverResponse> = /*@__PURE__*/
-  messageDesc(file_admin, 9);
+  messageDesc(file_admin, 13);
 
 /**
  * @generated from message synod.BackupRequest
@@ -693,7 +755,7 @@ export type BackupRequest = Message<"synod.BackupRequest"> & {
  * Use `create(BackupRequestSchema)` to create a new message.
  */
 export const BackupRequestSchema: GenMessage<BackupRequest> = /*@__PURE__*/
-  messageDesc(file_admin, 10);
+  messageDesc(file_admin, 14);
 
 /**
  * @generated from message synod.BackupPart
@@ -726,7 +788,7 @@ export type BackupPart = Message<"synod.BackupPart"> & {
  * Use `create(BackupPartSchema)` to create a new message.
  */
 export const BackupPartSchema: GenMessage<BackupPart> = /*@__PURE__*/
-  messageDesc(file_admin, 11);
+  messageDesc(file_admin, 15);
 
 /**
  * @generated from message synod.BackupFileEnd
@@ -752,7 +814,7 @@ export type BackupFileEnd = Message<"synod.BackupFileEnd"> & {
  * Use `create(BackupFileEndSchema)` to create a new message.
  */
 export const BackupFileEndSchema: GenMessage<BackupFileEnd> = /*@__PURE__*/
-  messageDesc(file_admin, 12);
+  messageDesc(file_admin, 16);
 
 /**
  * @generated from service synod.Admin
@@ -799,6 +861,27 @@ export const Admin: GenService<{
     methodKind: "server_streaming";
     input: typeof BackupRequestSchema;
     output: typeof BackupPartSchema;
+  },
+  /**
+   * Ends a token, and its streams. A login's simple token ends in the whole cluster, which needs a quorum. That of `synod console` ends
+   * only at this server, and until its restart: ask every member. A token that is not valid is no error.
+   *
+   * @generated from rpc synod.Admin.Logout
+   */
+  logout: {
+    methodKind: "unary";
+    input: typeof LogoutRequestSchema;
+    output: typeof LogoutResponseSchema;
+  },
+  /**
+   * Fails unless the caller has a valid token of `synod console`, or the secret.
+   *
+   * @generated from rpc synod.Admin.CheckToken
+   */
+  checkToken: {
+    methodKind: "unary";
+    input: typeof CheckTokenRequestSchema;
+    output: typeof CheckTokenResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_admin, 0);

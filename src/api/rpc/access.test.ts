@@ -47,6 +47,8 @@ const MAY: Readonly<Record<string, string>> = {
   "synod.Admin/ChangeMembers": "st",
   "synod.Admin/Handover": "st",
   "synod.Admin/Backup": "st",
+  "synod.Admin/Logout": "ncspt",
+  "synod.Admin/CheckToken": "st",
   "synod.Recording/Observe": "ncspt",
   "synod.Recording/Happenings": "ncspt",
   "synod.Recording/Trace": "ncspt",

@@ -30,6 +30,7 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Secret } from "../../grpc/tls/secret.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
 import { failure, MISDIRECTED, NOT_FOUND, sendFailure, sendStatus, sendText } from "./answers.js";
+import { EndedTokens } from "./ended-tokens.js";
 import { HttpConnection } from "./http-connection.js";
 import { exchangeOf } from "./http2-exchange.js";
 import { callByJson, noMethod } from "./json-call.js";
@@ -37,7 +38,7 @@ import type { Page } from "./pages.js";
 import { type Carrier, type Exchange, metadataOf, readBody } from "./request.js";
 import { unservedCall } from "./routes.js";
 import { allowPage, Site, type SiteOptions, sendPreflight, withoutProgramsOrigin } from "./site.js";
-import { secretBehind } from "./token.js";
+import { endOf, secretBehind } from "./token.js";
 import { TokenCalls } from "./token-calls.js";
 import { WebFiles } from "./web-files.js";
 import { authorizationOf, lackOfWebSockets, WebSockets, withoutUpgrade } from "./web-socket.js";
@@ -89,6 +90,7 @@ export class Gateway implements HttpHandler {
   private readonly webSockets: WebSockets;
   private readonly files: WebFiles | null;
   private readonly pages: ReadonlyMap<string, Page>;
+  private readonly endedTokens = new EndedTokens();
   private readonly tokenCalls = new TokenCalls((token) => this.secretOf(token) !== undefined);
 
   constructor({ services, secrets, pages = new Map(), webFolder, ...site }: GatewayOptions) {
@@ -144,6 +146,15 @@ export class Gateway implements HttpHandler {
   /** Ends the calls whose tokens were made from a secret that is gone. */
   onSecretsChanged(): void {
     this.tokenCalls.checkAll();
+  }
+
+  /** Refuses a token of `synod console` from now on, and ends its calls within a second. Returns false for a text of another form. */
+  endToken(token: string): boolean {
+    const secret = this.secretOf(token);
+    if (secret !== undefined) {
+      this.endedTokens.add(secret, endOf(token));
+    }
+    return endOf(token) !== 0;
   }
 
   /** Stops Node's timer for late requests, which would keep a stopped server in memory. */
@@ -291,7 +302,8 @@ export class Gateway implements HttpHandler {
   private secretOf(token: string): Secret | undefined {
     const { identity } = this.server;
     const clusterId = identity === null ? "" : formatClusterId(identity.clusterId);
-    return secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
+    const secret = secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
+    return secret !== undefined && this.endedTokens.has(secret, endOf(token)) ? undefined : secret;
   }
 }
 

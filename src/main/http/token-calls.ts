@@ -1,6 +1,6 @@
 /**
  * The calls that run under a token of `synod console`. A watch or a lock may last for days, so a call's connection is closed when its token
- * expires or its secret is removed, as are the connections of those who showed that secret itself.
+ * expires or is logged out, or its secret is removed, as are the connections of those who showed that secret itself.
  */
 import type { EventEmitter } from "node:events";
 import type { HttpConnection } from "./http-connection.js";

@@ -166,7 +166,7 @@ const NEEDS: ReadonlyMap<string, Row> = new Map([
     CompareAndSet: ["write", { key: "k/key" }],
     ...all("user", "RegisterSession CloseSession"),
   }),
-  ...rows("synod.Admin", { Status: ["user"], ...all("root", "ChangeMembers Handover Backup") }),
+  ...rows("synod.Admin", { Status: ["user"], Logout: ["nobody"], CheckToken: ["secret"], ...all("root", "ChangeMembers Handover Backup") }),
   ...rows("synod.Recording", all("user", "Observe Trace Happenings")),
   ...rows("synod.Keyspace", { History: ["read", { key }], ...all("user", "ListPrefix Usage FindKeys") }),
   ...rows("synod.Clients", all("root", "List Traffic")),

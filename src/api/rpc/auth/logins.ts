@@ -32,7 +32,7 @@ const RANDOM_BYTES = 24;
 /** The random part, and the slot of the login. */
 const SIMPLE_TOKEN = /^([\w-]{32})\.s?([1-9]\d{0,14})$/;
 /** Room for a JWT with a key of 16,384 bits and many claims. Bounds what is verified and remembered. */
-const TOKEN_LENGTH_MAX = 8192;
+export const TOKEN_LENGTH_MAX = 8192;
 const BEARER = /^Bearer +/i;
 
 export type LoginsOptions = {

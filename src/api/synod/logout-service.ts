@@ -1,0 +1,56 @@
+/** The calls by which the web page ends a token, and learns that its own has ended. */
+import { SERVER } from "../../core/kv/auth/model.js";
+import type { Server } from "../../core/server/server.js";
+import type { StoreError } from "../../core/server/terms/store-error.js";
+import { metadataFromFields } from "../../grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { Admin } from "../gen/admin_pb.js";
+import { isFailure, type Logins, TOKEN_LENGTH_MAX } from "../rpc/auth/logins.js";
+import type { Call } from "../rpc/calls.js";
+import { cold, type Rpc } from "../rpc/rpc.js";
+import { ofStoreError, Refusal } from "../rpc/terms/etcd-errors.js";
+
+export type LogoutOptions = {
+  readonly server: Pick<Server, "read" | "submit">;
+  readonly logins: Pick<Logins, "identify">;
+  /** Ends a token of `synod console` at this server. Returns false for a text of another form. */
+  readonly endConsoleToken?: ((token: string) => boolean) | undefined;
+};
+
+export function logoutService(options: LogoutOptions): readonly Rpc[] {
+  return [
+    // To know a token is the right to end it.
+    cold(Admin.method.logout, { access: "everybody", needs: "nothing" }, ({ token }, call) => {
+      const isToken = token !== "" && token.length <= TOKEN_LENGTH_MAX;
+      return !isToken || options.endConsoleToken?.(token) === true ? {} : endLogin(options, token, call);
+    }),
+    cold(Admin.method.checkToken, { access: "owner", needs: "nothing" }, () => ({})),
+  ];
+}
+
+/** A simple token ends by the command that ends idle ones, and so at every server and for good. */
+async function endLogin({ server, logins }: LogoutOptions, token: string, call: Call): Promise<{ readonly staysValid: boolean }> {
+  const { responder, stream, deadline } = call;
+  const wait = { deadline, policy: "fail-fast", isGone: () => !responder.isOpen(stream) } as const;
+  // A server that is behind may not even know that users are on.
+  await new Promise<void>((answer, reject) => server.read({ ...wait, answer, fail: (error) => reject(refusalOf(error)) }));
+  const { token: _, ...caller } = responder.caller;
+  const found = await logins.identify(metadataFromFields(["token", token]), caller);
+  if (isFailure(found)) {
+    if (found.status === GRPC_STATUS.UNAVAILABLE || found.status === GRPC_STATUS.RESOURCE_EXHAUSTED) {
+      throw new Refusal(found); // it could not be checked
+    }
+    return { staysValid: false };
+  }
+  if (found.digest !== undefined) {
+    const command = { kind: "auth", change: { kind: "endTokens", digests: [found.digest] } } as const;
+    await new Promise((done, reject) =>
+      server.submit(command, { ...wait, done, fail: (error) => reject(refusalOf(error)) }, undefined, SERVER),
+    );
+  }
+  return { staysValid: found.proof === "jwt" };
+}
+
+function refusalOf(error: StoreError): Refusal {
+  return new Refusal({ ...ofStoreError(error), text: error.message });
+}
