@@ -1,7 +1,7 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
 import { MISDIRECTED, NOT_FOUND } from "../main/http/answers.js";
-import { browserNeeds, webAddress } from "../main/web-address.js";
+import { browserNeeds, newWebAddress } from "../main/web-address.js";
 import { badInput, CliError, EXIT, refusal } from "../terminal/errors.js";
 import type { Flags } from "../terminal/flags.js";
 import { AdminClient } from "./common/admin-client.js";
@@ -20,7 +20,7 @@ export async function runConsole(flags: Flags): Promise<number> {
   using client = new AdminClient({ ...options, login: undefined }); // the link needs only the secret, and a login needs a quorum
   const { clientAddress, clusterId, access } = await client.status();
   const origin = await originOf(clientAddress, access["allowed_hosts"]?.split(",")[0], options.timeoutMs);
-  process.stdout.write(`${webAddress(origin, secret, clusterId)}\n`);
+  process.stdout.write(`${await newWebAddress(origin, secret, clusterId)}\n`);
   process.stderr.write("Open it in a browser. For 12 hours, everybody who has this address can change the cluster.\n");
   process.stderr.write(browserNeeds(access));
   if (clusterId === "") {

@@ -31,7 +31,6 @@ export class Up {
     this.order = [...endpoints];
     this.caller = new Caller(endpoints, { secret: SECRET, timeoutMs: CALL_MS, dialTimeoutMs: CALL_MS });
     this.child = spawnSynod(["up", ...args], { cwd: folder, env: serverTimeouts(endpoints.length) });
-    this.child.stdin.end();
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream.setEncoding("utf8").on("data", (text: string) => {
         this.said += text;
@@ -70,6 +69,11 @@ export class Up {
     const file = existsSync(path) ? readFileSync(path, "utf8") : '{"servers":[]}';
     const { servers } = JSON.parse(file) as { readonly servers: ReadonlyArray<{ readonly number: number; readonly pid: number }> };
     return new Map(servers.map(({ number, pid }) => [number, pid]));
+  }
+
+  /** Gives the prompt a command. */
+  type(line: string): void {
+    this.child.stdin.write(`${line}\n`);
   }
 
   admin(): AdminClient {

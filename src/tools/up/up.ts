@@ -23,6 +23,7 @@ import { type Access, clientFlags, hasUsers, prepareAccess, secretOptions } from
 import { waitForAgreement } from "./agreement.js";
 import { Cluster, describeReady, describeReturn, describeServerEnding } from "./cluster.js";
 import { adviceAtPrompt, clusterCommands } from "./commands.js";
+import { consoleCommand } from "./console-command.js";
 import { clusterFileOf, keptText, paxosOf, planUp, type UpPlan, upDataDir } from "./plan.js";
 import { checkPortsFree } from "./ports.js";
 import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "./state.js";
@@ -84,7 +85,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
     await reportAgreement(cluster, { ...options, web, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
       trace.follow((text) => reports.announce(harmless(text)));
-      exitCode = await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
+      exitCode = await serve(cluster, options, { access, trial, stops, ended: ended.signal, reports });
     }
     endedAlone = ended.signal.aborted && !stops.asked.signal.aborted;
   } finally {
@@ -102,6 +103,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
 }
 
 type ServeContext = {
+  readonly access: Access;
   readonly trial: Trial;
   readonly stops: Stops;
   readonly ended: AbortSignal;
@@ -113,7 +115,7 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
   const stop = AbortSignal.any([context.stops.asked.signal, ...(process.stdin.isTTY ? [] : [context.ended])]);
   using admin = new AdminClient(options);
   await using store = openStore(options);
-  const interpreter = new Interpreter(store, clusterCommands(cluster, admin, context.trial));
+  const interpreter = new Interpreter(store, [...clusterCommands(cluster, admin, context.trial), consoleCommand(admin, context.access)]);
   interpreter.advise = (error) => adviceAtPrompt(cluster, error);
   if (!process.stdin.isTTY) {
     return await servePipe(interpreter, stop);

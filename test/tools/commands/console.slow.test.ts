@@ -1,11 +1,13 @@
 /** The address that `synod console` prints, used as its page uses it: at every member, until the cluster's secret changes. */
-import { equal, match } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { withCluster } from "../../support/cluster.js";
 import { askHttp } from "../../support/http-ask.js";
 import { ROOT, SECRET, synod } from "../../support/processes.js";
+import { Up } from "../../support/up.js";
 import { until } from "../../support/wait.js";
 
 const PUT = '{"key":"YQ=="}';
@@ -47,4 +49,32 @@ test("where clients must use TLS the address says https, and its page may write"
     equal((await askHttp(address, "/v3/kv/put", PUT, options)).status, 200);
     match((await askHttp(address, "/", "", { ...options, method: "GET" })).text, /<html/);
   });
+});
+
+test("right after a logout, the command prints a link that works", async () => {
+  await withCluster({ size: 1 }, async (cluster) => {
+    await cluster.awaitCoordinator();
+    const [address = ""] = cluster.endpoints;
+    for (const round of [1, 2]) {
+      const { stdout } = await synod(["console", "--endpoints", address]);
+      const [origin = "", token = ""] = stdout.trim().split("/#token=");
+      const put = () => askHttp(address, "/v3/kv/put", PUT, { headers: { origin, authorization: `Bearer ${token}` } });
+      equal((await put()).status, 200, `link ${round}`);
+      equal((await askHttp(address, "/synod/Admin/Logout", JSON.stringify({ token }))).status, 200);
+      equal((await put()).status, 401);
+    }
+  });
+});
+
+test("CONSOLE at the prompt of synod up prints a new link, to a server that runs", { skip: ONLY_IN_FULL }, async (t) => {
+  const up = await Up.start(3);
+  t.after(() => up.stop());
+  const [, second = ""] = up.endpoints;
+  await askHttp(second, "/synod/Admin/Logout", JSON.stringify({ token: up.token }));
+  up.type("KILL 1");
+  up.type("CONSOLE");
+  const [, address = "", token] = await until("the link", () => /killed.*\nhttp:\/\/(\S+)\/#token=(\S+)\n/s.exec(up.output));
+  const check = async (at: string, shown = ""): Promise<number> =>
+    (await askHttp(at, "/synod/Admin/CheckToken", "{}", { headers: { authorization: `Bearer ${shown}` } })).status;
+  deepEqual([await check(address, token), await check(second, token), await check(second, up.token)], [200, 200, 401]);
 });

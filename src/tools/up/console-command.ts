@@ -1,0 +1,20 @@
+/** CONSOLE at the prompt of `synod up`: the link that was printed at the start stops working after 12 hours, or with a logout. */
+import { newWebAddress } from "../../main/web-address.js";
+import type { AdminClient } from "../common/admin-client.js";
+import type { ReplCommand } from "../prompt/interpreter.js";
+import type { Access } from "./access.js";
+
+/** The link leads to a server that has just answered. */
+export function consoleCommand(client: AdminClient, { plainText, secret }: Access): ReplCommand {
+  return {
+    name: "CONSOLE",
+    usage: "CONSOLE",
+    summary: "print a new link to the web console",
+    wordsMin: 0,
+    wordsMax: 0,
+    run: async () => {
+      const { clientAddress, clusterId } = await client.status();
+      return newWebAddress(`${plainText ? "http" : "https"}://${clientAddress}`, secret, clusterId);
+    },
+  };
+}
