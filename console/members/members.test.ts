@@ -13,7 +13,6 @@ import { Members } from "./members.js";
 import { afterRunning, Patience } from "./patience.js";
 import { Probes } from "./probes.js";
 import { Statuses } from "./statuses.js";
-import { takeToken } from "./token.js";
 
 type Played = { readonly endpoint: string; readonly asked: IncomingMessage[]; readonly end: () => void };
 
@@ -112,20 +111,6 @@ test("a probe holds up no status, and what it finds stays until the next one end
   );
   ends[1]?.("");
   deepEqual(await look(), ["", 2]);
-});
-
-test("the token leaves the address bar, and the tab keeps it", () => {
-  const kept = new Map<string, string>();
-  const storage = {
-    getItem: (name: string) => kept.get(name) ?? null,
-    setItem: (name: string, value: string) => void kept.set(name, value),
-  };
-  const shown: unknown[] = [];
-  const history = { replaceState: (...words: readonly unknown[]) => void shown.push(words[2]) };
-  equal(takeToken({ hash: "#keys" }, history, storage), "");
-  equal(takeToken({ hash: "#token=a%2Fb" }, history, storage), "a/b");
-  deepEqual(shown, ["#"]);
-  equal(takeToken({ hash: "#keys" }, history, storage), "a/b");
 });
 
 test("servers that stop answering keep their names, and a removed one leaves the page", async (t) => {

@@ -1,26 +1,66 @@
 /** Shows the page, or the login form from the moment that the servers want one. It must never leave one user's data for the next. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { Identity } from "../members/identity.js";
-import type { Members } from "../members/members.js";
-import { storeLogin } from "../members/token.js";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { Notice } from "../members/end-token.js";
+import { usePoll } from "../members/poll.js";
+import { storedLogin } from "../members/token.js";
 import { Login } from "./login.js";
+import { LogoutContext } from "./logout.js";
 import { Shell } from "./shell.js";
+import type { Question, TabLogin } from "./tab-login.js";
+import "./gate.css";
 
-export function Gate({ members }: { readonly members: Members }): JSX.Element {
-  const [ended, setEnded] = useState<Identity>();
-  members.onLoginNeeded = (identity) => setEnded((first) => first ?? identity);
-  if (ended === undefined) {
-    return <Shell members={members} />;
-  }
-  const onLogin = (login: { readonly user: string; readonly token: string }): void => {
-    storeLogin(sessionStorage, login);
-    if (ended.token !== "" && ended.user !== login.user) {
-      location.reload(); // drops the drafts of the one before
-      return;
-    }
-    members.identity = new Identity(login.token, login.user);
-    setEnded(undefined);
-  };
-  return <Login members={members} earlier={ended.user} onLogin={onLogin} />;
+const CHECK_EVERY_MS = 2000;
+
+export function Gate({ tab }: { readonly tab: TabLogin }): JSX.Element {
+  const [{ needsLogin, notice, question }, setState] = useState(tab.state);
+  tab.onChange = () => setState(tab.state);
+  const { members } = tab;
+  const { token } = members.identity;
+  usePoll(CHECK_EVERY_MS, () => tab.check(), token);
+  return (
+    <LogoutContext.Provider value={(cluster) => tab.logOut(cluster)}>
+      <div role="status">{notice !== undefined && <Banner notice={notice} onDismiss={() => tab.update({ notice: undefined })} />}</div>
+      {needsLogin ? (
+        <Login members={members} earlier={storedLogin().user} onLogin={(login) => tab.logIn(login)} />
+      ) : (
+        <Shell key={token} members={members} />
+      )}
+      {question !== undefined && <Discard question={question} onKeep={() => tab.update({ question: undefined })} />}
+    </LogoutContext.Provider>
+  );
+}
+
+/** What stands between backticks is a command. */
+function Banner({ notice, onDismiss }: { readonly notice: Notice; readonly onDismiss: () => void }): JSX.Element {
+  return (
+    <div class="wrap banner">
+      <p class={notice.isHot ? "note hot" : "note"}>
+        {notice.text.split("`").map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}
+      </p>
+      <button type="button" onClick={onDismiss}>
+        Dismiss
+      </button>
+    </div>
+  );
+}
+
+/** The harmless button comes first, and so has the focus. */
+function Discard({ question, onKeep }: { readonly question: Question; readonly onKeep: () => void }): JSX.Element {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog ref={dialog} class="discard" aria-labelledby="discard" onClose={onKeep}>
+      <h2 id="discard">Discard your changes?</h2>
+      <p>
+        Keys has changes that are not saved. They are lost if you {question.action === "log in" ? "log in as somebody else" : "log out"}.
+      </p>
+      <form method="dialog" class="row">
+        <button type="submit">Keep my changes</button>
+        <button type="button" class="hot" onClick={question.proceed}>
+          Discard and {question.action}
+        </button>
+      </form>
+    </dialog>
+  );
 }

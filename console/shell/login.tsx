@@ -36,8 +36,9 @@ export function Login({ members, earlier, onLogin }: Props): JSX.Element {
     } catch (error) {
       if (hasServerCode(error, "auth-not-enabled")) {
         onLogin({ user: "", token: "" });
+      } else {
+        setProblem(problemOf(error));
       }
-      setProblem(problemOf(error));
     }
     setBusy(false);
   };

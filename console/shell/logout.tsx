@@ -1,19 +1,19 @@
 /** The button that ends the page's login. */
-import type { JSX } from "preact";
-import { useMembers } from "../members/context.js";
-import { storeLogin } from "../members/token.js";
+import { createContext, type JSX } from "preact";
+import { useContext } from "preact/hooks";
+import { useCluster, useMembers } from "../members/context.js";
+import type { Cluster } from "../members/members.js";
 import { shownText } from "../parts/key-name.js";
 
-/** Loading the page again drops all that it held. */
+/** Logs out at the servers of `cluster`. */
+export const LogoutContext = createContext<(cluster: Cluster | undefined) => void>(() => {});
+
 export function Logout(): JSX.Element | null {
   const { user, token } = useMembers().identity;
-  const logOut = (): void => {
-    storeLogin(sessionStorage, { user: "", token: "" });
-    history.replaceState(null, "", "#"); // the address may name a key
-    location.reload();
-  };
+  const cluster = useCluster();
+  const logOut = useContext(LogoutContext);
   return token === "" ? null : (
-    <button type="button" class="bare small logout" onClick={logOut}>
+    <button type="button" class="bare small logout" onClick={() => logOut(cluster)}>
       Log out <span class="strong">{shownText(user)}</span>
     </button>
   );

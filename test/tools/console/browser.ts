@@ -17,6 +17,9 @@ const CHROMIUM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/go
 /** For the options of a test: why it cannot run here; false where it can. */
 export const LACKS_BROWSER = CHROMIUM === undefined && "no Chromium is installed: apt-get install chromium";
 
+/** For a test that starts a browser of its own. */
+export const LAUNCH = { executablePath: CHROMIUM ?? "", args: getuid?.() === 0 ? ["--no-sandbox"] : [] };
+
 /** The token that follows the # in the address that `synod console` prints. */
 export async function tokenOf(cluster: Cluster): Promise<string> {
   return makeToken(secretOf(Buffer.from(SECRET, "hex")), (await cluster.statusOf(0)).clusterId, Date.now() + TOKEN_MS);
@@ -69,7 +72,7 @@ export function withBrowser(addressOf: (server: number) => string, body: (open: 
 
 /** Runs `body` with a browser for any page, and ends it. */
 export async function withPages(body: (visit: (url: string, look?: Look) => Promise<Page>) => Promise<void>): Promise<void> {
-  const browser = await chromium.launch({ executablePath: CHROMIUM ?? "", args: getuid?.() === 0 ? ["--no-sandbox"] : [] });
+  const browser = await chromium.launch(LAUNCH);
   const complaints: string[] = [];
   try {
     await body((url, look = {}) => open(browser, url, look, complaints));
