@@ -21,6 +21,7 @@ install_from_debian() {
   command -v systemd-analyze || missing+=(systemd)
   command -v age-keygen || missing+=(age)
   command -v chromium || missing+=(chromium)
+  [ -z "$full" ] || { command -v certutil && command -v openssl; } || missing+=(libnss3-tools openssl)
   command -v zsh && command -v fish || missing+=(zsh fish)
   command -v etcd && command -v etcdctl || missing+=(etcd-server etcd-client)
   /usr/bin/python3 -c "import etcd3, etcd3gw, tooz, patroni.dcs.etcd3" 2>/dev/null || missing+=(python3-etcd3 python3-etcd3gw python3-tooz patroni python3-etcd)
