@@ -3,7 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { commandsOf } from "./commands.js";
 import { added, gapsOf, NO_LATENCIES, SHOWN_PIECES } from "./latencies.js";
-import { choicesOf, isBroken, messengerFor, presetsOf } from "./presets.js";
+import { choicesOf, isBroken, presetsOf } from "./presets.js";
 
 const server = (number: number, changes: Partial<Parameters<typeof choicesOf>[0]> = {}) => ({
   number,
@@ -11,10 +11,9 @@ const server = (number: number, changes: Partial<Parameters<typeof choicesOf>[0]
   process: "running",
   cutOff: false,
   slowDisk: false,
-  coordinates: false,
   ...changes,
 });
-const five = [1, 2, 3, 4, 5].map((number) => server(number, { coordinates: number === 4 }));
+const five = [1, 2, 3, 4, 5].map((number) => ({ server: server(number), coordinates: number === 4 }));
 
 test("latencies go on where the last answer ended, and begin anew after a hole", () => {
   const one = added(NO_LATENCIES, { firstPiece: 100n, slowestUs: [1, 2] });
@@ -47,15 +46,21 @@ test("the buttons for all begin with the coordinator, and leave one server for t
     presetsOf(five).map(({ label, servers }) => `${label}: ${servers.join()}`),
     ["Kill the coordinator: 4", "Split 3 | 2: 4,5", "Kill three: 4,5,1"],
   );
-  const last = five.map((one) => (one.number < 5 ? { ...one, process: "ended", coordinates: false } : one));
-  for (const few of [last, [server(1, { coordinates: true })]]) {
+  const last = five.map((one, index) => (index < 4 ? { server: { ...one.server, process: "ended" }, coordinates: false } : one));
+  for (const few of [last, [{ server: server(1), coordinates: true }]]) {
     deepEqual(
       presetsOf(few).filter(({ isPossible }) => isPossible),
       [],
     );
   }
-  equal(messengerFor({ kind: "kill", servers: [1, 2] }, five), "127.0.0.1:8003");
-  equal(messengerFor({ kind: "slow-disk", servers: [5] }, last), "127.0.0.1:8005");
+});
+
+test("a member that joined by hand counts, and no button hits it", () => {
+  const six = [...five.map((one) => ({ ...one, coordinates: false })), { server: undefined, coordinates: true }];
+  deepEqual(
+    presetsOf(six).map(({ label, servers, isPossible }) => `${label}: ${isPossible ? servers.join() : "no"}`),
+    ["Kill the coordinator: no", "Split 4 | 2: 1,2", "Kill four: 1,2,3,4"],
+  );
 });
 
 test("the script has the commands in their order, and says where the token comes from", () => {

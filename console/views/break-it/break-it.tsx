@@ -1,23 +1,21 @@
 /** Dares people to make the cluster lose a write: faults for servers on this machine, and a client that checks every answer meanwhile. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { Trial } from "../../../src/api/gen/trial_pb.js";
+import { messageOf } from "../../../src/base/errors.js";
 import { CallError, CODE } from "../../members/call-error.js";
-import { useMembers } from "../../members/context.js";
+import { useCluster, useMembers } from "../../members/context.js";
 import { usePoll } from "../../members/poll.js";
-import { useCalm } from "../../parts/use-calm.js";
+import { Old } from "../../parts/old.js";
 import { Costs } from "./costs.js";
 import { added, endMsOf, NO_LATENCIES } from "./latencies.js";
 import { LatencyStrip } from "./latency-strip.js";
-import { type Fault, messengerFor } from "./presets.js";
+import { Messenger } from "./messenger.js";
+import type { Fault } from "./presets.js";
 import { Proof } from "./proof.js";
 import { Servers } from "./servers.js";
 import "./break-it.css";
-import { messageOf } from "../../../src/base/errors.js";
 
 const EVERY_MS = 250;
-/** The next server is tried after this at the earliest. */
-const ANSWER_MS_MIN = 500;
 
 export function BreakItView(): JSX.Element {
   const { hasConsoleToken } = useMembers().identity;
@@ -25,8 +23,8 @@ export function BreakItView(): JSX.Element {
     <div class="wrap break-it">
       <h1>Try to make it lose a write</h1>
       <p class="soft">
-        A client writes one key after another, and reads each back. Break what you like. These buttons exist because <code>synod up</code>{" "}
-        started this cluster.
+        A test client writes one key after another, and reads each back. Break what you like. These buttons exist because{" "}
+        <code>synod up</code> started this cluster.
       </p>
       {hasConsoleToken ? <Trials /> : <Closed />}
     </div>
@@ -35,50 +33,45 @@ export function BreakItView(): JSX.Element {
 
 function Trials(): JSX.Element | null {
   const members = useMembers();
+  const [messenger] = useState(() => new Messenger(members));
+  messenger.rows = useCluster()?.rows ?? [];
   const latencies = useRef(NO_LATENCIES);
-  const toldAt = useRef(0);
   const [problem, setProblem] = useState("");
   const { value: now, error } = usePoll(EVERY_MS, async () => {
-    const after = BigInt(Math.max(0, latencies.current.end - 1));
-    const told = await members.read(Trial.method.progress, { after }, { timeoutMs: ANSWER_MS_MIN });
+    const told = await messenger.progress(BigInt(Math.max(0, latencies.current.end - 1)));
     latencies.current = added(latencies.current, told);
-    toldAt.current = performance.now();
     return told;
   });
-  const endMs = endMsOf(latencies.current);
-  const writes = useCalm(now?.writes, endMs);
   const onFault = (fault: Fault): void => {
-    const endpoint = messengerFor(fault, now?.servers ?? []) ?? members.via;
-    // By the clock of `synod up`, which may not be that of the browser.
-    const request = {
-      kind: fault.kind,
-      servers: [...fault.servers],
-      askedMs: BigInt(Math.round(endMs + performance.now() - toldAt.current)),
-    };
-    members.askAt(endpoint, Trial.method.fault, request).then(
-      () => setProblem(""),
-      (failure: unknown) => setProblem(messageOf(failure)),
-    );
+    setProblem("");
+    messenger.cause(fault).catch((failure: unknown) => setProblem(problemText(failure)));
   };
   if (error instanceof CallError && error.code === CODE.unauthenticated) {
     return <Closed />;
   }
   if (now === undefined) {
-    return error === undefined ? null : <p class="note hot">{messageOf(error)}</p>;
+    return error === undefined ? null : <p class="note hot">Nothing can be broken from here: {messageOf(error)}</p>;
   }
+  const isOld = error !== undefined;
   return (
     <>
-      <Proof writes={writes} />
+      <Old error={error} />
+      <Proof writes={now.writes} atMs={endMsOf(latencies.current)} />
       <LatencyStrip latencies={latencies.current} costs={now.costs} />
       <p role="alert" class={problem === "" ? "" : "note hot"}>
         {problem}
       </p>
       <div class="columns">
-        <Servers now={now} onFault={onFault} />
-        <Costs costs={now.costs} />
+        <Servers {...{ now, isOld, onFault }} />
+        <Costs costs={now.costs} messenger={messenger} />
       </div>
     </>
   );
+}
+
+function problemText(failure: unknown): string {
+  const isUnknown = failure instanceof CallError && !failure.isAnswered;
+  return `${isUnknown ? "Your last click may not have arrived" : "Your last click failed"}: ${messageOf(failure)}`;
 }
 
 /** Shown to visitors without a token. */

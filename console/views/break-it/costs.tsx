@@ -3,16 +3,14 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Cost, Trial } from "../../../src/api/gen/trial_pb.js";
 import { messageOf } from "../../../src/base/errors.js";
-import { useMembers } from "../../members/context.js";
-import type { Members } from "../../members/members.js";
 import { timeOfDay } from "../../parts/format.js";
 import { commandsOf } from "./commands.js";
+import type { Messenger } from "./messenger.js";
 
 const SHOWN_MAX = 8;
 const FILE = "synod-history.jsonl";
 
-export function Costs({ costs }: { readonly costs: readonly Cost[] }): JSX.Element {
-  const members = useMembers();
+export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; readonly messenger: Messenger }): JSX.Element {
   const [note, setNote] = useState("");
   const tell = (work: Promise<void>, done: string): void => {
     work.then(
@@ -36,7 +34,7 @@ export function Costs({ costs }: { readonly costs: readonly Cost[] }): JSX.Eleme
         <button
           type="button"
           class="bare small"
-          onClick={() => tell(saveHistory(members), `Saved. To check it yourself: synod check-history ${FILE}`)}
+          onClick={() => tell(saveHistory(messenger), `Saved. To check it yourself: synod check-history ${FILE}`)}
         >
           Save history
         </button>
@@ -44,7 +42,9 @@ export function Costs({ costs }: { readonly costs: readonly Cost[] }): JSX.Eleme
       <p role="status" class="small soft">
         {note}
       </p>
-      {costs.length === 0 && <p class="soft">Nothing is broken yet.</p>}
+      <p class="soft">
+        {costs.length === 0 ? "Faults will be listed here." : "As the test client saw it. Other clients may fare differently."}
+      </p>
       <ol aria-live={costs.some(({ isOpen }) => isOpen) ? "off" : "polite"}>
         {costs.slice(0, SHOWN_MAX).map(({ number, atMs, cause, result, isOpen }) => (
           <li key={String(number)}>
@@ -58,11 +58,11 @@ export function Costs({ costs }: { readonly costs: readonly Cost[] }): JSX.Eleme
   );
 }
 
-async function saveHistory(members: Members): Promise<void> {
+async function saveHistory(messenger: Messenger): Promise<void> {
   const parts: string[] = [];
   let from = 0n;
   do {
-    const { lines, next } = await members.read(Trial.method.history, { from });
+    const { lines, next } = await messenger.ask(Trial.method.history, { from });
     parts.push(lines);
     from = next;
   } while (from !== 0n);

@@ -48,7 +48,7 @@ function Marks({ latencies, costs, width }: Props & { readonly width: number }):
   );
   const gaps = gapsOf(costs).filter(({ endMs }) => endMs > startMs);
   return (
-    <svg width={width} height={HEIGHT} role="img" aria-label="The writes of the last 30 seconds, by how long they took">
+    <svg width={width} height={HEIGHT} role="img" aria-label="The test client's writes of the last 30 seconds, by how long they took">
       {gaps.map((gap) => (
         <GapMark key={gap.fromMs} gap={gap} from={xOf(gap.fromMs)} end={xOf(gap.endMs)} width={width} />
       ))}

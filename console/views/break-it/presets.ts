@@ -10,7 +10,7 @@ export type Choice = Fault & {
   readonly isOn?: boolean;
 };
 
-type State = Pick<TrialServer, "number" | "process" | "cutOff" | "slowDisk" | "coordinates">;
+type State = Pick<TrialServer, "number" | "process" | "cutOff" | "slowDisk">;
 
 const WORDS = ["none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
 
@@ -28,15 +28,18 @@ export function choicesOf({ number, process, cutOff, slowDisk }: State): readonl
 }
 
 /** The buttons for all servers. They stay in their places, where people click again. */
-export function presetsOf(servers: readonly State[]): readonly Choice[] {
+export function presetsOf(
+  members: ReadonlyArray<{ readonly server: State | undefined; readonly coordinates: boolean }>,
+): readonly Choice[] {
+  const servers = members.flatMap(({ server }) => server ?? []);
   const running = servers.filter(({ process }) => process === "running").map(({ number }) => number);
-  const coordinator = servers.find(({ coordinates }) => coordinates)?.number;
+  const coordinator = members.find(({ coordinates }) => coordinates)?.server?.number;
   // Start with the coordinator, because faults that hit it are the most interesting.
   const from = Math.max(0, running.indexOf(coordinator ?? 0));
   const inOrder = [...running.slice(from), ...running.slice(0, from)];
-  const minority = Math.floor((servers.length - 1) / 2);
-  const majority = Math.floor(servers.length / 2) + 1;
-  const split = { kind: "cut-off", label: `Split ${servers.length - minority} | ${minority}`, servers: inOrder.slice(0, minority) };
+  const minority = Math.floor((members.length - 1) / 2);
+  const majority = Math.floor(members.length / 2) + 1;
+  const split = { kind: "cut-off", label: `Split ${members.length - minority} | ${minority}`, servers: inOrder.slice(0, minority) };
   const killed = { kind: "kill", label: `Kill ${WORDS[majority] ?? majority}`, servers: inOrder.slice(0, majority) };
   return [
     {
@@ -52,12 +55,4 @@ export function presetsOf(servers: readonly State[]): readonly Choice[] {
 
 export function isBroken({ process, cutOff, slowDisk }: State): boolean {
   return process !== "running" || cutOff || slowDisk;
-}
-
-type Messenger = Pick<TrialServer, "number" | "process" | "clientAddress">;
-
-/** The client address of a server that can hand `fault` on, and answer afterwards. */
-export function messengerFor({ servers }: Fault, all: readonly Messenger[]): string | undefined {
-  const running = all.filter(({ process }) => process === "running");
-  return (running.find(({ number }) => !servers.includes(number)) ?? running[0])?.clientAddress;
 }

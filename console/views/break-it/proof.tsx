@@ -2,9 +2,12 @@
 import type { JSX } from "preact";
 import type { Writes } from "../../../src/api/gen/trial_pb.js";
 import { countText, duration } from "../../parts/format.js";
+import { useCalm } from "../../parts/use-calm.js";
 
-export function Proof({ writes }: { readonly writes: Writes | undefined }): JSX.Element {
-  const { answered = 0n, errors = 0n, slowestUs = 0, checked = 0n, lost = 0n, evidence = "" } = writes ?? {};
+/** `atMs`: when they were reported. */
+export function Proof({ writes, atMs }: { readonly writes: Writes | undefined; readonly atMs: number }): JSX.Element {
+  const answered = useCalm(writes?.answered ?? 0n, atMs);
+  const { errors = 0n, slowestUs = 0, checked = 0n, lost = 0n, evidence = "" } = writes ?? {};
   return (
     <div class="proof">
       <Figure value={countText(answered)} label={answered === 1n ? "write answered" : "writes answered"} />
@@ -12,15 +15,15 @@ export function Proof({ writes }: { readonly writes: Writes | undefined }): JSX.
         value={countText(errors)}
         label={errors === 1n ? "error" : "errors"}
         kind={errors > 0n ? "fire" : ""}
-        title="Writes that were refused, or had no answer after 5 seconds"
+        title="Writes and reads of the test client that were refused, or had no answer after 5 seconds"
       />
-      <Figure value={slowestUs === 0 ? "–" : duration(slowestUs)} label="slowest write" />
+      <Figure value={slowestUs === 0 ? "–" : duration(slowestUs)} label="slowest answer" />
       {lost > 0n ? (
         <Figure value={countText(lost)} label={`lost. ${evidence.charAt(0).toUpperCase()}${evidence.slice(1)}`} kind="fire" />
       ) : (
         <Figure
-          value={checked === 0n ? "–" : "Nothing"}
-          label={checked === 0n ? "checked yet" : "lost. Every answer was checked: linearizable."}
+          value="Nothing"
+          label={checked === 0n ? "checked yet" : "lost. Every write that was read back is linearizable."}
           kind="blue"
         />
       )}

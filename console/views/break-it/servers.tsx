@@ -1,81 +1,87 @@
-/** A row of buttons for each server, some for all of them, and whether a quorum is left. */
+/** A row of buttons for each member, and some for all of them. */
 import type { JSX } from "preact";
-import type { ProgressResponse, Reach, TrialServer } from "../../../src/api/gen/trial_pb.js";
-import { Pebbles } from "../../parts/pebbles.js";
-import { type Part, ServerGlyph } from "../../parts/server-glyph.js";
-import { choicesOf, type Fault, isBroken, presetsOf } from "./presets.js";
+import type { ProgressResponse } from "../../../src/api/gen/trial_pb.js";
+import { useCluster } from "../../members/context.js";
+import { type Part, partOf, ServerGlyph } from "../../parts/server-glyph.js";
+import { type Choice, choicesOf, type Fault, isBroken, presetsOf } from "./presets.js";
+import { Quorum } from "./quorum.js";
+import { type Target, type Targets, targetsOf } from "./targets.js";
 
-type Props = { readonly now: ProgressResponse; readonly onFault: (fault: Fault) => void };
+/** `isOld`: `now` is from before the last poll, which failed. */
+type Acting = { readonly isOld: boolean; readonly onFault: (fault: Fault) => void };
 
-export function Servers({ now: { servers, reach }, onFault }: Props): JSX.Element {
+export function Servers({ now, ...acting }: Acting & { readonly now: ProgressResponse }): JSX.Element {
+  const all = targetsOf(useCluster()?.rows ?? [], now.servers);
+  const { targets } = all;
+  const isPossible = targets.some(({ server }) => server !== undefined && isBroken(server));
+  const undo: Choice = { kind: "undo", servers: [], label: "Undo everything", isPossible };
   return (
     <section aria-labelledby="break-servers">
       <div class="row head">
         <h2 id="break-servers">Servers</h2>
         <span class="push" />
-        {presetsOf(servers).map((preset) => (
-          <button type="button" key={preset.label} disabled={!preset.isPossible} onClick={() => onFault(preset)}>
-            {preset.label}
-          </button>
+        {[...presetsOf(targets), undo].map((choice, index) => (
+          <Button key={index} {...{ choice, ...acting }} />
         ))}
-        <button type="button" disabled={!servers.some(isBroken)} onClick={() => onFault({ kind: "undo", servers: [] })}>
-          Undo everything
-        </button>
       </div>
       <ul>
-        {servers.map((server) => (
-          <Row key={server.number} server={server} onFault={onFault} />
+        {targets.map((target) => (
+          <Row key={target.row.paxosAddress || target.row.endpoint} {...{ target, all, ...acting }} />
         ))}
       </ul>
-      {reach !== undefined && <Quorum reach={reach} />}
+      {!acting.isOld && <Quorum all={all} waitsMs={now.writes?.waitsMs ?? 0} />}
     </section>
   );
 }
 
-function partOf({ process, cutOff, coordinates, votes }: TrialServer): Part {
-  if (process !== "running") {
-    return process === "paused" ? "paused" : "no answer";
+/** The faults of `synod up` come first: it knows them before any status does. */
+function partOfTarget({ row, server, coordinates }: Target, { targets }: Targets): Part {
+  if (server !== undefined && server.process !== "running") {
+    return server.process === "paused" ? "paused" : "no answer";
   }
-  return cutOff && !coordinates ? "cut off" : coordinates ? "coordinates" : votes ? "votes" : "no vote";
+  return server?.cutOff === true && !coordinates ? "cut off" : partOf(row, targets.find((one) => one.coordinates)?.row);
 }
 
-function Row({ server, onFault }: { readonly server: TrialServer; readonly onFault: Props["onFault"] }): JSX.Element {
-  const part = partOf(server);
-  const isWell = server.process === "running" && !server.cutOff;
-  const state = [server.process === "ended" ? "ended" : part, ...(server.cutOff && part !== "cut off" ? ["cut off"] : [])].join(", ");
+function Row({ target, all, ...acting }: Acting & { readonly target: Target; readonly all: Targets }): JSX.Element {
+  const { row, server } = target;
+  const current = acting.isOld ? undefined : server;
+  const part = partOfTarget({ ...target, server: current }, all);
+  const lacksVote = all.view?.voters.some(({ paxosAddress }) => paxosAddress === row.paxosAddress) === false;
+  const words = [current?.process === "ended" ? "ended" : part, current?.cutOff === true && "cut off", lacksVote && "no vote"];
+  const isWell = ["coordinates", "votes", "no vote"].includes(part) && current?.cutOff !== true;
+  const name = row.replicaId === 0 ? row.endpoint : row.replicaId;
   return (
     <li class={part === "coordinates" ? "coordinates" : ""}>
       <span class="server">
         <ServerGlyph part={part} />
-        <span class="strong">Server {server.number}</span> <span class={isWell ? "soft" : "fire"}>{state}</span>
+        <span>
+          <span class="strong">Server {name}</span>{" "}
+          <span class={isWell ? "soft" : "fire"}>{[...new Set(words)].filter(Boolean).join(", ")}</span>
+        </span>
       </span>
-      {choicesOf(server).map(({ isPossible, isOn, label, ...fault }) => (
-        <button
-          type="button"
-          key={label}
-          class={isOn === true ? "hot" : ""}
-          disabled={!isPossible}
-          aria-label={`${label}: server ${server.number}`}
-          onClick={() => onFault(fault)}
-        >
-          {label}
-        </button>
-      ))}
+      {server === undefined ? (
+        <span class="joiner small soft">
+          <code>synod up</code> did not start it, and cannot break it.
+        </span>
+      ) : (
+        choicesOf(server).map((choice, index) => <Button key={index} name={`${choice.label}: server ${name}`} {...{ choice, ...acting }} />)
+      )}
     </li>
   );
 }
 
-function Quorum({ reach: { connected, voters, needed } }: { readonly reach: Reach }): JSX.Element {
-  const goesOn = connected >= needed;
+/** It is never `disabled`, and keeps its place when its label changes: either would take the focus from it after a click. */
+function Button({ choice, name, isOld, onFault }: Acting & { readonly choice: Choice; readonly name?: string }): JSX.Element {
+  const isPossible = choice.isPossible && !isOld;
   return (
-    <div class="quorum">
-      <Pebbles have={connected} of={voters} />
-      <p>
-        <span class={goesOn ? "" : "fire strong"}>
-          {connected} of {voters} voters can talk to each other, {needed} {needed === 1 ? "is" : "are"} needed.
-        </span>{" "}
-        {goesOn ? "It goes on." : "Writes wait. Bring a server back."}
-      </p>
-    </div>
+    <button
+      type="button"
+      class={choice.isOn === true ? "hot" : ""}
+      aria-disabled={!isPossible}
+      aria-label={name}
+      onClick={() => isPossible && onFault(choice)}
+    >
+      {choice.label}
+    </button>
   );
 }

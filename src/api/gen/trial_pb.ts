@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file trial.proto.
  */
 export const file_trial: GenFile = /*@__PURE__*/
-  fileDesc("Cgt0cmlhbC5wcm90bxIFc3lub2QiIAoPUHJvZ3Jlc3NSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIrgBChBQcm9ncmVzc1Jlc3BvbnNlEiMKB3NlcnZlcnMYASADKAsyEi5zeW5vZC5UcmlhbFNlcnZlchIbCgVyZWFjaBgCIAEoCzIMLnN5bm9kLlJlYWNoEh0KBndyaXRlcxgDIAEoCzINLnN5bm9kLldyaXRlcxIaCgVjb3N0cxgEIAMoCzILLnN5bm9kLkNvc3QSEgoKc2xvd2VzdF91cxgFIAMoDRITCgtmaXJzdF9waWVjZRgGIAEoBCKOAQoLVHJpYWxTZXJ2ZXISDgoGbnVtYmVyGAEgASgNEhYKDmNsaWVudF9hZGRyZXNzGAIgASgJEg8KB3Byb2Nlc3MYAyABKAkSDwoHY3V0X29mZhgEIAEoCBIRCglzbG93X2Rpc2sYBSABKAgSEwoLY29vcmRpbmF0ZXMYBiABKAgSDQoFdm90ZXMYByABKAgiOgoFUmVhY2gSEQoJY29ubmVjdGVkGAEgASgNEg4KBnZvdGVycxgCIAEoDRIOCgZuZWVkZWQYAyABKA0igQEKBldyaXRlcxIQCghhbnN3ZXJlZBgBIAEoBBIOCgZlcnJvcnMYAiABKAQSEgoKc2xvd2VzdF91cxgDIAEoDRIPCgdjaGVja2VkGAQgASgEEgwKBGxvc3QYBSABKAQSEAoIZXZpZGVuY2UYBiABKAkSEAoId2FpdHNfbXMYByABKA0ijAEKBENvc3QSDgoGbnVtYmVyGAEgASgEEg0KBWF0X21zGAIgASgEEg0KBWNhdXNlGAMgASgJEg4KBnJlc3VsdBgEIAEoCRITCgtnYXBfZnJvbV9tcxgFIAEoBBIOCgZnYXBfdXMYBiABKA0SDwoHaXNfb3BlbhgHIAEoCBIQCghjb21tYW5kcxgIIAMoCSI/CgxGYXVsdFJlcXVlc3QSDAoEa2luZBgBIAEoCRIPCgdzZXJ2ZXJzGAIgAygNEhAKCGFza2VkX21zGAMgASgEIg8KDUZhdWx0UmVzcG9uc2UiIwoTVHJpYWxIaXN0b3J5UmVxdWVzdBIMCgRmcm9tGAEgASgEIjMKFFRyaWFsSGlzdG9yeVJlc3BvbnNlEg0KBWxpbmVzGAEgASgJEgwKBG5leHQYAiABKAQyvAEKBVRyaWFsEjsKCFByb2dyZXNzEhYuc3lub2QuUHJvZ3Jlc3NSZXF1ZXN0Ghcuc3lub2QuUHJvZ3Jlc3NSZXNwb25zZRIyCgVGYXVsdBITLnN5bm9kLkZhdWx0UmVxdWVzdBoULnN5bm9kLkZhdWx0UmVzcG9uc2USQgoHSGlzdG9yeRIaLnN5bm9kLlRyaWFsSGlzdG9yeVJlcXVlc3QaGy5zeW5vZC5UcmlhbEhpc3RvcnlSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("Cgt0cmlhbC5wcm90bxIFc3lub2QiIAoPUHJvZ3Jlc3NSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIqEBChBQcm9ncmVzc1Jlc3BvbnNlEiMKB3NlcnZlcnMYASADKAsyEi5zeW5vZC5UcmlhbFNlcnZlchIdCgZ3cml0ZXMYAyABKAsyDS5zeW5vZC5Xcml0ZXMSGgoFY29zdHMYBCADKAsyCy5zeW5vZC5Db3N0EhIKCnNsb3dlc3RfdXMYBSADKA0SEwoLZmlyc3RfcGllY2UYBiABKARKBAgCEAMimwEKC1RyaWFsU2VydmVyEg4KBm51bWJlchgBIAEoDRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIPCgdwcm9jZXNzGAMgASgJEg8KB2N1dF9vZmYYBCABKAgSEQoJc2xvd19kaXNrGAUgASgIEhUKDXBheG9zX2FkZHJlc3MYCCABKAkSDAoEc2lkZRgJIAEoDUoECAYQB0oECAcQCCKBAQoGV3JpdGVzEhAKCGFuc3dlcmVkGAEgASgEEg4KBmVycm9ycxgCIAEoBBISCgpzbG93ZXN0X3VzGAMgASgNEg8KB2NoZWNrZWQYBCABKAQSDAoEbG9zdBgFIAEoBBIQCghldmlkZW5jZRgGIAEoCRIQCgh3YWl0c19tcxgHIAEoDSKMAQoEQ29zdBIOCgZudW1iZXIYASABKAQSDQoFYXRfbXMYAiABKAQSDQoFY2F1c2UYAyABKAkSDgoGcmVzdWx0GAQgASgJEhMKC2dhcF9mcm9tX21zGAUgASgEEg4KBmdhcF91cxgGIAEoDRIPCgdpc19vcGVuGAcgASgIEhAKCGNvbW1hbmRzGAggAygJIj8KDEZhdWx0UmVxdWVzdBIMCgRraW5kGAEgASgJEg8KB3NlcnZlcnMYAiADKA0SEAoIYXNrZWRfbXMYAyABKAQiDwoNRmF1bHRSZXNwb25zZSIjChNUcmlhbEhpc3RvcnlSZXF1ZXN0EgwKBGZyb20YASABKAQiMwoUVHJpYWxIaXN0b3J5UmVzcG9uc2USDQoFbGluZXMYASABKAkSDAoEbmV4dBgCIAEoBDK8AQoFVHJpYWwSOwoIUHJvZ3Jlc3MSFi5zeW5vZC5Qcm9ncmVzc1JlcXVlc3QaFy5zeW5vZC5Qcm9ncmVzc1Jlc3BvbnNlEjIKBUZhdWx0EhMuc3lub2QuRmF1bHRSZXF1ZXN0GhQuc3lub2QuRmF1bHRSZXNwb25zZRJCCgdIaXN0b3J5Ehouc3lub2QuVHJpYWxIaXN0b3J5UmVxdWVzdBobLnN5bm9kLlRyaWFsSGlzdG9yeVJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message synod.ProgressRequest
@@ -39,14 +39,11 @@ export const ProgressRequestSchema: GenMessage<ProgressRequest> = /*@__PURE__*/
  */
 export type ProgressResponse = Message<"synod.ProgressResponse"> & {
   /**
+   * Those that `synod up` starts, members or not. Admin.Status tells the members, and who votes and coordinates.
+   *
    * @generated from field: repeated synod.TrialServer servers = 1;
    */
   servers: TrialServer[];
-
-  /**
-   * @generated from field: synod.Reach reach = 2;
-   */
-  reach?: Reach | undefined;
 
   /**
    * @generated from field: synod.Writes writes = 3;
@@ -116,14 +113,16 @@ export type TrialServer = Message<"synod.TrialServer"> & {
   slowDisk: boolean;
 
   /**
-   * @generated from field: bool coordinates = 6;
+   * @generated from field: string paxos_address = 8;
    */
-  coordinates: boolean;
+  paxosAddress: string;
 
   /**
-   * @generated from field: bool votes = 7;
+   * Servers on the same side can talk to each other. 0: it is not cut off.
+   *
+   * @generated from field: uint32 side = 9;
    */
-  votes: boolean;
+  side: number;
 };
 
 /**
@@ -132,37 +131,6 @@ export type TrialServer = Message<"synod.TrialServer"> & {
  */
 export const TrialServerSchema: GenMessage<TrialServer> = /*@__PURE__*/
   messageDesc(file_trial, 2);
-
-/**
- * The largest group of voters that can talk to each other.
- *
- * @generated from message synod.Reach
- */
-export type Reach = Message<"synod.Reach"> & {
-  /**
-   * @generated from field: uint32 connected = 1;
-   */
-  connected: number;
-
-  /**
-   * @generated from field: uint32 voters = 2;
-   */
-  voters: number;
-
-  /**
-   * How many of them make a quorum.
-   *
-   * @generated from field: uint32 needed = 3;
-   */
-  needed: number;
-};
-
-/**
- * Describes the message synod.Reach.
- * Use `create(ReachSchema)` to create a new message.
- */
-export const ReachSchema: GenMessage<Reach> = /*@__PURE__*/
-  messageDesc(file_trial, 3);
 
 /**
  * @generated from message synod.Writes
@@ -174,13 +142,15 @@ export type Writes = Message<"synod.Writes"> & {
   answered: bigint;
 
   /**
-   * Writes that were refused, or had no answer after five seconds.
+   * Requests that were refused, or had no answer after five seconds. The client's reads count too: it writes nothing while one waits.
    *
    * @generated from field: uint64 errors = 2;
    */
   errors: bigint;
 
   /**
+   * Of all its requests that were answered.
+   *
    * @generated from field: uint32 slowest_us = 3;
    */
   slowestUs: number;
@@ -205,7 +175,7 @@ export type Writes = Message<"synod.Writes"> & {
   evidence: string;
 
   /**
-   * How long the client has waited for its current write, if that is long enough to report.
+   * How long no write of the client has been answered, if that is long enough to report.
    *
    * @generated from field: uint32 waits_ms = 7;
    */
@@ -217,7 +187,7 @@ export type Writes = Message<"synod.Writes"> & {
  * Use `create(WritesSchema)` to create a new message.
  */
 export const WritesSchema: GenMessage<Writes> = /*@__PURE__*/
-  messageDesc(file_trial, 4);
+  messageDesc(file_trial, 3);
 
 /**
  * One fault, and how clients felt it.
@@ -283,14 +253,15 @@ export type Cost = Message<"synod.Cost"> & {
  * Use `create(CostSchema)` to create a new message.
  */
 export const CostSchema: GenMessage<Cost> = /*@__PURE__*/
-  messageDesc(file_trial, 5);
+  messageDesc(file_trial, 4);
 
 /**
  * @generated from message synod.FaultRequest
  */
 export type FaultRequest = Message<"synod.FaultRequest"> & {
   /**
-   * "kill", "start", "pause", "resume", "cut-off", "reconnect", "slow-disk", "restore-disk" or "undo", which takes back all faults.
+   * "kill", "start", "pause", "resume", "cut-off", "reconnect", "slow-disk", "restore-disk" or "undo", which
+   * takes back all faults and starts the members that have ended.
    *
    * @generated from field: string kind = 1;
    */
@@ -316,7 +287,7 @@ export type FaultRequest = Message<"synod.FaultRequest"> & {
  * Use `create(FaultRequestSchema)` to create a new message.
  */
 export const FaultRequestSchema: GenMessage<FaultRequest> = /*@__PURE__*/
-  messageDesc(file_trial, 6);
+  messageDesc(file_trial, 5);
 
 /**
  * @generated from message synod.FaultResponse
@@ -329,7 +300,7 @@ export type FaultResponse = Message<"synod.FaultResponse"> & {
  * Use `create(FaultResponseSchema)` to create a new message.
  */
 export const FaultResponseSchema: GenMessage<FaultResponse> = /*@__PURE__*/
-  messageDesc(file_trial, 7);
+  messageDesc(file_trial, 6);
 
 /**
  * @generated from message synod.TrialHistoryRequest
@@ -348,7 +319,7 @@ export type TrialHistoryRequest = Message<"synod.TrialHistoryRequest"> & {
  * Use `create(TrialHistoryRequestSchema)` to create a new message.
  */
 export const TrialHistoryRequestSchema: GenMessage<TrialHistoryRequest> = /*@__PURE__*/
-  messageDesc(file_trial, 8);
+  messageDesc(file_trial, 7);
 
 /**
  * @generated from message synod.TrialHistoryResponse
@@ -374,7 +345,7 @@ export type TrialHistoryResponse = Message<"synod.TrialHistoryResponse"> & {
  * Use `create(TrialHistoryResponseSchema)` to create a new message.
  */
 export const TrialHistoryResponseSchema: GenMessage<TrialHistoryResponse> = /*@__PURE__*/
-  messageDesc(file_trial, 9);
+  messageDesc(file_trial, 8);
 
 /**
  * @generated from service synod.Trial

@@ -11,6 +11,8 @@ export const SLOW_DISK_MS = 50;
 const MAIN_SIDE = 0;
 
 export class FaultPlan {
+  /** The Paxos addresses of members that `synod up` did not start. They are on the main side. */
+  joiners: readonly string[] = [];
   private readonly servers: readonly PlannedServer[];
   /** Servers on different sides cannot talk to each other. */
   private readonly sides = new Map<number, number>();
@@ -56,6 +58,7 @@ export class FaultPlan {
   /** The faults to send to server `number`. */
   of(number: number): Faults {
     const others = this.servers.filter((other) => this.sideOf(other.number) !== this.sideOf(number));
-    return { cutFrom: others.map(({ paxosAddress }) => paxosAddress), diskDelayMs: this.slow.has(number) ? SLOW_DISK_MS : 0 };
+    const cutFrom = [...others.map(({ paxosAddress }) => paxosAddress), ...(this.isCutOff(number) ? this.joiners : [])];
+    return { cutFrom, diskDelayMs: this.slow.has(number) ? SLOW_DISK_MS : 0 };
   }
 }

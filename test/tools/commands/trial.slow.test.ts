@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
+import { Admin, type StatusResponse } from "../../../src/api/gen/admin_pb.js";
 import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { type ProgressResponse, Trial } from "../../../src/api/gen/trial_pb.js";
 import { MICROS_A_MILLI } from "../../../src/base/time.js";
@@ -65,19 +65,16 @@ async function saveHistory(up: Up, path: string): Promise<string> {
 test("the coordinator is killed, paused, cut off and slowed, and all is undone", async () => {
   const up = await Up.start(3);
   try {
-    const first = await progress(
-      up,
-      "the first writes",
-      ({ writes, servers }) => (writes?.answered ?? 0n) > 20n && servers.some((one) => one.coordinates),
-    );
-    const coordinator = first.servers.find((one) => one.coordinates)?.number ?? 0;
+    const first = await progress(up, "the first writes", ({ writes }) => (writes?.answered ?? 0n) > 20n);
+    const leader = (await up.call(Admin.method.status, {})).coordinator;
+    const coordinator = first.servers.find(({ paxosAddress }) => paxosAddress === leader)?.number ?? 0;
     await fault(up, "kill", [coordinator]);
     assert.ok(!up.pids.has(coordinator), "its process has ended");
     const killed = await progress(up, "the takeover", ({ costs }) =>
       /^Server \d took over\. No write for [\d.]+ m?s\.$/.test(costs[0]?.result ?? ""),
     );
     assert.equal(killed.costs[0]?.cause, `Killed server ${coordinator}, the coordinator`);
-    assert.deepEqual({ ...killed.reach, $typeName: "" }, { $typeName: "", connected: 2, voters: 3, needed: 2 });
+    assert.equal(killed.servers[coordinator - 1]?.process, "ended");
     await assert.rejects(fault(up, "kill", [coordinator]), /kill changes nothing at server/);
 
     const [other = 0, last = 0] = [1, 2, 3].filter((number) => number !== coordinator);
@@ -92,11 +89,11 @@ test("the coordinator is killed, paused, cut off and slowed, and all is undone",
     await until("it to go on", () => (isStopped(up.pids.get(other)) ? null : true));
     assert.equal(up.pids.size, 3);
 
-    const whole = await progress(
-      up,
-      "all servers to vote again",
-      ({ reach, servers }) => reach?.connected === 3 && servers.every(({ process }) => process === "running"),
-    );
+    await until("all servers to vote again", async () => {
+      const { voters } = await up.call(Admin.method.status, {});
+      return voters.filter(({ live }) => live).length === 3 ? true : null;
+    });
+    const whole = await progress(up, "all servers to run", ({ servers }) => servers.every(({ process }) => process === "running"));
     await progress(up, "writes after that", writesOn(whole));
     await fault(up, "cut-off", [other]);
     const client = up.admin();

@@ -20,7 +20,7 @@ test("people try to make the cluster lose a write", { skip: LACKS_BROWSER }, asy
         const coordinator = servers.getByRole("listitem").filter({ hasText: "coordinates" });
 
         await t.test("the coordinator is killed: the sentence, the gap, the server's row", async () => {
-          await page.getByText("Every answer was checked: linearizable.").waitFor();
+          await page.getByText("Every write that was read back is linearizable.").waitFor();
           const name = /Server \d/.exec((await coordinator.textContent()) ?? "")?.[0] ?? "";
           await page.getByRole("button", { name: "Kill the coordinator" }).click();
           const told = costs.getByRole("listitem").filter({ hasText: `Killed ${name.toLowerCase()}, the coordinator` });
@@ -40,7 +40,7 @@ test("people try to make the cluster lose a write", { skip: LACKS_BROWSER }, asy
 
         await t.test("three are killed: writes wait; undo everything brings all back, and nothing is lost", async () => {
           await page.getByRole("button", { name: "Kill three" }).click();
-          await servers.getByText("Writes wait. Bring a server back.").waitFor();
+          await servers.getByText("Writes wait until enough voters are back.").waitFor();
           await page.getByRole("button", { name: "Undo everything" }).click();
           await servers.getByText("It goes on.").waitFor();
           await coordinator.waitFor();

@@ -1,7 +1,7 @@
 /** Tests the costs of faults with a scripted client. Times are milliseconds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COSTS_MAX, Costs } from "./costs.js";
+import { COSTS_MAX, Costs, type Impact } from "./costs.js";
 import { Latencies, PIECE_MS, PIECES_MAX } from "./latencies.js";
 
 /** Costs with a client that had its last answer at 1000. */
@@ -17,7 +17,7 @@ const tell = (costs: Costs, now: number): readonly string[] => costs.list(now).m
 
 test("a takeover is told with the while in which nothing was answered, counted from the fault", () => {
   const costs = writing();
-  costs.note(1002, "Killed server 1", ["kill -KILL 7"]);
+  costs.note(1002, "Killed server 1", ["kill -KILL 7"], "ousts");
   assert.deepEqual(tell(costs, 1003), ["Killed server 1: "]);
   assert.deepEqual(tell(costs, 1030), ["Killed server 1: No write for 28 ms so far."]);
   costs.coordinates("server 3", 1035);
@@ -30,7 +30,7 @@ test("a takeover is told with the while in which nothing was answered, counted f
 
 test("a longer gap that begins later does not hide that of the fault", () => {
   const costs = writing();
-  costs.note(1002, "Killed server 1", []);
+  costs.note(1002, "Killed server 1", [], "ousts");
   costs.answered(1003, 2); // it was on its way
   costs.coordinates("server 3", 1100);
   for (let atMs = 1151; atMs <= 4501; atMs += 10) {
@@ -67,7 +67,39 @@ test("without a client nothing is said of its writes, and old faults go", () => 
     costs.note(i, `${i}`, []);
   }
   assert.equal(costs.list(9000).length, COSTS_MAX);
-  assert.equal(costs.list(9000)[0]?.result, "Nobody wrote then.");
+  costs.writes(100, true);
+  costs.answered(105, 5);
+  assert.match(costs.list(9000)[0]?.result ?? "", /^Not measured: .*open\.$/, "a client that comes later has missed the fault");
+});
+
+test("a gap that outlasts the client is told as far as it was seen", () => {
+  const costs = writing();
+  costs.note(1001, "Killed three", []);
+  costs.answered(1002, 2); // it was on its way
+  costs.writes(9002, false);
+  costs.writes(9500, true);
+  costs.answered(9502, 2);
+  assert.deepEqual(tell(costs, 9503), ["Killed three: No write for 8.0 s, and then the test client stopped."]);
+});
+
+test("a takeover is credited only to a fault that ousted the coordinator, or mended a cluster without one", () => {
+  /** `names`: who coordinates at each look, before the fault's `|` and after it. */
+  const successorOf = (impact: Impact, names: string): string => {
+    const costs = writing();
+    for (const name of names) {
+      if (name === "|") {
+        costs.note(1001, "Fault", [], impact);
+      } else {
+        costs.coordinates(name === "-" ? "" : `server ${name}`, 1001);
+      }
+    }
+    return costs.list(1001)[0]?.result ?? "";
+  };
+  assert.equal(successorOf("ousts", "|1-23"), "Server 2 took over.");
+  assert.equal(successorOf("ousts", "|-12"), "", "it came back, and handed over later");
+  assert.equal(successorOf("mends", "-|-2"), "Server 2 took over.");
+  assert.equal(successorOf("mends", "|12"), "");
+  assert.equal(successorOf("other", "|2"), "");
 });
 
 test("latencies: the slowest of each piece, asked for from where the caller left off", () => {

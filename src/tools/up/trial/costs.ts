@@ -1,6 +1,6 @@
 /**
  * The cost of each fault: the gap between answered writes that began with it, and whether another server took over. It sees only the
- * writing client's answers, so it must never call a fault harmless while nobody wrote.
+ * writing client's answers, so it must never call a fault harmless while that client did not run.
  */
 import { millisText } from "../../../base/quantities.js";
 
@@ -25,17 +25,19 @@ export type Cost = {
   readonly isOpen: boolean;
 };
 
+/** What a fault does that can lead to another coordinator: it `ousts` the present one, or it `mends` a cluster that may have none. */
+export type Impact = "ousts" | "mends" | "other";
+
 type Entry = Pick<Cost, "number" | "atMs" | "cause" | "commands"> & {
-  readonly coordinator: string;
-  /** When the next fault came. */
-  nextMs: number;
-  /** Whether a client wrote meanwhile. */
-  isWatched: boolean;
+  /** Whether the client ran when the fault came. */
+  readonly isWatched: boolean;
   gap: Cost["gap"];
   /** The longest gap that began later. */
   later: Cost["gap"];
   slowestMs: number;
   successor: string;
+  /** Whether the client stopped before `gap` was over. */
+  isCutShort: boolean;
 };
 
 export class Costs {
@@ -44,47 +46,67 @@ export class Costs {
   private count = 0;
   private lastAnswerMs = 0;
   private isWriting = false;
+  /** The newest fault, until the client stops. */
+  private measured: Entry | undefined;
+  /** The fault that the next coordinator is credited to. */
+  private awaiting: Entry | undefined;
+  /** The last server that was seen to coordinate, and whether it still does. */
   private coordinator = "";
+  private isVacant = false;
 
   /** A fault happened. `commands` would do the same by hand. */
-  note(atMs: number, cause: string, commands: readonly string[]): void {
-    const last = this.entries.at(-1);
-    if (last !== undefined) {
-      this.lengthen(last, atMs);
-      last.nextMs = atMs;
-    }
-    const { coordinator, isWriting: isWatched } = this;
+  note(atMs: number, cause: string, commands: readonly string[], impact: Impact = "other"): void {
+    this.lengthen(atMs);
     const gap = { fromMs: atMs, ms: 0 };
-    const outcome = { nextMs: Number.POSITIVE_INFINITY, isWatched, gap, later: gap, slowestMs: 0, successor: "" };
-    this.entries.push({ number: ++this.count, atMs, cause, commands, coordinator, ...outcome });
+    const outcome = { isWatched: this.isWriting, gap, later: gap, slowestMs: 0, successor: "", isCutShort: false };
+    const entry = { number: ++this.count, atMs, cause, commands, ...outcome };
+    this.entries.push(entry);
     this.entries.splice(0, this.entries.length - COSTS_MAX);
+    this.measured = this.isWriting ? entry : undefined;
+    if (impact !== "other") {
+      this.awaiting = impact === "ousts" || this.isVacant ? this.measured : undefined;
+    }
   }
 
   /** Records that the client starts or stops writing. */
   writes(atMs: number, isWriting: boolean): void {
-    if (isWriting && !this.isWriting) {
-      this.lastAnswerMs = atMs;
+    const { measured } = this;
+    if (measured !== undefined) {
+      measured.isCutShort = this.isOpen(measured, atMs);
+      this.lengthen(atMs);
     }
+    this.measured = undefined;
+    this.awaiting = undefined;
+    this.lastAnswerMs = atMs;
     this.isWriting = isWriting;
   }
 
   /** A write was answered at `atMs`, after `ms`. */
   answered(atMs: number, ms: number): void {
-    const last = this.entries.at(-1);
-    if (last !== undefined && this.isWaiting(last)) {
-      this.lengthen(last, atMs);
-      last.slowestMs = Math.max(last.slowestMs, ms);
-      last.isWatched = true;
+    const { measured } = this;
+    if (measured !== undefined && this.isWaiting(measured)) {
+      this.lengthen(atMs);
+      measured.slowestMs = Math.max(measured.slowestMs, ms);
     }
     this.lastAnswerMs = atMs;
   }
 
-  /** `name` coordinates now, such as "server 3". */
+  /** How long no write has been answered while the client runs. */
+  waitedMs(nowMs: number): number {
+    return nowMs - this.lastAnswerMs;
+  }
+
+  /** `name` coordinates now, such as "server 3"; empty if none does. */
   coordinates(name: string, atMs: number): void {
-    const last = this.entries.at(-1);
-    if (last !== undefined && last.coordinator !== "" && name !== last.coordinator && atMs < last.atMs + COST_MS) {
-      last.successor = name;
+    const { awaiting, coordinator, isVacant } = this;
+    this.isVacant = name === "";
+    if (name === "" || (name === coordinator && !isVacant)) {
+      return;
     }
+    if (awaiting !== undefined && coordinator !== "" && name !== coordinator && atMs < awaiting.atMs + COST_MS) {
+      awaiting.successor = name;
+    }
+    this.awaiting = undefined;
     this.coordinator = name;
   }
 
@@ -92,9 +114,8 @@ export class Costs {
   list(nowMs: number): readonly Cost[] {
     return this.entries.toReversed().map((entry) => {
       const waited = this.gapOf(entry, nowMs);
-      const isWaiting = this.isWriting && this.isWaiting(entry);
-      const isOpen = isWaiting && isOwn(entry, waited) && waited.ms >= Math.max(GAP_MS_MIN, entry.gap.ms);
-      const later = isWaiting && !isOwn(entry, waited) ? longer(entry.later, waited) : entry.later;
+      const isOpen = this.isOpen(entry, nowMs);
+      const later = this.isWaiting(entry) && !isOwn(entry, waited) ? longer(entry.later, waited) : entry.later;
       const { number, atMs, cause, commands } = entry;
       const gap = isOpen ? waited : entry.gap;
       return {
@@ -110,12 +131,19 @@ export class Costs {
   }
 
   /** Whether the current gap began in the window of `entry`. It may end long after. */
-  private isWaiting({ atMs, nextMs }: Entry): boolean {
-    return nextMs === Number.POSITIVE_INFINITY && this.lastAnswerMs < atMs + COST_MS;
+  private isWaiting(entry: Entry): boolean {
+    return entry === this.measured && this.lastAnswerMs < entry.atMs + COST_MS;
   }
 
-  private lengthen(entry: Entry, endMs: number): void {
-    if (this.isWriting && this.isWaiting(entry)) {
+  /** Whether the current gap is the cost of `entry`. */
+  private isOpen(entry: Entry, nowMs: number): boolean {
+    const waited = this.gapOf(entry, nowMs);
+    return this.isWaiting(entry) && isOwn(entry, waited) && waited.ms >= Math.max(GAP_MS_MIN, entry.gap.ms);
+  }
+
+  private lengthen(endMs: number): void {
+    const entry = this.measured;
+    if (entry !== undefined && this.isWaiting(entry)) {
       const gap = this.gapOf(entry, endMs);
       const which = isOwn(entry, gap) ? "gap" : "later";
       entry[which] = longer(entry[which], gap);
@@ -142,13 +170,16 @@ function longer(a: Cost["gap"], b: Cost["gap"]): Cost["gap"] {
   return b.ms > a.ms ? b : a;
 }
 
-function resultOf({ successor, isWatched, slowestMs }: Entry, gap: Cost["gap"], isOpen: boolean): string {
+function resultOf({ successor, isWatched, isCutShort, slowestMs }: Entry, gap: Cost["gap"], isOpen: boolean): string {
   if (!isWatched) {
-    return "Nobody wrote then.";
+    return "Not measured: the test client runs only while this view is open.";
   }
   const takeover = successor === "" ? "" : `${successor.charAt(0).toUpperCase()}${successor.slice(1)} took over. `;
   if (isOpen) {
     return `${takeover}No write for ${millisText(gap.ms)} so far.`;
+  }
+  if (isCutShort) {
+    return `${takeover}No write for ${millisText(gap.ms)}, and then the test client stopped.`;
   }
   if (gap.ms === 0) {
     return takeover.trimEnd(); // a moment ago

@@ -11,11 +11,11 @@ test("a slow coordinator is found, and keeps its place while it is late", async 
   const answerMs = [400, 400, 400, 400];
   const status = async ({ timeoutMs }: { readonly timeoutMs: number }) => {
     assert.ok((answerMs.shift() ?? 0) < timeoutMs, "too late");
-    return { role: "coordinator", blocked: "", ballot: "1.1", paxosAddress: "a:2" };
+    return { role: "coordinator", blocked: "", ballot: "1.1", paxosAddress: "a:2", coordinator: "a:2" };
   };
   const lookout = new Lookout(cluster as unknown as Cluster, { status } as unknown as AdminClient);
-  const seen: number[] = [];
+  const seen: string[] = [];
   const isWanted = (): boolean => seen.push(lookout.coordinator) > 0 && answerMs.length > 0;
   await lookout.watch(isWanted, () => {});
-  assert.deepEqual(seen, [0, 0, 1, 1, 1]);
+  assert.deepEqual(seen, ["", "", "a:2", "a:2", "a:2"]);
 });

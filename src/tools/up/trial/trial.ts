@@ -23,17 +23,16 @@ import { CliError } from "../../../terminal/errors.js";
 import { AdminClient, type AdminOptions } from "../../common/admin-client.js";
 import type { Cluster } from "../cluster.js";
 import { describeEnding, type Ending, type ServerProcess } from "../server-process.js";
-import { Costs } from "./costs.js";
+import { Costs, type Impact } from "./costs.js";
 import { FAULTS, type FaultKind, isFaultKind, REMEDIES, serversText } from "./fault-kinds.js";
 import { Latencies } from "./latencies.js";
 import { Lookout } from "./lookout.js";
-import { reachOf } from "./reach.js";
 import { TrialHistory } from "./trial-history.js";
 import { Writer } from "./writer.js";
 
 /** How long the client keeps writing after the page's last request. Milliseconds. */
 const WANTED_MS = 3000;
-/** A pending write is reported after this time. Milliseconds. */
+/** A wait for the next answered write is reported after this time. Milliseconds. */
 const WAIT_MS_MIN = 100;
 /** An older request for a fault is refused. Milliseconds. */
 const FAULT_MS_MAX = 3000;
@@ -50,7 +49,6 @@ export class Trial {
   private readonly history = new TrialHistory();
   private readonly writer: Writer;
   private answered = 0;
-  private slowestMs = 0;
   private wantedUntil = 0;
   private isAtWork = false;
 
@@ -74,28 +72,34 @@ export class Trial {
     const fitting = numbers.filter((number) => fits(this.cluster, number));
     if (fitting.length > 0) {
       const together = fitting.length > 1 && kind === "cut-off" ? " together" : "";
-      const { coordinator } = this.lookout;
-      const role = fitting.includes(coordinator) && fitting.length === 1 && kind !== "start" ? ", the coordinator" : "";
+      const hitsCoordinator = fitting.some((number) => this.paxosOf(number) === this.lookout.coordinator);
+      const role = hitsCoordinator && fitting.length === 1 && kind !== "start" ? ", the coordinator" : "";
       const commands = command === undefined ? [this.callOf(kind, fitting)] : fitting.map((number) => command(this.cluster, number));
-      this.costs.note(now(), `${text(`${serversText(fitting)}${role}`)}${together}`, commands);
+      this.costs.note(now(), `${text(`${this.namesOf(fitting)}${role}`)}${together}`, commands, impactOf(kind, hitsCoordinator));
     }
     await cause(this.cluster, numbers);
   }
 
   /** Records an unexpected exit, such as a kill from a shell. */
   noteEnd({ planned }: ServerProcess, ending: Ending): void {
-    const role = planned.number === this.lookout.coordinator ? ", the coordinator," : "";
-    this.costs.note(now(), `Server ${planned.number}${role} ${describeEnding(ending)}`, []);
+    const isCoordinator = planned.paxosAddress === this.lookout.coordinator;
+    const name = `Server ${this.idOf(planned.number)}${isCoordinator ? ", the coordinator," : ""}`;
+    this.costs.note(now(), `${name} ${describeEnding(ending)}`, [], isCoordinator ? "ousts" : "other");
   }
 
-  /** Takes back all faults, and starts the servers that do not run. */
+  /** Takes back all faults, and starts the members that do not run. A removed server would only end again. */
   async undo(): Promise<void> {
+    await this.lookout.look();
+    const { members } = this.lookout;
+    const isRemoved = (number: number): boolean => members.length > 0 && !members.includes(this.paxosOf(number));
+    const needs = (kind: FaultKind, number: number): boolean =>
+      FAULTS[kind].fits(this.cluster, number) && !(kind === "start" && isRemoved(number));
     const numbers = this.cluster.plan.servers.map(({ number }) => number);
-    const todo = REMEDIES.map((kind) => ({ kind, servers: numbers.filter((number) => FAULTS[kind].fits(this.cluster, number)) })).filter(
+    const todo = REMEDIES.map((kind) => ({ kind, servers: numbers.filter((number) => needs(kind, number)) })).filter(
       ({ servers }) => servers.length > 0,
     );
     if (todo.length > 0) {
-      this.costs.note(now(), "Undid everything", [this.callOf("undo", [])]);
+      this.costs.note(now(), "Undid everything", [this.callOf("undo", [])], "mends");
     }
     for (const { kind, servers } of todo) {
       await FAULTS[kind].cause(this.cluster, servers);
@@ -152,9 +156,14 @@ export class Trial {
     if (servers.length === 0 || servers.some((number) => number < 1 || number > count)) {
       return { status: GRPC_STATUS.INVALID_ARGUMENT, text: `Name the servers, from 1 to ${count}.` };
     }
+    if (this.isAtWork && this.lookout.coordinator === "") {
+      // The page has statuses of its own, and may know the coordinator first.
+      await this.lookout.look();
+      this.onLook();
+    }
     const fitting = servers.filter((number) => FAULTS[kind].fits(this.cluster, number));
     if (fitting.length === 0) {
-      return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${kind} changes nothing at ${serversText(servers)}.` };
+      return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${kind} changes nothing at ${this.namesOf(servers)}.` };
     }
     const left = this.cluster.running.filter(({ isPaused, planned }) => !isPaused && !fitting.includes(planned.number));
     if (FAULTS[kind].silences && left.length === 0) {
@@ -181,7 +190,7 @@ export class Trial {
     this.costs.writes(now(), true);
     void this.lookout.watch(
       () => this.isAtWork,
-      (number) => this.costs.coordinates(`server ${number}`, now()),
+      () => this.onLook(),
     );
     void this.writer.write().then(() => {
       this.isAtWork = false;
@@ -189,26 +198,35 @@ export class Trial {
     });
   }
 
+  private onLook(): void {
+    const { lookout, cluster } = this;
+    this.costs.coordinates(lookout.coordinator === "" ? "" : `server ${lookout.idAt(lookout.coordinator)}`, now());
+    const joiners = lookout.members.filter((address) => lookout.isJoiner(address));
+    if (joiners.join() !== cluster.faults.joiners.join()) {
+      cluster.changeFaults((faults) => {
+        faults.joiners = joiners;
+      });
+    }
+  }
+
   private onAnswer(ms: number): void {
     this.answered++;
-    this.slowestMs = Math.max(this.slowestMs, ms);
     this.latencies.answered(now(), ms);
     this.costs.answered(now(), ms);
   }
 
   private progress(after: bigint): MessageInitShape<typeof ProgressResponseSchema> {
     this.want();
-    const { errors, waitsSince } = this.writer;
+    const { errors, slowestMs } = this.writer;
     const { checked, lost, evidence } = this.history;
-    const waitsMs = waitsSince === null ? 0 : performance.now() - waitsSince;
+    const waitsMs = this.costs.waitedMs(now());
     const { first, slowestUs } = this.latencies.since(Number(after), now());
     return {
       servers: this.cluster.plan.servers.map(({ number }) => this.serverOf(number)),
-      ...(this.lookout.view === null ? {} : { reach: reachOf(this.lookout.view, (address) => this.sideOf(address)) }),
       writes: {
         answered: BigInt(this.answered),
         errors: BigInt(errors),
-        slowestUs: Math.round(this.slowestMs * MICROS_A_MILLI),
+        slowestUs: Math.round(slowestMs * MICROS_A_MILLI),
         checked: BigInt(checked),
         lost: BigInt(lost),
         evidence,
@@ -236,21 +254,36 @@ export class Trial {
       process: running === undefined ? "ended" : running.isPaused ? "paused" : "running",
       cutOff: this.cluster.faults.isCutOff(number),
       slowDisk: this.cluster.faults.isSlow(number),
-      coordinates: this.lookout.coordinator === number,
-      votes: this.lookout.view?.voters.some(({ paxosAddress }) => paxosAddress === server?.paxosAddress) ?? false,
+      paxosAddress: this.paxosOf(number),
+      side: this.cluster.faults.sideOf(number),
     };
   }
 
-  /** The server's side of the partition; undefined if it cannot talk at all. */
-  private sideOf(paxosAddress: string): number | undefined {
-    const number = this.cluster.plan.servers.find((server) => server.paxosAddress === paxosAddress)?.number;
-    const process = number === undefined ? undefined : this.cluster.processOf(number);
-    return process === undefined || process.isPaused ? undefined : this.cluster.faults.sideOf(number ?? 0);
+  private paxosOf(number: number): string {
+    return this.cluster.plan.servers[number - 1]?.paxosAddress ?? "";
   }
 
-  /** The call that does the same, for a shell. */
+  /** The page names servers by their ids. These differ from the numbers once a server has joined anew. */
+  private idOf(number: number): number {
+    return this.lookout.idAt(this.paxosOf(number)) || number;
+  }
+
+  private namesOf(numbers: readonly number[]): string {
+    return serversText(numbers.map((number) => this.idOf(number)));
+  }
+
+  /** The call that does the same, for a shell, at a server that answers now. */
   private callOf(kind: string, servers: readonly number[]): string {
     const body = JSON.stringify({ kind, servers });
-    return `curl -H "authorization: Bearer $TOKEN" -d '${body}' ${this.url}/synod/Trial/Fault`;
+    const answering = this.cluster.running.find(({ isPaused }) => !isPaused)?.planned.clientAddress;
+    const url = answering === undefined ? this.url : `${new URL(this.url).protocol}//${answering}`;
+    return `curl -H "authorization: Bearer $TOKEN" -d '${body}' ${url}/synod/Trial/Fault`;
   }
+}
+
+function impactOf(kind: FaultKind, hitsCoordinator: boolean): Impact {
+  if (kind === "start" || kind === "resume" || kind === "reconnect") {
+    return "mends";
+  }
+  return hitsCoordinator && (FAULTS[kind].silences === true || kind === "cut-off") ? "ousts" : "other";
 }

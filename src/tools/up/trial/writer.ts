@@ -40,10 +40,10 @@ export type WriterOptions = {
 type Answer<T> = { readonly message: T; readonly start: number; readonly end: number; readonly server: number };
 
 export class Writer {
-  /** Writes that were refused or given up. */
+  /** Requests that were refused or given up. Reads count too: the client writes nothing while one waits. */
   errors = 0;
-  /** The start of the pending write on the clock of `performance.now`; null between two writes. */
-  waitsSince: number | null = null;
+  /** The longest wait for an answer, at whichever server. */
+  slowestMs = 0;
   private readonly options: WriterOptions;
   private readonly servers: readonly Connection[];
   /** In the order in which they are asked. A server that fails moves to the end. */
@@ -88,13 +88,10 @@ export class Writer {
     const key = this.keyOf(this.count);
     const input = { op: "put", value } as const;
     const from = performance.now();
-    this.waitsSince = from;
     const answer = await this.ask(KV.put, { key: utf8Encode(key), value: utf8Encode(value) }, 0, (start, server) => {
       history.add({ client: 0, server, key, input, start, end: null, outcome: "unknown", output: null });
     });
-    this.waitsSince = null;
     if (answer === undefined) {
-      this.errors++;
       return;
     }
     const { start, end, server, message } = answer;
@@ -141,7 +138,8 @@ export class Writer {
     place: number,
     onDoubt: (start: number, server: number) => void = () => {},
   ): Promise<Answer<O> | undefined> {
-    const endsAt = performance.now() + GIVE_UP_MS;
+    const from = performance.now();
+    const endsAt = from + GIVE_UP_MS;
     for (let tries = 1; performance.now() < endsAt; tries++) {
       const at = place % this.order.length;
       const server = this.order[at] as Connection;
@@ -149,6 +147,7 @@ export class Writer {
       const start = performance.now() * MICROS_A_MILLI;
       try {
         const message = await server.unary(method, method.encode(request), { endsAt: performance.now() + ATTEMPT_MS });
+        this.slowestMs = Math.max(this.slowestMs, performance.now() - from);
         return { message, start, end: performance.now() * MICROS_A_MILLI, server: number };
       } catch (error) {
         if (!(error instanceof StoreError)) {
@@ -158,7 +157,7 @@ export class Writer {
           onDoubt(start, number);
         }
         if (!isPassing(error)) {
-          return undefined;
+          break;
         }
         this.order.push(...this.order.splice(at, 1));
       }
@@ -166,6 +165,7 @@ export class Writer {
         await delay(ROUND_PAUSE_MS);
       }
     }
+    this.errors++;
     return undefined;
   }
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { StatusResponseSchema } from "../../../api/gen/admin_pb.js";
+import { StatusResponseSchema } from "../../../src/api/gen/admin_pb.js";
 import { reachOf } from "./reach.js";
 
 /** `sides`: that of each voter, undefined for one that does not work. The first voter breaks ties. */

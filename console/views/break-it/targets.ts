@@ -1,0 +1,42 @@
+/** The page's members, each with the faults that `synod up` has caused at it. It must never keep a list of members of its own. */
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
+import type { TrialServer } from "../../../src/api/gen/trial_pb.js";
+import type { ServerRow } from "../../../src/api/operator/gather.js";
+
+export type Target = {
+  readonly row: ServerRow;
+  /** Undefined for a member that `synod up` did not start. */
+  readonly server: TrialServer | undefined;
+  readonly coordinates: boolean;
+};
+
+/** `view`: the status that knows the voters best; undefined if no server answers. */
+export type Targets = { readonly targets: readonly Target[]; readonly view: StatusResponse | undefined };
+
+export function targetsOf(rows: readonly ServerRow[], servers: readonly TrialServer[]): Targets {
+  const serverOf = (row: ServerRow): TrialServer | undefined =>
+    servers.find(({ paxosAddress, clientAddress }) => paxosAddress === row.paxosAddress || clientAddress === row.endpoint);
+  // A server that was paused or killed a moment ago still has its last status.
+  const statuses = rows.flatMap((row) => (isStopped(serverOf(row)) ? [] : (row.status ?? [])));
+  // One that was cut off may briefly believe that it still coordinates, so the higher ballot wins.
+  const [coordinator] = statuses
+    .filter(({ role, blocked }) => role === "coordinator" && blocked === "")
+    .sort((a, b) => Number.parseInt(b.ballot, 10) - Number.parseInt(a.ballot, 10));
+  const [newest] = statuses.toSorted((a, b) => Number((b.configuration?.epoch ?? 0n) - (a.configuration?.epoch ?? 0n)));
+  const targets = rows.map(
+    (row): Target => ({ row, server: serverOf(row), coordinates: coordinator !== undefined && row.status === coordinator }),
+  );
+  return { targets, view: coordinator ?? newest };
+}
+
+export function isStopped(server: TrialServer | undefined): boolean {
+  return server !== undefined && server.process !== "running";
+}
+
+/** The side of the partition that the member at this Paxos address is on; undefined if it cannot talk at all. */
+export function sideOf({ targets, view }: Targets, paxosAddress: string): number | undefined {
+  const target = targets.find(({ row }) => row.paxosAddress === paxosAddress);
+  // The others may hear a server that this page does not reach.
+  const isHeard = target?.row.status !== undefined || view?.live.includes(paxosAddress) === true;
+  return isHeard && !isStopped(target?.server) ? (target?.server?.side ?? 0) : undefined;
+}
