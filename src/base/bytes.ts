@@ -6,6 +6,7 @@ import { assert } from "./assert.js";
 import { encodedAs, uncleared } from "./native.js";
 import { utf8Decode, utf8Encode } from "./utf8.js";
 
+export { byteString } from "./byte-string.js";
 export { compareBytes, equalBytes } from "./compare-bytes.js";
 
 export const EMPTY_BYTES = new Uint8Array(0);
@@ -28,22 +29,6 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
     at += part.length;
   }
   return joined;
-}
-
-/** Arguments of one call, which lie on the stack. A string that grows by single characters would take 32 bytes for each. */
-const ARGUMENTS_MAX = 4096;
-
-/**
- * A string with one code unit for each byte. Unlike an array, it can be the key of a Map, and is one small object for the collector.
- * By way of `Buffer`, a transaction with a long key takes nearly twice the memory (test/server/input/costly).
- */
-export function byteString(bytes: Uint8Array): string {
-  let text = "";
-  for (let from = 0; from < bytes.length; from += ARGUMENTS_MAX) {
-    const piece = bytes.length > ARGUMENTS_MAX ? bytes.subarray(from, from + ARGUMENTS_MAX) : bytes;
-    text += String.fromCharCode.apply(null, piece as unknown as number[]);
-  }
-  return text;
 }
 
 /** Lower-case hexadecimal, two digits a byte. */

@@ -149,9 +149,13 @@ export const WatchCreateRequest = message({
   rangeEnd: [2, "bytes"],
   startRevision: [3, "number"],
   progressNotify: [4, "bool"],
+  /** A packed list of `FilterType`, whose values take one byte each. */
+  filters: [5, "bytes"],
   prevKv: [6, "bool"],
 });
 export type WatchCreateRequest = Init<typeof WatchCreateRequest>;
+/** The `filters` of a watch that wants only deletions. */
+export const NO_PUTS: Uint8Array = Uint8Array.of(0);
 export const WatchRequest = message({
   createRequest: [1, WatchCreateRequest, "optional"],
   cancelRequest: [2, message({ watchId: [1, "number"] }), "optional"],

@@ -24,7 +24,7 @@ const { mkdtempSync, readdirSync, rmSync, statSync } = process.getBuiltinModule(
 type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: Uint8Array) => Values | Promise<Values> };
 
 /** A change, with the revision and the lease that its key had when it was read. The revision of an absent key is 0. */
-export type Edit = Change & { readonly seenRevision: number; readonly lease?: bigint | undefined };
+type Edit = Change & { readonly seenRevision: number; readonly lease?: bigint | undefined };
 
 /** Keeps the edited file if anything fails. */
 export const edit = storeCommand({
@@ -69,11 +69,7 @@ Nothing is written if another client has changed one of the edited keys meanwhil
 });
 
 /** Shows the changes, and makes them in one transaction unless one of those keys was written since it was read. */
-export async function writeIfUnchanged(
-  { caller, flags }: Job,
-  changes: readonly Edit[],
-  ifNotShown = "nothing was written",
-): Promise<void> {
+async function writeIfUnchanged({ caller, flags }: Job, changes: readonly Edit[], ifNotShown: string): Promise<void> {
   if (isSet(flags, "dryRun")) {
     return await showDryRun(changes);
   }

@@ -14,8 +14,8 @@ import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.js";
 import { storeCommand } from "../common/job.js";
+import { batchesOf } from "../common/revert/batches.js";
 import { blindTxn } from "../common/wire.js";
-import { batchesOf } from "../keys/changes.js";
 import { Copier, type Write } from "./copier.js";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */

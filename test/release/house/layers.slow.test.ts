@@ -71,6 +71,7 @@ for (const [layer, forbidden] of [
   ["main", "tools/common/confirm"],
   ["api/operator", "core/server/server"],
   ["tools/common/linearizability", "paxos/replica"],
+  ["tools/common/revert", "client/error"],
   ["tools", "../sim/run"],
   ["../console", "client/index"],
 ] as const) {

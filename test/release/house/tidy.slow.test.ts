@@ -10,7 +10,7 @@ import ts from "typescript";
 import { readTexts, root } from "./texts.js";
 
 /** Layers below the I/O line; the simulator runs exactly this code. */
-const PURE = /^src\/(base|paxos|core|api|grpc\/terms|tools\/common\/linearizability)\/|^sim\/(?!cli\/|archive\/|client\/)/;
+const PURE = /^src\/(base|paxos|core|api|grpc\/terms|tools\/common\/(linearizability|revert))\/|^sim\/(?!cli\/|archive\/|client\/)/;
 /** Layers that are synchronous as well. */
 const SYNCHRONOUS = /^src\/(base|paxos|core\/kv|tools\/common\/linearizability)\//;
 /** Uses Node where it finds it, for speed alone: nothing else that pure layers do may depend on the runtime. */

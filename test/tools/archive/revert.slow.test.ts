@@ -18,10 +18,11 @@ import { readCatalog } from "../../../src/tools/archive/format/catalog.js";
 import { resolvePoint } from "../../../src/tools/archive/read/point.js";
 import { openArchive } from "../../../src/tools/archive/read/reader.js";
 import { readState } from "../../../src/tools/archive/read/state.js";
-import { Deletions } from "../../../src/tools/archive/revert/deletions.js";
-import { planRevert } from "../../../src/tools/archive/revert/plan.js";
-import { RevertWriter } from "../../../src/tools/archive/revert/writer.js";
-import { batchesOf } from "../../../src/tools/keys/changes.js";
+import { planFromArchive } from "../../../src/tools/archive/revert/plan.js";
+import { batchesOf } from "../../../src/tools/common/revert/batches.js";
+import { Deletions } from "../../../src/tools/common/revert/deletions.js";
+import { RevertWriter } from "../../../src/tools/common/revert/writer.js";
+import { CallerPort } from "../../../src/tools/common/revert-port.js";
 import { etcdWithAllChecks } from "../../support/etcd.js";
 import { type RunResult, SYNOD_SCRIPT, spawnProgram, spawnSynod, synod } from "../../support/processes.js";
 import { Running } from "../../support/running.js";
@@ -119,7 +120,9 @@ class Site extends Caller {
     const span = prefixSpan(bytesOf(prefix));
     const archive = await openArchive(await openBucket(this.url), { warn: (text) => ok(false, text) });
     const earlier = await readState(archive, await resolvePoint(archive, { revision: this.good }), bytesOf(prefix));
-    using deletions = new Deletions(this, span, await this.revision());
+    const revision = await this.revision();
+    using direct = new CallerPort(this);
+    const deletions = new Deletions(direct, span, { revisionLast: revision, revisionNow: revision });
     await using caller = new (class extends Caller {
       override read<I, O>(called: Method<I, O>, request: I): Promise<O> {
         return placed(called, () => super.read(called, request));
@@ -128,12 +131,16 @@ class Site extends Caller {
         return placed(called, () => super.write(called, request));
       }
     })(this.endpoints, { timeoutMs: PATIENCE_MS });
-    const { steps } = await planRevert(caller, earlier, { span, onlyDeleted: false, liveLeases: true });
+    using port = new CallerPort(caller);
+    const { steps } = await planFromArchive(caller, port, { span, earlier, deletions, liveLeases: true });
     const outcomes: Array<readonly [key: string, outcome: string]> = [];
-    await new RevertWriter(caller, { earlier, deletions, signal, onOutcome: ({ key }, outcome) => outcomes.push([key, outcome]) }).write(
-      steps,
-    );
-    deepEqual([pending, outcomes.map(([key]) => key).sort()], [undefined, steps.map(({ key }) => key)]);
+    await new RevertWriter(port, {
+      deletions,
+      signal,
+      lookUp: (key) => earlier.get(key)?.value,
+      onOutcome: ({ key }, outcome) => outcomes.push([textOf(key), outcome]),
+    }).write(steps);
+    deepEqual([pending, outcomes.map(([key]) => key).sort()], [undefined, steps.map(({ key }) => textOf(key))]);
     return outcomes.flatMap(([key, outcome]) => (outcome === "reverted" ? [] : key)).sort();
   }
 }

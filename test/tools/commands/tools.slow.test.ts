@@ -47,7 +47,11 @@ test("history, diff and revert reach back to the compaction", async () => {
   await refused(`revert past/ --prefix --rev ${start}`, 1, /compacted\ntry: a later revision, or 'archive revert' of the program synod,/);
   const before = await db.revision();
   await user.output("import many/", { input: JSON.stringify({ ...Array(129).fill("v") }) });
-  await refused(`revert many/ --prefix --rev ${before}`, 1, /\ntry: fewer keys at a time, or 'archive revert' of the program synod,/);
+  match(
+    await user.output(`revert many/ --prefix --rev ${before}`),
+    /^129 keys to delete, created since:\n( {2}- many\/\d+\n){5} {2}and 124 more/,
+  );
+  deepEqual(await user.stored("many/"), {});
 });
 
 test("--dry-run shows the changes and writes nothing", async () => {

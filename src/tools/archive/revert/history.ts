@@ -9,7 +9,10 @@ import type { KeyValue } from "../../../client/wire/etcd.js";
 import type { Span } from "../../../client/wire/keys.js";
 import type { Pair } from "../../../core/kv/model.js";
 import { textOf } from "../../../terminal/output/text.js";
-import { currentPairs, type Earlier, isSame, keysOf } from "./plan.js";
+import { isSame } from "../../common/revert/differences.js";
+import { currentPages } from "../../common/revert/plan.js";
+import { CallerPort } from "../../common/revert-port.js";
+import { type Earlier, keysOf } from "./plan.js";
 
 /** The keys of `span` as the archive has them at `revision`, which the cluster must have reached. */
 export type Archived = { readonly state: Earlier; readonly span: Required<Span>; readonly revision: number };
@@ -52,7 +55,7 @@ async function compareAtRevision(caller: Caller, { state, span, revision }: Arch
 /** A key that was written since can show a difference, but counts as no proof: twins create the same keys in the same order. */
 async function compareSurvivors(caller: Caller, { state, span, revision }: Archived): Promise<Finding> {
   let keys = 0;
-  for await (const pairs of currentPairs(caller, span)) {
+  for await (const { pairs } of currentPages(new CallerPort(caller), span)) {
     for (const now of pairs.filter(({ createRevision }) => createRevision <= revision)) {
       const then = state.get(now.key);
       const isUnchanged = now.modRevision <= revision;
