@@ -31,6 +31,9 @@ function values({ type }: Row, field: DescField): fc.Arbitrary<Twins> {
     case "string":
       return fc.string({ unit: "grapheme" }).map(same);
     case "bytes":
+      if (field.fieldKind === "list" && field.listKind === "enum") {
+        return fc.array(fc.nat(1)).map((theirs) => ({ ours: Uint8Array.from(theirs), theirs })); // a packed list
+      }
       return fc.uint8Array({ maxLength: 200, size: "max" }).map(same);
     default:
       return messages(type, field.message as DescMessage);
