@@ -1,5 +1,5 @@
 /**
- * One streaming call to one server: a request, and answers as lines of JSON.
+ * One streaming call to one server: one request or several, and answers as lines of JSON.
  * It must never fail over by itself: only its caller knows where to resume.
  */
 import { type DescMessage, type DescMethod, fromJson, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
@@ -14,10 +14,11 @@ export type StreamMethod<I extends DescMessage, O extends DescMessage> = DescMet
 export async function* streamAt<I extends DescMessage, O extends DescMessage>(
   { origin, token }: { readonly origin: string; readonly token: string },
   method: StreamMethod<I, O>,
-  request: MessageInitShape<I>,
+  request: MessageInitShape<I> | Array<MessageInitShape<I>>,
   signal: AbortSignal,
 ): AsyncGenerator<MessageShape<O>, undefined> {
-  const init = { method: "POST", ...contentOf(method.input, request, token), signal };
+  const contents = (Array.isArray(request) ? request : [request]).map((one) => contentOf(method.input, one, token));
+  const init = { method: "POST", ...contents[0], body: contents.map(({ body }) => body).join("\n"), signal };
   try {
     const { body } = await fetch(`${origin}${pathOf(method)}`, init);
     for await (const line of body === null ? [] : linesOf(body)) {

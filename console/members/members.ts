@@ -175,7 +175,7 @@ export class Members {
    */
   async *stream<I extends DescMessage, O extends DescMessage>(
     method: StreamMethod<I, O>,
-    request: MessageInitShape<I>,
+    request: MessageInitShape<I> | Array<MessageInitShape<I>>,
     signal: AbortSignal,
   ): AsyncGenerator<MessageShape<O>, undefined> {
     const endpoint = this.via;

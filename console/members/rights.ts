@@ -9,6 +9,8 @@ export type Rights = {
   mayWrite(name: KeyName): boolean;
   /** Whether some key that begins with `prefix` may be changed. */
   mayWriteBelow(prefix: KeyName): boolean;
+  /** Whether every key that begins with `prefix` may be changed. */
+  mayWriteAll(prefix: KeyName): boolean;
 };
 
 /** The keys in [from, end), as names. */
@@ -27,6 +29,7 @@ export function useRights(): Rights {
     mayWriteSome: ranges.length > 0,
     mayWrite: (name) => meets({ from: name, end: `${name}\0` }),
     mayWriteBelow: (prefix) => meets({ from: prefix, end: `${prefix}${LAST}` }),
+    mayWriteAll: (prefix) => covers(ranges, { from: prefix, end: `${prefix}${LAST}` }),
   };
 }
 
@@ -40,6 +43,11 @@ function changeableRanges(permissions: readonly Permission[]): readonly Range[] 
 function rangeOf({ key, rangeEnd }: Permission): Range {
   const [from, end] = [nameOf(key), nameOf(rangeEnd)];
   return { from, end: end === "" ? `${from}\0` : end === "\0" ? LAST : end };
+}
+
+function covers(ranges: readonly Range[], { from, end }: Range): boolean {
+  const sorted = ranges.toSorted((a, b) => (a.from < b.from ? -1 : 1));
+  return sorted.reduce((reached, range) => (range.from <= reached && range.end > reached ? range.end : reached), from) >= end;
 }
 
 /** One range, or none. */

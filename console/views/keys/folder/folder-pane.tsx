@@ -1,17 +1,100 @@
-/** A folder: how many keys it has. */
-import type { JSX } from "preact";
+/** A folder: how many keys it has, and the ways to delete them all and to bring them back. */
+import type { JSX, TargetedEvent } from "preact";
+import { useLayoutEffect, useReducer, useRef } from "preact/hooks";
 import { KV } from "../../../../src/api/gen/etcd/rpc_pb.js";
+import { isDenied } from "../../../members/call-error.js";
 import { useMembers } from "../../../members/context.js";
+import type { Identity } from "../../../members/identity.js";
 import { usePoll } from "../../../members/poll.js";
-import { countText } from "../../../parts/format.js";
+import { useRights } from "../../../members/rights.js";
+import { counted } from "../../../parts/format.js";
 import { bytesOf, type KeyName } from "../../../parts/key-name.js";
+import { Old } from "../../../parts/old.js";
+import { FolderJob } from "./folder-job.js";
+import { Question } from "./question.js";
+import { Result } from "./result.js";
+import "./folder.css";
 
 const POLL_EVERY_MS = 1000;
+
+/** By login, so that the next user of the tab sees nothing of them. */
+const jobs = new WeakMap<Identity, Map<KeyName, FolderJob>>();
 
 /** `prefix` ends with a slash. */
 export function FolderPane({ prefix }: { readonly prefix: KeyName }): JSX.Element {
   const members = useMembers();
-  const range = { key: bytesOf(prefix), rangeEnd: bytesOf(`${prefix.slice(0, -1)}0` as KeyName), countOnly: true };
-  const { value } = usePoll(POLL_EVERY_MS, (signal) => members.read(KV.method.range, range, { signal }), prefix);
-  return <p class="facts">{value !== undefined && `Keys: ${countText(value.count)}`}</p>;
+  const job = useJob(prefix);
+  const count = { ...job.span, countOnly: true };
+  // A new state asks at once, so that no old number stands beside a result.
+  const subject = `${prefix} ${["deleted", "restored"].includes(job.state.kind) ? job.state.kind : ""}`;
+  const { value, error } = usePoll(POLL_EVERY_MS, (signal) => members.read(KV.method.range, count, { signal }), subject);
+  const { mayWriteAll, mayWriteBelow } = useRights();
+  if (isDenied(error)) {
+    return <p class="facts">You may not read all keys of this folder.</p>;
+  }
+  return (
+    <div class="folder">
+      <p class="facts">{value !== undefined && <b>{counted(value.count, "key")}</b>}</p>
+      <Old error={error} />
+      {mayWriteAll(prefix) ? (
+        <Actions key={prefix} job={job} isEmpty={value?.count === 0n} />
+      ) : (
+        mayWriteBelow(prefix) && <p class="small soft">You may change only some keys of this folder.</p>
+      )}
+    </div>
+  );
+}
+
+function Actions({ job, isEmpty }: { readonly job: FolderJob; readonly isEmpty: boolean }): JSX.Element {
+  const { state } = job;
+  const isOpen = !["idle", "no-deletion", "unread", "deleted", "restored"].includes(state.kind);
+  const bringBack = useRef<HTMLButtonElement>(null);
+  /** The button that has opened the question, and gets the focus back. */
+  const opener = useRef<HTMLButtonElement | null>(null);
+  useLayoutEffect(() => {
+    if (!isOpen && opener.current !== null && document.activeElement === document.body) {
+      (state.kind === "deleted" ? bringBack : opener).current?.focus();
+    }
+  }, [isOpen]);
+  const opening = (preview: () => Promise<void>) => (event: TargetedEvent<HTMLButtonElement>) => {
+    opener.current = event.currentTarget;
+    void preview();
+  };
+  return (
+    <>
+      <div class="row actions">
+        <button ref={bringBack} type="button" disabled={isOpen} onClick={opening(() => job.previewRestore())}>
+          Bring back …
+        </button>
+        <button type="button" disabled={isOpen || isEmpty} onClick={opening(() => job.previewDelete())}>
+          Delete folder …
+        </button>
+      </div>
+      {isOpen && <Question job={job} />}
+      <div role="status">
+        <Result state={state} />
+      </div>
+    </>
+  );
+}
+
+/** Draws the pane anew when the job changes. Leaving the pane closes a question, but lets the writing go on. */
+function useJob(prefix: KeyName): FolderJob {
+  const members = useMembers();
+  const [, redraw] = useReducer((count: number) => count + 1, 0);
+  const own = jobs.get(members.identity) ?? new Map<KeyName, FolderJob>();
+  const span = { key: bytesOf(prefix), rangeEnd: bytesOf(`${prefix.slice(0, -1)}0` as KeyName) };
+  const job = own.get(prefix) ?? new FolderJob(members, span);
+  jobs.set(members.identity, own.set(prefix, job));
+  useLayoutEffect(() => {
+    job.onChange = () => redraw(undefined);
+    return () => {
+      job.onChange = () => {};
+      if (!job.isWriting) {
+        job.cancel();
+        own.delete(prefix);
+      }
+    };
+  }, [job]);
+  return job;
 }
