@@ -15,7 +15,7 @@ export type Listing = { readonly span: Span; readonly revision: number; readonly
 export type FolderOutcome =
   /** `keys` is 0 if they were gone already, perhaps by an attempt without answer. `kept` were written after the listing. */
   | { readonly kind: "deleted"; readonly keys: number; readonly revision: number; readonly kept: number }
-  /** Others write too many of the keys for one transaction to leave them out. This attempt deleted nothing. */
+  /** Others write too many of the keys for one transaction to leave them out. Nothing was deleted. */
   | { readonly kind: "busy" };
 
 export async function listFolder(port: StorePort, span: Span, stop: Stop): Promise<Listing> {
@@ -49,7 +49,19 @@ export async function deleteFolder(port: StorePort, listing: Listing, stop: Stop
       break;
     }
   }
-  return { kind: "busy" };
+  return await outcomeOfRefused(port, listing);
+}
+
+/** An attempt whose answer was lost may have deleted the keys. */
+async function outcomeOfRefused(port: StorePort, { span, revision }: Listing): Promise<FolderOutcome> {
+  let kept = 0;
+  for await (const { pairs } of port.range(span, { keysOnly: true })) {
+    if (pairs.some(({ modRevision }) => modRevision <= revision)) {
+      return { kind: "busy" };
+    }
+    kept += pairs.length;
+  }
+  return { kind: "deleted", keys: 0, revision, kept };
 }
 
 /** The fewest spans that hold all `listed` keys but the `later` ones. Each ends at a listed key, so new keys beside it do not disturb it. */
