@@ -85,7 +85,7 @@ async function begin(job: Job, port: CallerPort): Promise<Run> {
   if (to !== undefined && !isPrefix) {
     throw badArgument("--to needs --prefix", "the command without --to");
   }
-  const { header, kvs } = await job.caller.read(KV.range, { key: span.key, keysOnly: true });
+  const { header, kvs } = await job.caller.read(KV.range, { ...span, keysOnly: true, limit: 1 });
   const common = { job, port, span, revisionNow: header.revision };
   if (!isPrefix) {
     const [pair] = kvs;
