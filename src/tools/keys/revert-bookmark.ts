@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { codeOf } from "../../base/errors.js";
 import { fileFailure, reasonOf } from "../../terminal/errors.js";
 import { variable } from "../../terminal/flags.js";
+import { readInput } from "../../terminal/input/file.js";
 import { homeDirectory } from "../../terminal/input/path.js";
 import { warn } from "../../terminal/output/print.js";
 import { writeWholeSync } from "../../terminal/output/whole-file.js";
@@ -27,7 +28,7 @@ export class Bookmark {
   /** Undefined if no run is unfinished. */
   read(): number | undefined {
     try {
-      return Number.parseInt(fs.readFileSync(this.path, "latin1"), 10) || undefined;
+      return Number.parseInt(readInput(this.path, "settings").toString(), 10) || undefined;
     } catch (error) {
       if (["ENOENT", "ENOTDIR", "EACCES"].includes(codeOf(error))) {
         return undefined; // `write` has warned in such a place
