@@ -1,9 +1,10 @@
 /** The build refuses code that would behave differently in a bundle than in the unit tests. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { ROOT } from "../../support/processes.js";
 
@@ -29,4 +30,10 @@ test("the scripts for browsers need nothing of Node", () => {
   for (const path of ["dist/console/main.js", "dist/simulator/page.js"]) {
     assert.equal(/\bBuffer\.|getBuiltinModule/.exec(readFileSync(join(ROOT, path), "utf8"))?.[0], undefined, path);
   }
+});
+
+test("the web console is below 150 kB, compressed", () => {
+  const folder = join(ROOT, "dist/console");
+  const bytes = readdirSync(folder).reduce((sum, name) => sum + gzipSync(readFileSync(join(folder, name))).length, 0);
+  assert.ok(bytes < 150_000, `${bytes} bytes`);
 });
