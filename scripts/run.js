@@ -11,6 +11,7 @@ const PROGRAMS = {
     counts: ["dist/bench/call-cost/main.js", "bytes, system calls and instructions for a call; they repeat on a busy machine"],
     large: ["dist/bench/large-store/main.js", "large answers and greedy clients"],
     queue: ["dist/bench/queue/main.js", "the client's work queue, beside the queue of etcd's recipes"],
+    console: ["dist/bench/console/main.js", "how soon the web console shows 100,000 keys, and what it costs its server"],
     soak: ["dist/bench/soak/main.js", "memory and disk of a small store over two hours, beside etcd"],
     memory: ["dist/bench/memory-limit/main.js", "the peak of memory under a limit, with large deletes, watchers and slow readers"],
     move: ["dist/test/tools/real/move-pause.js", "the pause of writes when a mirror moves a cluster"],
