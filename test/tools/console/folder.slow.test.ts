@@ -1,0 +1,236 @@
+// Only in a full run.
+/** A folder is deleted and brought back in a browser, beside a second client. Interruptions are placed by holding a transaction. */
+import { deepEqual, equal, match } from "node:assert/strict";
+import { test } from "node:test";
+import type { Page, Route } from "playwright-core";
+import { checkLooks, LACKS_BROWSER } from "./browser.js";
+import { becomes, button, focusOf, type Other, type Scene, withScenes } from "./keys-page.js";
+
+const TXN = "**/v3/kv/txn";
+
+const numbered = (prefix: string, count: number): readonly string[] =>
+  Array.from({ length: count }, (_, at) => prefix + String(at).padStart(4, "0"));
+const says = (page: Page, text: string | RegExp): Promise<void> => page.locator(".folder").getByText(text).waitFor();
+const shows = (page: Page, count: string): Promise<void> => becomes(() => page.locator(".folder .facts").textContent(), count);
+
+/** A folder of `count` keys, which the second client has deleted if asked. */
+function folder(name: string, count: number, state: "full" | "deleted") {
+  const before = async (other: Other): Promise<void> => {
+    await other.putAll(numbered(`${name}/`, count));
+    await (state === "deleted" && other.deletePrefix(`${name}/`));
+  };
+  return { view: `keys=${name}%2F`, before };
+}
+
+/** Resolves with the page's transaction number `nth`, which has not reached a server yet. */
+async function hold(page: Page, nth: number): Promise<() => Promise<Route>> {
+  let count = 0;
+  let onHeld = (_: Route): void => {};
+  const held = new Promise<Route>((resolve) => {
+    onHeld = resolve;
+  });
+  await page.route(TXN, (route) => (route.request().method() === "POST" && ++count === nth ? onHeld(route) : route.continue()));
+  return () => held;
+}
+
+async function agree(page: Page, opener: string, answer: string): Promise<void> {
+  await button(page, opener).click();
+  await button(page, answer).click();
+}
+
+async function asksByKeyboard({ page, other }: Scene): Promise<void> {
+  await shows(page, "0 keys");
+  await button(page, "Bring back …").click();
+  await says(page, "Nothing to bring back: since the last compaction");
+  await other.putAll(numbered("ask/", 200));
+  await shows(page, "200 keys");
+  await button(page, "Delete folder …").focus();
+  for (const key of ["Escape", "Enter"]) {
+    await page.keyboard.press("Enter");
+    await says(page, "Delete 200 keys?");
+    deepEqual(await page.locator(".ask li").allTextContents(), [...numbered("ask/", 5), "and 195 more"]);
+    equal(await focusOf(page), "Cancel");
+    await checkLooks(page);
+    await page.keyboard.press(key);
+    await becomes(() => focusOf(page), "Delete folder …");
+  }
+  await shows(page, "200 keys");
+  await page.keyboard.press("Enter");
+  await says(page, "Delete 200 keys?");
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Enter");
+  await says(page, /Deleted 200 keys at revision \d+\.$/);
+  equal(await focusOf(page), "Bring back …");
+  await shows(page, "0 keys");
+}
+
+async function keepsLaterWrites({ page, other }: Scene): Promise<void> {
+  const binary = { key: btoa("later/\xff\0"), value: btoa("\xfe\0") };
+  await other.ask("kv/put", binary);
+  await other.ask("lease/grant", { ID: 5, TTL: 600 });
+  await other.put("later/lock", "held", 5);
+  await button(page, "Delete folder …").click();
+  await says(page, "1 key with a lease, which cannot be brought back");
+  await other.put("later/0100", "theirs");
+  await other.put("later/0200-new", "theirs");
+  await button(page, "Delete 302 keys").click();
+  await says(page, /Deleted 301 keys at .* Kept 2 keys that somebody wrote after the preview/);
+  await page.reload();
+  await other.put("later/0001", "theirs");
+  await other.put("later/0002", "theirs").then(() => other.delete("later/0002"));
+  await button(page, "Bring back …").click();
+  await says(page, "2 keys left alone, written since");
+  await checkLooks(page);
+  await other.put("later/0003", "theirs");
+  await other.put("later/0004", "theirs").then(() => other.delete("later/0004"));
+  await button(page, "Bring back 298 keys").click();
+  await says(page, "Brought back 296 keys.");
+  await says(page, "2 keys left alone, written after the preview");
+  const values = await Promise.all([...numbered("later/", 6), "later/0100", "later/lock"].map(other.get));
+  deepEqual(values, ["v", "theirs", undefined, "theirs", undefined, "v", "theirs", undefined]);
+  equal((await other.ask<{ kvs: { value: string }[] }>("kv/range", { key: binary.key })).kvs[0]?.value, binary.value);
+}
+
+async function refusesBusy({ page, other }: Scene): Promise<void> {
+  await button(page, "Delete folder …").click();
+  await says(page, "Delete 400 keys?");
+  await other.putAll(numbered("busy/", 400).filter((_, at) => at % 2 === 0));
+  await button(page, "Delete 400 keys").click();
+  await says(page, "Not deleted: others have written too many");
+  await shows(page, "400 keys");
+}
+
+async function stopsAndGoesOn({ page, other }: Scene): Promise<void> {
+  const second = await hold(page, 2);
+  await agree(page, "Bring back …", "Bring back 1,000 keys");
+  const route = await second();
+  await says(page, "128 of 1,000 keys done.");
+  equal(await focusOf(page), "Stop");
+  await page.keyboard.press("Enter");
+  await route.continue();
+  await says(page, "Stopped.");
+  await shows(page, "256 keys");
+  await checkLooks(page);
+  await other.put("stop/0999", "theirs");
+  await other.delete("stop/0000");
+  await button(page, "Go on").click();
+  await says(page, "Brought back 999 keys.");
+  deepEqual([await other.get("stop/0000"), await other.get("stop/0998"), await other.get("stop/0999")], [undefined, "v", "theirs"]);
+}
+
+async function goesOnAfterReload({ page, other }: Scene): Promise<void> {
+  const third = await hold(page, 3);
+  await agree(page, "Bring back …", "Bring back 1,000 keys");
+  await third();
+  const asked = page.waitForEvent("dialog").then((dialog) => dialog.accept());
+  await Promise.all([page.reload(), asked]);
+  await other.put("reload/0999", "theirs");
+  await other.delete("reload/0000");
+  await agree(page, "Bring back …", "Bring back 743 keys");
+  await shows(page, "999 keys");
+  deepEqual([await other.get("reload/0000"), await other.get("reload/0999")], [undefined, "theirs"]);
+}
+
+async function losesAnswers({ page }: Scene): Promise<void> {
+  for (const [opener, answer, result] of [
+    ["Delete folder …", "Delete 300 keys", "No key was left to delete."],
+    ["Bring back …", "Bring back 300 keys", "Brought back 300 keys."],
+  ] as const) {
+    const first = await hold(page, 1);
+    await agree(page, opener, answer);
+    const route = await first();
+    await route.fetch().then(() => route.abort());
+    await says(page, result);
+  }
+  await shows(page, "300 keys");
+}
+
+async function choosesDeletion({ page, other }: Scene): Promise<void> {
+  await other.putAll([...numbered("some/a/", 3), ...numbered("some/b/", 4), "some/c", "some/d"]);
+  await other.deletePrefix("some/a/");
+  await other.deletePrefix("some/b/");
+  await other.delete("some/c").then(() => other.delete("some/d"));
+  await button(page, "Bring back …").click();
+  await says(page, "Bring back 4 keys?");
+  const offers = await page.locator(".ask option").allTextContents();
+  match(offers.join("; "), /^4 keys at revision \d+; 3 keys at revision \d+; 2 keys, one by one; 1 key at revision \d+$/);
+  await page.getByLabel("Deleted:").selectOption({ index: 2 });
+  await button(page, "Bring back 2 keys").click();
+  await shows(page, "2 keys");
+  deepEqual([await other.get("some/c"), await other.get("some/b/0000")], ["v", undefined]);
+}
+
+async function survivesCompaction({ page, other }: Scene): Promise<void> {
+  const second = await hold(page, 2);
+  await agree(page, "Bring back …", "Bring back 500 keys");
+  const route = await second();
+  await other.ask("kv/compaction", { revision: await other.put("tick") });
+  await page.evaluate('location.hash = "#keys=tick"');
+  await page.locator("pre.value").waitFor();
+  await route.continue();
+  await becomes(() => other.get("gone/0499"), "v");
+  await page.goBack();
+  await shows(page, "500 keys");
+}
+
+async function carriesLargeValues({ page, other }: Scene): Promise<void> {
+  const value = "v".repeat(1_400_000);
+  await Promise.all(numbered("large/", 5).map((key) => other.put(key, value)));
+  await agree(page, "Delete folder …", "Delete 5 keys");
+  await agree(page, "Bring back …", "Bring back 5 keys");
+  await says(page, "Brought back 5 keys.");
+  equal(await other.get("large/0004"), value);
+}
+
+async function offersByRights({ page }: Scene): Promise<void> {
+  await says(page, "You may change only some keys of this folder.");
+  equal(await page.locator(".folder button").count(), 0);
+  await page.evaluate('location.hash = "#keys=team%2Fbob%2F"');
+  await shows(page, "1 key");
+  equal(await page.locator(".folder button").count(), 0);
+  await page.evaluate('location.hash = "#keys=other%2F"');
+  await page.getByText("You may not read all keys of this folder.").waitFor();
+  await page.evaluate('location.hash = "#keys=team%2Fann%2F"');
+  await agree(page, "Delete folder …", "Delete 2 keys");
+  await agree(page, "Bring back …", "Bring back 2 keys");
+  await says(page, "Brought back 2 keys.");
+}
+
+test("a folder in the console", { skip: LACKS_BROWSER }, (t) =>
+  withScenes(t, 1, async (scene) => {
+    await scene("its count follows, and its question begins on the harmless button", { view: "keys=ask%2F" }, asksByKeyboard);
+    await scene("later writes stay, also across a reload", { ...folder("later", 300, "full"), width: 320 }, keepsLaterWrites);
+    await scene("it is not deleted while others write all over it", folder("busy", 400, "full"), refusesBusy);
+    await scene("bringing it back can be stopped, and goes on", { ...folder("stop", 1000, "deleted"), scheme: "dark" }, stopsAndGoesOn);
+    await scene("it also goes on after a reload", folder("reload", 1000, "deleted"), goesOnAfterReload);
+    await scene("a lost answer does no harm", folder("lost", 300, "full"), losesAnswers);
+    await scene("one of several deletions can be chosen", { view: "keys=some%2F" }, choosesDeletion);
+    await scene("neither a compaction nor a look at a key stops it", folder("gone", 500, "deleted"), survivesCompaction);
+    await scene("large values come back", { view: "keys=large%2F" }, carriesLargeValues);
+    const before = async (other: Other, servers: Scene["servers"]): Promise<void> => {
+      await other.putAll(["team/ann/a", "team/ann/b", "team/bob/a"]);
+      await servers.addUser("ann", "ann", "team/ann/");
+      await other.ask("auth/role/grant", { name: "ann", perm: { permType: "READ", key: btoa("team/"), range_end: btoa("team0") } });
+      await servers.enableUsers();
+    };
+    await scene(
+      "only a user with the rights to all of it is offered anything",
+      { view: "keys=team%2F", user: "ann", before },
+      offersByRights,
+    );
+  }),
+);
+
+test("a folder comes back while the page's server dies", { skip: LACKS_BROWSER }, (t) =>
+  withScenes(t, 3, (scene) =>
+    scene("at another server", { ...folder("dies", 1000, "deleted"), server: 1 }, async ({ page, servers }) => {
+      const third = await hold(page, 3);
+      await agree(page, "Bring back …", "Bring back 1,000 keys");
+      const route = await third();
+      await servers.kill(servers.endpoints.indexOf(new URL(route.request().url()).host));
+      await route.continue();
+      await says(page, "Brought back 1,000 keys.");
+      await shows(page, "1,000 keys");
+    }),
+  ),
+);
