@@ -42,7 +42,7 @@ export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; r
       <p role="status" class="small soft">
         {note}
       </p>
-      <p class="soft">
+      <p class="small soft">
         {costs.length === 0 ? "Faults will be listed here." : "As the test client saw it. Other clients may fare differently."}
       </p>
       <ol aria-live={costs.some(({ isOpen }) => isOpen) ? "off" : "polite"}>

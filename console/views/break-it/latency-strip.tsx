@@ -49,10 +49,10 @@ function Marks({ latencies, costs, width }: Props & { readonly width: number }):
   const gaps = gapsOf(costs).filter(({ endMs }) => endMs > startMs);
   return (
     <svg width={width} height={HEIGHT} role="img" aria-label="The test client's writes of the last 30 seconds, by how long they took">
+      <path class="writes" d={marks.join("")} />
       {gaps.map((gap) => (
         <GapMark key={gap.fromMs} gap={gap} from={xOf(gap.fromMs)} end={xOf(gap.endMs)} width={width} />
       ))}
-      <path class="writes" d={marks.join("")} />
       {GRID_US.map((us) => (
         <g key={us} class="grid">
           <path d={`M0 ${yOf(us).toFixed(1)}H${width}`} />

@@ -25,9 +25,9 @@ export function Servers({ former = [] }: { readonly former?: readonly bigint[] }
       <tbody>
         {former.map((replicaId) => (
           <tr key={String(replicaId)}>
-            <td colSpan={3} class="former soft">
-              Server {String(replicaId)} was removed or replaced
-            </td>
+            <td class="former soft">Server {String(replicaId)} was removed or replaced</td>
+            <td />
+            <td />
           </tr>
         ))}
         {rows.map((row) => (

@@ -79,7 +79,6 @@ function Ground({
   periods,
 }: Omit<Props, "place" | "scale"> & { readonly geometry: Geometry }): JSX.Element {
   const { width, height, isTall, scale, along, at, lane } = geometry;
-  const first = servers[0] ?? 0n;
   return (
     <g>
       {periods.map(({ server, kind, fromUs, endUs }) => {
@@ -118,7 +117,7 @@ function Ground({
         ))}
       {scale.rests.map(({ fromUs, endUs }) => {
         const [from, end] = [along(fromUs), along(endUs)];
-        const [x, y] = isTall ? at((fromUs + endUs) / 2, first) : [(from + end) / 2, height / 2];
+        const [x, y] = isTall ? [width / 2, (from + end) / 2 - LABEL_HEIGHT / 2] : [(from + end) / 2, height / 2];
         return (
           <g key={fromUs}>
             {isTall ? (
