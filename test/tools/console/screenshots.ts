@@ -56,7 +56,6 @@ await withConsole({ size: 5 }, async ({ cluster, open }) => {
   await page.getByRole("heading", { name: "All is well." }).waitFor({ timeout: PATIENCE_MS });
   await pause(AFTER_MS);
 
-  await page.getByRole("button", { name: "newest write" }).click();
   await page.locator(".space-time svg").waitFor({ timeout: PATIENCE_MS });
   await page.keyboard.press("ArrowLeft"); // the answer
   await page.keyboard.press("ArrowLeft"); // the quorum

@@ -15,6 +15,9 @@ export type Subject = "newest" | "slowest" | "election";
 
 type Request = MessageInitShape<typeof TraceRequestSchema>;
 
+/** A paused server holds up the next picture for this long. */
+const ANSWER_MS_MIN = 2000;
+
 const FIRST: Readonly<Record<Subject, Request>> = {
   newest: { subject: { case: "slot", value: 0n } },
   slowest: { subject: { case: "slowest", value: true } },
@@ -35,7 +38,8 @@ export async function pictureOf(
   if (coordinator === undefined) {
     throw new Error("no coordinator answers");
   }
-  const ask = (endpoint: string, request: Request): Promise<TraceResponse> => members.askAt(endpoint, Recording.method.trace, request);
+  const ask = (endpoint: string, request: Request): Promise<TraceResponse> =>
+    members.askAt(endpoint, Recording.method.trace, request, { timeoutMs: ANSWER_MS_MIN });
   const reference = await ask(coordinator.endpoint, FIRST[subject]);
   if (reference.moments.length === 0) {
     return undefined;
