@@ -1,6 +1,7 @@
 /** The top of the page: views, the server behind the page, and the cluster's health, in one word. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { isQuorumIn } from "../../src/api/operator/members.js";
 import { useCluster } from "../members/context.js";
 import { Pebbles } from "../parts/pebbles.js";
 import type { View } from "../views/views.js";
@@ -77,13 +78,15 @@ function ClusterState(): JSX.Element | null {
   const { rows, via, slow } = cluster;
   const view = rows.find(({ endpoint }) => endpoint === via)?.status;
   const voters = view?.voters ?? [];
+  const have = voters.filter(({ live }) => live).length;
+  const isHalfEnough = view !== undefined && have * 2 === voters.length && isQuorumIn(view, ({ live }) => live);
   return (
     <>
       <span class="small soft via" title="The server that this page talks to. If it dies, the page goes on with another one.">
         via {via}
       </span>
       <a class="state small" href="#cluster">
-        <Pebbles have={voters.filter(({ live }) => live).length} of={voters.length} />
+        <Pebbles have={have} of={voters.length} {...(isHalfEnough && { needed: have })} />
         <span class={state === "healthy" ? "soft" : "fire strong"}>{state}</span>
         {slow.length > 0 && <span class="soft">(slow)</span>}
       </a>
