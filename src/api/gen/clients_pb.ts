@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file clients.proto.
  */
 export const file_clients: GenFile = /*@__PURE__*/
-  fileDesc("Cg1jbGllbnRzLnByb3RvEgVzeW5vZCIqChJMaXN0Q2xpZW50c1JlcXVlc3QSFAoMd2F0Y2hlc19vbmx5GAEgASgIIuIBChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiIKB3dhdGNoZXMYASADKAsyES5zeW5vZC5XYXRjaEVudHJ5EhMKC3dhdGNoX2NvdW50GAIgASgEEiEKBmxlYXNlcxgDIAMoCzIRLnN5bm9kLkxlYXNlRW50cnkSEwoLbGVhc2VfY291bnQYBCABKAQSHwoFbG9ja3MYBSADKAsyEC5zeW5vZC5Mb2NrRW50cnkSEgoKbW9yZV9sb2NrcxgGIAEoCBIlCgtsZWFzZV91c2VycxgHIAMoCzIQLnN5bm9kLkxlYXNlVXNlciI6CglMZWFzZVVzZXISDQoFbGVhc2UYASABKAMSDgoGY2xpZW50GAIgASgJEg4KBmFnb19tcxgDIAEoBCJbCgpXYXRjaEVudHJ5EgsKA2tleRgBIAEoDBIRCglyYW5nZV9lbmQYAiABKAwSDgoGY2xpZW50GAMgASgJEg4KBmJlaGluZBgEIAEoBBINCgVzdGF0ZRgFIAEoCSJ6CgpMZWFzZUVudHJ5EgoKAmlkGAEgASgDEhMKC3R0bF9zZWNvbmRzGAIgASgEEhkKDHNlY29uZHNfbGVmdBgDIAEoBEgAiAEBEgwKBGtleXMYBCADKAwSEQoJa2V5X2NvdW50GAUgASgEQg8KDV9zZWNvbmRzX2xlZnQicgoJTG9ja0VudHJ5EgwKBG5hbWUYASABKAwSIAoGY2xhaW1zGAIgAygLMhAuc3lub2QuTG9ja0NsYWltEhMKC2NsYWltX2NvdW50GAMgASgEEiAKBWxlYXNlGAQgASgLMhEuc3lub2QuTGVhc2VFbnRyeSIpCglMb2NrQ2xhaW0SDQoFbGVhc2UYASABKAMSDQoFdmFsdWUYAiABKAwiMAoOVHJhZmZpY1JlcXVlc3QSDQoFZGVwdGgYASABKA0SDwoHa2VlcF9tcxgCIAEoDSKOAQoPVHJhZmZpY1Jlc3BvbnNlEhIKCnN0YXJ0ZWRfbXMYASABKAQSEAoIc2luY2VfdXMYAiABKAQSDgoGbm93X3VzGAMgASgEEh8KBHJvd3MYBCADKAsyES5zeW5vZC5UcmFmZmljUm93EiQKBm90aGVycxgFIAEoCzIULnN5bm9kLlRyYWZmaWNDb3VudHMiggEKClRyYWZmaWNSb3cSCgoCaWQYASABKAQSDAoEbmFtZRgCIAEoDBIPCgdpc191c2VyGAMgASgIEiQKBmNvdW50cxgEIAEoCzIULnN5bm9kLlRyYWZmaWNDb3VudHMSDwoHd2FpdGluZxgFIAEoDRISCgpjb25uZWN0aW9uGAYgASgJInkKDVRyYWZmaWNDb3VudHMSDgoGd3JpdGVzGAEgASgEEg0KBXJlYWRzGAIgASgEEhMKC290aGVyX2NhbGxzGAMgASgEEg8KB3JlZnVzZWQYBCABKAQSEAoIYnl0ZXNfaW4YBSABKAQSEQoJYnl0ZXNfb3V0GAYgASgEMoIBCgdDbGllbnRzEj0KBExpc3QSGS5zeW5vZC5MaXN0Q2xpZW50c1JlcXVlc3QaGi5zeW5vZC5MaXN0Q2xpZW50c1Jlc3BvbnNlEjgKB1RyYWZmaWMSFS5zeW5vZC5UcmFmZmljUmVxdWVzdBoWLnN5bm9kLlRyYWZmaWNSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("Cg1jbGllbnRzLnByb3RvEgVzeW5vZCJIChJMaXN0Q2xpZW50c1JlcXVlc3QSFAoMd2F0Y2hlc19vbmx5GAEgASgIEgwKBHRleHQYAiABKAwSDgoGbGVhc2VzGAMgAygDIi8KEUZpbmRMZWFzZXNSZXF1ZXN0EgwKBHRleHQYASABKAwSDAoEZnJvbRgCIAEoAyJLChJGaW5kTGVhc2VzUmVzcG9uc2USDgoGbGVhc2VzGAEgAygDEgwKBG5leHQYAiABKAMSFwoPaGFzX3VucmVhZF9rZXlzGAMgASgIIpICChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiIKB3dhdGNoZXMYASADKAsyES5zeW5vZC5XYXRjaEVudHJ5EhMKC3dhdGNoX2NvdW50GAIgASgEEiEKBmxlYXNlcxgDIAMoCzIRLnN5bm9kLkxlYXNlRW50cnkSEwoLbGVhc2VfY291bnQYBCABKAQSHwoFbG9ja3MYBSADKAsyEC5zeW5vZC5Mb2NrRW50cnkSEgoKbW9yZV9sb2NrcxgGIAEoCBIlCgtsZWFzZV91c2VycxgHIAMoCzIQLnN5bm9kLkxlYXNlVXNlchIbCg53YXRjaGVzX3VucmVhZBgIIAEoBEgAiAEBQhEKD193YXRjaGVzX3VucmVhZCI6CglMZWFzZVVzZXISDQoFbGVhc2UYASABKAMSDgoGY2xpZW50GAIgASgJEg4KBmFnb19tcxgDIAEoBCJbCgpXYXRjaEVudHJ5EgsKA2tleRgBIAEoDBIRCglyYW5nZV9lbmQYAiABKAwSDgoGY2xpZW50GAMgASgJEg4KBmJlaGluZBgEIAEoBBINCgVzdGF0ZRgFIAEoCSJ6CgpMZWFzZUVudHJ5EgoKAmlkGAEgASgDEhMKC3R0bF9zZWNvbmRzGAIgASgEEhkKDHNlY29uZHNfbGVmdBgDIAEoBEgAiAEBEgwKBGtleXMYBCADKAwSEQoJa2V5X2NvdW50GAUgASgEQg8KDV9zZWNvbmRzX2xlZnQicgoJTG9ja0VudHJ5EgwKBG5hbWUYASABKAwSIAoGY2xhaW1zGAIgAygLMhAuc3lub2QuTG9ja0NsYWltEhMKC2NsYWltX2NvdW50GAMgASgEEiAKBWxlYXNlGAQgASgLMhEuc3lub2QuTGVhc2VFbnRyeSIpCglMb2NrQ2xhaW0SDQoFbGVhc2UYASABKAMSDQoFdmFsdWUYAiABKAwiMAoOVHJhZmZpY1JlcXVlc3QSDQoFZGVwdGgYASABKA0SDwoHa2VlcF9tcxgCIAEoDSKOAQoPVHJhZmZpY1Jlc3BvbnNlEhIKCnN0YXJ0ZWRfbXMYASABKAQSEAoIc2luY2VfdXMYAiABKAQSDgoGbm93X3VzGAMgASgEEh8KBHJvd3MYBCADKAsyES5zeW5vZC5UcmFmZmljUm93EiQKBm90aGVycxgFIAEoCzIULnN5bm9kLlRyYWZmaWNDb3VudHMiggEKClRyYWZmaWNSb3cSCgoCaWQYASABKAQSDAoEbmFtZRgCIAEoDBIPCgdpc191c2VyGAMgASgIEiQKBmNvdW50cxgEIAEoCzIULnN5bm9kLlRyYWZmaWNDb3VudHMSDwoHd2FpdGluZxgFIAEoDRISCgpjb25uZWN0aW9uGAYgASgJInkKDVRyYWZmaWNDb3VudHMSDgoGd3JpdGVzGAEgASgEEg0KBXJlYWRzGAIgASgEEhMKC290aGVyX2NhbGxzGAMgASgEEg8KB3JlZnVzZWQYBCABKAQSEAoIYnl0ZXNfaW4YBSABKAQSEQoJYnl0ZXNfb3V0GAYgASgEMsUBCgdDbGllbnRzEj0KBExpc3QSGS5zeW5vZC5MaXN0Q2xpZW50c1JlcXVlc3QaGi5zeW5vZC5MaXN0Q2xpZW50c1Jlc3BvbnNlEkEKCkZpbmRMZWFzZXMSGC5zeW5vZC5GaW5kTGVhc2VzUmVxdWVzdBoZLnN5bm9kLkZpbmRMZWFzZXNSZXNwb25zZRI4CgdUcmFmZmljEhUuc3lub2QuVHJhZmZpY1JlcXVlc3QaFi5zeW5vZC5UcmFmZmljUmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * @generated from message synod.ListClientsRequest
@@ -24,6 +24,20 @@ export type ListClientsRequest = Message<"synod.ListClientsRequest"> & {
    * @generated from field: bool watches_only = 1;
    */
   watchesOnly: boolean;
+
+  /**
+   * Unless it is empty, the answer has only the watches whose key or client contains it, and only `leases` with their locks.
+   *
+   * @generated from field: bytes text = 2;
+   */
+  text: Uint8Array;
+
+  /**
+   * With `text`: at most 100 ids, as from FindLeases. Of each, the keys that contain the text are told, if it has any.
+   *
+   * @generated from field: repeated int64 leases = 3;
+   */
+  leases: bigint[];
 };
 
 /**
@@ -32,6 +46,64 @@ export type ListClientsRequest = Message<"synod.ListClientsRequest"> & {
  */
 export const ListClientsRequestSchema: GenMessage<ListClientsRequest> = /*@__PURE__*/
   messageDesc(file_clients, 0);
+
+/**
+ * @generated from message synod.FindLeasesRequest
+ */
+export type FindLeasesRequest = Message<"synod.FindLeasesRequest"> & {
+  /**
+   * Any part of a key or of a candidate's name, within its first 1,024 bytes; an id in hex or decimal; or six hex digits or more of one.
+   * Case is ignored.
+   *
+   * @generated from field: bytes text = 1;
+   */
+  text: Uint8Array;
+
+  /**
+   * `next` of the page before; 0 at first. ABORTED: that lease has ended since, so begin again.
+   *
+   * @generated from field: int64 from = 2;
+   */
+  from: bigint;
+};
+
+/**
+ * Describes the message synod.FindLeasesRequest.
+ * Use `create(FindLeasesRequestSchema)` to create a new message.
+ */
+export const FindLeasesRequestSchema: GenMessage<FindLeasesRequest> = /*@__PURE__*/
+  messageDesc(file_clients, 1);
+
+/**
+ * @generated from message synod.FindLeasesResponse
+ */
+export type FindLeasesResponse = Message<"synod.FindLeasesResponse"> & {
+  /**
+   * @generated from field: repeated int64 leases = 1;
+   */
+  leases: bigint[];
+
+  /**
+   * 0 after the last lease.
+   *
+   * @generated from field: int64 next = 2;
+   */
+  next: bigint;
+
+  /**
+   * A lease that did not match has more than the 100 keys, or 64 KiB of them, that are read.
+   *
+   * @generated from field: bool has_unread_keys = 3;
+   */
+  hasUnreadKeys: boolean;
+};
+
+/**
+ * Describes the message synod.FindLeasesResponse.
+ * Use `create(FindLeasesResponseSchema)` to create a new message.
+ */
+export const FindLeasesResponseSchema: GenMessage<FindLeasesResponse> = /*@__PURE__*/
+  messageDesc(file_clients, 2);
 
 /**
  * Keys and values are cut after 200 bytes.
@@ -47,7 +119,7 @@ export type ListClientsResponse = Message<"synod.ListClientsResponse"> & {
   watches: WatchEntry[];
 
   /**
-   * How many there are, in the list or not.
+   * How many there are, in the list or not. With `text`, how many match.
    *
    * @generated from field: uint64 watch_count = 2;
    */
@@ -73,7 +145,7 @@ export type ListClientsResponse = Message<"synod.ListClientsResponse"> & {
   locks: LockEntry[];
 
   /**
-   * There may be locks that are not in the list: there are too many leases, or too many wait for one lock.
+   * There may be locks that are not in the list: there are too many leases, keys or locks, or too many wait for one lock.
    *
    * @generated from field: bool more_locks = 6;
    */
@@ -85,6 +157,13 @@ export type ListClientsResponse = Message<"synod.ListClientsResponse"> & {
    * @generated from field: repeated synod.LeaseUser lease_users = 7;
    */
   leaseUsers: LeaseUser[];
+
+  /**
+   * The watches that were not looked at, because there are too many. Servers up to 0.8.0 leave it out, and ignore `text`.
+   *
+   * @generated from field: optional uint64 watches_unread = 8;
+   */
+  watchesUnread?: bigint | undefined;
 };
 
 /**
@@ -92,7 +171,7 @@ export type ListClientsResponse = Message<"synod.ListClientsResponse"> & {
  * Use `create(ListClientsResponseSchema)` to create a new message.
  */
 export const ListClientsResponseSchema: GenMessage<ListClientsResponse> = /*@__PURE__*/
-  messageDesc(file_clients, 1);
+  messageDesc(file_clients, 3);
 
 /**
  * @generated from message synod.LeaseUser
@@ -123,7 +202,7 @@ export type LeaseUser = Message<"synod.LeaseUser"> & {
  * Use `create(LeaseUserSchema)` to create a new message.
  */
 export const LeaseUserSchema: GenMessage<LeaseUser> = /*@__PURE__*/
-  messageDesc(file_clients, 2);
+  messageDesc(file_clients, 4);
 
 /**
  * @generated from message synod.WatchEntry
@@ -168,7 +247,7 @@ export type WatchEntry = Message<"synod.WatchEntry"> & {
  * Use `create(WatchEntrySchema)` to create a new message.
  */
 export const WatchEntrySchema: GenMessage<WatchEntry> = /*@__PURE__*/
-  messageDesc(file_clients, 3);
+  messageDesc(file_clients, 5);
 
 /**
  * @generated from message synod.LeaseEntry
@@ -209,7 +288,7 @@ export type LeaseEntry = Message<"synod.LeaseEntry"> & {
  * Use `create(LeaseEntrySchema)` to create a new message.
  */
 export const LeaseEntrySchema: GenMessage<LeaseEntry> = /*@__PURE__*/
-  messageDesc(file_clients, 4);
+  messageDesc(file_clients, 6);
 
 /**
  * A lock or election, as etcd's clients make them: each contender creates the key NAME/LEASE, with the lease in hex.
@@ -247,7 +326,7 @@ export type LockEntry = Message<"synod.LockEntry"> & {
  * Use `create(LockEntrySchema)` to create a new message.
  */
 export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
-  messageDesc(file_clients, 5);
+  messageDesc(file_clients, 7);
 
 /**
  * @generated from message synod.LockClaim
@@ -271,7 +350,7 @@ export type LockClaim = Message<"synod.LockClaim"> & {
  * Use `create(LockClaimSchema)` to create a new message.
  */
 export const LockClaimSchema: GenMessage<LockClaim> = /*@__PURE__*/
-  messageDesc(file_clients, 6);
+  messageDesc(file_clients, 8);
 
 /**
  * @generated from message synod.TrafficRequest
@@ -297,7 +376,7 @@ export type TrafficRequest = Message<"synod.TrafficRequest"> & {
  * Use `create(TrafficRequestSchema)` to create a new message.
  */
 export const TrafficRequestSchema: GenMessage<TrafficRequest> = /*@__PURE__*/
-  messageDesc(file_clients, 7);
+  messageDesc(file_clients, 9);
 
 /**
  * @generated from message synod.TrafficResponse
@@ -342,7 +421,7 @@ export type TrafficResponse = Message<"synod.TrafficResponse"> & {
  * Use `create(TrafficResponseSchema)` to create a new message.
  */
 export const TrafficResponseSchema: GenMessage<TrafficResponse> = /*@__PURE__*/
-  messageDesc(file_clients, 8);
+  messageDesc(file_clients, 10);
 
 /**
  * @generated from message synod.TrafficRow
@@ -392,7 +471,7 @@ export type TrafficRow = Message<"synod.TrafficRow"> & {
  * Use `create(TrafficRowSchema)` to create a new message.
  */
 export const TrafficRowSchema: GenMessage<TrafficRow> = /*@__PURE__*/
-  messageDesc(file_clients, 9);
+  messageDesc(file_clients, 11);
 
 /**
  * Calls count when they arrive, whatever their outcome.
@@ -444,7 +523,7 @@ export type TrafficCounts = Message<"synod.TrafficCounts"> & {
  * Use `create(TrafficCountsSchema)` to create a new message.
  */
 export const TrafficCountsSchema: GenMessage<TrafficCounts> = /*@__PURE__*/
-  messageDesc(file_clients, 10);
+  messageDesc(file_clients, 12);
 
 /**
  * @generated from service synod.Clients
@@ -459,6 +538,16 @@ export const Clients: GenService<{
     methodKind: "unary";
     input: typeof ListClientsRequestSchema;
     output: typeof ListClientsResponseSchema;
+  },
+  /**
+   * The ids of the leases that match a text, oldest first. One call does a bounded share of the work, and may find none before the end.
+   *
+   * @generated from rpc synod.Clients.FindLeases
+   */
+  findLeases: {
+    methodKind: "unary";
+    input: typeof FindLeasesRequestSchema;
+    output: typeof FindLeasesResponseSchema;
   },
   /**
    * Counts of the calls at this server, by caller or by the folder of their key. Two answers give rates.

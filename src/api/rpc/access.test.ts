@@ -57,6 +57,7 @@ const MAY: Readonly<Record<string, string>> = {
   "synod.Keyspace/FindKeys": "ncspt",
   "synod.Keyspace/History": "ncspt",
   "synod.Clients/List": "ncspt",
+  "synod.Clients/FindLeases": "ncspt",
   "synod.Clients/Traffic": "ncspt",
 };
 

@@ -1,6 +1,6 @@
 /** The Clients service over a bare state machine: it finds the holder of each lock, and no list grows with the store. */
 
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { leaseId, revision } from "../../../core/kv/model.js";
@@ -11,7 +11,7 @@ import { noteLeaseUser } from "../../rpc/lease-users.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { clientsService } from "./clients-service.js";
 
-const { list } = Clients.method;
+const { list, findLeases } = Clients.method;
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
 const text = (some: Uint8Array): string => Buffer.from(some).toString("latin1");
 
@@ -34,6 +34,13 @@ class Kit extends StoreBackend {
     const client = { address: `client of ${key}`, onEvents: () => true, onCompacted: () => {}, onEnd: () => {} };
     const interest = { key: bytes(key), puts: true, deletes: true, withPrevious: false };
     this.watches.all.add(Object.assign(new Watcher(interest, client, { owner: client, since: revision(1), next }), { state }));
+  }
+
+  async find(wanted: string, from = 0n): Promise<MessageShape<typeof findLeases.output>> {
+    const handler = this.handlers.get("/synod.Clients/FindLeases");
+    const ended = await callUnary(handler, [findLeases.input, findLeases.output] as const, { text: bytes(wanted), from });
+    ok("response" in ended, JSON.stringify("response" in ended || ended));
+    return ended.response;
   }
 
   async ask(request: MessageInitShape<typeof list.input> = {}): Promise<MessageShape<typeof list.output>> {
@@ -126,4 +133,64 @@ test("the last user of each lease that exists is named, also beside the watches 
     leaseUsers.map(({ lease, client }) => [lease, client]),
     [[1n, "10.0.0.9:2"]],
   );
+});
+
+test("a search finds a lease by its key, candidate or id, and a list of it has the locks that match", async () => {
+  const kit = new Kit();
+  kit.grant(0xan, 0x12345678abcdn, -2n);
+  kit.put("locks/Report/a", 0xan, "Worker-2");
+  kit.put("locks/index/a", 0xan);
+  kit.put("plain", -2n, "worker-3");
+  const cases = [
+    ["rEPORT", [0xan]],
+    ["worker", [0xan]],
+    ["000012345678ABCD", [0x12345678abcdn]],
+    ["345678", [0x12345678abcdn]],
+    ["345", []],
+    [`${0x12345678abcdn}`, [0x12345678abcdn]],
+    ["0xa", [0xan]],
+    ["fffffffffffffffe", [-2n]],
+    ["-2", [0xan, -2n]],
+  ] as const;
+  for (const [wanted, ids] of cases) {
+    deepEqual((await kit.find(wanted)).leases, ids, wanted);
+  }
+  const { locks, leases, moreLocks } = await kit.ask({ text: bytes("report"), leases: [0xan, 0xbn] });
+  deepEqual([locks.map(({ name }) => text(name)), leases.map(({ id }) => id), moreLocks], [["locks/Report"], [0xan], false]);
+});
+
+test("a search goes on in pages, and passes each lease once", async () => {
+  const kit = new Kit();
+  const ids = Array.from({ length: 60_000 }, (_, index) => BigInt(index + 1));
+  kit.grant(...ids);
+  const wanted = [...ids.slice(0, 150), 60_000n];
+  for (const id of wanted) {
+    kit.put(`wanted/${id}`, id);
+  }
+  const pages = [await kit.find("wanted")];
+  for (let next = pages[0]?.next; next; next = pages.at(-1)?.next) {
+    pages.push(await kit.find("wanted", next));
+  }
+  deepEqual(
+    pages.map(({ leases }) => leases),
+    [wanted.slice(0, 100), wanted.slice(100, 150), [60_000n]],
+  );
+  kit.apply({ kind: "revokeLease", lease: leaseId(101n) });
+  await rejects(kit.find("wanted", 101n), /has ended/);
+});
+
+test("a search tells of the keys and watches that it has not read", async () => {
+  const kit = new Kit();
+  kit.grant(1n);
+  for (let index = 0; index < 101; index++) {
+    kit.put(`many/${index}`, 1n);
+  }
+  equal((await kit.find("other")).hasUnreadKeys, true);
+  for (let index = 0; index < 10_002; index++) {
+    kit.watch(`key ${index}.`, "live", 0);
+  }
+  for (const wanted of ["KEY 9999.", "of key 9999."]) {
+    const { watches, watchCount, watchesUnread } = await kit.ask({ text: bytes(wanted) });
+    deepEqual([watches.map(({ key }) => text(key)), watchCount, watchesUnread], [["key 9999."], 1n, 2n]);
+  }
 });

@@ -10,8 +10,11 @@ import type { RawHandler } from "../../rpc/calls.js";
 import { leaseUsers } from "../../rpc/lease-users.js";
 import { decodeOr, encode } from "../../rpc/messages.js";
 import type { Clocked } from "../../rpc/per-server.js";
+import { NAME_BYTES_MAX } from "../../rpc/request-bounds.js";
 import { type Rpc, raw } from "../../rpc/rpc.js";
 import { turnsOf } from "../../rpc/turns.js";
+import { Pattern } from "../keyspace/contains.js";
+import { findCall } from "./find-call.js";
 import { type LeaseBackend, LeaseList } from "./lease-list.js";
 import { trafficCall } from "./traffic-call.js";
 import { type WatchBackend, watchList } from "./watch-list.js";
@@ -20,11 +23,12 @@ export function clientsService(server: LeaseBackend & WatchBackend & Clocked): r
   const { list } = Clients.method;
   const handler: RawHandler = (message, { responder, stream, who }) => {
     const request = decodeOr(list.input, message, undefined);
-    if (request === undefined) {
+    if (request === undefined || request.text.length > NAME_BYTES_MAX) {
       responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, `The request is not a valid ${list.input.name}.`);
       return;
     }
-    const leases = request.watchesOnly ? undefined : new LeaseList(server);
+    const pattern = request.text.length === 0 ? undefined : new Pattern(request.text);
+    const leases = request.watchesOnly ? undefined : new LeaseList(server, pattern && { pattern, ids: request.leases });
     turnsOf(server).start(() => {
       if (!responder.isOpen(stream)) {
         leases?.close();
@@ -37,11 +41,11 @@ export function clientsService(server: LeaseBackend & WatchBackend & Clocked): r
       } else if (isDone) {
         responder.reply(
           stream,
-          concatBytes([encode(list.output, { ...watchList(server), leaseUsers: leaseUsers(server) }), ...(leases?.parts ?? [])]),
+          concatBytes([encode(list.output, { ...watchList(server, pattern), leaseUsers: leaseUsers(server) }), ...(leases?.parts ?? [])]),
         );
       }
       return isDone;
     });
   };
-  return [raw(list, { access: "inspector", needs: "data" }, handler), trafficCall(server)];
+  return [raw(list, { access: "inspector", needs: "data" }, handler), findCall(server), trafficCall(server)];
 }

@@ -1,19 +1,20 @@
 /**
- * The oldest leases with their keys, and the locks that those keys represent, made in slices. A lock has no entry of its own in the store:
+ * The oldest leases, or those of a search, with their keys and the locks that those represent, made in slices. A lock has no entry of its own:
  * etcd's clients create the key NAME/LEASE for each contender, and the one that was created first holds it.
  */
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { byteString, equalBytes } from "../../../base/bytes.js";
+import { byteString } from "../../../base/bytes.js";
 import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
-import { utf8Encode } from "../../../base/utf8.js";
 import type { KvStore, RangeScan } from "../../../core/kv/kv-store.js";
 import type { Lease } from "../../../core/kv/leases/lease-table.js";
 import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../../core/kv/model.js";
 import type { Server } from "../../../core/server/server.js";
 import { type LeaseEntrySchema, ListClientsResponseSchema, type LockClaimSchema } from "../../gen/clients_pb.js";
 import { encode } from "../../rpc/messages.js";
+import type { Pattern } from "../keyspace/contains.js";
 import { cut } from "./cut.js";
+import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.js";
 
 const LEASES_MAX = 100;
 /** The most leases that are scanned for locks. */
@@ -25,12 +26,14 @@ const KEYS_TOLD_MAX = 3;
 const LOCKS_MAX = 100;
 const CLAIMS_SHOWN = 5;
 const SLICES_A_LOCK_MAX = 4;
-const SLASH = 0x2f;
 
 export type LeaseBackend = {
-  readonly store: Pick<KvStore, "leases" | "openLeaseKeys" | "openRange">;
+  readonly store: Pick<KvStore, "leases" | "openLeaseKeys" | "openRange" | "find">;
   readonly leases: Pick<Server["leases"], "secondsLeftHere">;
 };
+
+/** The leases that a search has found. */
+export type Wanted = { readonly pattern: Pattern; readonly ids: readonly bigint[] };
 
 type Lock = {
   readonly prefix: Uint8Array;
@@ -44,6 +47,7 @@ export class LeaseList {
   readonly parts: Uint8Array[] = [];
   private readonly store: LeaseBackend["store"];
   private readonly times: LeaseBackend["leases"];
+  private readonly pattern: Pattern | undefined;
   private readonly count: number;
   private readonly waiting: Lease[];
   private leasesLeft = LEASES_MAX;
@@ -52,12 +56,14 @@ export class LeaseList {
   private lock: Lock | undefined;
   private hasMore = false;
 
-  constructor({ store, leases }: LeaseBackend) {
+  constructor({ store, leases }: LeaseBackend, wanted?: Wanted) {
     this.store = store;
     this.times = leases;
     this.count = store.leases.size;
-    this.waiting = oldest(store).reverse();
-    this.hasMore = this.waiting.length < this.count;
+    this.pattern = wanted?.pattern;
+    const found = wanted?.ids.slice(0, LEASES_MAX).flatMap((id) => store.leases.get(leaseId(id)) ?? []);
+    this.waiting = (found ?? oldest(store)).reverse();
+    this.hasMore = found === undefined && this.waiting.length < this.count;
   }
 
   /** True once all is read. */
@@ -95,16 +101,17 @@ export class LeaseList {
     if (this.store.leases.get(lease.id) !== lease) {
       return; // it ended meanwhile
     }
-    const scan = this.store.openLeaseKeys(lease, KEYS_A_LEASE_MAX);
-    const keys: Uint8Array[] = [];
-    for (let key = scan.next(); key !== undefined; key = scan.next()) {
-      keys.push(cut(key));
-      this.note(prefixOf(key, lease.id));
+    const { pattern } = this;
+    const read = keysOf(this.store, lease, pattern === undefined ? KEYS_A_LEASE_MAX : SEARCHED_KEYS_MAX);
+    const matching = pattern === undefined ? [] : read.filter((key) => beginningHas(key, pattern));
+    const keys = matching.length > 0 ? matching : read;
+    this.hasMore ||= read.length < lease.keyCount;
+    for (const key of keys) {
+      this.note(lockPrefixOf(key, lease.id));
     }
-    scan.close();
     if (this.leasesLeft > 0) {
       this.leasesLeft--;
-      this.tell({ leases: [{ ...this.timesOf(lease), keys: keys.slice(0, KEYS_TOLD_MAX), keyCount: BigInt(lease.keyCount) }] });
+      this.tell({ leases: [{ ...this.timesOf(lease), keys: keys.slice(0, KEYS_TOLD_MAX).map(cut), keyCount: BigInt(lease.keyCount) }] });
     }
   }
 
@@ -114,7 +121,7 @@ export class LeaseList {
   }
 
   private note(prefix: Uint8Array | undefined): void {
-    if (prefix !== undefined && this.prefixes.size < LOCKS_MAX) {
+    if (prefix !== undefined && (this.prefixes.size < LOCKS_MAX || this.prefixes.has(byteString(prefix)))) {
       this.prefixes.set(byteString(prefix), prefix);
     } else {
       this.hasMore ||= prefix !== undefined;
@@ -154,13 +161,6 @@ function oldest({ leases }: LeaseBackend["store"]): Lease[] {
   }
   image.close();
   return found;
-}
-
-/** `NAME/` of the key `NAME/LEASE`; undefined for another key. */
-function prefixOf(key: Uint8Array, lease: bigint): Uint8Array | undefined {
-  const end = utf8Encode(BigInt.asUintN(64, lease).toString(16));
-  const at = key.length - end.length;
-  return at > 1 && key[at - 1] === SLASH && equalBytes(end, key.subarray(at)) ? key.slice(0, at) : undefined;
 }
 
 function claimOf({ bytes, valueFrom, valueEnd, lease }: Found): MessageInitShape<typeof LockClaimSchema> {

@@ -1,31 +1,48 @@
 /** The watches at this server, those that lag first. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { utf8Encode } from "../../../base/utf8.js";
 import type { Server } from "../../../core/server/server.js";
 import type { Watcher } from "../../../core/server/watch/watcher.js";
 import type { ListClientsResponseSchema, WatchEntrySchema } from "../../gen/clients_pb.js";
-import { cut } from "./cut.js";
+import type { Pattern } from "../keyspace/contains.js";
+import { BYTES_SHOWN, cut } from "./cut.js";
 
 const WATCHES_MAX = 100;
-/** The most watchers scanned for lagging ones: about a millisecond of work. */
+/** The most watchers scanned for lagging ones: about a millisecond of work, and a few with a search. */
 const SCANNED_MAX = 10_000;
 
 export type WatchBackend = { readonly watches: Pick<Server["watches"], "all" | "missingOf"> };
 
-export function watchList({ watches }: WatchBackend): Pick<MessageInitShape<typeof ListClientsResponseSchema>, "watches" | "watchCount"> {
+type WatchList = Pick<MessageInitShape<typeof ListClientsResponseSchema>, "watches" | "watchCount" | "watchesUnread">;
+
+/** With a `pattern`, only those whose client, or whose key as it is shown, contains it. */
+export function watchList({ watches }: WatchBackend, pattern?: Pattern): WatchList {
   const slow: Watcher[] = [];
   const live: Watcher[] = [];
-  let left = SCANNED_MAX;
+  let read = 0;
+  let matches = 0;
   for (const watcher of watches.all) {
-    const list = watcher.state === "live" ? live : slow;
-    if (list.length < WATCHES_MAX) {
-      list.push(watcher);
+    if (pattern === undefined || isMatch(watcher, pattern)) {
+      matches++;
+      const list = watcher.state === "live" ? live : slow;
+      if (list.length < WATCHES_MAX) {
+        list.push(watcher);
+      }
     }
-    if (--left === 0 || slow.length === WATCHES_MAX) {
+    if (++read === SCANNED_MAX) {
       break;
     }
   }
   const listed = [...slow, ...live].slice(0, WATCHES_MAX);
-  return { watches: listed.map((watcher) => entryOf(watcher, watches.missingOf(watcher))), watchCount: BigInt(watches.all.size) };
+  return {
+    watches: listed.map((watcher) => entryOf(watcher, watches.missingOf(watcher))),
+    watchCount: BigInt(pattern === undefined ? watches.all.size : matches),
+    watchesUnread: BigInt(watches.all.size - read),
+  };
+}
+
+function isMatch({ interest: { key }, client: { address = "" } }: Watcher, pattern: Pattern): boolean {
+  return pattern.isIn(key, 0, Math.min(key.length, BYTES_SHOWN)) || pattern.isIn(utf8Encode(address), 0, address.length);
 }
 
 function entryOf({ interest, client, state }: Watcher, behind: number): MessageInitShape<typeof WatchEntrySchema> {

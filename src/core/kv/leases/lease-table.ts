@@ -222,9 +222,9 @@ export class LeaseTable {
       : this.leases.get(versions.leaseOf(row) as LeaseId);
   }
 
-  /** A view of all leases as of now, to be read in slices. */
-  openImage(): LeaseImage {
-    const image: LeaseImage = new LeaseImage(this.order.first, this, this.moment, () => {
+  /** A view of all leases as of now, to be read in slices. `from`: a lease that lives, at which the reading begins. */
+  openImage(from = this.order.first): LeaseImage {
+    const image: LeaseImage = new LeaseImage(from, this, this.moment, () => {
       this.images.delete(image);
       this.doubted.push(this.buried);
       this.buried = [];
