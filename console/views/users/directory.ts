@@ -4,7 +4,8 @@ import { Auth } from "../../../src/api/gen/etcd/rpc_pb.js";
 import { hasServerCode } from "../../members/call-error.js";
 import { ROOT_ROLE } from "../../members/identity.js";
 import type { Members } from "../../members/members.js";
-import { nameOf, textOf } from "../../parts/key-name.js";
+import { contains } from "../../parts/contains.js";
+import { nameOf, shownText, textOf } from "../../parts/key-name.js";
 
 /** A range of keys: `words`, then `keys` as its first key and its end. */
 export type Right = { readonly access: string; readonly words: string; readonly keys: readonly string[] };
@@ -17,8 +18,9 @@ export type Directory = {
   readonly revision: bigint;
   readonly users: readonly User[];
   readonly roles: readonly Role[];
-  /** The number of users and roles that are left out. */
-  readonly more: number;
+  /** How many are left out. */
+  readonly moreUsers: number;
+  readonly moreRoles: number;
 };
 
 /** Each one costs a call. */
@@ -26,34 +28,66 @@ const SHOWN_MAX = 200;
 const ACCESS = { [Permission_Type.READ]: "read", [Permission_Type.WRITE]: "write", [Permission_Type.READWRITE]: "read and write" };
 const EVERYTHING: Right = { access: "everything", words: "all keys, users and members", keys: [] };
 
-/** Reads those whose names contain `part`; a user without root gets only itself. `known` is returned while nothing has changed. */
-export async function readDirectory(members: Members, part: string, known: Directory | undefined): Promise<Directory> {
-  const { enabled: isEnabled, authRevision: revision } = await members.read(Auth.method.authStatus, {});
-  if (known?.revision === revision && known.isEnabled === isEnabled) {
-    return known;
+/** What was read at one revision of users and roles, so that a search asks only for those that it has not seen. */
+type Known = Pick<Directory, "isEnabled" | "revision"> & {
+  readonly userNames: readonly string[];
+  readonly roleNames: readonly string[];
+  readonly users: Map<string, User>;
+  readonly roles: Map<string, Role>;
+};
+
+/** Reads for one identity with its present roles. */
+export class DirectoryReader {
+  private readonly members: Members;
+  private known: Known | undefined;
+
+  constructor(members: Members) {
+    this.members = members;
   }
-  const { user, isLimited, mayWrite } = members.identity;
-  const [userNames, roleNames] = isLimited
-    ? [[user], (await members.read(Auth.method.userGet, { name: user })).roles]
-    : mayWrite
-      ? [(await members.read(Auth.method.userList, {})).users, (await members.read(Auth.method.roleList, {})).roles]
-      : [[], []];
-  const [wantedUsers = [], wantedRoles = []] = [userNames, roleNames].map((names) => names.filter((name) => name.includes(part)));
-  const users = await each(wantedUsers, async (name) => ({ name, roles: (await members.read(Auth.method.userGet, { name })).roles }));
-  const roles = await each(wantedRoles, async (name) => ({
-    name,
-    rights: name === ROOT_ROLE ? [EVERYTHING] : (await members.read(Auth.method.roleGet, { role: name })).perm.map(rightOf),
-  }));
-  const more = Math.max(0, wantedUsers.length - SHOWN_MAX) + Math.max(0, wantedRoles.length - SHOWN_MAX);
-  return { isEnabled, revision, users, roles, more };
+
+  /** Those whose names contain `part`; a user without root gets only itself. */
+  async read(part: string, signal: AbortSignal): Promise<Directory> {
+    const { members } = this;
+    const known = await this.refresh();
+    const isWanted = (name: string): boolean => contains(name, part) || contains(shownText(name), part);
+    const [userNames, roleNames] = [known.userNames.filter(isWanted), known.roleNames.filter(isWanted)];
+    const users = await each(userNames, known.users, async (name) => ({
+      name,
+      roles: (await members.read(Auth.method.userGet, { name }, { signal })).roles,
+    }));
+    const roles = await each(roleNames, known.roles, async (name) => ({
+      name,
+      rights: name === ROOT_ROLE ? [EVERYTHING] : (await members.read(Auth.method.roleGet, { role: name }, { signal })).perm.map(rightOf),
+    }));
+    const [moreUsers, moreRoles] = [Math.max(0, userNames.length - SHOWN_MAX), Math.max(0, roleNames.length - SHOWN_MAX)];
+    return { isEnabled: known.isEnabled, revision: known.revision, users, roles, moreUsers, moreRoles };
+  }
+
+  private async refresh(): Promise<Known> {
+    const { members, known } = this;
+    const { enabled: isEnabled, authRevision: revision } = await members.read(Auth.method.authStatus, {});
+    if (known?.revision === revision && known.isEnabled === isEnabled) {
+      return known;
+    }
+    const { user, isLimited, isRoot } = members.identity;
+    const [userNames, roleNames] = isLimited
+      ? [[user], (await members.read(Auth.method.userGet, { name: user })).roles]
+      : isRoot
+        ? [(await members.read(Auth.method.userList, {})).users, (await members.read(Auth.method.roleList, {})).roles]
+        : [[], []];
+    this.known = { isEnabled, revision, userNames, roleNames, users: new Map(), roles: new Map() };
+    return this.known;
+  }
 }
 
 /** One call at a time, so that the page's other calls get through. Leaves out what was deleted meanwhile. */
-async function each<T>(names: readonly string[], read: (name: string) => Promise<T>): Promise<readonly T[]> {
+async function each<T>(names: readonly string[], known: Map<string, T>, read: (name: string) => Promise<T>): Promise<readonly T[]> {
   const all: T[] = [];
   for (const name of names.slice(0, SHOWN_MAX)) {
     try {
-      all.push(await read(name));
+      const one = known.get(name) ?? (await read(name));
+      known.set(name, one);
+      all.push(one);
     } catch (error) {
       if (!hasServerCode(error, "user-not-found", "role-not-found")) {
         throw error;

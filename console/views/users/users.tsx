@@ -1,58 +1,49 @@
 /** Who may do what: users with their roles, and roles with their rights. It changes nothing. */
 import type { JSX } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { useMembers } from "../../members/context.js";
 import { usePoll } from "../../members/poll.js";
 import { countText } from "../../parts/format.js";
 import { shownText } from "../../parts/key-name.js";
-import { ReadOnly } from "../../parts/read-only.js";
-import { type Directory, type Role, readDirectory, type User } from "./directory.js";
+import { Old } from "../../parts/old.js";
+import { useShortcuts } from "../../shell/shortcuts.js";
+import { DirectoryReader, type Role, type User } from "./directory.js";
 import "./users.css";
 
 const EVERY_MS = 1000;
 
 export function UsersView(): JSX.Element {
   const members = useMembers();
-  const { isLimited, isRoot, user } = members.identity;
-  const [part, setPart] = useState("");
-  const subject = `${isRoot} ${isLimited} ${part}`;
-  const kept = useMemo<{ directory?: Directory }>(() => ({}), [subject]);
-  const read = async (): Promise<Directory | undefined> => {
-    if (user === "" || isRoot || isLimited) {
-      kept.directory = await readDirectory(members, part, kept.directory);
-    }
-    return kept.directory;
-  };
-  const { value: now, error } = usePoll(EVERY_MS, read, subject);
+  const { isLimited, isRoot, token } = members.identity;
+  const [typed, setTyped] = useState("");
+  // A user who has lost the role root has no box in which to clear the search.
+  const part = isRoot ? typed : "";
+  const reader = useMemo(() => new DirectoryReader(members), [isRoot, isLimited]);
+  const { value: now, error } = usePoll(EVERY_MS, (signal) => reader.read(part, signal), `${isRoot} ${isLimited} ${part}`);
+  const none = part === "" ? "None." : "None matches.";
   return (
     <div class="wrap users">
       <h1>Users and roles</h1>
+      {isRoot && <Search text={typed} onInput={setTyped} />}
       {now?.isEnabled === false && (
         <p class="note">
-          Users are off: every client may read and change every key. <code>synod auth enable</code> turns them on.
+          Users are off: every client that the servers admit may read and change every key. <code>synod auth enable</code> turns them on,
+          once there is a user root.
         </p>
       )}
-      {isLimited ? <p class="note">These are your own rights. To see those of others, you need the role root.</p> : <ReadOnly />}
-      {error instanceof Error && (
-        <p class="note hot" role="status">
-          Users and roles cannot be read now: {error.message}
+      {isLimited && <p class="note">These are your own rights. To see those of others, you need the role root.</p>}
+      {token === "" && (
+        <p class="small soft">
+          To see users and roles, open the address that <code>synod console</code> prints.
         </p>
       )}
-      {isRoot && (
-        <input
-          type="search"
-          placeholder="Any part of a name"
-          aria-label="Search users and roles"
-          value={part}
-          onInput={({ currentTarget }) => setPart(currentTarget.value)}
-        />
-      )}
+      <Old error={error} />
+      {now === undefined && error === undefined && <p class="soft">Reading.</p>}
       {now !== undefined && (isRoot || isLimited) && (
         <>
-          <Users users={now.users} />
-          <Roles roles={now.roles} />
+          <Users users={now.users} none={none} more={now.moreUsers} />
+          <Roles roles={now.roles} none={none} more={now.moreRoles} />
           <p class="small soft">
-            {now.more > 0 && `${countText(now.more)} more are not shown: search for a name. `}
             <code>synod user</code> and <code>synod role</code> change them.
           </p>
         </>
@@ -61,9 +52,27 @@ export function UsersView(): JSX.Element {
   );
 }
 
-function Users({ users }: { readonly users: readonly User[] }): JSX.Element {
+function Search({ text, onInput }: { readonly text: string; readonly onInput: (text: string) => void }): JSX.Element {
+  const box = useRef<HTMLInputElement>(null);
+  useShortcuts([{ keys: ["/"], label: "Search users and roles", act: () => box.current?.focus() }]);
   return (
-    <Table title="Users" columns={["User", "Roles"]}>
+    <input
+      ref={box}
+      type="search"
+      placeholder="Any part of a name"
+      aria-label="Search users and roles"
+      value={text}
+      onInput={({ currentTarget }) => onInput(currentTarget.value)}
+    />
+  );
+}
+
+/** `none`: stands in place of an empty table. `more`: how many rows are left out. */
+type Remarks = { readonly none: string; readonly more: number };
+
+function Users({ users, ...remarks }: Remarks & { readonly users: readonly User[] }): JSX.Element {
+  return (
+    <Table title="Users" columns={["User", "Roles"]} {...remarks}>
       {users.map(({ name, roles }) => (
         <tr key={name}>
           <td class="strong">{shownText(name)}</td>
@@ -81,9 +90,9 @@ function Users({ users }: { readonly users: readonly User[] }): JSX.Element {
   );
 }
 
-function Roles({ roles }: { readonly roles: readonly Role[] }): JSX.Element {
+function Roles({ roles, ...remarks }: Remarks & { readonly roles: readonly Role[] }): JSX.Element {
   return (
-    <Table title="Roles" columns={["Role", "Allows"]}>
+    <Table title="Roles" columns={["Role", "Allows"]} {...remarks}>
       {roles.map(({ name, rights }) => (
         <tr key={name}>
           <td class="strong">{shownText(name)}</td>
@@ -108,14 +117,14 @@ function Roles({ roles }: { readonly roles: readonly Role[] }): JSX.Element {
   );
 }
 
-type TableProps = { readonly title: string; readonly columns: readonly string[]; readonly children: JSX.Element[] };
+type TableProps = Remarks & { readonly title: string; readonly columns: readonly string[]; readonly children: JSX.Element[] };
 
-function Table({ title, columns, children }: TableProps): JSX.Element {
+function Table({ title, columns, none, more, children }: TableProps): JSX.Element {
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
       {children.length === 0 ? (
-        <p class="soft">None.</p>
+        <p class="soft">{none}</p>
       ) : (
         <table>
           <thead>
@@ -127,6 +136,11 @@ function Table({ title, columns, children }: TableProps): JSX.Element {
           </thead>
           <tbody>{children}</tbody>
         </table>
+      )}
+      {more > 0 && (
+        <p class="small soft">
+          {countText(more)} more {more === 1 ? "is" : "are"} not shown: search for a name.
+        </p>
       )}
     </section>
   );

@@ -1,0 +1,21 @@
+/** Case in several scripts. */
+import { equal } from "node:assert/strict";
+import { test } from "node:test";
+import { contains } from "./contains.js";
+
+test("a part is found in any case, and spaces count", () => {
+  const cases = [
+    ["Ärger", "äR", true],
+    ["A\u0308rger", "är", true],
+    ["Straße", "STRASSE", true],
+    ["ΟΔΥΣΣΕΑΣ", "οδυς", true],
+    ["İzmir", "izm", true],
+    ["Жанна", "жАН", true],
+    ["Ann Lee", "n l", true],
+    ["AnnLee", "n l", false],
+    ["Ann", "ann ", false],
+  ] as const;
+  for (const [text, part, isFound] of cases) {
+    equal(contains(text, part), isFound, `${part} in ${text}`);
+  }
+});
