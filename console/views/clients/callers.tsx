@@ -1,9 +1,20 @@
 /** Who loads the cluster: the rates of each caller, summed over the servers. A server without counts is named. */
 import type { JSX } from "preact";
 import { Clients } from "../../../src/api/gen/clients_pb.js";
-import { GAP, isQuiet, type Rates, type Reading, rateText, readingOf, sumOf } from "../../../src/api/operator/traffic.js";
+import {
+  GAP,
+  isQuiet,
+  noRates,
+  type RateRow,
+  type Rates,
+  type Reading,
+  rateText,
+  readingOf,
+  sumOf,
+} from "../../../src/api/operator/traffic.js";
 import { useCluster, useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
+import { contains } from "../../parts/contains.js";
 import { sizeText } from "../../parts/format.js";
 import { nameOf, textOf } from "../../parts/key-name.js";
 
@@ -12,7 +23,8 @@ const EVERY_MS = 1000;
 const AGE_MS_MAX = 3 * EVERY_MS;
 const SHOWN_MAX = 10;
 
-export function Callers(): JSX.Element {
+/** `text`: only the callers whose name or connection contains it. */
+export function Callers({ text }: { readonly text: string }): JSX.Element {
   const members = useMembers();
   const servers = useCluster()?.rows ?? [];
   const { news } = useNews<Reading & { readonly atMs: number }>(EVERY_MS, async (endpoint, kept) => {
@@ -28,13 +40,17 @@ export function Callers(): JSX.Element {
     return { server: endpoint || paxosAddress, ...(isCurrent ? reading : { gap: GAP.silent }) };
   });
   const tables = readings.flatMap(({ table }) => table ?? []);
-  const { rows, others } = sumOf(tables, "load", SHOWN_MAX);
+  const isWanted = ({ name, connection }: RateRow): boolean => contains(textOf(nameOf(name)), text) || contains(connection, text);
+  const wanted = tables.map(({ rows, others }) => ({ rows: rows.filter(isWanted), others: text === "" ? others : noRates() }));
+  const { rows, others } = sumOf(wanted, "load", SHOWN_MAX);
+  const isEmpty = rows.length === 0 && isQuiet(others);
   const isStarting = readings.every(({ gap }) => gap === GAP.first);
   return (
     <section aria-labelledby="callers">
       <h2 id="callers">Callers</h2>
       {isStarting && <p class="soft">Counting.</p>}
-      {tables.length > 0 && (
+      {tables.length > 0 && isEmpty && <p class="soft">{text === "" ? "No call was counted." : "No caller matches."}</p>}
+      {!isEmpty && (
         <table class="callers">
           <thead>
             <tr>

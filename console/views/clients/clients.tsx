@@ -1,54 +1,83 @@
 /** The load, locks, watches and leases of all servers' clients. Servers are polled only while the view is visible. */
 import type { JSX } from "preact";
-import { Clients } from "../../../src/api/gen/clients_pb.js";
-import { useCluster, useMembers } from "../../members/context.js";
-import { useNews } from "../../members/news.js";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { useMembers } from "../../members/context.js";
+import { spanText } from "../../parts/format.js";
+import { Old } from "../../parts/old.js";
 import { NeedsRoot } from "../../parts/read-only.js";
-import { coordinatorOf } from "../../parts/server-glyph.js";
+import { useShortcuts } from "../../shell/shortcuts.js";
 import { Callers } from "./callers.js";
-import { joined } from "./joined.js";
+import type { Found } from "./find-leases.js";
 import { Leases } from "./leases.js";
 import { Locks } from "./locks.js";
+import { useClients } from "./use-clients.js";
 import { Watches } from "./watches.js";
 import "./clients.css";
 
-const EVERY_MS = 1000;
+/** A search reads all leases, so it waits for a pause in the typing. */
+const PAUSE_MS = 250;
+/** A shorter delay is not worth a sentence. */
+const REST_MS_TOLD = 3000;
 
 export function ClientsView(): JSX.Element {
   const { user, isRoot } = useMembers().identity;
   return (
     <div class="wrap clients">
       <h1>Clients: callers, locks, watches, leases</h1>
-      {user === "" || isRoot ? (
-        <>
-          <Callers />
-          <Lists />
-        </>
-      ) : (
-        <NeedsRoot what="This view shows the keys of all users, so it" />
-      )}
+      {user === "" || isRoot ? <Searchable /> : <NeedsRoot what="This view shows the keys of all users, so it" />}
     </div>
   );
 }
 
-function Lists(): JSX.Element | null {
-  const members = useMembers();
-  const answering = useCluster()?.rows.filter(({ status }) => status !== undefined) ?? [];
-  // Only the coordinator knows how much time leases have left.
-  const first = coordinatorOf(answering)?.endpoint ?? members.via;
-  const { news } = useNews(EVERY_MS, async (endpoint) => {
-    const watchesOnly = endpoint !== first;
-    return { endpoint, watchesOnly, answer: await members.askAt(endpoint, Clients.method.list, { watchesOnly }) };
-  });
-  const told = answering.flatMap(({ endpoint }) => news.get(endpoint) ?? []);
-  const full = told.filter(({ watchesOnly }) => !watchesOnly);
-  const source = full.find(({ endpoint }) => endpoint === first) ?? full[0];
-  const now = source && joined(told, source.answer);
-  return now === undefined ? null : (
+function Searchable(): JSX.Element {
+  const box = useRef<HTMLInputElement>(null);
+  const [typed, setTyped] = useState("");
+  const [text, setText] = useState("");
+  useEffect(() => {
+    const timer = setTimeout(() => setText(typed.trim()), PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  useShortcuts([{ keys: ["/"], label: "Search clients", act: () => box.current?.focus() }]);
+  return (
     <>
-      <Locks now={now} />
-      <Watches now={now} />
-      <Leases now={now} />
+      <input
+        ref={box}
+        type="search"
+        placeholder="Key, lease id or client"
+        aria-label="Search by key, lease id or client"
+        value={typed}
+        onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+      />
+      <Callers text={text} />
+      <Lists key={text} text={text} />
     </>
+  );
+}
+
+function Lists({ text }: { readonly text: string }): JSX.Element {
+  const { now, found, error, gaps } = useClients(text);
+  return (
+    <>
+      <Old error={error} />
+      {now === undefined ? (
+        error === undefined && <p class="soft">{text === "" ? "Reading." : "Searching."}</p>
+      ) : (
+        <>
+          {found !== undefined && <Limits found={found} />}
+          <Locks now={now} found={found} />
+          <Watches now={now} isSearch={text !== ""} gaps={gaps} />
+          <Leases now={now} found={found} />
+        </>
+      )}
+    </>
+  );
+}
+
+function Limits({ found: { restMs, hasUnreadKeys } }: { readonly found: Found }): JSX.Element {
+  return (
+    <p class="small soft">
+      {restMs > REST_MS_TOLD && `A new lock or lease may take ${spanText(Math.ceil(restMs / 1000) * 1000)} to be found. `}
+      {hasUnreadKeys && "Some leases have more keys than this search reads. The view Keys searches all of them."}
+    </p>
   );
 }

@@ -3,7 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { ListClientsResponseSchema } from "../../../src/api/gen/clients_pb.js";
-import { claimText, joined, rangeText, waitingText } from "./joined.js";
+import { bytesText, claimText, joined, rangeText, waitingText } from "./joined.js";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 
@@ -30,8 +30,12 @@ test("a range as people know it", () => {
   ] as const;
   deepEqual(
     ranges.map(([key, end]) => rangeText({ key: bytes(key), rangeEnd: bytes(end) })),
-    ["app/limits", "app/…", "a to c", "all keys", "b and all behind it"],
+    ["app/limits", "app/…", "a to before c", "all keys", "b and all after it"],
   );
+});
+
+test("a key that was cut says so, and stays text where the cut is within a character", () => {
+  equal(bytesText(Buffer.from(`a${"ж".repeat(150)}`).subarray(0, 200)), `a${"ж".repeat(99)}…`);
 });
 
 test("the waiters of a lock, in their order", () => {

@@ -1,7 +1,7 @@
 /** The answers of all servers as one, and its parts as people read them. Pure. */
 import type { LeaseEntry, ListClientsResponse, LockClaim, LockEntry, WatchEntry } from "../../../src/api/gen/clients_pb.js";
 import { countText } from "../../parts/format.js";
-import { nameOf, textOf } from "../../parts/key-name.js";
+import { type KeyName, nameOf, textOf } from "../../parts/key-name.js";
 
 export type Watch = WatchEntry & { readonly endpoint: string };
 
@@ -9,6 +9,8 @@ export type ClientsNow = {
   /** Those that lag most first. */
   readonly watches: readonly Watch[];
   readonly watchCount: number;
+  /** The watches that no server has looked at. */
+  readonly watchesUnread: number;
   readonly leases: readonly LeaseEntry[];
   readonly leaseCount: number;
   readonly locks: readonly LockEntry[];
@@ -27,6 +29,7 @@ export function joined(all: readonly Told[], full: ListClientsResponse): Clients
   return {
     watches: watches.sort((a, b) => Number(b.behind - a.behind)),
     watchCount: answers.reduce((sum, { watchCount }) => sum + Number(watchCount), 0),
+    watchesUnread: answers.reduce((sum, { watchesUnread = 0n }) => sum + Number(watchesUnread), 0),
     leases: full.leases,
     leaseCount: Number(full.leaseCount),
     locks: full.locks,
@@ -35,20 +38,27 @@ export function joined(all: readonly Told[], full: ListClientsResponse): Clients
   };
 }
 
-export const bytesText = (bytes: Uint8Array): string => textOf(nameOf(bytes));
+/** Servers cut keys and values after this many bytes. */
+const CUT_BYTES = 200;
 
-/** `app/limits`, `app/…` for a prefix, `a to b` for another range. */
+/** What a server may have cut ends with an ellipsis, in place of its last character, which may be incomplete. */
+export function bytesText(bytes: Uint8Array): string {
+  const name = nameOf(bytes);
+  return bytes.length < CUT_BYTES ? textOf(name) : `${textOf(name.replace(/(?:[\xc0-\xff][\x80-\xbf]{0,3}|.)$/s, "") as KeyName)}…`;
+}
+
+/** `app/limits`, `app/…` for a prefix, `a to before b` for another range. */
 export function rangeText({ key, rangeEnd }: Pick<WatchEntry, "key" | "rangeEnd">): string {
   const from = bytesText(key);
   if (rangeEnd.length === 0) {
     return from;
   }
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) {
-    return key.length === 1 && key[0] === 0 ? "all keys" : `${from} and all behind it`;
+    return key.length === 1 && key[0] === 0 ? "all keys" : `${from} and all after it`;
   }
   const last = key.length - 1;
   const isPrefix = rangeEnd.length === key.length && rangeEnd.every((byte, at) => byte === (key[at] ?? 0) + (at === last ? 1 : 0));
-  return isPrefix ? `${from}…` : `${from} to ${bytesText(rangeEnd)}`;
+  return isPrefix ? `${from}…` : `${from} to before ${bytesText(rangeEnd)}`;
 }
 
 /** Leases are named in hex, as etcd's tools do. */

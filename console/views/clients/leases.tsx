@@ -2,19 +2,22 @@
 import type { JSX } from "preact";
 import type { LeaseEntry } from "../../../src/api/gen/clients_pb.js";
 import { countText } from "../../parts/format.js";
+import type { Found } from "./find-leases.js";
 import { bytesText, type ClientsNow, leaseText } from "./joined.js";
 import { TimeLeft } from "./time-left.js";
 
 const SHOWN_MAX = 100;
 const KEYS_SHOWN = 3;
 
-export function Leases({ now: { leases, leaseCount } }: { readonly now: ClientsNow }): JSX.Element {
+type Props = { readonly now: ClientsNow; readonly found: Found | undefined };
+
+export function Leases({ now: { leases, leaseCount }, found }: Props): JSX.Element {
   const shown = leases.slice(0, SHOWN_MAX);
   return (
     <section aria-labelledby="leases">
       <h2 id="leases">Leases</h2>
       {shown.length === 0 ? (
-        <p class="soft">There is no lease.</p>
+        <p class="soft">{leaseCount === 0 ? "There is no lease." : "No lease was found."}</p>
       ) : (
         <table>
           <thead>
@@ -37,9 +40,10 @@ export function Leases({ now: { leases, leaseCount } }: { readonly now: ClientsN
           </tbody>
         </table>
       )}
-      {leaseCount > shown.length && (
+      {found?.hasMore === true && <p class="small soft">More leases match: type more of the key, id or client.</p>}
+      {found === undefined && leaseCount > shown.length && (
         <p class="small soft">
-          The oldest {shown.length} of {countText(leaseCount)}.
+          The oldest {shown.length} of {countText(leaseCount)}. Search for the others.
         </p>
       )}
     </section>

@@ -1,9 +1,15 @@
 /** Locks and elections: who holds them, and who waits. */
 import type { JSX } from "preact";
+import type { Found } from "./find-leases.js";
 import { bytesText, type ClientsNow, claimText, waitingText } from "./joined.js";
 import { TimeLeft } from "./time-left.js";
 
-export function Locks({ now: { locks, moreLocks, addresses } }: { readonly now: ClientsNow }): JSX.Element {
+const MORE = "There may be more: this list is made from some keys of the oldest leases. Search for the others.";
+const MORE_FOUND = "There may be more: this list is made from the leases below, and leaves out a lock for which thousands wait.";
+
+type Props = { readonly now: ClientsNow; readonly found: Found | undefined };
+
+export function Locks({ now: { locks, moreLocks, addresses }, found }: Props): JSX.Element {
   return (
     <section aria-labelledby="locks">
       <h2 id="locks">Locks</h2>
@@ -20,11 +26,11 @@ export function Locks({ now: { locks, moreLocks, addresses } }: { readonly now: 
             </tr>
           </thead>
           <tbody>
-            {locks.map((lock) => {
+            {locks.map((lock, index) => {
               const [holder] = lock.claims;
               const name = bytesText(lock.name);
               return (
-                <tr key={name}>
+                <tr key={index}>
                   <td class="mono">{name}</td>
                   <td>{holder === undefined ? "nobody" : claimText(holder, addresses)}</td>
                   <td>
@@ -37,7 +43,7 @@ export function Locks({ now: { locks, moreLocks, addresses } }: { readonly now: 
           </tbody>
         </table>
       )}
-      {moreLocks && <p class="small soft">There may be more: only the oldest leases are searched, and no lock for which thousands wait.</p>}
+      {(moreLocks || found?.hasMore === true) && <p class="small soft">{found === undefined ? MORE : MORE_FOUND}</p>}
     </section>
   );
 }

@@ -10,7 +10,7 @@ export function TimeLeft({ lease }: { readonly lease: LeaseEntry | undefined }):
   }
   const { secondsLeft, ttlSeconds } = lease;
   if (secondsLeft === undefined) {
-    return <span class="soft">of {String(ttlSeconds)} s</span>;
+    return <span class="soft">unknown, of {String(ttlSeconds)} s</span>;
   }
   return (
     <span class="time-left">

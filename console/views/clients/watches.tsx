@@ -5,13 +5,20 @@ import { type ClientsNow, rangeText, type Watch } from "./joined.js";
 
 const SHOWN_MAX = 100;
 
-export function Watches({ now: { watches, watchCount } }: { readonly now: ClientsNow }): JSX.Element {
+type Props = {
+  readonly now: ClientsNow;
+  readonly isSearch: boolean;
+  /** The sentences about servers whose watches are missing. */
+  readonly gaps: readonly string[];
+};
+
+export function Watches({ now: { watches, watchCount, watchesUnread }, isSearch, gaps }: Props): JSX.Element {
   const shown = watches.slice(0, SHOWN_MAX);
   return (
     <section aria-labelledby="watches">
       <h2 id="watches">Watches</h2>
       {shown.length === 0 ? (
-        <p class="soft">Nobody watches.</p>
+        <p class="soft">No watch was found.</p>
       ) : (
         <table>
           <thead>
@@ -40,9 +47,16 @@ export function Watches({ now: { watches, watchCount } }: { readonly now: Client
       )}
       {watchCount > shown.length && (
         <p class="small soft">
-          {shown.length} of {countText(watchCount)}: those that lag most.
+          {shown.length} of {countText(watchCount)}
+          {isSearch && " that match"}, those that lag first.
         </p>
       )}
+      {watchesUnread > 0 && <p class="small soft">Not looked at, because a server has too many: {countText(watchesUnread)}.</p>}
+      {gaps.map((gap) => (
+        <p key={gap} class="small fire">
+          {gap}
+        </p>
+      ))}
     </section>
   );
 }
