@@ -5,13 +5,13 @@
 import type { JSX } from "preact";
 import type { Refusal, ServerRow } from "../../src/api/operator/gather.js";
 
-export type Part = "coordinates" | "votes" | "no vote" | "cut off" | "paused" | "no answer" | Refusal;
+export type Part = "coordinates" | "votes" | "no vote" | "cut off" | "paused" | "no answer" | "starting" | Refusal;
 
 /** `view`: the row of the coordinator, as it sees the others; undefined where there is none. */
 export function partOf(row: ServerRow, view: ServerRow | undefined): Part {
   const { status, replicaId } = row;
   if (status === undefined) {
-    return row.refusal ?? "no answer";
+    return row.isLoading ? "starting" : (row.refusal ?? "no answer");
   }
   if (row === view) {
     return "coordinates";
@@ -43,6 +43,8 @@ const SHAPES: Readonly<Record<Part, JSX.Element>> = {
   "no answer": <path d="M5 5l8 8M13 5l-8 8" class="open" />,
   "refuses us": CLOSED,
   "not ready": CLOSED,
+  "not asked": CLOSED,
+  starting: CLOSED,
 };
 
 export function ServerGlyph({ part }: { readonly part: Part }): JSX.Element {

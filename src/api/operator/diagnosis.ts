@@ -183,15 +183,19 @@ function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble | 
   const isHeard = ({ replicaId }: ServerRow): boolean => heard.has(BigInt(replicaId));
   const isUnfit = ({ replicaId }: ServerRow): boolean => members.some((one) => Number(one.replicaId) === replicaId && one.disk !== "");
   // A server that refuses only the caller is no fault of the cluster.
-  const refusesOnlyUs = ({ refusal, paxosAddress }: ServerRow): boolean => refusal === "refuses us" && view.live.includes(paxosAddress);
+  const refusesOnlyUs = ({ refusal, paxosAddress }: ServerRow): boolean =>
+    (refusal === "refuses us" || refusal === "not asked") && view.live.includes(paxosAddress);
   const waiting = members.filter(({ kind, electable }) => kind === "observer" && electable && promotesByItself(view));
   const isStuck = ({ status }: ServerRow): boolean => status !== undefined && obstacleAt(status) !== "";
+  // One that the page cannot ask may have just started.
+  const isCutOff = (row: ServerRow): boolean =>
+    !isHeard(row) && row.refusal !== "not asked" && (row.status !== undefined || row.replicaId !== 0);
   const connecting = rows.filter((row) => isConnecting(row, rows));
   const others = rows.filter((row) => !connecting.includes(row));
   const troubles = [
     { kind: "silent", servers: rows.filter((row) => !runs(row) && !isHeard(row) && !isRunning([], view, row)) },
     { kind: "moved", servers: rows.filter(({ status }) => status !== undefined && listedElsewhere(status) !== undefined) },
-    { kind: "cut off", servers: others.filter((row) => !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)) },
+    { kind: "cut off", servers: others.filter(isCutOff) },
     { kind: "unfit", servers: rows.filter((row) => isHeard(row) && isUnfit(row)) },
     { kind: "stuck", servers: others.filter(isStuck) },
     { kind: "unreached", servers: rows.filter((row) => !runs(row) && isHeard(row)) },

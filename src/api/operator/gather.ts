@@ -27,8 +27,13 @@ export type ServerRow = {
   | { readonly status: undefined /** Why there is no status. */; readonly error: string; readonly refusal?: Refusal | undefined }
 );
 
-/** Why a server that runs gives no status: it does not accept the caller's login, certificate or secret, or it cannot check them now. */
-export type Refusal = "refuses us" | "not ready";
+/**
+ * Why a server gives no status, although nothing speaks against it:
+ * - `refuses us`: it does not accept the caller's login, certificate or secret.
+ * - `not ready`: it cannot check them now.
+ * - `not asked`: the browser keeps the web page from asking it.
+ */
+export type Refusal = "refuses us" | "not ready" | "not asked";
 
 /** How a server is asked: the client of the command line, or the web page's. */
 export type Asker = {
@@ -109,9 +114,17 @@ async function ask(client: Asker, endpoint: string, known: Known, refusals: Erro
   }
 }
 
-/** Whether the server is known to run: it gave its status, or refused to. */
+/** Whether the server counts as running: it gave its status, or there is a refusal. */
 export function runs({ status, refusal }: ServerRow): boolean {
   return status !== undefined || refusal !== undefined;
+}
+
+/**
+ * Whether nobody listens at the server's address. Any other silence may also be that of a paused server, or of the network. A browser
+ * never tells this to a page.
+ */
+export function isStopped({ failure }: ServerRow): boolean {
+  return failure instanceof Error && Object(failure.cause).code === "ECONNREFUSED";
 }
 
 /** Whether the server has started so recently that it and the others may not have heard each other yet. */

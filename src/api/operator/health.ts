@@ -4,7 +4,7 @@ import { unreachable } from "../../base/assert.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State, straysOf, strayText } from "./diagnosis.js";
 import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
-import type { ServerRow } from "./gather.js";
+import { isStopped, type ServerRow } from "./gather.js";
 import { upgradeLine } from "./levels.js";
 import { configurationLine, describeMember, isOneDiskEnough, memberNote, membersOf, newestOf } from "./members.js";
 
@@ -37,7 +37,7 @@ export function judge(all: readonly ServerRow[]): Health {
       ...strays.map(strayText),
       ...blockedNotes(rows.filter(({ status }) => status !== undefined && !awaitsOnly(connecting, status))),
       ...warningNotes(rows),
-      ...closingNotes(diagnosis),
+      ...closingNotes(diagnosis, rows),
     ],
   };
 }
@@ -86,10 +86,10 @@ function causeText(cause: Cause): string {
 }
 
 /** What no server can tell by itself. */
-function closingNotes(diagnosis: Diagnosis): readonly string[] {
+function closingNotes(diagnosis: Diagnosis, rows: readonly ServerRow[]): readonly string[] {
   switch (diagnosis.kind) {
     case "silent":
-      return ["start a server, or name a running one with --endpoints HOST:PORT"];
+      return [`${rows.every(isStopped) ? "start" : "bring back"} a server, or name a running one with --endpoints HOST:PORT`];
     case "clusters":
       return [`the servers belong to ${diagnosis.clusters.size} different clusters: ${[...diagnosis.clusters.keys()].join(", ")}`];
     case "blocked":

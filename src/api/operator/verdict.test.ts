@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { CONNECTING } from "../../base/connecting.js";
 import type { ServerRow } from "./gather.js";
 import { judge } from "./health.js";
-import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";
+import { type Init, paused, paxos, refusing, row, silent } from "./testing/answers.js";
 import { explain } from "./verdict.js";
 
 const IDS = [1, 2, 3, 4, 5];
@@ -54,6 +54,27 @@ test("nobody is told to start a server that runs", () => {
   equal(explain([refusing(1, "not ready"), silent(2)]).headline, "Server 1 runs, but cannot let us in now.");
   equal(explain([seen(1, IDS), ...[2, 3, 4, 5].map((id) => refusing(id))]).headline, "Servers 2, 3, 4 and 5 run, but refuse us.");
   equal(explain([...[1, 2, 3, 4].map((id) => seen(id, [1, 2, 3, 4])), refusing(5)]).headline, "Server 5 is cut off from the others.");
+});
+
+test("nobody is told to start a server that may be paused", () => {
+  const blocked = { role: "candidate", coordinator: "", blocked: "Only 2 of 5 voters answer", quorum: "majority" };
+  const four = [1, 2, 3, 4];
+  equal(
+    explain([...four.map((id) => seen(id, four)), paused(5)]).remedy,
+    "Bring back server 5 (10.0.0.5:8000): it is stopped, paused or out of reach. It catches up by itself.",
+  );
+  for (const rows of [[seen(1, [1, 2], blocked), seen(2, [1, 2], blocked), silent(3), paused(4), silent(5)], [paused(1)]]) {
+    doesNotMatch([explain(rows).remedy, ...judge(rows).notes].join(), /start/i);
+  }
+});
+
+test("a server that the page cannot ask is no fault if the others hear it, and no reason to blame the network if they do not", () => {
+  const four = [1, 2, 3, 4];
+  const heard = [...four.map((id) => seen(id, IDS, { live: IDS.map(paxos) })), refusing(5, "not asked")];
+  equal(judge(heard).state, "healthy");
+  equal(explain(heard).headline, "Server 5 cannot be asked from this page. The other servers hear it.");
+  const unheard = [...four.map((id) => seen(id, four)), refusing(5, "not asked")];
+  deepEqual([judge(unheard).state, explain(unheard).headline], ["degraded", "Server 5 cannot be asked from this page."]);
 });
 
 /** The members as server 2 lists them, when it has seen that the server of `id` runs. */

@@ -8,7 +8,7 @@ import { joined } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { type Diagnosis, diagnose, isConnecting, obstacleAt, straysOf, strayText, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText, laxAccess } from "./differences.js";
-import { isStarting, type Refusal, type ServerRow } from "./gather.js";
+import { isStarting, isStopped, type Refusal, type ServerRow } from "./gather.js";
 import { isOneDiskEnough, listedElsewhere } from "./members.js";
 
 export type Verdict = {
@@ -48,6 +48,11 @@ const REFUSALS: Readonly<Record<Refusal, { readonly one: string; readonly many: 
     many: "run, but cannot let us in now",
     remedy: "The secret needs no quorum: run synod status or synod console as the user of a server, or with --secret-file.",
   },
+  "not asked": {
+    one: "cannot be asked from this page",
+    many: "cannot be asked from this page",
+    remedy: "Open the page at another server, or run synod status.",
+  },
 };
 
 type Part = Pick<Verdict, "headline" | "remedy"> & Partial<Verdict>;
@@ -62,8 +67,9 @@ export function explain(rows: readonly ServerRow[]): Verdict {
 function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
   switch (diagnosis.kind) {
     case "silent": {
-      const remedy = `Start ${listed(rows, "or")}, or check whether this machine can reach ${rows.length === 1 ? "it" : "them"}.`;
-      return { headline: "No server answers.", clients: "Requests fail.", remedy };
+      const reach = rows.every(isStopped) ? `, or check whether this machine can reach ${rows.length === 1 ? "it" : "them"}` : "";
+      const remedy = `${bringBack(rows, "or")}${reach}.`;
+      return { headline: "No server answers.", clients: "Requests from this machine fail.", remedy };
     }
     case "refusing":
       return explainStart(rows, WAITS) ?? { clients: "Not known.", ...explainRefusal(rows) };
@@ -110,7 +116,16 @@ function explainRefusal(rows: readonly ServerRow[]): Part {
   const kind = rows.find(({ refusal }) => refusal !== undefined)?.refusal ?? "refuses us";
   const { one, many, remedy } = REFUSALS[kind];
   const refusing = rows.filter(({ refusal }) => refusal === kind);
-  return { headline: `${about(refusing, one, many)}.`, remedy };
+  const isHeard = ({ paxosAddress }: ServerRow): boolean => rows.some(({ status }) => status?.live.includes(paxosAddress));
+  const heard = kind === "not asked" && refusing.every(isHeard) ? ` The other servers hear ${refusing.length === 1 ? "it" : "them"}.` : "";
+  return { headline: `${about(refusing, one, many)}.${heard}`, remedy };
+}
+
+/** The advice for silent servers, without its full stop. Only one that is known to be stopped can be started. */
+function bringBack(servers: readonly ServerRow[], word: "and" | "or"): string {
+  return servers.every(isStopped)
+    ? `Start ${listed(servers, word)}`
+    : `Bring back ${listed(servers, word)}: ${servers.length === 1 ? "it" : "each"} is stopped, paused or out of reach`;
 }
 
 /** Explains a missing coordinator: by the missing voters, or else by a server's own message. */
@@ -133,7 +148,7 @@ function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: 
       : " Begin with the one that stopped last.";
   return {
     headline: `Writes and reads wait. ${count}, ${needed}.`,
-    remedy: start.length > 0 ? `Start ${listed(start, isOneEnough ? "or" : "and")}.${start.length === 1 ? "" : ofSeveral}` : view.blocked,
+    remedy: start.length > 0 ? `${bringBack(start, isOneEnough ? "or" : "and")}.${start.length === 1 ? "" : ofSeveral}` : view.blocked,
     otherwise: IF_LOST,
   };
 }
@@ -173,7 +188,8 @@ function explainServers(
   switch (kind) {
     case "silent": {
       const silence = `${about(servers, "does not answer", "do not answer")}.`;
-      const remedy = `Start ${names} again. ${isOne ? "It catches up by itself." : "They catch up by themselves."}`;
+      const again = servers.every(isStopped) ? " again" : "";
+      const remedy = `${bringBack(servers, "and")}${again}. ${isOne ? "It catches up by itself." : "They catch up by themselves."}`;
       const stuck = rows.filter(({ status }) => status?.stuck);
       return stuck.length === 0
         ? { headline: `${silence} Clients notice nothing.`, remedy }

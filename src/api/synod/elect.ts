@@ -46,7 +46,10 @@ export function successorProblem(
     return { status: GRPC_STATUS.UNAVAILABLE, text: blocked ?? "No server coordinates yet." };
   }
   if (voter !== undefined) {
-    return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${successor} does not answer: start it first. Nothing was changed.` };
+    return {
+      status: GRPC_STATUS.FAILED_PRECONDITION,
+      text: `${successor} does not answer: choose another, or bring it back first. Nothing was changed.`,
+    };
   }
   const list = voters.map(({ address }) => address).join(", ");
   return members.some(({ address, kind }) => address === successor && kind === "observer")

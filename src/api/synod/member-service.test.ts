@@ -173,7 +173,7 @@ test("handover: to whom, and to whom not", async () => {
     [B, GRPC_STATUS.OK, /^$/],
     ["", GRPC_STATUS.OK, /^$/],
     [A, GRPC_STATUS.OK, /^$/],
-    [C, GRPC_STATUS.FAILED_PRECONDITION, /9002 does not answer: start it first/],
+    [C, GRPC_STATUS.FAILED_PRECONDITION, /9002 does not answer: choose another, or bring it back first/],
     [D, GRPC_STATUS.FAILED_PRECONDITION, /9003 does not vote, and only a voter can coordinate: promote it first/],
     ["127.0.0.1:1", GRPC_STATUS.INVALID_ARGUMENT, /127.0.0.1:1 is not a server of this cluster; its voters are 127.0.0.1:9000, /],
   ];

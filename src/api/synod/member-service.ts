@@ -94,6 +94,6 @@ function successorOf(server: MemberServiceOptions["server"], named: string): Add
   }
   throw new Refusal({
     status: GRPC_STATUS.FAILED_PRECONDITION,
-    text: blocked ?? "No other voter answers, so none can take over: start one, or add one with `synod member add`.",
+    text: blocked ?? "No other voter answers, so none can take over: bring one back, or add one with `synod member add`.",
   });
 }

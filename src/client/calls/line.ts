@@ -148,7 +148,7 @@ export class Line {
             this.wakeAll();
           }
         },
-        onRefused: () => this.onEnded(channel, "connection refused"),
+        onRefused: () => this.onEnded(channel, "connection refused", "ECONNREFUSED"),
         onClosed: (reason, code) => this.onEnded(channel, REASONS.get(code) ?? reason, code),
       },
     );

@@ -42,10 +42,16 @@ export function row(id: number, changes: Init = {}): ServerRow {
   return { endpoint: `10.0.0.${id}:8000`, paxosAddress: paxos(id), replicaId: id, status, error: undefined };
 }
 
+/** A server whose machine refuses the connection. */
 export function silent(id: number): ServerRow {
+  return { ...paused(id), failure: new Error("no connection", { cause: { code: "ECONNREFUSED" } }) };
+}
+
+/** A server of which only its silence is known. */
+export function paused(id: number): ServerRow {
   return { endpoint: `10.0.0.${id}:8000`, paxosAddress: paxos(id), replicaId: id, status: undefined, error: "no connection" };
 }
 
 export function refusing(id: number, refusal: Refusal = "refuses us"): ServerRow {
-  return { ...silent(id), status: undefined, error: "another secret", refusal };
+  return { ...paused(id), status: undefined, error: "another secret", refusal };
 }
