@@ -38,6 +38,7 @@ import type { Page } from "./pages.js";
 import { type Carrier, type Exchange, metadataOf, readBody } from "./request.js";
 import { unservedCall } from "./routes.js";
 import { allowPage, Site, type SiteOptions, sendPreflight, withoutProgramsOrigin } from "./site.js";
+import { sendStarting } from "./startup.js";
 import { endOf, secretBehind } from "./token.js";
 import { TokenCalls } from "./token-calls.js";
 import { WebFiles } from "./web-files.js";
@@ -186,6 +187,11 @@ export class Gateway implements HttpHandler {
     }
     const page = this.pages.get(path) ?? this.files?.pageAt(path);
     const strange = this.site.refusalOf(headers, connection.caller, page !== undefined && !PROBE.test(path));
+    const { starting } = this.services;
+    if (starting !== undefined && page === undefined) {
+      sendStarting(incoming, starting);
+      return;
+    }
     if (strange !== undefined) {
       sendFailure(response, failure(GRPC_STATUS.PERMISSION_DENIED, strange));
       return;
@@ -194,9 +200,7 @@ export class Gateway implements HttpHandler {
       allowPage(response, headers.origin);
     }
     const method = page?.like ?? this.routes.get(path);
-    if (method === undefined && this.services.starting !== undefined) {
-      sendFailure(response, { ...this.services.starting, text: this.services.starting.message });
-    } else if (method === undefined) {
+    if (method === undefined) {
       const unserved = unservedCall(path);
       unserved === undefined ? sendStatus(response, NOT_FOUND) : sendFailure(response, noMethod(unserved, this.services));
     } else if (incoming.method === "OPTIONS") {

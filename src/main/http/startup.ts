@@ -6,9 +6,11 @@ import { trailersOf } from "../../api/rpc/terms/synod-errors.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import type { GrpcServices, UnaryHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { SERVICE_UNAVAILABLE, sendJson } from "./answers.js";
+import { SERVICE_UNAVAILABLE, sendFailure, sendJson } from "./answers.js";
 import type { Page } from "./pages.js";
 import { PROBE_PATHS, showProbe } from "./probes.js";
+import type { Exchange } from "./request.js";
+import { allowPage, sendPreflight } from "./site.js";
 
 /** Behind a proxy that drops trailers, a client knows by this text that nothing was written. */
 const STARTING = { status: GRPC_STATUS.UNAVAILABLE, message: "This server is starting.", trailers: trailersOf("not-applied", "starting") };
@@ -22,6 +24,18 @@ export function startupServices(admission: Admission, progress: () => string): G
     open.map((method) => ({ path: pathOf(method), access: "everybody" })),
   );
   return { unary: new Map([[pathOf(Admin.method.status), status]]), streaming: new Map(), bar, starting: STARTING };
+}
+
+/** The answer to every call by JSON. The server knows no members yet, so any page may read it: it tells only that the server starts. */
+export function sendStarting({ method, headers: { origin }, response }: Exchange, starting: NonNullable<GrpcServices["starting"]>): void {
+  if (origin !== undefined) {
+    allowPage(response, origin);
+  }
+  if (method === "OPTIONS") {
+    sendPreflight(response);
+  } else {
+    sendFailure(response, { ...starting, text: starting.message });
+  }
 }
 
 export function startupPages(progress: () => string): ReadonlyMap<string, Page> {
