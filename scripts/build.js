@@ -215,7 +215,8 @@ async function declare(entry, stem) {
 export async function buildConsole() {
   const outdir = "dist/console";
   rmSync(join(root, outdir), { recursive: true, force: true });
-  const { metafile } = await build({ ...FOR_BROWSERS, entryPoints: ["console/main.tsx"], outdir });
+  const entryPoints = { main: "console/main.tsx", relay: "console/members/relay-worker.ts" };
+  const { metafile } = await build({ ...FOR_BROWSERS, entryPoints, outdir });
   for (const name of ["index.html", "icon.svg"]) {
     cpSync(join(root, "console", name), join(root, outdir, name));
   }

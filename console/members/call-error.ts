@@ -16,23 +16,29 @@ export class CallError extends Error {
   readonly isAnswered: boolean;
   /** Whether the page gave up waiting. */
   readonly isLate: boolean;
+  /** Whether the browser has kept the call from the server. That says nothing against the server or the network. */
+  readonly isUnasked: boolean;
   /** The server's name for the error, from the header `synod-code`. */
   readonly serverCode: string | null;
 
   constructor(
     message: string,
-    options: Pick<CallError, "code" | "isAnswered"> & Partial<Pick<CallError, "isLate" | "serverCode" | "cause">>,
+    options: Pick<CallError, "code" | "isAnswered"> & Partial<Pick<CallError, "isLate" | "isUnasked" | "serverCode" | "cause">>,
   ) {
     super(message, { cause: options.cause });
     this.code = options.code;
     this.isAnswered = options.isAnswered;
     this.isLate = options.isLate ?? false;
+    this.isUnasked = options.isUnasked ?? false;
     this.serverCode = options.serverCode ?? null;
   }
 }
 
-/** What the failure of a call says about the server; undefined if nothing shows that it runs. */
+/** What the failure of a call says about the server; undefined if it is silent. */
 export function refusalOf(error: unknown): Refusal | undefined {
+  if (error instanceof CallError && error.isUnasked) {
+    return "not asked";
+  }
   if (!(error instanceof CallError && error.isAnswered)) {
     return undefined;
   }

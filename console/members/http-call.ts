@@ -11,6 +11,10 @@ import {
 import { CallError, CODE } from "./call-error.js";
 import { pathOf } from "./paths.js";
 import { afterRunning } from "./patience.js";
+import type { Send } from "./relay.js";
+
+/** Where a call goes (`http://127.0.0.1:8000`), as whom, and by which way. */
+export type Destination = { readonly origin: string; readonly token: string; readonly send: Send };
 
 export type CallOptions = {
   /** How long the answer may take at least; `Members` adds to it for a slow server. Milliseconds. */
@@ -18,16 +22,16 @@ export type CallOptions = {
   readonly signal?: AbortSignal;
 };
 
-/** Calls `method` at `origin` (`http://127.0.0.1:8000`). Rejects with a CallError. */
+/** Calls `method` at `origin`. Rejects with a CallError. */
 export async function callAt<I extends DescMessage, O extends DescMessage>(
-  { origin, token }: { readonly origin: string; readonly token: string },
+  { origin, token, send }: Destination,
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
   { timeoutMs, signal }: CallOptions & { readonly timeoutMs: number },
 ): Promise<MessageShape<O>> {
   const late = new AbortController();
   const cancel = afterRunning(timeoutMs, () => late.abort(new DOMException("no answer in time", "TimeoutError")));
-  const response = await post(`${origin}${pathOf(method)}`, {
+  const response = await post(send, `${origin}${pathOf(method)}`, {
     ...contentOf(method.input, request, token),
     signal: signal === undefined ? late.signal : AbortSignal.any([late.signal, signal]),
   }).finally(cancel);
@@ -52,12 +56,15 @@ export function contentOf<I extends DescMessage>(
 
 type Answer = Pick<Response, "ok" | "status" | "headers"> & { readonly body: Parameters<typeof fromJson>[1] };
 
-async function post(url: string, init: RequestInit): Promise<Answer> {
+async function post(send: Send, url: string, init: RequestInit): Promise<Answer> {
   try {
-    const response = await fetch(url, { method: "POST", ...init });
+    const response = await send(url, { method: "POST", ...init });
     const text = await response.text();
     return { ok: response.ok, status: response.status, headers: response.headers, body: jsonOf(text) };
   } catch (cause) {
+    if (cause instanceof CallError) {
+      throw cause;
+    }
     const { host } = new URL(url);
     const isLate = cause instanceof Error && cause.name === "TimeoutError";
     throw new CallError(isLate ? `${host} does not answer` : `no connection to ${host}`, {
@@ -67,6 +74,17 @@ async function post(url: string, init: RequestInit): Promise<Answer> {
       cause,
     });
   }
+}
+
+/**
+ * Whether a server runs at `origin`. If it does not know the page's address, a call fails just as if nobody listened. This request asks
+ * for nothing that the page could read, so the browser lets it succeed.
+ */
+export function isListening({ origin, send }: Destination, timeoutMs: number): Promise<boolean> {
+  return send(`${origin}/livez`, { mode: "no-cors", credentials: "include", signal: AbortSignal.timeout(timeoutMs) }).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** A refusing server does not always answer with JSON. */

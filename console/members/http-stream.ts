@@ -4,7 +4,7 @@
  */
 import { type DescMessage, type DescMethod, fromJson, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { CallError, CODE } from "./call-error.js";
-import { contentOf } from "./http-call.js";
+import { contentOf, type Destination } from "./http-call.js";
 import { pathOf } from "./paths.js";
 
 /** A method with a stream of answers. */
@@ -12,7 +12,7 @@ export type StreamMethod<I extends DescMessage, O extends DescMessage> = DescMet
 
 /** Yields the answers until the server ends the stream, or `signal` does. Throws a CallError where it breaks. */
 export async function* streamAt<I extends DescMessage, O extends DescMessage>(
-  { origin, token }: { readonly origin: string; readonly token: string },
+  { origin, token, send }: Destination,
   method: StreamMethod<I, O>,
   request: MessageInitShape<I> | Array<MessageInitShape<I>>,
   signal: AbortSignal,
@@ -20,7 +20,7 @@ export async function* streamAt<I extends DescMessage, O extends DescMessage>(
   const contents = (Array.isArray(request) ? request : [request]).map((one) => contentOf(method.input, one, token));
   const init = { method: "POST", ...contents[0], body: contents.map(({ body }) => body).join("\n"), signal };
   try {
-    const { body } = await fetch(`${origin}${pathOf(method)}`, init);
+    const { body } = await send(`${origin}${pathOf(method)}`, init);
     for await (const line of body === null ? [] : linesOf(body)) {
       const { result, error } = JSON.parse(line);
       if (error !== undefined) {

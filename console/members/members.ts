@@ -3,7 +3,7 @@
  * that does not answer. It must never repeat a write by itself: without an answer, nobody knows whether it happened.
  */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Admin } from "../../src/api/gen/admin_pb.js";
+import { Admin, type StatusResponse } from "../../src/api/gen/admin_pb.js";
 import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
 import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/api/operator/gather.js";
 import { type Health, judge } from "../../src/api/operator/health.js";
@@ -11,11 +11,12 @@ import { membersOf } from "../../src/api/operator/members.js";
 import { parseAddress } from "../../src/base/address.js";
 import { CallError, CODE, hasServerCode, needsLogin, refusalOf } from "./call-error.js";
 import { inOrder } from "./choose.js";
-import { type CallOptions, callAt } from "./http-call.js";
+import { type CallOptions, callAt, type Destination, isListening } from "./http-call.js";
 import { type StreamMethod, streamAt } from "./http-stream.js";
 import { Identity, ROOT_ROLE } from "./identity.js";
 import { Patience } from "./patience.js";
 import { Probes } from "./probes.js";
+import type { Send } from "./relay.js";
 import { Statuses } from "./statuses.js";
 
 /** The statuses of all servers, asked for at the same time. */
@@ -29,6 +30,8 @@ export type Cluster = {
   readonly isBreakable: boolean;
   /** The server that the page talks to, as `host:port`. */
   readonly via: string;
+  /** The origin of a server that runs, if the one that the page came from does not answer. A reload would fail then. */
+  readonly newHome: string | undefined;
   /** When they were asked, by this browser's clock. */
   readonly atMs: number;
 };
@@ -41,7 +44,7 @@ const READ_MS_MIN = 2000;
 const LOOK_EVERY_MS = 250;
 
 /** `home`: the server that the page came from, as the address bar names it; `scheme`: "http:" or "https:". */
-type Start = { readonly home: string; readonly scheme: string; readonly token: string; readonly user?: string };
+type Start = { readonly home: string; readonly scheme: string; readonly token: string; readonly user?: string; readonly send?: Send };
 
 export class Members {
   identity: Identity;
@@ -50,27 +53,24 @@ export class Members {
   private readonly home: string;
   private readonly homeOrigin: string;
   private readonly scheme: string;
+  private readonly send: Send;
   /** All that can be asked, the best first. */
   private endpoints: readonly string[];
   private last: Cluster | undefined;
-  private readonly statuses = new Statuses((endpoint) => this.askAt(endpoint, Admin.method.status, {}));
+  private readonly statuses = new Statuses((endpoint) => this.statusAt(endpoint));
   /** Not by `askAt`: the long wait for a stuck server must not make the page more patient with a dead one. */
   private readonly probes = new Probes((endpoint) =>
-    callAt(
-      { origin: this.originOf(endpoint), token: this.identity.token },
-      Admin.method.status,
-      { probe: true },
-      { timeoutMs: CALL_MS_MIN },
-    ),
+    callAt(this.destinationOf(endpoint), Admin.method.status, { probe: true }, { timeoutMs: CALL_MS_MIN }),
   );
   /** By endpoint and method. */
   private readonly patience = new Map<string, Patience>();
 
-  constructor({ home, scheme, token, user }: Start) {
+  constructor({ home, scheme, token, user, send = fetch }: Start) {
     const address = parseAddress(home, { defaultPort: scheme === "https:" ? 443 : 80 });
     this.home = "canonical" in address ? address.canonical : home;
     this.homeOrigin = `${scheme}//${home}`;
     this.scheme = scheme;
+    this.send = send;
     this.identity = new Identity(token, user);
     this.endpoints = [this.home];
   }
@@ -83,13 +83,18 @@ export class Members {
   async gather(): Promise<Cluster> {
     const atMs = Date.now();
     const status: Asker["status"] = async ({ endpoint }) => this.probes.addTo(await this.statuses.of(endpoint), endpoint);
-    const isStarting = (error: unknown): boolean => hasServerCode(error, "starting");
-    const gathered = await gatherStatus({ status, refusalOf, isStarting }, this.endpoints);
+    const [gathered, isHomeUp] = await Promise.all([
+      gatherStatus({ status, refusalOf, isStarting }, this.endpoints),
+      this.statuses.of(this.home).then(() => true, servesPage), // also once it has no row
+    ]);
     const rows = remembered(gathered, this.last?.rows ?? []);
     const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));
     const isBreakable = this.last?.isBreakable === true || rows.some(({ status }) => status?.breakable);
     this.endpoints = inOrder(rows, this.via);
-    this.last = { rows, health: judge(rows), slow, isBreakable, via: this.via, atMs };
+    const running =
+      rows.find(({ endpoint, status }) => endpoint === this.via && status !== undefined) ?? rows.find(({ failure }) => servesPage(failure));
+    const newHome = isHomeUp || running === undefined ? undefined : this.originOf(running.endpoint);
+    this.last = { rows, health: judge(rows), slow, isBreakable, via: this.via, newHome, atMs };
     return this.last;
   }
 
@@ -154,7 +159,7 @@ export class Members {
     const askedAt = performance.now();
     const { identity } = this;
     try {
-      const answer = await callAt({ origin: this.originOf(endpoint), token: identity.token }, method, request, { ...options, timeoutMs });
+      const answer = await callAt(this.destinationOf(endpoint), method, request, { ...options, timeoutMs });
       patience.answered(performance.now() - askedAt);
       this.statuses.heard(endpoint);
       return answer;
@@ -182,15 +187,26 @@ export class Members {
     const moved = new AbortController();
     const look = setInterval(() => this.via !== endpoint && moved.abort(), LOOK_EVERY_MS);
     try {
-      yield* streamAt(
-        { origin: this.originOf(endpoint), token: this.identity.token },
-        method,
-        request,
-        AbortSignal.any([signal, moved.signal]),
-      );
+      yield* streamAt(this.destinationOf(endpoint), method, request, AbortSignal.any([signal, moved.signal]));
     } finally {
       clearInterval(look);
     }
+  }
+
+  private async statusAt(endpoint: string): Promise<StatusResponse> {
+    try {
+      return await this.askAt(endpoint, Admin.method.status, {});
+    } catch (cause) {
+      const mayBeBlocked = endpoint !== this.home && cause instanceof CallError && !cause.isAnswered && !cause.isLate && !cause.isUnasked;
+      if (mayBeBlocked && (await isListening(this.destinationOf(endpoint), READ_MS_MIN))) {
+        throw new CallError(`this page cannot ask ${endpoint}`, { code: CODE.unavailable, isAnswered: true, isUnasked: true, cause });
+      }
+      throw cause;
+    }
+  }
+
+  private destinationOf(endpoint: string): Destination {
+    return { origin: this.originOf(endpoint), token: this.identity.token, send: this.send };
   }
 
   /** Of the many calls that are refused together, only the first counts. */
@@ -207,14 +223,30 @@ export class Members {
   }
 }
 
-/** A silent server keeps the name that it had in the `earlier` rows, and leaves the page once the coordinator no longer has it as a member. */
+function isStarting(error: unknown): boolean {
+  return hasServerCode(error, "starting");
+}
+
+/** Whether a server whose status failed with `error` would still send the page. */
+function servesPage(error: unknown): boolean {
+  return error instanceof CallError && error.isAnswered && !isStarting(error);
+}
+
+/**
+ * A silent server keeps the name that it had in the `earlier` rows, and leaves the page once the coordinator no longer has it as a member.
+ * If the address bar has another name for it than the members, only theirs is kept.
+ */
 function remembered(rows: readonly ServerRow[], earlier: readonly ServerRow[]): readonly ServerRow[] {
   const view = rows.find(({ status }) => status?.role === "coordinator" && status.blocked === "")?.status;
   const isRemoved = ({ status, paxosAddress }: ServerRow): boolean =>
     view !== undefined && status === undefined && paxosAddress !== "" && !membersOf(view).some((one) => one.paxosAddress === paxosAddress);
-  const named = rows.map((row) => {
+  const named = rows.flatMap((row) => {
     const before = row.status === undefined && row.replicaId === 0 ? earlier.find(({ endpoint }) => endpoint === row.endpoint) : undefined;
-    return before === undefined ? row : { ...row, replicaId: before.replicaId, paxosAddress: before.paxosAddress };
+    if (before === undefined || before.replicaId === 0) {
+      return row;
+    }
+    const { replicaId, paxosAddress } = before;
+    return rows.some((other) => other.replicaId === replicaId) ? [] : { ...row, replicaId, paxosAddress };
   });
   return named.filter((row) => !isRemoved(row)).sort(compareRows);
 }

@@ -1,6 +1,6 @@
 /**
  * The newest status of each server. A server that is late keeps its last status, and its request goes on. It counts as down once the request
- * fails, or once the servers that do answer have lost it too.
+ * fails, or once the servers that do answer have lost it too. Only they can tell of a server that the page cannot ask.
  */
 import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
 import { CallError, CODE } from "./call-error.js";
@@ -36,7 +36,8 @@ export class Statuses {
       server.request ??= this.refresh(endpoint, server);
       await atMost(ROUND_MS, server.request);
       server.isLate ||= server.request !== undefined;
-      if (server.isLate && !server.isHeard && this.isLost(endpoint)) {
+      const isOutOfSight = server.last instanceof CallError && server.last.isUnasked && !server.last.isAnswered;
+      if (((server.isLate && !server.isHeard) || isOutOfSight) && this.isLost(endpoint)) {
         server.last = new CallError(`${endpoint} does not answer`, { code: CODE.unavailable, isAnswered: false });
       }
     } while (server.last === undefined);

@@ -1,6 +1,7 @@
 /** The top of the page: views, the server behind the page, and the cluster's health, in one word. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
+import { runs } from "../../src/api/operator/gather.js";
 import { isQuorumIn } from "../../src/api/operator/members.js";
 import { useCluster } from "../members/context.js";
 import { Pebbles } from "../parts/pebbles.js";
@@ -30,7 +31,6 @@ export function Header({ views, shown, onHelp }: Props): JSX.Element {
           ))}
         </nav>
         <div class="where">
-          <Newcomers />
           <ClusterState />
           <Logout />
           <button type="button" class="bare" aria-label="Light or dark" title="Light or dark" onClick={switchTheme}>
@@ -51,24 +51,10 @@ export function Header({ views, shown, onHelp }: Props): JSX.Element {
   );
 }
 
-/** The browser lets the page call only servers that were members when it was loaded. It never reloads by itself over an unsaved draft. */
-function Newcomers(): JSX.Element | null {
-  const [isBarred, setBarred] = useState(false);
-  useEffect(() => {
-    const onBarred = (): void => setBarred(true);
-    document.addEventListener("securitypolicyviolation", onBarred);
-    return () => document.removeEventListener("securitypolicyviolation", onBarred);
-  }, []);
-  return isBarred ? (
-    <button type="button" class="hot" onClick={() => location.reload()}>
-      A server joined: reload
-    </button>
-  ) : null;
-}
-
 function ClusterState(): JSX.Element | null {
   const cluster = useCluster();
-  const state = cluster?.health.state;
+  // From here a cluster that is blocked looks like one that is out of reach.
+  const state = cluster?.rows.some(runs) === false ? "no answer" : cluster?.health.state;
   useEffect(() => {
     document.title = state === undefined || state === "healthy" ? "Synod" : `${state.charAt(0).toUpperCase()}${state.slice(1)}: Synod`;
   }, [state]);
@@ -82,9 +68,11 @@ function ClusterState(): JSX.Element | null {
   const isHalfEnough = view !== undefined && have * 2 === voters.length && isQuorumIn(view, ({ live }) => live);
   return (
     <>
-      <span class="small soft via" title="The server that this page talks to. If it dies, the page goes on with another one.">
-        via {via}
-      </span>
+      {view !== undefined && (
+        <span class="small soft via" title="The server that this page talks to. If it dies, the page goes on with another one.">
+          via {via}
+        </span>
+      )}
       <a class="state small" href="#cluster">
         <Pebbles have={have} of={voters.length} {...(isHalfEnough && { needed: have })} />
         <span class={state === "healthy" ? "soft" : "fire strong"}>{state}</span>

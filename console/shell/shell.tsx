@@ -4,9 +4,11 @@ import { useEffect, useRef } from "preact/hooks";
 import { ClusterContext, MembersContext } from "../members/context.js";
 import type { Members } from "../members/members.js";
 import { usePoll } from "../members/poll.js";
+import { Old } from "../parts/old.js";
 import { VIEWS } from "../views/views.js";
 import { Header } from "./header.js";
 import { Help } from "./help.js";
+import { NewHome } from "./new-home.js";
 import { go, useRoute } from "./route.js";
 import { onShortcutKey, useShortcuts } from "./shortcuts.js";
 import "./tokens.css";
@@ -16,16 +18,18 @@ import "./shell.css";
 const STATUS_EVERY_MS = 1000;
 
 export function Shell({ members }: { readonly members: Members }): JSX.Element {
-  const { value: cluster } = usePoll(STATUS_EVERY_MS, () => members.gather());
+  const { value: cluster, error } = usePoll(STATUS_EVERY_MS, () => members.gather());
   usePoll(STATUS_EVERY_MS, () => members.refreshRoles());
   const route = useRoute();
   const help = useRef<HTMLDialogElement>(null);
   const main = useRef<HTMLElement>(null);
   const offered = VIEWS.filter(({ isOffered }) => isOffered?.(cluster) ?? true);
   const view = offered.find(({ id }) => id === route.view) ?? offered[0];
+  // Its address still leads to a view that needs root, which then says so.
+  const linked = offered.filter((one) => one === view || !(one.needsRoot && members.identity.isLimited));
   useShortcuts([
     // Each view keeps its number where another one is not offered.
-    ...offered.map((one) => ({ keys: [String(VIEWS.indexOf(one) + 1)], label: "Go to a view", act: () => go(one.id) })),
+    ...linked.map((one) => ({ keys: [String(VIEWS.indexOf(one) + 1)], label: "Go to a view", act: () => go(one.id) })),
     { keys: ["?"], label: "This list", act: () => help.current?.showModal() },
   ]);
   useEffect(() => {
@@ -38,10 +42,12 @@ export function Shell({ members }: { readonly members: Members }): JSX.Element {
         <button type="button" class="skip" onClick={() => main.current?.focus()}>
           Skip to the content
         </button>
-        <Header views={offered} shown={view?.id ?? ""} onHelp={() => help.current?.showModal()} />
+        <Header views={linked} shown={view?.id ?? ""} onHelp={() => help.current?.showModal()} />
         <main ref={main} tabIndex={-1}>
+          <Old error={error} />
           {view !== undefined && <view.Component key={view.id} argument={route.argument} />}
         </main>
+        <NewHome />
         <Help dialog={help} />
       </ClusterContext.Provider>
     </MembersContext.Provider>

@@ -16,13 +16,15 @@ export type View = {
   readonly Component: FunctionComponent<{ readonly argument: string }>;
   /** Whether the view is in the header now; without it, always. */
   readonly isOffered?: (cluster: Cluster | undefined) => boolean;
+  /** Whether the view is of no use to a user without the role root. */
+  readonly needsRoot?: true;
 };
 
 export const VIEWS: readonly View[] = [
   { id: "cluster", title: "Cluster", Component: ClusterView },
-  { id: "break-it", title: "Break it", Component: BreakItView, isOffered: (cluster) => cluster?.isBreakable === true },
+  { id: "break-it", title: "Break it", Component: BreakItView, isOffered: (cluster) => cluster?.isBreakable === true, needsRoot: true },
   { id: "keys", title: "Keys", Component: KeysView },
-  { id: "clients", title: "Clients", Component: ClientsView },
+  { id: "clients", title: "Clients", Component: ClientsView, needsRoot: true },
   { id: "members", title: "Members", Component: MembersView },
   { id: "users", title: "Users", Component: UsersView },
 ];

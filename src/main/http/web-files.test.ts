@@ -14,6 +14,7 @@ const GET = { method: "GET" };
 before(() => {
   write("index.html", "<!doctype html>");
   write("app-0K3XQ2ZP.js", SCRIPT);
+  write("relay.js", SCRIPT);
   write("notes.sh", "not for browsers");
   write(".hidden.js", "not for browsers");
 });
@@ -79,14 +80,22 @@ test("files are compressed for those who take that", async (t) => {
   equal(await answer.text(), SCRIPT, "as Node's fetch unpacks it");
 });
 
-test("the page may run its own files alone, and ask members alone", async (t) => {
+test("the page may run its own files alone, and ask its own server alone", async (t) => {
   const { port } = await serve(t);
   const { headers } = await ask(port, "/", GET);
   const policy = new Map(`${headers["content-security-policy"]}`.split("; ").map((rule) => [rule.replace(/ .*/, ""), rule]));
   equal(policy.get("default-src"), "default-src 'none'");
   equal(policy.get("script-src"), "script-src 'self'");
-  equal(policy.get("connect-src"), "connect-src 'self' http://127.0.0.1:8000 ws://127.0.0.1:8000");
+  equal(policy.get("connect-src"), "connect-src 'self'");
   deepEqual([headers["x-content-type-options"], headers["referrer-policy"]], ["nosniff", "no-referrer"]);
+});
+
+test("the page's worker may ask the members alone, is told which they are, and is neither kept nor lent to other websites", async (t) => {
+  const { port } = await serve(t);
+  const { headers, text } = await ask(port, "/relay.js", GET);
+  equal(headers["content-security-policy"], "default-src 'none'; connect-src http://127.0.0.1:8000");
+  equal(text, `const MEMBERS = ["http://127.0.0.1:8000"];\n${SCRIPT}`);
+  deepEqual([headers["cache-control"], headers.etag, headers["cross-origin-resource-policy"]], ["no-store", undefined, "same-origin"]);
 });
 
 test("a server without the files says so", async (t) => {

@@ -27,6 +27,20 @@ const TYPES: ReadonlyMap<string, string> = new Map([
 ]);
 const NAME = /^\/([\w-]+(?:\.[\w-]+)*\.([a-z]+))$/;
 const START = "index.html";
+const RELAY = "relay.js";
+/** The addresses that a content security policy can name. */
+const NAMEABLE = /^[a-z\d.-]+:\d+$/i;
+/** The page may use its own files, and connect to its own server. */
+const POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self' data:",
+  "connect-src 'self'",
+  "frame-ancestors 'none'",
+  "base-uri 'none'",
+  "form-action 'none'",
+].join("; ");
 /** Matches names that contain the bundler's content hash. Such a file never changes. */
 const HASHED = /-[0-9A-Z]{8}\.\w+$/;
 
@@ -62,7 +76,8 @@ export class WebFiles {
     return type === undefined ? undefined : { like: Admin.method.status, show: (request) => void this.show(name, type, request) };
   }
 
-  private async show(name: string, type: string, { connection, caller, headers, response }: HttpRequest): Promise<void> {
+  private async show(name: string, type: string, request: HttpRequest): Promise<void> {
+    const { caller, headers, response } = request;
     const reading = this.reading.get(name) ?? this.read(name).finally(() => this.reading.delete(name));
     this.reading.set(name, reading);
     const file = await reading;
@@ -74,26 +89,22 @@ export class WebFiles {
       }
       return;
     }
+    const relay = name === RELAY ? relayFor(file.plain, this.site.members, caller.isEncrypted) : undefined;
+    response.setHeader("content-security-policy", relay?.policy ?? POLICY);
+    if (relay !== undefined) {
+      send(request, type, relay.body, { "cache-control": "no-store" });
+      return;
+    }
     response.appendHeader("vary", "accept-encoding");
     response.setHeader("cache-control", HASHED.test(name) ? FOR_EVER : ASK_AGAIN);
     response.setHeader("etag", file.tag);
-    // Also for an unchanged file: a page is reloaded to reach new members.
-    response.setHeader("content-security-policy", policyFor(this.site.members, caller.isEncrypted));
     if (headers["if-none-match"] === file.tag) {
       response.writeHead(NOT_MODIFIED).end();
-      return;
+    } else if (takesGzip(headers) && file.packed.length < file.plain.length) {
+      send(request, type, file.packed, { "content-encoding": "gzip" });
+    } else {
+      send(request, type, file.plain, {});
     }
-    const isPacked = takesGzip(headers) && file.packed.length < file.plain.length;
-    const body = isPacked ? file.packed : file.plain;
-    connection.answered(body.length);
-    response.writeHead(OK, {
-      "content-type": type,
-      "content-length": body.length,
-      ...(isPacked && { "content-encoding": "gzip" }),
-      "x-content-type-options": "nosniff",
-      "referrer-policy": "no-referrer",
-    });
-    response.end(body);
   }
 
   private async read(name: string): Promise<WebFile | undefined> {
@@ -115,25 +126,36 @@ export class WebFiles {
   }
 }
 
+function send({ connection, response }: HttpRequest, type: string, body: Buffer, headers: Readonly<Record<string, string>>): void {
+  connection.answered(body.length);
+  response.writeHead(OK, {
+    ...headers,
+    "content-type": type,
+    "content-length": body.length,
+    "x-content-type-options": "nosniff",
+    "referrer-policy": "no-referrer",
+    "cross-origin-resource-policy": "same-origin", // another website could load the worker's script, and read the members from it
+  });
+  response.end(body);
+}
+
 function takesGzip(headers: IncomingHttpHeaders): boolean {
   return /\bgzip\b(?!\s*;\s*q=0(\.0*)?\b)/.test(`${headers["accept-encoding"]}`);
 }
 
-/** The content security policy: the page may use its own files and connect to the members. */
-function policyFor(members: readonly string[], isEncrypted: boolean): string {
-  const schemes = isEncrypted ? ["https", "wss"] : ["http", "ws"];
-  // A policy cannot name an IPv6 address, only its scheme.
-  const sources = members.flatMap((address) =>
-    schemes.map((scheme) => (address.startsWith("[") ? `${scheme}:` : `${scheme}://${address}`)),
-  );
-  return [
-    "default-src 'none'",
-    "script-src 'self'",
-    "style-src 'self'",
-    "img-src 'self' data:",
-    `connect-src ${["'self'", ...new Set(sources)].join(" ")}`,
-    "frame-ancestors 'none'",
-    "base-uri 'none'",
-    "form-action 'none'",
-  ].join("; ");
+/**
+ * The script of the page's worker, which may connect to the members of this moment (see console/members/relay.ts). It is told their
+ * origins too, so that the page knows what the policy allows.
+ */
+function relayFor(script: Buffer, members: readonly string[], isEncrypted: boolean): { readonly body: Buffer; readonly policy: string } {
+  const scheme = isEncrypted ? "https:" : "http:";
+  const isIpv6 = (address: string): boolean => address.startsWith("[");
+  const callable = members.filter((address) => isIpv6(address) || NAMEABLE.test(address));
+  const origins = callable.map((address) => `${scheme}//${address}`);
+  // A policy cannot name an IPv6 address, only its scheme. The script itself keeps to the list.
+  const sources = new Set(callable.map((address) => (isIpv6(address) ? scheme : `${scheme}//${address}`)));
+  return {
+    body: Buffer.concat([Buffer.from(`const MEMBERS = ${JSON.stringify(origins)};\n`), script]),
+    policy: `default-src 'none'; connect-src ${[...sources].join(" ") || "'none'"}`,
+  };
 }

@@ -27,7 +27,7 @@ test("an exported variable must not change, nor one that is named as a constant"
 });
 
 test("the scripts for browsers need nothing of Node", () => {
-  for (const path of ["dist/console/main.js", "dist/simulator/page.js"]) {
+  for (const path of ["dist/console/main.js", "dist/console/relay.js", "dist/simulator/page.js"]) {
     assert.equal(/\bBuffer\.|getBuiltinModule/.exec(readFileSync(join(ROOT, path), "utf8"))?.[0], undefined, path);
   }
 });

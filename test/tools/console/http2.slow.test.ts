@@ -34,7 +34,7 @@ test("the console reads, watches and writes over HTTP/2, and a page cannot write
       await page.getByText(/^Saved at revision/).waitFor();
       const protocols = await page.evaluate("performance.getEntries().flatMap((entry) => entry.nextHopProtocol || [])");
       deepEqual(new Set(protocols as string[]), new Set(["h2"]));
-      equal(await page.evaluate(`fetch("https://${servers.endpoint(2)}/version").then(({ status }) => status)`), 200, "another member");
+      await page.locator("header .state", { hasText: "healthy" }).waitFor(); // the other members answer too
 
       const grpc = JSON.stringify({ method: "POST", headers: { "content-type": "application/grpc" }, body: "\0\0\0\0\x06\n\x04city" });
       equal(await page.evaluate(`fetch("/etcdserverpb.KV/DeleteRange", ${grpc}).then(({ status }) => status)`), 403);

@@ -64,8 +64,13 @@ test("the console with users", { skip: LACKS_BROWSER }, (t) =>
             [await rowsOf(page, "Users"), await rowsOf(page, "Roles")],
             [["annann"], ["annread and write: keys that begin with app/"]],
           );
-          for (const view of ["Clients", "Members"]) {
-            await goTo(page, view);
+          await page.getByRole("link", { name: "Clients" }).waitFor({ state: "detached" });
+          for (const [view, title] of [
+            ["clients", "Clients"],
+            ["members", "Members"],
+          ] as const) {
+            await page.evaluate(`location.hash = "${view}"`);
+            await page.getByRole("heading", { name: title, level: 1 }).waitFor();
             await page.getByText("needs the role root").waitFor();
           }
           await goTo(page, "Cluster");
