@@ -3,58 +3,78 @@
  * Each change is explained before the click; the coordinator decides whether it is allowed.
  */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
 import { newest } from "../../../src/api/operator/diagnosis.js";
 import { withAllRestrictions } from "../../../src/api/operator/join-command.js";
 import { configurationLine, membersOf } from "../../../src/api/operator/members.js";
-import { useCluster } from "../../members/context.js";
+import { explain } from "../../../src/api/operator/verdict.js";
+import { useCluster, useMembers } from "../../members/context.js";
+import type { Cluster } from "../../members/members.js";
 import { NeedsRoot, ReadOnly } from "../../parts/read-only.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";
 import { Addition } from "./addition.js";
+import { Handover } from "./handover.js";
 import { Removal } from "./removal.js";
 import { Servers } from "./servers.js";
-import { useChanges } from "./use-changes.js";
+import { type Changes, useChanges } from "./use-changes.js";
 import "./members.css";
 
 export function MembersView(): JSX.Element {
   const cluster = useCluster();
+  const { identity } = useMembers();
   const rows = cluster?.rows ?? [];
-  const coordinator = coordinatorOf(rows);
   const answers = rows.flatMap(({ status }) => status ?? []);
-  const view = coordinator?.status ?? newest(answers);
-  const changes = useChanges(view);
-  const [leaving, setLeaving] = useState<bigint>();
-  const member = view === undefined ? undefined : membersOf(view).find(({ replicaId }) => replicaId === leaving);
+  const view = coordinatorOf(rows)?.status ?? newest(answers);
+  const outcome = useRef<HTMLParagraphElement>(null);
+  // The button that began a change may be gone after it.
+  const changes = useChanges(view, () => outcome.current?.focus());
   return (
     <div class="wrap members">
       <h1>Members</h1>
       <ReadOnly />
       <NeedsRoot what="Changing the members" />
-      {view === undefined ? (
-        <p class={cluster === undefined ? "soft" : "note hot"}>
-          {cluster === undefined ? "Asking the servers ..." : "No server answers. Start one."}
-        </p>
-      ) : (
-        <>
-          <Servers {...{ rows, coordinator, view, changes, leaving, onLeave: setLeaving }} />
-          <p class="small soft">{configurationLine(view)}</p>
-          {member !== undefined && (
-            <Removal
-              key={String(leaving)}
-              {...{ view, member }}
-              onKeep={() => setLeaving(undefined)}
-              onRemove={() => {
-                setLeaving(undefined);
-                changes.remove(member);
-              }}
-            />
-          )}
-          <p role="status" class={changes.outcome.isProblem ? "note hot" : ""}>
-            {changes.outcome.text}
-          </p>
-          <Addition view={withAllRestrictions(view, answers)} />
-        </>
-      )}
+      {cluster === undefined || view === undefined ? <NoStatus cluster={cluster} /> : <Roster {...{ cluster, view, changes }} />}
+      <p ref={outcome} role="status" tabIndex={-1} class={changes.outcome.isProblem ? "outcome note hot" : "outcome"}>
+        {changes.outcome.text}
+      </p>
+      {view !== undefined && !identity.isLimited && <Addition view={withAllRestrictions(view, answers)} />}
     </div>
+  );
+}
+
+function NoStatus({ cluster }: { readonly cluster: Cluster | undefined }): JSX.Element {
+  if (cluster === undefined) {
+    return <p class="soft">Asking the servers ...</p>;
+  }
+  const { headline, remedy } = explain(cluster.rows);
+  return (
+    <p class="note hot" role="alert">
+      <span class="strong">{headline}</span> {remedy}
+    </p>
+  );
+}
+
+type RosterProps = { readonly cluster: Cluster; readonly view: StatusResponse; readonly changes: Changes };
+
+function Roster({ cluster, view, changes }: RosterProps): JSX.Element {
+  /** The open question: who takes over, or whether the member with this id leaves. */
+  const [question, setQuestion] = useState<"handover" | bigint>();
+  const leaver = membersOf(view).find(({ replicaId }) => replicaId === question);
+  const onClose = (): void => setQuestion(undefined);
+  return (
+    <>
+      <Servers {...{ cluster, view, changes, onLeave: setQuestion }} />
+      <div class="row below">
+        <p class="small soft">{configurationLine(view)}</p>
+        {changes.isOffered && (
+          <button type="button" class="push" disabled={changes.isBusy} onClick={() => setQuestion("handover")}>
+            Hand over…
+          </button>
+        )}
+      </div>
+      {question === "handover" && <Handover view={view} onChoose={changes.handOver} onClose={onClose} />}
+      {leaver !== undefined && <Removal view={view} member={leaver} onRemove={changes.remove} onClose={onClose} />}
+    </>
   );
 }

@@ -1,34 +1,24 @@
 /** The consequences of removing a member, and the button that does it. */
 import type { JSX } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
 import { removalLines } from "../../../src/api/operator/removal.js";
+import { Question } from "./question.js";
 
 type Props = {
   readonly view: StatusResponse;
   readonly member: Member;
-  readonly onKeep: () => void;
-  readonly onRemove: () => void;
+  readonly onRemove: (member: Member) => void;
+  readonly onClose: () => void;
 };
 
-export function Removal({ view, member, onKeep, onRemove }: Props): JSX.Element {
-  const keep = useRef<HTMLButtonElement>(null);
-  useLayoutEffect(() => keep.current?.focus(), []);
+export function Removal({ view, member, onRemove, onClose }: Props): JSX.Element {
   const name = `server ${member.replicaId}`;
+  const remove = { label: `Remove ${name}`, isHarmful: true, act: () => onRemove(member) };
   return (
-    <section class="note hot" aria-labelledby="removal">
-      <h2 id="removal">Remove {name} for good?</h2>
+    <Question title={`Remove ${name} for good?`} answers={[remove]} refusal="Keep it" onClose={onClose}>
       {removalLines(view, member).map((line) => (
         <p key={line}>{line}</p>
       ))}
-      <div class="row">
-        <button type="button" class="hot" onClick={onRemove}>
-          Remove {name}
-        </button>
-        <button type="button" ref={keep} onClick={onKeep}>
-          Keep it
-        </button>
-      </div>
-    </section>
+    </Question>
   );
 }

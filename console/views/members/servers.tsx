@@ -3,19 +3,18 @@ import type { JSX } from "preact";
 import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
 import type { ServerRow } from "../../../src/api/operator/gather.js";
 import { memberNote, membersOf, tieBreakOf } from "../../../src/api/operator/members.js";
+import type { Cluster } from "../../members/members.js";
 import { sizeText, spanText } from "../../parts/format.js";
-import { partOf, ServerGlyph } from "../../parts/server-glyph.js";
+import { coordinatorOf, type Part, partOf, ServerGlyph } from "../../parts/server-glyph.js";
 import type { Changes } from "./use-changes.js";
 
 type Props = {
-  readonly rows: readonly ServerRow[];
-  readonly coordinator: ServerRow | undefined;
+  readonly cluster: Cluster;
   /** The status from the coordinator or, without one, from the most advanced server. */
   readonly view: StatusResponse;
   readonly changes: Changes;
-  /** The member whose removal awaits confirmation. */
-  readonly leaving: bigint | undefined;
-  readonly onLeave: (replicaId: bigint | undefined) => void;
+  /** Asks whether this member shall be removed. */
+  readonly onLeave: (replicaId: bigint) => void;
 };
 
 export function Servers(props: Props): JSX.Element {
@@ -30,9 +29,11 @@ export function Servers(props: Props): JSX.Element {
           <th class="number wide">Disk</th>
           <th class="number wide">Memory</th>
           <th class="number wide">Up</th>
-          <th>
-            <span class="aloud">Change</span>
-          </th>
+          {props.changes.isOffered && (
+            <th>
+              <span class="aloud">Change</span>
+            </th>
+          )}
         </tr>
       </thead>
       <tbody>
@@ -44,13 +45,12 @@ export function Servers(props: Props): JSX.Element {
   );
 }
 
-function Server({ member, rows, coordinator, view, changes, leaving, onLeave }: Props & { readonly member: Member }): JSX.Element {
-  const { replicaId, paxosAddress, clientAddress, kind } = member;
-  const row = rows.find((one) => BigInt(one.replicaId) === replicaId);
-  const part = row === undefined ? "no answer" : partOf(row, coordinator);
+function Server({ member, ...props }: Props & { readonly member: Member }): JSX.Element {
+  const { cluster, view, changes, onLeave } = props;
+  const { replicaId, paxosAddress, clientAddress } = member;
+  const row = cluster.rows.find((one) => BigInt(one.replicaId) === replicaId);
+  const { part, note } = stateOf(member, row, props);
   const status = row?.status;
-  const isLeaving = leaving === replicaId;
-  const note = memberNote(view, member);
   return (
     <tr>
       <td>
@@ -63,7 +63,7 @@ function Server({ member, rows, coordinator, view, changes, leaving, onLeave }: 
         </div>
       </td>
       <td class="wide mono">{paxosAddress}</td>
-      <td>
+      <td class="role">
         <span class={part === "no answer" || part === "cut off" ? "fire strong" : ""}>{part}</span>
         {replicaId === tieBreakOf(view) && ", breaks ties"}
         {note !== "" && <small class="soft">{note}</small>}
@@ -72,29 +72,41 @@ function Server({ member, rows, coordinator, view, changes, leaving, onLeave }: 
       <td class="number wide">{status === undefined ? "–" : sizeText(Number(status.diskBytes))}</td>
       <td class="number wide">{status === undefined ? "–" : sizeText(Number(status.memoryBytes))}</td>
       <td class="number wide">{status === undefined ? "–" : spanText(Number(status.uptimeMs))}</td>
-      <td>
-        <div class="row changes">
-          {row !== undefined && row === coordinator && (
-            <button type="button" disabled={!changes.isOpen} onClick={changes.handOver}>
-              Hand over
-            </button>
-          )}
-          {kind === "observer" && member.live && (
-            <button type="button" disabled={!changes.isOpen} onClick={() => changes.promote(member)}>
-              Promote
-            </button>
-          )}
-          <button
-            type="button"
-            disabled={!changes.isOpen}
-            aria-expanded={isLeaving}
-            aria-label={`Remove… server ${replicaId}`}
-            onClick={() => onLeave(isLeaving ? undefined : replicaId)}
-          >
-            Remove…
-          </button>
-        </div>
-      </td>
+      {changes.isOffered && (
+        <td>
+          <Buttons {...{ member, changes, onLeave }} />
+        </td>
+      )}
     </tr>
   );
+}
+
+function Buttons({ member, changes, onLeave }: Pick<Props, "changes" | "onLeave"> & { readonly member: Member }): JSX.Element {
+  const { replicaId, kind, live } = member;
+  return (
+    <div class="row changes">
+      {kind === "observer" && live && (
+        <button type="button" disabled={changes.isBusy} aria-label={`Promote server ${replicaId}`} onClick={() => changes.promote(member)}>
+          Promote
+        </button>
+      )}
+      <button type="button" disabled={changes.isBusy} aria-label={`Remove… server ${replicaId}`} onClick={() => onLeave(replicaId)}>
+        Remove…
+      </button>
+    </div>
+  );
+}
+
+/** The part of a member, and a note on it. Of one that the page cannot ask, they tell what `view` knows. */
+function stateOf(member: Member, row: ServerRow | undefined, { cluster, view }: Props): { readonly part: Part; readonly note: string } {
+  const note = memberNote(view, member);
+  if (row?.refusal === "not asked" && member.live) {
+    const part = member.paxosAddress === view.coordinator ? "coordinates" : member.kind === "voter" ? "votes" : "no vote";
+    return { part, note: note || "the others hear it; this page cannot ask it" };
+  }
+  const part = row === undefined ? "no answer" : partOf(row, coordinatorOf(cluster.rows));
+  if (part === "starting") {
+    return { part, note: "" };
+  }
+  return { part, note: row !== undefined && cluster.slow.includes(row.endpoint) ? "answers slowly: this is its last known state" : note };
 }

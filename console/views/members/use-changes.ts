@@ -4,53 +4,53 @@ import { Admin, type ChangeMembersRequest, type Member, type StatusResponse } fr
 import { messageOf } from "../../../src/base/errors.js";
 import { CallError } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
+import { timeOfDay } from "../../parts/format.js";
 
 /** A server gives up before that, and says why. */
 const ANSWER_MS_MAX = 10_000;
 
 export type Changes = {
-  /** The outcome of the last change; no text before the first. */
+  /** The outcome of the last change, told as the past: the table shows the present. No text before the first. */
   readonly outcome: { readonly text: string; readonly isProblem: boolean };
-  /** One change at a time, and only with a token. */
-  readonly isOpen: boolean;
-  remove(member: Member): void;
-  promote(member: Member): void;
-  handOver(): void;
+  /** Whether the user may change the members. */
+  readonly isOffered: boolean;
+  /** One change at a time. */
+  readonly isBusy: boolean;
+  readonly remove: (member: Member) => void;
+  readonly promote: (member: Member) => void;
+  readonly handOver: (successor: Member) => void;
 };
 
-export function useChanges(view: StatusResponse | undefined): Changes {
+const ASKING = { text: "Asking the servers ...", isProblem: false };
+
+export function useChanges(view: StatusResponse | undefined, onBegin: () => void): Changes {
   const members = useMembers();
   const [outcome, setOutcome] = useState<Changes["outcome"]>({ text: "", isProblem: false });
-  const [isBusy, setBusy] = useState(false);
   const target = { clusterId: view?.clusterId ?? "", epoch: view?.configuration?.epoch ?? 0n };
   const options = { timeoutMs: ANSWER_MS_MAX };
-  const tell = (asked: Promise<string>): void => {
-    setBusy(true);
-    asked
-      .then(
-        (text) => setOutcome({ text, isProblem: false }),
-        (error: unknown) => setOutcome({ text: textOf(error), isProblem: true }),
-      )
-      .finally(() => setBusy(false));
+  const tell = (asked: Promise<unknown>, done: string): void => {
+    setOutcome(ASKING);
+    onBegin();
+    asked.then(
+      () => setOutcome({ text: `${done} at ${timeOfDay(Date.now())}.`, isProblem: false }),
+      (error: unknown) => setOutcome({ text: failureText(error, timeOfDay(Date.now())), isProblem: true }),
+    );
   };
   const change = (wanted: ChangeMembersRequest["change"], done: string): void =>
-    tell(members.write(Admin.method.changeMembers, { change: wanted, target }, options).then(() => done));
+    tell(members.write(Admin.method.changeMembers, { change: wanted, target }, options), done);
   return {
     outcome,
-    isOpen: members.identity.isRoot && !isBusy,
-    remove: ({ replicaId }) => change({ case: "remove", value: replicaId }, `Server ${replicaId} was removed.`),
-    promote: ({ replicaId }) => change({ case: "promote", value: replicaId }, `Server ${replicaId} votes.`),
-    handOver: () =>
-      tell(
-        members.write(Admin.method.handover, { target }, options).then(({ coordinator }) => {
-          const successor = view?.members.find(({ paxosAddress }) => paxosAddress === coordinator);
-          return `Server ${successor?.replicaId ?? coordinator} coordinates now.`;
-        }),
-      ),
+    isOffered: members.identity.isRoot,
+    isBusy: outcome === ASKING,
+    remove: ({ replicaId }) => change({ case: "remove", value: replicaId }, `Server ${replicaId} was removed`),
+    promote: ({ replicaId }) => change({ case: "promote", value: replicaId }, `Server ${replicaId} was promoted`),
+    handOver: ({ replicaId, paxosAddress }) =>
+      tell(members.write(Admin.method.handover, { successor: paxosAddress, target }, options), `Server ${replicaId} took over`),
   };
 }
 
-function textOf(error: unknown): string {
-  const text = messageOf(error);
-  return error instanceof CallError && !error.isAnswered ? `No answer: ${text}. The table shows whether it was done.` : text;
+function failureText(error: unknown, time: string): string {
+  return error instanceof CallError && !error.isAnswered
+    ? `No answer had come at ${time}. The table shows whether it was done.`
+    : `The answer at ${time} was: ${messageOf(error)}`;
 }
