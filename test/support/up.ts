@@ -43,7 +43,16 @@ export class Up {
     const [port = 0] = await freePorts(2 * count);
     const folder = mkdtempSync(join(tmpdir(), "synod-up-"));
     const endpoints = Array.from({ length: count }, (_, index) => `127.0.0.1:${port + index}`);
-    const up = new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`]);
+    return await Up.ready(new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`]));
+  }
+
+  /** Ends it as Ctrl-C does, and runs `synod up` again on its data. */
+  async restart(): Promise<Up> {
+    await this.end();
+    return await Up.ready(new Up(this.folder, this.endpoints, []));
+  }
+
+  private static async ready(up: Up): Promise<Up> {
     try {
       await until("synod up to be ready", () => (up.said.includes("Ready.") ? true : null));
       return up;
@@ -104,9 +113,13 @@ export class Up {
 
   /** Ends it as Ctrl-C does, and removes its data. */
   async stop(): Promise<void> {
+    await this.end();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  private async end(): Promise<void> {
     await this.caller.close();
     this.child.kill("SIGTERM");
     await within("synod up to end", ending(this.child));
-    rmSync(this.folder, { recursive: true, force: true });
   }
 }

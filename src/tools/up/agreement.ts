@@ -1,6 +1,9 @@
 /** Polls servers until they agree on a coordinator. It must never wait without a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
+import type { StatusResponse } from "../../api/gen/admin_pb.js";
 import { gatherStatus, type ServerRow } from "../../api/operator/gather.js";
+import { membersOf } from "../../api/operator/members.js";
+import { present } from "../../base/assert.js";
 import type { AdminClient } from "../common/admin-client.js";
 
 const POLL_MS = 100;
@@ -28,6 +31,16 @@ export async function waitForAgreement(
     }
     await delay(POLL_MS);
   }
+}
+
+/** The status of the first server that the agreed `coordinator` has as a member. One that was removed answers only for a moment. */
+export function firstMemberOf(rows: readonly ServerRow[], coordinator: string): StatusResponse {
+  const answers = rows.flatMap(({ status }) => status ?? []);
+  const view = present(
+    answers.find(({ paxosAddress }) => paxosAddress === coordinator),
+    "the agreed coordinator has answered",
+  );
+  return answers.find(({ replicaId }) => membersOf(view).some((member) => member.replicaId === replicaId)) ?? view;
 }
 
 function agreedCoordinator(rows: readonly ServerRow[], expected: number): string | undefined {

@@ -20,7 +20,7 @@ import { runPiped } from "../prompt/piped.js";
 import { Prompt } from "../prompt/prompt.js";
 import { openStore } from "../prompt/store.js";
 import { type Access, clientFlags, hasUsers, prepareAccess, secretOptions } from "./access.js";
-import { waitForAgreement } from "./agreement.js";
+import { firstMemberOf, waitForAgreement } from "./agreement.js";
 import { Cluster, describeReady, describeReturn, describeServerEnding } from "./cluster.js";
 import { adviceAtPrompt, clusterCommands } from "./commands.js";
 import { consoleCommand } from "./console-command.js";
@@ -81,8 +81,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   try {
     process.stdout.write(`${intro(plan, isResumed)}\n${keptText(plan, flags)}`);
     cluster.startAll(access.plainText ? "" : "https://");
-    const web = (clusterId: string): string => webAddress(url, access.secret, clusterId);
-    await reportAgreement(cluster, { ...options, web, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
+    await reportAgreement(cluster, { ...options, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
       trace.follow((text) => reports.announce(harmless(text)));
       exitCode = await serve(cluster, options, { access, trial, stops, ended: ended.signal, reports });
@@ -142,9 +141,9 @@ async function servePipe(interpreter: Interpreter, stop: AbortSignal): Promise<n
   return await Promise.race([stopped, piped.then(({ isExit, exitCode }) => (isExit ? exitCode : stopped))]);
 }
 
-type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string; readonly access: Access; readonly trace: Trace };
+type AgreementOptions = AdminOptions & { readonly access: Access; readonly trace: Trace };
 
-async function reportAgreement(cluster: Cluster, { web, access, trace, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
+async function reportAgreement(cluster: Cluster, { access, trace, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
   using client = new AdminClient({ ...options, timeoutMs: STATUS_MS });
   const endpoints = (): readonly string[] => cluster.running.map((server) => server.planned.clientAddress);
   const { coordinator, rows } = await waitForAgreement(client, endpoints, {
@@ -158,11 +157,10 @@ async function reportAgreement(cluster: Cluster, { web, access, trace, ...option
   const election = trace.election().map(harmless);
   process.stdout.write(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
   if (coordinator !== undefined) {
-    const clusterId = rows.map(({ status }) => status?.clusterId).find(Boolean) ?? "";
+    const { clientAddress, clusterId, access: checks } = firstMemberOf(rows, coordinator);
+    const web = webAddress(`${access.plainText ? "http" : "https"}://${clientAddress}`, access.secret, clusterId);
     const flags = clientFlags(cluster.plan, access, await hasUsers(options));
-    process.stdout.write(
-      `${describeReady(coordinator, web(clusterId), cluster.plan, flags)}${browserNeeds(rows[0]?.status?.access ?? {})}\n`,
-    );
+    process.stdout.write(`${describeReady(coordinator, web, cluster.plan, flags)}${browserNeeds(checks)}\n`);
     return;
   }
   const health = judge(rows);
