@@ -1,0 +1,41 @@
+/** A page that stays open while a server joins, and while its own server is removed. */
+import { doesNotMatch, equal } from "node:assert/strict";
+import { test } from "node:test";
+import { PATIENCE_MS } from "../../support/wait.js";
+import { LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
+import { goTo, handOverTo, rowOf, verdictAfter } from "./member-rows.js";
+
+test("the page follows the members", { skip: LACKS_BROWSER }, async (t) => {
+  await withConsole({ size: 4, founders: 3 }, async ({ cluster, open }) => {
+    const page = await open({ view: `token=${await tokenOf(cluster)}` });
+    page.setDefaultTimeout(PATIENCE_MS);
+    const [home, joiner] = [cluster.server(0), cluster.server(3)];
+
+    await t.test("a server that joins needs no reload", async () => {
+      await verdictAfter(page, /^All is well\.$/);
+      cluster.start(3);
+      await page.getByText("4 of 4 servers answer.").waitFor();
+      await rowOf(page, joiner).getByText("votes").waitFor();
+    });
+
+    await t.test("the user chooses who takes over", async () => {
+      await goTo(page, "Members");
+      await handOverTo(page, joiner);
+      equal(await cluster.awaitCoordinator(), joiner.index);
+    });
+
+    await t.test("after its own server is removed, the page names an address that works, and the token goes along", async () => {
+      const name = `server ${(await cluster.statusOf(0)).replicaId}`;
+      home.mayEnd(true);
+      await page.getByRole("button", { name: `Remove… ${name}` }).click();
+      await page.getByRole("button", { name: `Remove ${name}`, exact: true }).click();
+      await home.ended();
+      await rowOf(page, home).waitFor({ state: "detached" });
+      await page.getByRole("status").filter({ hasText: "This page came from" }).getByRole("link").click();
+      await page.waitForURL(({ host }) => host !== home.clientAddress);
+      await goTo(page, "Members");
+      await page.getByRole("button", { name: "Hand over…" }).waitFor();
+      doesNotMatch(await page.locator("body").innerText(), /came from|Read only/);
+    });
+  });
+});
