@@ -48,7 +48,7 @@ export function Follow({ onElection }: { readonly onElection: (atMs: number) => 
       {picture === undefined ? <Nothing text={nothing} /> : <Player {...{ picture, playback }} />}
       {subject === "newest" && (
         <div class="meanwhile">
-          <TestWrite />
+          <TestWrite isIdle={wanted === undefined} />
           <p class="soft">{wanted === undefined ? meanwhile : playback.mode === "held" && HELD}</p>
         </div>
       )}
@@ -86,7 +86,7 @@ function Choices({ subject, slowest, election, onChoose }: ChoicesProps): JSX.El
 }
 
 function lengthOf(picture: Picture | undefined): string {
-  return picture === undefined || picture.totalUs === 0 ? "" : duration(picture.totalUs);
+  return picture === undefined || picture.totalUs === 0 ? "" : duration(picture.totalUs).replace(" ", "\u00a0");
 }
 
 function Nothing({ text }: { readonly text: string }): JSX.Element {

@@ -5,8 +5,10 @@ import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../sr
 import { messageOf } from "../../../../src/base/errors.js";
 import { utf8Encode } from "../../../../src/base/utf8.js";
 import { useMembers } from "../../../members/context.js";
+import { useRights } from "../../../members/rights.js";
 
-const key = utf8Encode("synod-console-test");
+const NAME = "synod-console-test";
+const key = utf8Encode(NAME);
 /** A put under a condition that never holds. The servers agree on it as on any write. */
 const HARMLESS = {
   compare: [
@@ -21,11 +23,16 @@ const HARMLESS = {
 };
 
 /** The button stays once a write is drawn, so that it keeps the focus. */
-export function TestWrite(): JSX.Element | null {
+export function TestWrite({ isIdle }: { readonly isIdle: boolean }): JSX.Element | null {
   const members = useMembers();
   const [problem, setProblem] = useState("");
-  if (!members.identity.isRoot) {
-    return null;
+  if (!useRights().mayWrite(NAME)) {
+    // A visitor's cluster has no users, so a command needs no rights.
+    return isIdle && members.identity.user === "" ? (
+      <p class="soft">
+        Try <code>synod put city Paris</code>.
+      </p>
+    ) : null;
   }
   const write = (): void => {
     members.write(KV.method.txn, HARMLESS).then(
