@@ -46,6 +46,8 @@ async function command(up: Up, ...args: readonly string[]): Promise<void> {
 
 test("Break it has the page's members", { skip: LACKS_BROWSER }, async (t) => {
   await withUp(3, async (up, visit) => {
+    const page = await openAt(visit, up, up.endpoints[0]);
+    await says(page, "3 of 3 voters");
     const [client, paxos] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const { paxosAddress } = await up.call(Admin.method.status, {});
     const flags = ["--join", paxosAddress, "--my-paxos", `${paxos}`, "--my-addr", `${client}`, "--data-dir", join(up.folder, "joiner")];
@@ -53,9 +55,8 @@ test("Break it has the page's members", { skip: LACKS_BROWSER }, async (t) => {
     const joiner = startSynod(["server", ...flags], join(up.folder, "joiner.log"), (line) => [...patience, ...line]);
     try {
       await until("the joiner to vote", async () => ((await up.call(Admin.method.status, {})).voters.length === 4 ? true : null));
-      const page = await openAt(visit, up, up.endpoints[0]);
 
-      await t.test("a server that joined by hand has a row, and counts", async () => {
+      await t.test("a server that joins by hand gets a row, and counts", async () => {
         await rowOf(page, 4).getByText("did not start it").waitFor();
         await says(page, /4 of 4 voters can talk to each other, 3 are needed\..* It goes on\./);
       });

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
 import { present } from "../../../src/base/assert.js";
 import { PATIENCE_MS, until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.js";
+import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
 
 const PHONE = { width: 320, height: 640 };
 const STEPS_MAX = 12;
@@ -35,7 +35,7 @@ async function story(page: Page): Promise<string> {
 test("the newest write is followed", { skip: LACKS_BROWSER }, async (t) => {
   await withConsole({ size: 3 }, async ({ cluster, open }) => {
     const client = cluster.client();
-    const page = await open();
+    const page = await open({ view: `token=${await tokenOf(cluster)}` });
     page.setDefaultTimeout(PATIENCE_MS);
     /** Writes until the page draws another write than now. */
     const drawNext = async (write: () => Promise<unknown> = () => client.put("city", "Paris")): Promise<void> => {
