@@ -1,0 +1,286 @@
+// Only in a full run.
+/**
+ * A seeded user clicks and types at random, while keys change and servers die, return and join. After each step the page agrees with the
+ * API, shows no internal error, and has its focus on a control. The seed fixes the draws, but not what is on the page at that moment.
+ */
+import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { Locator, Page } from "playwright-core";
+import { membersOf } from "../../../src/api/operator/members.js";
+import { nextChance, nextInt, seedPrng } from "../../../src/base/prng.js";
+import { SEED } from "../../../src/base/testing/run-settings.js";
+import type { Client } from "../../../src/client/index.js";
+import type { Cluster } from "../../support/cluster.js";
+import { until } from "../../support/wait.js";
+import { LACKS_BROWSER, tokenOf, typeInto, withConsole } from "./browser.js";
+
+const STEPS = 250;
+const FOUNDERS = 3;
+const SERVERS = 5;
+/** Tall enough for all rows of the tree. */
+const HEIGHT = 1600;
+const AGREES_MS = 30_000;
+/** A control may go between the choice and the click, as it does for a person. */
+const CLICK_MS = 2000;
+const NAMES = ["a", "app", "app/colour", "app/db/host", "app/db/port", "app/my key", "b/1", "b/2", "zebra", "<b>/Äpfel"];
+const TEXTS = ["app", "a", "my k", "b/", "äp", "app/new", "x", "<i>", "1"];
+const KEYS = [
+  "Tab",
+  "Tab",
+  "Enter",
+  "Enter",
+  "Escape",
+  "ArrowDown",
+  "ArrowUp",
+  "ArrowRight",
+  "ArrowLeft",
+  "End",
+  "Backspace",
+  "Control+Enter",
+];
+const CONTROL = 'a[href], button, input, textarea, select, summary, [tabindex="0"]';
+/** Leaves out what would end the test's page. */
+const CLICKABLE = 'a[href^="#"], button:not(.logout, .skip), input[type=checkbox], summary, .rows tr[aria-level]';
+const INTERNAL =
+  /undefined|\bNaN\b|\bnull\b|\[object |TypeError|Cannot read|no method|(?<!\.)\.\.(?!\.)|(?<![\d,.])1 (keys|servers|leases)/;
+
+const prng = seedPrng(SEED);
+const pick = <T>(items: readonly T[]): T | undefined => items[nextInt(prng, 0, Math.max(1, items.length))];
+
+class World {
+  readonly page: Page;
+  readonly cluster: Cluster;
+  readonly other: Client;
+  started = FOUNDERS;
+  /** The server that is killed, and will return. */
+  down: number | undefined;
+  /** How often each comparison had something to compare, and how often the members changed. */
+  readonly seen = { tree: 0, search: 0, value: 0, members: 0, joins: 0, kills: 0 };
+
+  constructor(page: Page, cluster: Cluster) {
+    this.page = page;
+    this.cluster = cluster;
+    this.other = cluster.client();
+  }
+
+  /** The client addresses of the members, as the coordinator has them. */
+  members(): Promise<string[]> {
+    return until("a coordinator", async () => {
+      const statuses = await Promise.all(this.cluster.servers.filter(({ running }) => running).map((server) => server.status()));
+      const view = statuses.find((status) => status?.role === "coordinator" && status.blocked === "");
+      return view ? membersOf(view).map(({ clientAddress }) => clientAddress) : null;
+    });
+  }
+
+  /** The controls that a person can reach: while a dialog is open, only its own. */
+  async controls(selector: string): Promise<Locator[]> {
+    const dialog = this.page.locator("dialog[open]");
+    const scope = (await dialog.count()) > 0 ? dialog : this.page.locator(nextChance(prng, 0.85) ? "main" : "header");
+    return scope.locator(selector).and(this.page.locator(":not(:disabled)")).filter({ visible: true }).all();
+  }
+
+  /** A removal must leave a quorum that outlives the next kill. */
+  async isHarmless(control: Locator): Promise<boolean> {
+    const text = (await control.textContent({ timeout: CLICK_MS }).catch(() => "")) ?? "";
+    return !/^Remove \w/.test(text) || (this.down === undefined && (await this.members()).length > FOUNDERS);
+  }
+}
+
+const ACTIONS: ReadonlyArray<readonly [weight: number, act: (world: World) => Promise<string>]> = [
+  [
+    40,
+    async (world) => {
+      const control = pick(await world.controls(CLICKABLE));
+      if (control === undefined || !(await world.isHarmless(control))) {
+        return "no click";
+      }
+      const text = await control.textContent({ timeout: CLICK_MS }).catch(() => "");
+      const clickCount = nextChance(prng, 0.1) ? 2 : 1;
+      await control.click({ timeout: CLICK_MS, clickCount }).catch(() => {});
+      if (clickCount === 2) {
+        await tabToControl(world.page); // the second click may have hit plain text
+      }
+      return `${clickCount === 2 ? "double click" : "click"} ${text}`;
+    },
+  ],
+  [
+    8,
+    async (world) => {
+      const [box, text = ""] = [pick(await world.controls("textarea, input[type=text], input[type=search]")), pick(TEXTS)];
+      await (box && typeInto(box, text));
+      return `type ${box && text}`;
+    },
+  ],
+  [
+    5,
+    async (world) => {
+      const [box] = await world.controls("input[type=search]");
+      await box?.clear();
+      return "clear the search";
+    },
+  ],
+  [
+    17,
+    async (world) => {
+      const key = pick(KEYS) ?? "";
+      const focused = world.page.locator(":focus");
+      if (await world.isHarmless(focused)) {
+        await world.page.keyboard.press(key);
+      }
+      if (key === "Tab") {
+        await tabToControl(world.page); // behind the last control comes the browser's own bar
+      }
+      return `press ${key}`;
+    },
+  ],
+  [
+    8,
+    async ({ page }) => {
+      const view = pick(["keys", `keys=${encodeURIComponent(pick(NAMES) ?? "")}`, `keys=${pick(["app", "b"])}%2F`, "members"]);
+      await page.evaluate(`location.hash = "#${view}"`);
+      return `go to ${view}`;
+    },
+  ],
+  [
+    18,
+    async ({ other }) => {
+      const [key = "", kind] = [pick(NAMES), pick(["put", "put", "put", "delete", "delete below"])];
+      await (kind === "put"
+        ? other.put(key, `${nextInt(prng, 0, 1000)}`)
+        : kind === "delete"
+          ? other.delete(key)
+          : other.deleteRange({ prefix: key }));
+      return `${kind} ${key}`;
+    },
+  ],
+  [4, changeMembers],
+];
+
+/** For where the user, and not the page, has taken the focus from the controls. */
+async function tabToControl(page: Page): Promise<void> {
+  for (let presses = 0; presses < 2 && (await page.locator(CONTROL).and(page.locator(":focus")).count()) === 0; presses++) {
+    await page.keyboard.press("Tab");
+  }
+}
+
+async function changeMembers(world: World): Promise<string> {
+  const { cluster, down, seen } = world;
+  const members = await world.members();
+  if (down !== undefined) {
+    cluster.start(down);
+    await cluster.awaitStatus(down, "a coordinator", ({ coordinator }) => coordinator !== "");
+    world.down = undefined;
+    return `start ${down}`;
+  }
+  const running = cluster.servers.filter((server) => members.includes(server.clientAddress));
+  if (world.started < SERVERS && seen.joins <= seen.kills) {
+    const joiner = cluster.server(world.started++);
+    joiner.start(
+      {},
+      running.map(({ paxosAddress }) => paxosAddress),
+    );
+    await until("the join", async () => (await world.members()).includes(joiner.clientAddress) || null);
+    await cluster.awaitStatus(joiner.index, "a coordinator", ({ coordinator }) => coordinator !== "");
+    seen.joins++;
+    return `join ${joiner.index}`;
+  }
+  await until(
+    "three voters",
+    async () => (await cluster.statusOf(await cluster.awaitCoordinator(running))).voters.length >= FOUNDERS || null,
+  );
+  world.down = pick(running)?.index ?? 0;
+  await cluster.server(world.down).kill();
+  seen.kills++;
+  return `kill ${world.down}`;
+}
+
+/** All that the checks need, read at one moment. */
+const SNAPSHOT = `(() => {
+  const all = (selector) => [...document.querySelectorAll(selector)];
+  const rows = all(".rows tr[aria-level]").filter((row) => !row.querySelector(".gone"));
+  const nameOf = (row) => row.querySelector(".label")?.title;
+  return {
+    text: document.body.innerText,
+    focus: document.activeElement.matches(${JSON.stringify(CONTROL)}) ? "a control" : document.activeElement.outerHTML.slice(0, 100),
+    search: document.querySelector(".finder input[type=search]")?.value.trim(),
+    withDeleted: document.querySelector(".finder input[type=checkbox]")?.checked,
+    open: rows.filter((row) => row.ariaExpanded === "true").map(nameOf),
+    folders: rows.filter((row) => row.ariaExpanded !== null).map(nameOf),
+    keys: rows.filter((row) => row.ariaExpanded === null).map((row) => nameOf(row) + " at " + row.cells[1].textContent.replaceAll(",", "")),
+    path: document.querySelector("h2.path")?.textContent,
+    value: document.querySelector('.pane [aria-pressed=true]')?.textContent === "Text" ? document.querySelector("pre.value").textContent : undefined,
+    members: document.querySelector("nav [aria-current]").textContent === "Members" ? all("main tbody .server").map((one) => one.textContent) : undefined,
+  };
+})()`;
+
+type Snapshot = Record<"text" | "focus", string> &
+  Record<"open" | "folders" | "keys", string[]> & {
+    search?: string;
+    withDeleted?: boolean;
+    path?: string;
+    value?: string;
+    members?: string[];
+  };
+
+const foldersOf = (key: string): string[] => [...key.matchAll(/\//g)].map(({ index }) => key.slice(0, index + 1));
+
+async function compare(world: World): Promise<void> {
+  const { page, other, seen } = world;
+  const { search, open, folders, keys, withDeleted, path, value, members }: Snapshot = await page.evaluate(SNAPSHOT);
+  const stored = await other.list().toArray();
+  if (search !== undefined) {
+    const isShown = (key: string) =>
+      search === "" ? foldersOf(key).every((folder) => open.includes(folder)) : key.toLowerCase().includes(search.toLowerCase());
+    deepEqual(
+      keys,
+      stored.filter(({ key }) => isShown(key)).map(({ key, revision }) => `${key} at ${revision}`),
+    );
+    if (search === "" && !withDeleted) {
+      deepEqual(
+        folders,
+        [...new Set(stored.flatMap(({ key }) => foldersOf(key)))].filter((folder) => isShown(folder.slice(0, -1))),
+      );
+    }
+    seen[search === "" ? "tree" : "search"] += Number(keys.length > 0);
+  }
+  if (value !== undefined) {
+    equal(value.replace("The value is empty.", ""), stored.find(({ key }) => key === path)?.value, `the value of ${path}`);
+    seen.value++;
+  }
+  if (members !== undefined) {
+    deepEqual(members.map((text) => /127\.0\.0\.1:\d+/.exec(text)?.[0]).sort(), (await world.members()).sort());
+    seen.members++;
+  }
+}
+
+test(`a random user takes ${STEPS} steps`, { skip: LACKS_BROWSER }, (t) =>
+  withConsole({ size: SERVERS, founders: FOUNDERS }, async ({ cluster, open }) => {
+    const world = new World(await open({ view: `token=${await tokenOf(cluster)}`, height: HEIGHT }), cluster);
+    const { page, seen } = world;
+    await page.getByRole("link", { name: "Keys", exact: true }).click();
+    const weighted = ACTIONS.flatMap(([weight, act]) => Array<typeof act>(weight).fill(act));
+    const steps: string[] = [];
+    try {
+      // Goes on until each comparison has been made, so that none can pass for want of a case.
+      while (steps.length < STEPS || Object.values(seen).includes(0)) {
+        ok(steps.length < 4 * STEPS, `something never happened: ${JSON.stringify(seen)}`);
+        for (const server of cluster.servers) {
+          server.mayEnd(true); // the user may remove it
+        }
+        steps.push((await pick(weighted)?.(world)) ?? "");
+        await until("the page to agree with the API", () => compare(world), AGREES_MS);
+        const { text, focus }: Snapshot = await page.evaluate(SNAPSHOT);
+        doesNotMatch(text, INTERNAL);
+        equal(focus, "a control");
+      }
+    } catch (error) {
+      throw new Error(`seed ${SEED}, step ${steps.length}, after: ${steps.slice(-12).join(" | ")}`, { cause: error });
+    }
+    const members = await world.members();
+    const ended = cluster.servers.filter(
+      ({ index, running, clientAddress }) => members.includes(clientAddress) && !running && index !== world.down,
+    );
+    equal(ended.length, 0, "members that ended by themselves");
+    t.diagnostic(JSON.stringify(seen));
+  }),
+);
