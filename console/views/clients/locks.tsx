@@ -4,8 +4,8 @@ import type { Found } from "./find-leases.js";
 import { bytesText, type ClientsNow, claimText, waitingText } from "./joined.js";
 import { TimeLeft } from "./time-left.js";
 
-const MORE = "There may be more: this list is made from some keys of the oldest leases. Search for the others.";
-const MORE_FOUND = "There may be more: this list is made from the leases below, and leaves out a lock for which thousands wait.";
+const MORE = "There may be more: search for them. A lock for which thousands wait is never listed.";
+const MORE_FOUND = "There may be more: these are from the leases below. A lock for which thousands wait is never listed.";
 
 type Props = { readonly now: ClientsNow; readonly found: Found | undefined };
 

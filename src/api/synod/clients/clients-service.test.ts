@@ -161,9 +161,9 @@ test("a search finds a lease by its key, candidate or id, and a list of it has t
 
 test("a search goes on in pages, and passes each lease once", async () => {
   const kit = new Kit();
-  const ids = Array.from({ length: 60_000 }, (_, index) => BigInt(index + 1));
+  const ids = Array.from({ length: 12_000 }, (_, index) => BigInt(index + 1));
   kit.grant(...ids);
-  const wanted = [...ids.slice(0, 150), 60_000n];
+  const wanted = [...ids.slice(0, 150), 12_000n];
   for (const id of wanted) {
     kit.put(`wanted/${id}`, id);
   }
@@ -173,7 +173,7 @@ test("a search goes on in pages, and passes each lease once", async () => {
   }
   deepEqual(
     pages.map(({ leases }) => leases),
-    [wanted.slice(0, 100), wanted.slice(100, 150), [60_000n]],
+    [wanted.slice(0, 100), wanted.slice(100, 150), [12_000n]],
   );
   kit.apply({ kind: "revokeLease", lease: leaseId(101n) });
   await rejects(kit.find("wanted", 101n), /has ended/);

@@ -8,8 +8,8 @@ import { Pattern } from "../keyspace/contains.js";
 import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.js";
 
 const FOUND_MAX = 100;
-/** The work of one call. A lease with one short key takes two units. */
-const UNITS_MAX = 50_000;
+/** The work of one call: about 25 ms, which a page may ask for every second. A lease with one short key takes two units. */
+const UNITS_MAX = 10_000;
 const BYTES_A_UNIT = 128;
 /** A shorter part is in too many ids by chance. */
 const ID_PART_DIGITS_MIN = 6;
