@@ -22,7 +22,10 @@ async function endLink(members: Members, token: string, cluster: Cluster | undef
   const asked = cluster?.rows.map(({ endpoint, paxosAddress }) => missedAt(endpoint, endpoint || paxosAddress));
   const missed = (await Promise.all(asked ?? [missedAt(members.via, members.via), ["any other servers"]])).flat();
   if (missed.length === 0) {
-    return { text: "You are logged out, and no server accepts the link now.", isHot: false };
+    return {
+      text: "You are logged out at all servers. One that restarts forgets this, and a copy of the link then works there until it expires.",
+      isHot: false,
+    };
   }
   const risk = "Whoever has the link can use it there until it expires, or you change the cluster's secret.";
   return { text: `You are logged out in this browser, but ${LIST.format(missed)} did not confirm it. ${risk}`, isHot: true };

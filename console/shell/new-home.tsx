@@ -1,6 +1,7 @@
 /** Tells where the page can be loaded once the server that it came from is gone. */
 import type { JSX } from "preact";
 import { useCluster, useMembers } from "../members/context.js";
+import { storeLogin, VISITOR } from "../members/token.js";
 
 export function NewHome(): JSX.Element | null {
   const members = useMembers();
@@ -8,7 +9,11 @@ export function NewHome(): JSX.Element | null {
   // The tab's storage belongs to this address. The token is not in the link, which people may copy.
   const takeTokenAlong = (event: MouseEvent): void => {
     const { hasConsoleToken, token } = members.identity;
-    if (hasConsoleToken && !(event.ctrlKey || event.metaKey || event.shiftKey)) {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) {
+      return;
+    }
+    storeLogin(VISITOR); // a logout at the new address could not clear it, and Back would lead to it
+    if (hasConsoleToken) {
       event.preventDefault();
       location.assign(`${origin}/#token=${encodeURIComponent(token)}`);
     }

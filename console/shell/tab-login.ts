@@ -53,6 +53,7 @@ export class TabLogin {
     // A page that comes back from the browser's cache has missed what the tab did meanwhile, and holds text that may have been dropped.
     addEventListener("pageshow", ({ persisted }) => {
       if (persisted && storedLogin().token !== this.members.identity.token) {
+        dropDrafts();
         document.body.replaceChildren();
         location.reload();
       }

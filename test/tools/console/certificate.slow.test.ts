@@ -95,7 +95,7 @@ test("the console with a client certificate", { skip: LACKS_BROWSER || LACKS_TOO
       await page.goto(link);
       await hearAll(page, servers);
       await button(/^Log out/).click();
-      await page.getByText("no server accepts the link now").waitFor();
+      await page.getByText("You are logged out at all servers.").waitFor();
     });
 
     await t.test("root's certificate is no login, and a password reaches all servers", async () => {

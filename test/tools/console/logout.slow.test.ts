@@ -122,7 +122,7 @@ test("links and logouts", { skip: LACKS_BROWSER }, (t) =>
         await page.locator("header .state").waitFor();
         await logoutButton(page).click();
         await within("the watch to end", ended);
-        await page.getByText("You are logged out, and no server accepts the link now.").waitFor();
+        await page.getByText("You are logged out at all servers.").waitFor();
         // The last character of base64 has two spare bits.
         const respelled = tokenIn(link).replace(/.$/, (last) => String.fromCharCode(last.charCodeAt(0) + 1));
         for (const token of [tokenIn(link), respelled]) {
@@ -179,6 +179,22 @@ test("links and logouts", { skip: LACKS_BROWSER }, (t) =>
         await later.goto(link);
         await later.getByText("This link has ended with a logout").waitFor();
         equal(await logoutButton(later).count(), 0);
+      });
+
+      await step("a token that has moved on to another server's address is not found again by Back", async (page, link) => {
+        await page.goto(link);
+        await logoutButton(page).waitFor();
+        await servers.kill(0);
+        await page.locator(".new-home a").click();
+        await page.waitForURL((url) => url.host !== servers.endpoint(0));
+        await page.locator("header .state").waitFor();
+        await logoutButton(page).click();
+        await page.getByText(`${servers.endpoint(0)} did not confirm`).waitFor();
+        servers.restart(0);
+        await servers.leader();
+        await page.goBack();
+        await page.locator("header .state").waitFor();
+        deepEqual([new URL(page.url()).host, await logoutButton(page).count()], [servers.endpoint(0), 0]);
       });
 
       await servers.addUser("ann", "secret", "app/");
