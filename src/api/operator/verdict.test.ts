@@ -61,7 +61,7 @@ test("nobody is told to start a server that may be paused", () => {
   const four = [1, 2, 3, 4];
   equal(
     explain([...four.map((id) => seen(id, four)), paused(5)]).remedy,
-    "Bring back server 5 (10.0.0.5:8000): it is stopped, paused or out of reach. It catches up by itself.",
+    "Bring back server 5 (10.0.0.5:8000): it may be stopped, paused, loading or out of reach. It catches up by itself.",
   );
   for (const rows of [[seen(1, [1, 2], blocked), seen(2, [1, 2], blocked), silent(3), paused(4), silent(5)], [paused(1)]]) {
     doesNotMatch([explain(rows).remedy, ...judge(rows).notes].join(), /start/i);

@@ -125,7 +125,7 @@ function explainRefusal(rows: readonly ServerRow[]): Part {
 function bringBack(servers: readonly ServerRow[], word: "and" | "or"): string {
   return servers.every(isStopped)
     ? `Start ${listed(servers, word)}`
-    : `Bring back ${listed(servers, word)}: ${servers.length === 1 ? "it" : "each"} is stopped, paused or out of reach`;
+    : `Bring back ${listed(servers, word)}: ${servers.length === 1 ? "it" : "each"} may be stopped, paused, loading or out of reach`;
 }
 
 /** Explains a missing coordinator: by the missing voters, or else by a server's own message. */

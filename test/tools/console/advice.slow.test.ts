@@ -1,28 +1,37 @@
 // Only in a full run.
 /** What the page and `synod status` advise for a server that is paused, loading or stopped. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { lockDirectory } from "../../../src/main/adapters/node-directory-lock.js";
-import { ending, spawnSynod, synod } from "../../support/processes.js";
+import { ending, SECRET, spawnSynod, synod } from "../../support/processes.js";
 import { PATIENCE_MS } from "../../support/wait.js";
 import { LACKS_BROWSER, withConsole, withPages } from "./browser.js";
 import { goTo, rowOf, verdictAfter } from "./member-rows.js";
+
+/** A paused server is waited for this long. */
+const SOON = ["--dial-timeout", "5s"];
 
 test("advice on a server that gives no status", { skip: LACKS_BROWSER }, async (t) => {
   await withConsole({ size: 3 }, async ({ cluster, open }) => {
     const page = await open();
     page.setDefaultTimeout(PATIENCE_MS);
-    const status = async (): Promise<string> => (await synod(["status", "--endpoints", cluster.endpoints.join()])).stdout;
+    const status = async (...flags: readonly string[]): Promise<string> =>
+      (await synod(["status", "--endpoints", cluster.endpoints.join(), ...flags])).stdout;
+    const secretFile = join(cluster.folder, "secret");
+    writeFileSync(secretFile, SECRET, { mode: 0o600 });
     const server = cluster.server(2);
 
     await t.test("nobody is told to start a paused server", async () => {
       await verdictAfter(page, /^All is well\.$/);
       server.signal("SIGSTOP");
       try {
-        const texts = [await verdictAfter(page, /^Server \d does not answer\. /), await status()];
+        const texts = [await verdictAfter(page, /^Server \d does not answer\. /), await status(...SOON)];
+        doesNotMatch((await synod(["status", "--endpoints", server.clientAddress, ...SOON])).stdout, /synod up/);
         for (const text of texts) {
           doesNotMatch(text, /Start server/);
-          match(text, /Bring back server \d .* stopped, paused or out of reach/);
+          match(text, /Bring back server \d .* may be stopped, paused, loading/);
         }
       } finally {
         server.signal("SIGCONT");
@@ -32,7 +41,7 @@ test("advice on a server that gives no status", { skip: LACKS_BROWSER }, async (
     await t.test("the command line knows a stopped server, and the page claims nothing", async () => {
       await verdictAfter(page, /^All is well\.$/);
       await server.kill();
-      match(await verdictAfter(page, /^Server \d does not answer\. /), /stopped, paused or out of reach/);
+      match(await verdictAfter(page, /^Server \d does not answer\. /), /may be stopped, paused, loading/);
       match(await status(), /Start server \d \S+ again/);
     });
 
@@ -45,10 +54,11 @@ test("advice on a server that gives no status", { skip: LACKS_BROWSER }, async (
       const url = `http://${server.clientAddress}`;
       const loading = spawnSynod(["server", ...flags, "--listen-client-urls", url, "--advertise-client-urls", url]);
       try {
-        for (const text of [await verdictAfter(page, /^Server \d is starting/), await status()]) {
+        for (const text of [await verdictAfter(page, /^Server \d is starting/), await status("--secret-file", secretFile)]) {
           match(text, /is starting/);
           doesNotMatch(text, /Start server|network/);
         }
+        match(await status(), /may be stopped, paused, loading/, "without the secret, a loading server closes the connection");
         await rowOf(page, server).getByText("starting").waitFor();
       } finally {
         loading.kill("SIGKILL");

@@ -1,7 +1,8 @@
 /** Words failures for users of `synod`, with remedies that only Synod has. It must never suggest `synod recover`. */
-import { isHandshakeRefused, isLeftBehind } from "../../../client/calls/call-error.js";
+import { causeCodesOf, isHandshakeRefused, isLeftBehind } from "../../../client/calls/call-error.js";
 import { messageOf } from "../../../client/checks.js";
 import { StoreError, type StoreErrorCode } from "../../../client/error.js";
+import { TOO_SLOW } from "../../../grpc/client.js";
 import { REFUSED } from "../../../grpc/tls/reasons.js";
 import { SettingError } from "../../../main/settings/raw-settings.js";
 import { badArgument, CliError, EXIT } from "../../../terminal/errors.js";
@@ -42,7 +43,8 @@ const EXIT_BY_CODE: Partial<Record<StoreErrorCode, number>> = {
 /** A call that has an ending was sent, so a server was there. */
 function isNobodyOnLoopback(error: StoreError): boolean {
   const isNobody = error.code === "connection" && Object(error.cause).ending === undefined && !isHandshakeRefused(error);
-  return isNobody && /^(127\.|\[::1\])/.test(error.endpoint ?? "");
+  const mayBePaused = causeCodesOf(error).includes(TOO_SLOW);
+  return isNobody && !mayBePaused && /^(127\.|\[::1\])/.test(error.endpoint ?? "");
 }
 
 /** See `Program.explain`. */
