@@ -3,10 +3,13 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page, Route } from "playwright-core";
+import { until } from "../../support/wait.js";
 import { checkLooks, LACKS_BROWSER } from "./browser.js";
 import { becomes, button, focusOf, type Other, type Scene, withScenes } from "./keys-page.js";
 
 const TXN = "**/v3/kv/txn";
+/** The page has this many transactions of 128 keys under way. */
+const LANES = 3;
 
 const numbered = (prefix: string, count: number): readonly string[] =>
   Array.from({ length: count }, (_, at) => prefix + String(at).padStart(4, "0"));
@@ -22,16 +25,18 @@ function folder(name: string, count: number, state: "full" | "deleted") {
   return { view: `keys=${name}%2F`, before };
 }
 
-/** Resolves with the page's transaction number `nth`, which has not reached a server yet. */
-async function hold(page: Page, nth: number): Promise<() => Promise<Route>> {
-  let count = 0;
-  let onHeld = (_: Route): void => {};
-  const held = new Promise<Route>((resolve) => {
-    onHeld = resolve;
+/** Lets `passed` transactions of the page through, and holds the next `count` before they reach a server. */
+async function hold(page: Page, passed: number, count = LANES): Promise<() => Promise<readonly Route[]>> {
+  let seen = 0;
+  const held: Route[] = [];
+  await page.route(TXN, (route) => {
+    const isHeld = route.request().method() === "POST" && ++seen > passed && held.length < count;
+    return isHeld ? held.push(route) : route.continue();
   });
-  await page.route(TXN, (route) => (route.request().method() === "POST" && ++count === nth ? onHeld(route) : route.continue()));
-  return () => held;
+  return () => until("held transactions", () => (held.length === count ? held : null));
 }
+
+const release = (routes: readonly Route[]): Promise<unknown> => Promise.all(routes.map((route) => route.continue()));
 
 async function agree(page: Page, opener: string, answer: string): Promise<void> {
   await button(page, opener).click();
@@ -101,15 +106,15 @@ async function refusesBusy({ page, other }: Scene): Promise<void> {
 }
 
 async function stopsAndGoesOn({ page, other }: Scene): Promise<void> {
-  const second = await hold(page, 2);
+  const held = await hold(page, LANES);
   await agree(page, "Bring back …", "Bring back 1,000 keys");
-  const route = await second();
-  await says(page, "128 of 1,000 keys done.");
+  const routes = await held();
+  await says(page, "384 of 1,000 keys done.");
   equal(await focusOf(page), "Stop");
   await page.keyboard.press("Enter");
-  await route.continue();
+  await release(routes);
   await says(page, "Stopped.");
-  await shows(page, "256 keys");
+  await shows(page, "768 keys");
   await checkLooks(page);
   await other.put("stop/0999", "theirs");
   await other.delete("stop/0000");
@@ -119,14 +124,14 @@ async function stopsAndGoesOn({ page, other }: Scene): Promise<void> {
 }
 
 async function goesOnAfterReload({ page, other }: Scene): Promise<void> {
-  const third = await hold(page, 3);
+  const held = await hold(page, LANES);
   await agree(page, "Bring back …", "Bring back 1,000 keys");
-  await third();
+  await held();
   const asked = page.waitForEvent("dialog").then((dialog) => dialog.accept());
   await Promise.all([page.reload(), asked]);
   await other.put("reload/0999", "theirs");
   await other.delete("reload/0000");
-  await agree(page, "Bring back …", "Bring back 743 keys");
+  await agree(page, "Bring back …", "Bring back 615 keys");
   await shows(page, "999 keys");
   deepEqual([await other.get("reload/0000"), await other.get("reload/0999")], [undefined, "theirs"]);
 }
@@ -136,10 +141,10 @@ async function losesAnswers({ page }: Scene): Promise<void> {
     ["Delete folder …", "Delete 300 keys", "No key was left to delete."],
     ["Bring back …", "Bring back 300 keys", "Brought back 300 keys."],
   ] as const) {
-    const first = await hold(page, 1);
+    const held = await hold(page, 0, 1);
     await agree(page, opener, answer);
-    const route = await first();
-    await route.fetch().then(() => route.abort());
+    const [route] = await held();
+    await route?.fetch().then(() => route.abort());
     await says(page, result);
   }
   await shows(page, "300 keys");
@@ -161,16 +166,16 @@ async function choosesDeletion({ page, other }: Scene): Promise<void> {
 }
 
 async function survivesCompaction({ page, other }: Scene): Promise<void> {
-  const second = await hold(page, 2);
-  await agree(page, "Bring back …", "Bring back 500 keys");
-  const route = await second();
+  const held = await hold(page, LANES);
+  await agree(page, "Bring back …", "Bring back 1,000 keys");
+  const routes = await held();
   await other.ask("kv/compaction", { revision: await other.put("tick") });
   await page.evaluate('location.hash = "#keys=tick"');
   await page.locator("pre.value").waitFor();
-  await route.continue();
-  await becomes(() => other.get("gone/0499"), "v");
+  await release(routes);
+  await becomes(() => other.get("gone/0999"), "v");
   await page.goBack();
-  await shows(page, "500 keys");
+  await shows(page, "1,000 keys");
 }
 
 async function carriesLargeValues({ page, other }: Scene): Promise<void> {
@@ -205,7 +210,7 @@ test("a folder in the console", { skip: LACKS_BROWSER }, (t) =>
     await scene("it also goes on after a reload", folder("reload", 1000, "deleted"), goesOnAfterReload);
     await scene("a lost answer does no harm", folder("lost", 300, "full"), losesAnswers);
     await scene("one of several deletions can be chosen", { view: "keys=some%2F" }, choosesDeletion);
-    await scene("neither a compaction nor a look at a key stops it", folder("gone", 500, "deleted"), survivesCompaction);
+    await scene("neither a compaction nor a look at a key stops it", folder("gone", 1000, "deleted"), survivesCompaction);
     await scene("large values come back", { view: "keys=large%2F" }, carriesLargeValues);
     const before = async (other: Other, servers: Scene["servers"]): Promise<void> => {
       await other.putAll(["team/ann/a", "team/ann/b", "team/bob/a"]);
@@ -224,11 +229,11 @@ test("a folder in the console", { skip: LACKS_BROWSER }, (t) =>
 test("a folder comes back while the page's server dies", { skip: LACKS_BROWSER }, (t) =>
   withScenes(t, 3, (scene) =>
     scene("at another server", { ...folder("dies", 1000, "deleted"), server: 1 }, async ({ page, servers }) => {
-      const third = await hold(page, 3);
+      const held = await hold(page, LANES);
       await agree(page, "Bring back …", "Bring back 1,000 keys");
-      const route = await third();
-      await servers.kill(servers.endpoints.indexOf(new URL(route.request().url()).host));
-      await route.continue();
+      const routes = await held();
+      await servers.kill(servers.endpoints.indexOf(new URL(routes[0]?.request().url() ?? "").host));
+      await release(routes);
       await says(page, "Brought back 1,000 keys.");
       await shows(page, "1,000 keys");
     }),

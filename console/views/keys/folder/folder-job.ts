@@ -13,7 +13,10 @@ import type { Members } from "../../../members/members.js";
 import { PagePort } from "./page-port.js";
 
 /** A restore may finish hundreds of transactions a second. */
-const TELL_EVERY_MS = 100;
+const TELL_EVERY_MS = 500;
+
+/** A call from a browser spends most of its time waiting. Of its six connections to a server, the watches and polls need the rest. */
+const LANES = 3;
 
 /** `past` was read at `revision`. The plan is undefined while it is made. */
 export type Preview = { readonly past: Past; readonly revision: number; readonly deletion: PastDeletion; readonly plan: Plan | undefined };
@@ -48,7 +51,7 @@ export class FolderJob {
     return this.state.kind === "deleting" || this.state.kind === "restoring";
   }
 
-  /** Closes a question or a message, or stops the writing after its current transaction. */
+  /** Closes a question or a message, or stops the writing after the transactions under way. */
   cancel(): void {
     this.stopping.abort();
     if (!this.isWriting) {
@@ -108,7 +111,12 @@ export class FolderJob {
       try {
         const deletions = new Deletions(port, this.span, { revisionLast: revision, revisionNow: await readRevision(port, this.span) });
         await deletions.catchUp();
-        const writer = new RevertWriter(port, { deletions, signal, onOutcome: (step, outcome) => outcomes.set(step, outcome) });
+        const writer = new RevertWriter(port, {
+          deletions,
+          signal,
+          lanes: LANES,
+          onOutcome: (step, outcome) => outcomes.set(step, outcome),
+        });
         await writer.write(plan.steps.filter((step) => !outcomes.has(step)));
         return { kind: "restored", restore };
       } catch (error) {
@@ -131,7 +139,7 @@ export class FolderJob {
     stopping.abort();
   }
 
-  /** A stop leaves the port open, because the last transaction still needs its watch. */
+  /** A stop leaves the port open, because the last transactions still need their watch. */
   private async write(meanwhile: State, work: Work): Promise<void> {
     const closing = new AbortController();
     const { signal } = this.begin(meanwhile);

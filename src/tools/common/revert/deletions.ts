@@ -27,7 +27,7 @@ export class Deletions {
   private readonly revisions = new Map<string, number>();
   private heardRevision: number;
   private failure: { readonly error: unknown } | undefined;
-  private wake = (): void => {};
+  private readonly waiting: Array<() => void> = [];
 
   constructor(port: StorePort, span: Span, { revisionLast, revisionNow }: Revisions) {
     this.port = port;
@@ -56,9 +56,7 @@ export class Deletions {
   async hearUpTo(revision: number): Promise<void> {
     while (this.heardRevision < revision) {
       this.throwIfLost();
-      const woken = new Promise<void>((resolve) => {
-        this.wake = resolve;
-      });
+      const woken = new Promise<void>((resolve) => this.waiting.push(resolve));
       await this.port.inTime(woken).catch((error: unknown) => {
         this.failure = { error };
       });
@@ -68,6 +66,12 @@ export class Deletions {
   throwIfLost(): void {
     if (this.failure !== undefined) {
       throw new WatchLost(this.failure.error);
+    }
+  }
+
+  private wake(): void {
+    for (const resolve of this.waiting.splice(0)) {
+      resolve();
     }
   }
 

@@ -18,7 +18,7 @@ import type { TxnAnswer } from "./port.js";
 import { TestPort } from "./testing/store-port.js";
 import { RevertWriter } from "./writer.js";
 
-const ROUNDS = sized({ short: 100, full: 2000 });
+const ROUNDS = sized({ short: 100, full: 1000 });
 const KEYS = 40;
 const SPAN = { key: bytes("f/"), rangeEnd: bytes("f0") };
 const LEASE = leaseId(7n);
@@ -38,6 +38,8 @@ class World {
    * This is the one gap that the docs name.
    */
   readonly doubtful = new Set<string>();
+  /** Now and then there are enough keys for several batches. */
+  readonly scale: number;
   mayDie = true;
   private isRacing = false;
   private unheard: string[] = [];
@@ -45,15 +47,16 @@ class World {
 
   constructor(round: number) {
     this.prng = seedPrng(SEED * 100_000 + round);
+    this.scale = round % 20 === 19 ? 12 : 1;
     run(this.store, { kind: "grantLease", lease: LEASE, ttlSeconds: 100 });
     run(this.store, { kind: "put", key: bytes("f0"), value: bytes("outside") });
-    this.write(2 * KEYS);
+    this.write(2 * KEYS * this.scale);
   }
 
   /** Keys end in bytes that are no text. Some values are empty. */
   write(count: number): void {
     for (let left = count; left > 0; left--) {
-      const key = Uint8Array.of(...SPAN.key, 0xff - 6 * nextInt(this.prng, 0, KEYS));
+      const key = Uint8Array.of(...SPAN.key, 0xff - 6 * nextInt(this.prng, 0, KEYS), nextInt(this.prng, 0, this.scale));
       const isLeased = nextChance(this.prng, 0.05);
       const value = isLeased ? `leased ${this.writes++}` : !this.isRacing && nextChance(this.prng, 0.1) ? "" : `${this.writes++}`;
       run(this.store, { kind: "put", key, value: bytes(value), ...(isLeased && { lease: LEASE }) });
@@ -93,7 +96,7 @@ class World {
       const [{ steps }, deletions] = await plan(port);
       const told: unknown[] = [];
       try {
-        await new RevertWriter(port, { deletions, signal: NEVER, onOutcome: (step) => told.push(step) }).write(steps);
+        await new RevertWriter(port, { deletions, signal: NEVER, lanes: 3, onOutcome: (step) => told.push(step) }).write(steps);
         deepEqual([told.length, new Set(told).size], [steps.length, steps.length], "each step has one outcome");
         return deaths;
       } catch (error) {
@@ -144,7 +147,7 @@ async function sumOverSeeds(body: (world: World) => Promise<number>): Promise<nu
 test("a revert restores a revision, and keeps every write after its first run began", async () => {
   const deaths = await sumOverSeeds(async (world) => {
     const [revision, wanted] = [world.store.revision, world.values()];
-    world.write(KEYS);
+    world.write(KEYS * world.scale);
     const spoiled = world.values();
     const revisionLast = world.begin();
     const died = await world.insist(async (port) => {

@@ -3,7 +3,7 @@ import { batchesOf } from "./batches.js";
 import type { Deletions } from "./deletions.js";
 import { isSame } from "./differences.js";
 import type { Step } from "./plan.js";
-import { type Entry, type Stop, type StorePort, spanOfKey, type TxnAnswer } from "./port.js";
+import { type Entry, keyAfter, type Stop, type StorePort, spanOfKey, type TxnAnswer } from "./port.js";
 
 export type Outcome =
   | "reverted"
@@ -21,6 +21,8 @@ export type WriterOptions = {
   readonly signal: Stop;
   /** Called once for each step whose outcome is known. */
   readonly onOutcome: (step: Step, outcome: Outcome) => void;
+  /** Transactions at a time. The default is one, which leaves the cluster most room for its other clients. */
+  readonly lanes?: number;
   /** For a plan that holds no values. */
   readonly lookUp?: (key: Uint8Array) => Uint8Array | undefined;
 };
@@ -34,11 +36,19 @@ export class RevertWriter {
     this.options = options;
   }
 
-  /** One transaction at a time, which leaves the cluster room for its other clients. */
+  /** `steps` are in the order of their keys. Ends only when no transaction is under way any more, also after an error. */
   async write(steps: readonly Step[]): Promise<void> {
     // A key is sent three times: in its guard, and in both branches.
     const sizeOf = (step: Step): number => 3 * step.key.length + (this.wantedBy(step)?.value.length ?? 0);
-    for (const batch of batchesOf(steps, sizeOf)) {
+    const batches = batchesOf(steps, sizeOf);
+    const lanes = Array.from({ length: this.options.lanes ?? 1 }, () => this.writeEach(batches));
+    await Promise.allSettled(lanes);
+    await Promise.all(lanes);
+  }
+
+  /** The lanes share `batches`. An error in one closes the generator, and so ends the others. */
+  private async writeEach(batches: Iterable<readonly Step[]>): Promise<void> {
+    for (const batch of batches) {
       const waiting = [batch];
       for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
         this.options.signal.throwIfAborted();
@@ -60,7 +70,7 @@ export class RevertWriter {
       }
       return [batch.filter((step) => !deleted.includes(step))];
     }
-    const answer = await this.send(batch).catch((error: unknown) => this.refusalOf(error));
+    const answer = await this.sendQuickly(batch).catch((error: unknown) => this.refusalOf(error));
     if (typeof answer !== "string") {
       return [await (answer.succeeded ? this.settle(batch, answer.revision) : this.sortOut(batch, answer))];
     }
@@ -106,6 +116,22 @@ export class RevertWriter {
       }
     }
     return untouched;
+  }
+
+  /**
+   * Deleted keys are first tried with one guard for their whole span, which leaves a third of the operations. They were absent when the
+   * plan was made, so any that exists now has been written after `revisionLast`.
+   */
+  private async sendQuickly(batch: readonly Step[]): Promise<TxnAnswer> {
+    const { deletions, signal } = this.options;
+    const [first, last] = [batch[0], batch.at(-1)];
+    if (first === undefined || last === undefined || first === last || !batch.every(isRestore)) {
+      return await this.send(batch);
+    }
+    const guard = { key: first.key, rangeEnd: keyAfter(last.key), written: "up-to", revision: deletions.revisionLast } as const;
+    const puts = batch.flatMap((step) => this.wantedBy(step) ?? []);
+    const answer = await this.port.txn({ guards: [guard], puts, deletes: [], reads: [] }, signal);
+    return answer.succeeded ? answer : await this.send(batch);
   }
 
   /** The guards make it safe to send the transaction again when its answer is lost. If one fails, the answer shows each key. */

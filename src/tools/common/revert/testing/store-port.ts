@@ -67,7 +67,7 @@ export class TestPort implements StorePort {
 
   async txn(txn: Txn): Promise<TxnAnswer> {
     this.hooks.meanwhile();
-    if (txn.guards.length > this.hooks.operationsMax) {
+    if (Math.max(txn.guards.length, txn.puts.length) > this.hooks.operationsMax) {
       throw new Refused("too-many-operations");
     }
     return this.hooks.send(() => this.apply(txn));
