@@ -1,5 +1,5 @@
 /** A page that stays open while a server joins, and while its own server is removed. */
-import { doesNotMatch, equal } from "node:assert/strict";
+import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { PATIENCE_MS } from "../../support/wait.js";
 import { LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
@@ -16,6 +16,15 @@ test("the page follows the members", { skip: LACKS_BROWSER }, async (t) => {
       cluster.start(3);
       await page.getByText("4 of 4 servers answer.").waitFor();
       await rowOf(page, joiner).getByText("votes").waitFor();
+    });
+
+    await t.test("the worker itself refuses an address that is no member's, since no policy does for IPv6", async () => {
+      const answer = await page.evaluate(`new Promise((resolve) => {
+        const { port1, port2 } = new MessageChannel();
+        port1.onmessage = ({ data }) => resolve(data.text);
+        new Worker("relay.js").postMessage({ url: "http://${home.paxosAddress}/", init: {} }, [port2]);
+      })`);
+      match(String(answer), /is not at a member$/);
     });
 
     await t.test("the user chooses who takes over", async () => {
