@@ -6,9 +6,9 @@ import { messageOf } from "../../../../src/base/errors.js";
 import { utf8Encode } from "../../../../src/base/utf8.js";
 import { useMembers } from "../../../members/context.js";
 import { useRights } from "../../../members/rights.js";
+import { nameOf } from "../../../parts/key-name.js";
 
-const NAME = "synod-console-test";
-const key = utf8Encode(NAME);
+const key = utf8Encode("synod-console-test");
 /** A put under a condition that never holds. The servers agree on it as on any write. */
 const HARMLESS = {
   compare: [
@@ -26,7 +26,7 @@ const HARMLESS = {
 export function TestWrite({ isIdle }: { readonly isIdle: boolean }): JSX.Element | null {
   const members = useMembers();
   const [problem, setProblem] = useState("");
-  if (!useRights().mayWrite(NAME)) {
+  if (!useRights().mayWrite(nameOf(key))) {
     // A visitor's cluster has no users, so a command needs no rights.
     return isIdle && members.identity.user === "" ? (
       <p class="soft">
