@@ -1,6 +1,8 @@
 // Only in a full run.
 /** `revert --prefix` on real servers of Synod and etcd: many keys, deleted folders, interruptions, low limits and users. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import type { ChildProcessWithoutNullStreams } from "node:child_process";
+import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -50,9 +52,13 @@ class Site {
     return run;
   }
 
+  spawn(words: string): ChildProcessWithoutNullStreams {
+    return spawnSynod(words.split(" "), { env: this.env });
+  }
+
   /** Starts the command, and waits until it has restored the first key of `prefix`. */
   async begin(prefix: string, words: string): Promise<Running> {
-    const running = new Running(spawnSynod(words.split(" "), { env: this.env }));
+    const running = new Running(this.spawn(words));
     await until("the first key", async () => (await this.db.get(`${prefix}0000`)) === "good" || null);
     return running;
   }
@@ -94,6 +100,20 @@ async function bringsBackSingles(site: Site): Promise<void> {
   }
   match((await site.run(0, "revert single/ --prefix --yes")).stderr, /^Undoing the deletion of 3 keys, one by one, /);
   deepEqual(await site.stored("single/"), values);
+}
+
+/** The command cannot write before the test has read its plan, which is longer than a pipe holds. */
+async function writesAllOrNothing(site: Site): Promise<void> {
+  const revision = await site.fill("small/", { a: "good", b: "good" });
+  const wrong = "v".repeat(1_000_000);
+  await site.fill("small/", { a: wrong, b: wrong });
+  const child = site.spawn(`revert small/ --prefix --rev ${revision}`);
+  await once(child.stdout, "readable");
+  await site.db.put("small/b", "theirs");
+  using revert = new Running(child);
+  equal(await revert.status(), 1);
+  match(revert.output.slice(-200), /changed one of these keys meanwhile; nothing was written/);
+  deepEqual(await site.stored("small/"), { a: wrong, b: "theirs" });
 }
 
 async function goesOn(site: Site, signal: NodeJS.Signals): Promise<void> {
@@ -143,6 +163,7 @@ for (const kind of KINDS) {
       const site = new Site(servers, db);
       const restart = (): Promise<void> => servers.kill(0).then(() => servers.restart(0));
       await t.test("it finds the folder's deletion, asks, and keeps later writes", () => bringsBack(site));
+      await t.test("a revert that fits one transaction writes nothing after a conflict", () => writesAllOrNothing(site));
       await t.test("a second run after Ctrl-C keeps what was written between the two", () => goesOn(site, "SIGINT"));
       await t.test("so does one after kill -9", () => goesOn(site, "SIGKILL"));
       await t.test("it outlives its server", () => outlives(site, "killed/", restart));
