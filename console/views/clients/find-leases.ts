@@ -1,6 +1,5 @@
 /** Searches all leases, a page for each call, by their keys, ids and clients. */
-import { Clients } from "../../../src/api/gen/clients_pb.js";
-import { CallError } from "../../members/call-error.js";
+import { Clients, type ListClientsResponse } from "../../../src/api/gen/clients_pb.js";
 import type { Members } from "../../members/members.js";
 import { contains } from "../../parts/contains.js";
 import { bytesOf, nameOfText } from "../../parts/key-name.js";
@@ -11,8 +10,6 @@ const FOUND_MAX = 100;
 const REST_FACTOR = 30;
 /** A server that takes longer holds up no search. It is named among the watches. */
 const ADDRESSES_MS = 1000;
-/** The status of gRPC for a call that a server does not have. */
-const NO_SUCH_CALL: readonly number[] = [5, 12];
 
 export type Found = {
   readonly leases: readonly bigint[];
@@ -33,9 +30,10 @@ export type Search = {
   readonly signal: AbortSignal;
 };
 
-export class CannotSearch extends Error {
-  constructor(endpoint: string) {
-    super(`${endpoint} runs an older release, which cannot search`);
+/** Throws if `answer` is from a server that ignores the text of a search. */
+export function checkSearches(endpoint: string, answer: ListClientsResponse): void {
+  if (answer.watchesUnread === undefined) {
+    throw new Error(`${endpoint} runs an older release, which cannot search`);
   }
 }
 
@@ -48,9 +46,7 @@ export async function findLeases(members: Members, search: Search): Promise<Foun
   let from = 0n;
   let pages = 0;
   do {
-    const page = await members.askAt(endpoint, Clients.method.findLeases, { text, from }, { signal }).catch((error: unknown) => {
-      throw error instanceof CallError && NO_SUCH_CALL.includes(error.code) ? new CannotSearch(endpoint) : error;
-    });
+    const page = await members.askAt(endpoint, Clients.method.findLeases, { text, from }, { signal });
     for (const lease of page.leases) {
       found.add(lease);
     }
@@ -63,10 +59,14 @@ export async function findLeases(members: Members, search: Search): Promise<Foun
   return { leases, hasMore: found.size > FOUND_MAX, hasUnreadKeys, restMs, dueAtMs: performance.now() + restMs };
 }
 
-async function leasesOfClients(members: Members, { text, endpoints, signal }: Search): Promise<readonly bigint[]> {
+async function leasesOfClients(members: Members, { text, endpoint: searcher, endpoints, signal }: Search): Promise<readonly bigint[]> {
   const ask = (endpoint: string) =>
     members.askAt(endpoint, Clients.method.list, { watchesOnly: true }, { signal, timeoutMs: ADDRESSES_MS });
   const answers = await Promise.allSettled(endpoints.map(ask));
+  const own = answers[endpoints.indexOf(searcher)];
+  if (own?.status === "fulfilled") {
+    checkSearches(searcher, own.value);
+  }
   const users = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.leaseUsers : []));
   return users.filter(({ client }) => contains(client, text)).map(({ lease }) => lease);
 }

@@ -7,7 +7,7 @@ import type { Members } from "../../members/members.js";
 import { useNews } from "../../members/news.js";
 import { bytesOf, nameOfText } from "../../parts/key-name.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";
-import { CannotSearch, type Found, findLeases, type Search } from "./find-leases.js";
+import { checkSearches, type Found, findLeases, type Search } from "./find-leases.js";
 import { type ClientsNow, joined } from "./joined.js";
 
 const EVERY_MS = 1000;
@@ -71,8 +71,8 @@ async function ask(members: Members, search: Search, hasLeases: boolean, earlier
   const found = text === "" || !hasLeases ? undefined : isDue ? await findLeases(members, search) : earlier;
   const request = { watchesOnly: !hasLeases, text: bytesOf(nameOfText(text)), leases: [...(found?.leases ?? [])] };
   const answer = await members.askAt(endpoint, Clients.method.list, request, { signal });
-  if (text !== "" && answer.watchesUnread === undefined) {
-    throw new CannotSearch(endpoint);
+  if (text !== "") {
+    checkSearches(endpoint, answer);
   }
   return { answer, hasLeases, found, atMs: performance.now() };
 }
