@@ -13,8 +13,8 @@ type Known = {
   /** The last answer or failure; undefined before the first. */
   last: StatusResponse | Error | undefined;
   request: Promise<void> | undefined;
-  /** Whether the server has answered any call since the request began. */
-  isHeard: boolean;
+  /** The number of other calls that the server has answered. */
+  answers: number;
   /** Whether the request has outlasted a round, and whether the one before did. */
   isLate: boolean;
   wasLate: boolean;
@@ -30,14 +30,15 @@ export class Statuses {
 
   /** Rejects if the server is down. */
   async of(endpoint: string): Promise<StatusResponse> {
-    const server = this.known.get(endpoint) ?? { last: undefined, request: undefined, isHeard: false, isLate: false, wasLate: false };
+    const server = this.known.get(endpoint) ?? { last: undefined, request: undefined, answers: 0, isLate: false, wasLate: false };
     this.known.set(endpoint, server);
     do {
+      const { answers } = server;
       server.request ??= this.refresh(endpoint, server);
       await atMost(ROUND_MS, server.request);
       server.isLate ||= server.request !== undefined;
       const isOutOfSight = server.last instanceof CallError && server.last.isUnasked && !server.last.isAnswered;
-      if (((server.isLate && !server.isHeard) || isOutOfSight) && this.isLost(endpoint)) {
+      if (((server.isLate && server.answers === answers) || isOutOfSight) && this.isLost(endpoint)) {
         server.last = new CallError(`${endpoint} does not answer`, { code: CODE.unavailable, isAnswered: false });
       }
     } while (server.last === undefined);
@@ -56,18 +57,18 @@ export class Statuses {
   heard(endpoint: string): void {
     const server = this.known.get(endpoint);
     if (server !== undefined) {
-      server.isHeard = true;
+      server.answers++;
     }
   }
 
   private async refresh(endpoint: string, server: Known): Promise<void> {
-    server.isHeard = false;
+    const { answers } = server;
     try {
       server.last = await this.ask(endpoint);
       server.wasLate = server.isLate;
       server.isLate = false;
     } catch (error) {
-      const isOnlySlow = server.isHeard && error instanceof CallError && error.isLate;
+      const isOnlySlow = server.answers > answers && error instanceof CallError && error.isLate;
       if (!isOnlySlow) {
         server.last = error instanceof Error ? error : new Error(String(error));
       }
