@@ -1,6 +1,6 @@
 /**
- * Checks the servers' advice against the simulated world: none may advise to start a server, or to check the network to it, while that
- * server runs and the network to it is whole. It reads the sentences as an operator would, and asks the servers for no excuse.
+ * Checks the servers' advice against the simulated world: none may advise to bring back a server, or to check the network to it, while
+ * that server runs and the network to it is whole. It reads the sentences as an operator would, and asks the servers for no excuse.
  */
 import type { Event } from "../../src/paxos/terms/effect.js";
 import type { Cluster } from "../cluster/cluster.js";
@@ -15,7 +15,7 @@ const STEP_MICROS_MAX = 300_000;
 
 const ADDRESSES = String.raw`([\d.]+:\d+(?:, [\d.]+:\d+)*)`;
 const ADVICE = [
-  new RegExp(String.raw`\b[Ss]tart (?:one of |more of )?${ADDRESSES}`, "g"),
+  new RegExp(String.raw`\b(?:[Ss]tart|bring back) (?:one of |more of )?${ADDRESSES}`, "g"),
   new RegExp(`${ADDRESSES} runs?, but [^.]*: check the network`, "g"),
   new RegExp(String.raw`${ADDRESSES}\. Check that they run`, "g"),
 ];

@@ -262,7 +262,7 @@ test("a server that has just started is said to start, and nobody is told to sta
     const { headline, remedy, urgency } = explain([first, ...others]);
     deepEqual([headline, remedy, urgency], ["Server 1 is starting, and connects to its peers.", "", "none"]);
     const { members, notes } = judge([first, ...others]);
-    doesNotMatch([...members, ...notes].join("\n"), /\bstart\b|network/i);
+    doesNotMatch([...members, ...notes].join("\n"), /\bstart\b|bring back|network/i);
   }
   match(explain([seen(1, [1], { blocked: "Only 1 of 5 voters answers" }), ...others.slice(0, 3)]).remedy, /network/);
 });

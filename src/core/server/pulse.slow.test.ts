@@ -84,7 +84,7 @@ for (const fault of ["stall", "suspension"]) {
     cluster.kill(1);
     cluster.kill(2);
     await cluster.run(7000);
-    match(said(), /start one of .*\n.*start one of /);
+    match(said(), /bring back one of .*\n.*bring back one of /);
     host?.pause();
     if (fault === "suspension") {
       clock.suspend();

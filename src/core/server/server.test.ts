@@ -109,7 +109,7 @@ test("without a quorum requests end in an error that names what is missing; with
   await cluster.run(1000);
   const write = cluster.put(at, "k", "v2", 1000);
   const read = cluster.get(at, "k", 1000);
-  match(await cluster.outcomeOf(write), /Only 1 of 3 voters answers, too few for a quorum: start one of/);
+  match(await cluster.outcomeOf(write), /Only 1 of 3 voters answers, too few for a quorum: bring back one of/);
   match(await cluster.outcomeOf(read), /The request was not answered in time: Only 1 of 3 voters answers/);
   equal(read.outcome?.error?.outcome, "not-applied");
   await cluster.start(b);

@@ -59,7 +59,7 @@ export function objectionToLevel(state: ReplicaState, level: number): string | n
 function obstacleAt(state: ReplicaState, entry: RosterEntry, level: number): string | null {
   const build = buildOfMember(state, entry);
   if (build === null || !answers(state, entry.replica)) {
-    return "does not answer: start it, or remove it";
+    return "does not answer: bring it back, or remove it";
   }
   if (build.levelMax < level) {
     return tooOldText(build, level);

@@ -373,7 +373,7 @@ function leftBehindSentence(state: ReplicaState): string | null {
   return successor === undefined ? null : turnedAwayText(state, successor);
 }
 
-/** Which voters of `configuration` must come back. Nobody else can help. */
+/** Which voters of `configuration` must come back. Nobody else can help. A silent one may be stopped, paused or loading. */
 function missingSentence(state: ReplicaState, configuration: Configuration = currentConfiguration(state)): string {
   const voters = votersOf(state, configuration);
   const silent = voters.filter((voter) => !voter.live);
@@ -396,7 +396,7 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
   if (stopped.length > 0) {
     // The missing voters were a quorum, and may have shrunk to any one of them.
     const mayBeOld = policyOf(state) !== "majority" && state.options.removeAfterMs > 0;
-    const start = mayBeOld ? `start ${addresses(stopped)}` : serversToStart(stopped, alone);
+    const start = mayBeOld ? `bring back ${addresses(stopped)}` : serversToStart(stopped, alone);
     return `${head}: ${remedyText(state, `${start}, or check the network.`, troubles)}${lost}`;
   }
   const reasons = remedyText(state, null, troubles);
@@ -421,9 +421,9 @@ function wayAlone(state: ReplicaState): string {
 
 function serversToStart(missing: readonly Voter[], alone: readonly Voter[]): string {
   if (missing.length === 1 || alone.length === 1) {
-    return `start ${addresses(alone.length === 1 ? alone : missing)}`;
+    return `bring back ${addresses(alone.length === 1 ? alone : missing)}`;
   }
-  return alone.length === missing.length ? `start one of ${addresses(missing)}` : `start more of ${addresses(missing)}`;
+  return alone.length === missing.length ? `bring back one of ${addresses(missing)}` : `bring back more of ${addresses(missing)}`;
 }
 
 type Voter = ReplicaStatus["voters"][number];

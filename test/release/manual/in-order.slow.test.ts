@@ -21,7 +21,10 @@ test("the README and then the tutorial, in one folder", async (t) => {
   const quickStart = section("README.md", "Synod");
   const [[, first = ""] = []] = blocks(quickStart, "sh");
   const restart = await session(first, [...typedIn(quickStart), "STATUS"], /^(healthy|degraded): /m);
-  doesNotMatch(restart.slice(restart.indexOf("server 1 is running")), /\bstart (one of |more of )?(server )?\d|check the network/i);
+  doesNotMatch(
+    restart.slice(restart.indexOf("server 1 is running")),
+    /\b(start|bring back) (one of |more of )?(server )?\d|check the network/i,
+  );
 
   const [[alone = ""] = [], [traced = ""] = []] = blocks(section("README.md", "Watch Paxos at work"), "sh");
   const server = start(alone);

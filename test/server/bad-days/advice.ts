@@ -57,7 +57,7 @@ export class AdviceWatch {
 
   /** `running` has the servers that answered before the text was made, and were not stopped since. Their silence is no excuse. */
   private isFalse(text: string, running: readonly ServerProcess[]): boolean {
-    const [, named = ""] = /\bstart (.*?)(\. |\.?"|$)/i.exec(text) ?? [];
+    const [, named = ""] = /\b(?:start|bring back) (.*?)(\. |\.?"|$)/i.exec(text) ?? [];
     const subject = /^(it|them)\b/.test(named) ? text : named;
     return (
       running.some(({ clientAddress, paxosAddress }) => subject.includes(clientAddress) || subject.includes(paxosAddress)) ||

@@ -89,7 +89,7 @@ async function lastOfTwo(cluster: Cluster, alive: readonly number[], dead: reado
   const [last = -1] = alive.filter((index) => index !== needed.index);
   const survivor = cluster.server(last);
   await needed.kill();
-  const namesNeeded = (text: string): boolean => text.includes(`start ${needed.paxosAddress}, or check the network.`);
+  const namesNeeded = (text: string): boolean => text.includes(`bring back ${needed.paxosAddress}, or check the network.`);
   const { blocked } = await cluster.awaitStatus(last, "blocked", (status) => status.blocked !== "");
   assert.ok(namesNeeded(blocked), blocked);
   await assertRefused(cluster, last, namesNeeded);

@@ -41,7 +41,7 @@ test("servers with different secrets name them on both sides; the copied file is
     );
     const { stderr } = await synod(["put", "k", "v", "--endpoints", cluster.server(0).clientAddress, "--command-timeout", "2s"]);
     assert.match(stderr, /its secret has the fingerprint/);
-    assert.doesNotMatch(stderr, /\bstart\b|--secret-file/i);
+    assert.doesNotMatch(stderr, /\bstart\b|bring back|--secret-file/i);
     writeFileSync(fileOf(cluster, 1), readFileSync(fileOf(cluster, 0)));
     await cluster.awaitCoordinator();
     const { status, stdout } = await synod(["status", "--endpoints", cluster.endpoints.join(), "-w", "json"]);

@@ -11,7 +11,9 @@ useDefaultTimeouts();
 /** A write through this server alone must fail. Returns why the server is blocked. */
 async function blockOf(cluster: Cluster, index: number): Promise<string> {
   await assert.rejects(cluster.clientOf(index).put("alone", "on one disk", { timeoutMs: 1500 }));
-  const { blocked } = await cluster.awaitStatus(index, "whom to start", (status) => status.blocked.includes("too few for a quorum: start"));
+  const { blocked } = await cluster.awaitStatus(index, "whom to start", (status) =>
+    status.blocked.includes("too few for a quorum: bring back"),
+  );
   return blocked;
 }
 

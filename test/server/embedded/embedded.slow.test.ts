@@ -49,7 +49,7 @@ test("a call to a founder whose peer has another secret names the secret, and ad
       (error: Error) => (error.message.includes("its secret has the fingerprint") ? error.message : null),
     ),
   );
-  assert.doesNotMatch(message, /\bstart\b/i);
+  assert.doesNotMatch(message, /\bstart\b|bring back/i);
 });
 
 test("a server on disk comes back with its data and its address, and locks its directory", async () => {

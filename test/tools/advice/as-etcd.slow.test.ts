@@ -137,7 +137,7 @@ test("the log names a peer that answers in plain HTTP, and certificates beside h
   for (const more of ["", files]) {
     const server = desk.start(etcd(1, `--initial-cluster m1=http://$P1,m2=http://$P2 ${more}`));
     await server.prints(/being founded.*answers, but not by TLS; a proxy there must pass TCP through/);
-    doesNotMatch(server.output, /start 127/);
+    doesNotMatch(server.output, /(start|bring back) 127/);
     equal(/drop --peer-cert-file/.test(server.output), more !== "");
     await desk.stopAll();
   }

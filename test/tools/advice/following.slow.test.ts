@@ -175,7 +175,7 @@ for (const [kind, tls] of Object.entries(SETTINGS)) {
     await site.servers.get(3)?.prints(/start it with an empty data directory and --join/);
     await site.servers.get(3)?.status();
     const [status] = await desk.shows("synod status --endpoints $C1,$C3", /.*\bhealthy.*take it out of the endpoints.*/s);
-    doesNotMatch(status, /Start/);
+    doesNotMatch(status, /Start|Bring back/);
     site.start(3, `${site.commands.get(3)} --data-dir empty`);
     await site.isWell(1, 2, 3, 4);
   });

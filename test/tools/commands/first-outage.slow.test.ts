@@ -31,7 +31,7 @@ test("the first outage", async (t) => {
 
   await t.test("without a quorum, a write has one outcome, and the remedy is to start a server", async () => {
     kill(2);
-    const status = await statusSays(/too few for a quorum: start /);
+    const status = await statusSays(/too few for a quorum: bring back /);
     const { stderr } = await run("put", "city", "Rome");
     match(stderr, /\ntry: .*synod status\n/);
     doesNotMatch(stderr, /may have|may be applied/);

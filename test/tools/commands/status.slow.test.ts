@@ -44,7 +44,7 @@ test("a login without a quorum", async (t) => {
     await t.test("the commands fall back to the secret", async () => {
       const [status, list, link] = await Promise.all([run("status", SECRET), run("member list", SECRET), run("console", SECRET)]);
       match(status.stdout, /^blocked: 1 of 3 servers answer; no coordinator$/m);
-      doesNotMatch(status.stdout, new RegExp(`Start .*${endpoint}`));
+      doesNotMatch(status.stdout, new RegExp(`(Start|Bring back) .*${endpoint}`));
       match(list.stdout, /Only 1 of 3 voters/);
       match(link.stdout, /^http:.*#token=/);
     });
@@ -53,7 +53,7 @@ test("a login without a quorum", async (t) => {
       const { stdout, status } = await run("status", "");
       equal(status, 5);
       match(stdout, new RegExp(`${endpoint} answers, but a login needs a quorum`));
-      doesNotMatch(stdout, /no answer|no server answers|Start /);
+      doesNotMatch(stdout, /no answer|no server answers|Start |Bring back /);
     });
 
     await t.test("a write says that it was its login which failed", async () => {
