@@ -23,9 +23,9 @@ type Answer = Pick<FindKeysResponse, "entries" | "next" | "searched" | "mayBeOld
 /** A server's time for a call, for each entry of its answer, and for each key that it looks at. */
 const CALL_MS = 1;
 const ENTRY_MS = 0.01;
-const KEY_MS = 0.0002;
+const KEY_MS = 0.0003;
 /** The share of a core that the readings of one page may take. */
-const WORK_SHARE = 0.015;
+const WORK_SHARE = 0.02;
 const EVERY_MS_MIN = 1000;
 
 export function paceOf(reading: Reading | undefined): number {

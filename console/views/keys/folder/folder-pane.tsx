@@ -1,7 +1,7 @@
 /** A folder: how many keys it has, and the ways to delete them all and to bring them back. */
 import type { JSX, TargetedEvent } from "preact";
 import { useLayoutEffect, useReducer, useRef } from "preact/hooks";
-import { KV } from "../../../../src/api/gen/etcd/rpc_pb.js";
+import { KV, type RangeResponse } from "../../../../src/api/gen/etcd/rpc_pb.js";
 import { isDenied } from "../../../members/call-error.js";
 import { useMembers } from "../../../members/context.js";
 import type { Identity } from "../../../members/identity.js";
@@ -15,7 +15,13 @@ import { Question } from "./question.js";
 import { Result } from "./result.js";
 import "./folder.css";
 
-const POLL_EVERY_MS = 1000;
+const POLL_EVERY_MS_MIN = 1000;
+/** A count walks over the folder's keys. At this pace it takes at most about a hundredth of a core. */
+const KEYS_A_MS = 30;
+
+function paceOf(last: { readonly count: bigint } | undefined): number {
+  return Math.max(POLL_EVERY_MS_MIN, Number(last?.count ?? 0) / KEYS_A_MS);
+}
 
 /** By login, so that the next user of the tab sees nothing of them. */
 const jobs = new WeakMap<Identity, Map<KeyName, FolderJob>>();
@@ -27,7 +33,7 @@ export function FolderPane({ prefix }: { readonly prefix: KeyName }): JSX.Elemen
   const count = { ...job.span, countOnly: true };
   // A new state asks at once, so that no old number stands beside a result.
   const subject = `${prefix} ${["deleted", "restored"].includes(job.state.kind) ? job.state.kind : ""}`;
-  const { value, error } = usePoll(POLL_EVERY_MS, (signal) => members.read(KV.method.range, count, { signal }), subject);
+  const { value, error } = usePoll<RangeResponse>(paceOf, (signal) => members.read(KV.method.range, count, { signal }), subject);
   const { mayWriteAll, mayWriteBelow } = useRights();
   if (isDenied(error)) {
     return <p class="facts">You may not read all keys of this folder.</p>;
