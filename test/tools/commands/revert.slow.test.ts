@@ -103,8 +103,8 @@ async function bringsBackSingles(site: Site): Promise<void> {
 }
 
 /** The command cannot write before the test has read its plan, which is longer than a pipe holds. */
-async function writesAllOrNothing(site: Site): Promise<void> {
-  const revision = await site.fill("small/", { a: "good", b: "good" });
+async function writesAllOrNothing(site: Site, good: string): Promise<void> {
+  const revision = await site.fill("small/", { a: good, b: good });
   const wrong = "v".repeat(1_000_000);
   await site.fill("small/", { a: wrong, b: wrong });
   const child = site.spawn(`revert small/ --prefix --rev ${revision}`);
@@ -163,7 +163,8 @@ for (const kind of KINDS) {
       const site = new Site(servers, db);
       const restart = (): Promise<void> => servers.kill(0).then(() => servers.restart(0));
       await t.test("it finds the folder's deletion, asks, and keeps later writes", () => bringsBack(site));
-      await t.test("a revert that fits one transaction writes nothing after a conflict", () => writesAllOrNothing(site));
+      await t.test("a revert that fits one transaction writes nothing after a conflict", () => writesAllOrNothing(site, "good"));
+      await t.test("so does one that nearly fills it", () => writesAllOrNothing(site, "g".repeat(750_000)));
       await t.test("a second run after Ctrl-C keeps what was written between the two", () => goesOn(site, "SIGINT"));
       await t.test("so does one after kill -9", () => goesOn(site, "SIGKILL"));
       await t.test("it outlives its server", () => outlives(site, "killed/", restart));

@@ -2,6 +2,7 @@
 
 /** By default a server takes 128 requests and 1.5 MiB in one transaction. */
 export const BATCH_KEYS_MAX = 128;
+export const TXN_BYTES_MAX = 1.5 * 1024 * 1024;
 const BATCH_BYTES_MAX = 1024 * 1024;
 
 /** Cuts `items` into batches that a server with the default limits accepts as one transaction each. */

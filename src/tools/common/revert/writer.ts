@@ -1,5 +1,5 @@
 /** Writes the steps of a revert in batches, each key guarded by the revision that the plan saw. It must never undo a write that came later. */
-import { batchesOf } from "./batches.js";
+import { BATCH_KEYS_MAX, batchesOf, TXN_BYTES_MAX } from "./batches.js";
 import type { Deletions } from "./deletions.js";
 import { isSame } from "./differences.js";
 import type { Step } from "./plan.js";
@@ -40,7 +40,9 @@ export class RevertWriter {
   async write(steps: readonly Step[]): Promise<void> {
     // A key is sent three times: in its guard, and in both branches.
     const sizeOf = (step: Step): number => 3 * step.key.length + (this.wantedBy(step)?.value.length ?? 0);
-    const batches = batchesOf(steps, sizeOf);
+    // What may fit one transaction is tried as one, so that it is atomic.
+    const mayFit = steps.length <= BATCH_KEYS_MAX && steps.reduce((sum, step) => sum + sizeOf(step), 0) <= TXN_BYTES_MAX;
+    const batches = batchesOf(steps, mayFit ? () => 0 : sizeOf);
     const lanes = Array.from({ length: this.options.lanes ?? 1 }, () => this.writeEach(batches));
     await Promise.allSettled(lanes);
     await Promise.all(lanes);
