@@ -53,7 +53,7 @@ export const revert = storeCommand({
   args: { "<key>": "the key" },
   flags: {
     "--rev <revision>": "the value at this revision (default: before the last write)",
-    "--prefix": "all keys that begin with <key>; without --rev, undo their last deletion",
+    "--prefix": "all keys that begin with <key>; without --rev, undo a deletion",
     "--to <revision>": "with --prefix: keep all writes after this revision",
     "--yes": "undo a deletion without asking",
     ...DRY_RUN_FLAG,
@@ -127,6 +127,13 @@ async function planDeletion(run: Run): Promise<Planned> {
   }
   const deletions = new Deletions(port, span, { revisionLast: revisionNow, revisionNow });
   const past = await readPast(port, span, run);
+  if (run.isResumed && past.hasNewer) {
+    // The bookmark may be of a run that was given up long ago.
+    throw refusal(
+      "several keys were deleted after that revert began; nothing was written",
+      `--to ${run.revisionLast} to go on with it,\nor --to ${revisionNow} to undo the newest deletion`,
+    );
+  }
   const [chosen, ...others] = past.deletions;
   if (chosen === undefined) {
     run.bookmark?.remove();

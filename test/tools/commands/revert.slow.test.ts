@@ -133,6 +133,24 @@ async function goesOn(site: Site, signal: NodeJS.Signals): Promise<void> {
   deepEqual(await site.stored(prefix), numbered(MANY));
 }
 
+async function doubtsOldRun(site: Site): Promise<void> {
+  const words = "revert stale/ --prefix --yes";
+  await site.fill("stale/", numbered(MANY));
+  await site.run(0, "del stale/ --prefix");
+  using first = await site.begin("stale/", words);
+  equal(await first.status("SIGINT"), 5, first.output);
+  await site.fill("stale/", { a: "new", b: "new" });
+  const wanted = await site.stored("stale/");
+  await site.run(0, "del stale/ --prefix");
+  const { stderr } = await site.run(1, words);
+  deepEqual(await site.stored("stale/"), {});
+  const [, older, newer] = /\ntry: (--to \d+) .*(--to \d+) /s.exec(stderr) ?? [];
+  await site.run(0, `${words} ${newer}`);
+  deepEqual(await site.stored("stale/"), wanted);
+  await site.run(0, `${words} ${older}`);
+  deepEqual(await site.stored("stale/"), { ...numbered(MANY), ...wanted });
+}
+
 async function outlives(site: Site, prefix: string, trouble: () => Promise<unknown>): Promise<void> {
   await site.fill(prefix, numbered(MANY));
   await site.run(0, `del ${prefix} --prefix`);
@@ -167,6 +185,7 @@ for (const kind of KINDS) {
       await t.test("so does one that nearly fills it", () => writesAllOrNothing(site, "g".repeat(750_000)));
       await t.test("a second run after Ctrl-C keeps what was written between the two", () => goesOn(site, "SIGINT"));
       await t.test("so does one after kill -9", () => goesOn(site, "SIGKILL"));
+      await t.test("a run that was given up does not take the place of a newer deletion", () => doubtsOldRun(site));
       await t.test("it outlives its server", () => outlives(site, "killed/", restart));
       await t.test("it outlives a compaction of the deletion", async () => {
         const compact = async () =>

@@ -31,6 +31,8 @@ export type Past = {
    * The order does not depend on what is back already, so a second run never goes on to another deletion.
    */
   readonly deletions: readonly PastDeletion[];
+  /** Whether several keys were deleted at once after `revisionLast`. */
+  readonly hasNewer: boolean;
   /** The revision of each key's last deletion. */
   readonly lastDeleted: ReadonlyMap<string, number>;
 };
@@ -104,6 +106,7 @@ class Finder {
   private atOnce: readonly PastDeletion[] = [];
   private readonly singles = new Map<string, Deleted>();
   private lastSingle: Deleted | undefined;
+  private hasNewer = false;
 
   constructor(revisionLast: number) {
     this.revisionLast = revisionLast;
@@ -113,7 +116,7 @@ class Finder {
     let pairs: Deleted[] = [];
     for (const [at, { key, revision, previous }] of deletions.entries()) {
       this.lastDeleted.set(byteString(key), revision);
-      if (previous !== undefined && revision <= this.revisionLast) {
+      if (previous !== undefined) {
         pairs.push({ key, value: previous.value, lease: previous.lease, deletedAt: revision });
       }
       if (deletions[at + 1]?.revision !== revision) {
@@ -124,7 +127,7 @@ class Finder {
   }
 
   result(): Past {
-    const { atOnce, singles, lastSingle, lastDeleted } = this;
+    const { atOnce, singles, lastSingle, hasNewer, lastDeleted } = this;
     const deletions = [...atOnce];
     if (lastSingle !== undefined) {
       const revision = lastSingle.deletedAt;
@@ -133,16 +136,21 @@ class Finder {
       }
       deletions.push({ kind: "at-once", revision, pairs: [lastSingle] });
     }
-    return { deletions, lastDeleted };
+    return { deletions, hasNewer, lastDeleted };
   }
 
   /** The end of a lease or the release of a lock is no mistake, and could not be undone. */
   private addRevision(pairs: readonly Deleted[]): void {
     const unleased = pairs.find(({ lease }) => lease === 0n);
-    if (unleased !== undefined && pairs.length === 1) {
+    if (unleased === undefined) {
+      return;
+    }
+    if (unleased.deletedAt > this.revisionLast) {
+      this.hasNewer ||= pairs.length > 1;
+    } else if (pairs.length === 1) {
       this.singles.set(byteString(unleased.key), unleased);
       this.lastSingle = unleased;
-    } else if (unleased !== undefined) {
+    } else {
       this.atOnce = [{ kind: "at-once", revision: unleased.deletedAt, pairs: sorted(pairs) }, ...this.atOnce.slice(0, OFFERED_MAX - 1)];
     }
   }
