@@ -46,7 +46,7 @@ async function agree(page: Page, opener: string, answer: string): Promise<void> 
 async function asksByKeyboard({ page, other }: Scene): Promise<void> {
   await shows(page, "0 keys");
   await button(page, "Bring back …").click();
-  await says(page, "Nothing to bring back: since the last compaction");
+  await says(page, /^Nothing to bring back: since the last compaction, up to revision \d+, no key/);
   await other.putAll(numbered("ask/", 200));
   await shows(page, "200 keys");
   await button(page, "Delete folder …").focus();
@@ -101,8 +101,10 @@ async function refusesBusy({ page, other }: Scene): Promise<void> {
   await says(page, "Delete 400 keys?");
   await other.putAll(numbered("busy/", 400).filter((_, at) => at % 2 === 0));
   await button(page, "Delete 400 keys").click();
-  await says(page, "Not deleted: others have written too many");
+  await says(page, /^Not deleted: others have written .* Try again\. .* synod del --prefix /);
   await shows(page, "400 keys");
+  await agree(page, "Delete folder …", "Delete 400 keys");
+  await shows(page, "0 keys");
 }
 
 async function stopsAndGoesOn({ page, other }: Scene): Promise<void> {
@@ -178,6 +180,16 @@ async function survivesCompaction({ page, other }: Scene): Promise<void> {
   await shows(page, "1,000 keys");
 }
 
+async function comesTooLate({ page, other }: Scene): Promise<void> {
+  await button(page, "Bring back …").click();
+  await says(page, "Bring back 3 keys?");
+  await other.put("tick");
+  await other.ask("kv/compaction", { revision: await other.put("tick") });
+  await button(page, "Bring back 3 keys").click();
+  await says(page, /^It cannot go on: the history was compacted\. .* synod archive revert/);
+  deepEqual(await page.locator(".ask button").allTextContents(), ["Close"]);
+}
+
 async function carriesLargeValues({ page, other }: Scene): Promise<void> {
   const value = "v".repeat(1_400_000);
   await Promise.all(numbered("large/", 5).map((key) => other.put(key, value)));
@@ -211,6 +223,7 @@ test("a folder in the console", { skip: LACKS_BROWSER }, (t) =>
     await scene("a lost answer does no harm", folder("lost", 300, "full"), losesAnswers);
     await scene("one of several deletions can be chosen", { view: "keys=some%2F" }, choosesDeletion);
     await scene("neither a compaction nor a look at a key stops it", folder("gone", 1000, "deleted"), survivesCompaction);
+    await scene("a compaction after the preview ends it for good", folder("late", 3, "deleted"), comesTooLate);
     await scene("large values come back", { view: "keys=large%2F" }, carriesLargeValues);
     const before = async (other: Other, servers: Scene["servers"]): Promise<void> => {
       await other.putAll(["team/ann/a", "team/ann/b", "team/bob/a"]);

@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../../../src/base/errors.js";
 import { deleteFolder, type FolderOutcome, type Listing, listFolder } from "../../../../src/tools/common/revert/delete-folder.js";
-import { Deletions } from "../../../../src/tools/common/revert/deletions.js";
+import { Deletions, WatchLost } from "../../../../src/tools/common/revert/deletions.js";
 import { type Past, type PastDeletion, planBringBack, readPast } from "../../../../src/tools/common/revert/past-deletions.js";
 import type { Plan, Step } from "../../../../src/tools/common/revert/plan.js";
 import { readRevision, type Span } from "../../../../src/tools/common/revert/port.js";
@@ -26,12 +26,13 @@ export type Restore = { readonly revision: number; readonly plan: Plan; readonly
 
 /** `problem` is the message of an error. */
 export type State =
-  | { readonly kind: "idle" | "reading" | "no-deletion" }
+  | { readonly kind: "idle" | "reading" }
+  | { readonly kind: "no-deletion"; readonly revision: number }
   | { readonly kind: "unread"; readonly problem: string }
   | { readonly kind: "ask-delete" | "deleting"; readonly listing: Listing; readonly problem?: string }
   | { readonly kind: "deleted"; readonly outcome: FolderOutcome }
   | { readonly kind: "ask-restore"; readonly preview: Preview }
-  | { readonly kind: "restoring" | "stopped" | "restored"; readonly restore: Restore; readonly problem?: string };
+  | { readonly kind: "restoring" | "stopped" | "compacted" | "restored"; readonly restore: Restore; readonly problem?: string };
 
 export class FolderJob {
   state: State = { kind: "idle" };
@@ -69,7 +70,7 @@ export class FolderJob {
       const past = await readPast(port, this.span, { revisionLast: revision, revisionNow: revision });
       const [likeliest] = past.deletions;
       if (likeliest === undefined) {
-        return { kind: "no-deletion" };
+        return { kind: "no-deletion", revision };
       }
       const own = past.deletions.findLast((one) => one.revision === this.deletedAt);
       const newest = past.deletions.reduce((one, other) => (other.revision >= one.revision ? other : one));
@@ -120,6 +121,9 @@ export class FolderJob {
         await writer.write(plan.steps.filter((step) => !outcomes.has(step)));
         return { kind: "restored", restore };
       } catch (error) {
+        if (error instanceof WatchLost && port.refusalOf(error.cause) === "compacted") {
+          return { kind: "compacted", restore };
+        }
         return { kind: "stopped", restore, ...(error !== signal.reason && { problem: messageOf(error) }) };
       } finally {
         clearInterval(telling);

@@ -77,6 +77,8 @@ function viewOf(job: FolderJob): View {
       const agree = { text: "Go on", style: "main", act: () => job.restore(state.restore) } as const;
       return { body: <Progress {...state} title="Stopped." />, harmless: "Close", agree };
     }
+    case "compacted":
+      return { body: <Compacted restore={state.restore} />, harmless: "Close" };
     default:
       return { body: <Title text="Reading …" />, harmless: "Cancel" };
   }
@@ -139,6 +141,18 @@ function RestorePreview({ job, preview }: Props & { readonly preview: Preview })
 
 function deletionText({ kind, pairs, revision }: PastDeletion): string {
   return `${counted(pairs.length, "key")}${kind === "at-once" ? ` at revision ${countText(revision)}` : ", one by one"}`;
+}
+
+/** Without the history, nothing tells which keys others have deleted since, so no further attempt can succeed. */
+function Compacted({ restore }: { readonly restore: Restore }): JSX.Element {
+  return (
+    <>
+      <Progress restore={restore} title="Stopped." />
+      <p class="note hot" role="alert">
+        It cannot go on: the history was compacted. If you have an archive, use <code>synod archive revert</code>.
+      </p>
+    </>
+  );
 }
 
 type ProgressProps = { readonly restore: Restore; readonly title: string; readonly problem?: string };

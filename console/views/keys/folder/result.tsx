@@ -12,7 +12,12 @@ const SHOWN_KEYS_MAX = 5;
 export function Result({ state }: { readonly state: State }): JSX.Element | null {
   switch (state.kind) {
     case "no-deletion":
-      return <p class="note">Nothing to bring back: since the last compaction, no key without a lease was deleted here.</p>;
+      return (
+        <p class="note">
+          Nothing to bring back: since the last compaction, up to revision {countText(state.revision)}, no key without a lease was deleted
+          here.
+        </p>
+      );
     case "unread":
       return <Problem problem={state.problem} lead="The folder cannot be read" advice="Nothing was changed." />;
     case "deleted":
@@ -26,7 +31,12 @@ export function Result({ state }: { readonly state: State }): JSX.Element | null
 
 function Deleted({ outcome }: { readonly outcome: FolderOutcome }): JSX.Element {
   if (outcome.kind === "busy") {
-    return <p class="note hot">Not deleted: others have written too many of these keys since the preview. Stop them, and try again.</p>;
+    return (
+      <p class="note hot">
+        Not deleted: others have written in too many places of this folder since the preview. Try again. If they keep writing, stop them, or
+        let <code>synod del --prefix</code> delete their writes too.
+      </p>
+    );
   }
   const { keys, revision, kept } = outcome;
   return (
