@@ -5,33 +5,44 @@
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 
 export class Pattern {
+  private readonly given: BytePattern;
+  /** The text in lower case, if it has letters beyond a to z, whose case cannot be ignored byte by byte. */
+  private readonly lowered: BytePattern | undefined;
+
+  constructor(text: Uint8Array) {
+    this.given = new BytePattern(text);
+    this.lowered = /(?![A-Za-z])\p{Cased}/u.test(utf8Decode(text) ?? "") ? new BytePattern(inLowerCase(text)) : undefined;
+  }
+
+  /** Whether the `length` bytes at `from` contain the text, ignoring case. A key that is not text may still have its very bytes. */
+  isIn(bytes: Uint8Array, from: number, length: number): boolean {
+    if (this.given.isIn(bytes, from, length)) {
+      return true;
+    }
+    if (this.lowered === undefined || isAscii(bytes, from, length)) {
+      return false;
+    }
+    const key = inLowerCase(bytes.subarray(from, from + length));
+    return this.lowered.isIn(key, 0, key.length);
+  }
+}
+
+/** Ignores the case of a to z. */
+class BytePattern {
   /** The text, in lower case. */
   private readonly text: Uint8Array;
-  /** Whether it has letters beyond a to z, whose case cannot be ignored byte by byte. */
-  private readonly hasOtherLetters: boolean;
   /** For each prefix of the text, the length of its longest proper prefix that is also its suffix. */
   private readonly borders: Uint32Array;
 
-  constructor(given: Uint8Array) {
-    const text = inLowerCase(given);
-    this.text = text;
-    this.hasOtherLetters = /(?![a-z])\p{Ll}/u.test(utf8Decode(text) ?? "");
+  constructor(text: Uint8Array) {
+    this.text = text.map(lower);
     this.borders = new Uint32Array(text.length + 1);
     for (let i = 1; i < text.length; i++) {
       this.borders[i + 1] = this.extend(this.borders[i] as number, this.text[i] as number);
     }
   }
 
-  /** Whether the `length` bytes at `from` contain the text, ignoring case. */
   isIn(bytes: Uint8Array, from: number, length: number): boolean {
-    if (this.hasOtherLetters && !isAscii(bytes, from, length)) {
-      const key = inLowerCase(bytes.subarray(from, from + length));
-      return this.matches(key, 0, key.length);
-    }
-    return this.matches(bytes, from, length);
-  }
-
-  private matches(bytes: Uint8Array, from: number, length: number): boolean {
     let matched = 0;
     for (let at = from; at < from + length && matched < this.text.length; at++) {
       matched = this.extend(matched, lower(bytes[at] as number));
@@ -57,7 +68,7 @@ const ASCII_MAX = 0x7f;
 /** A sigma has a form of its own at the end of a word, but a searched text may end within one. */
 function inLowerCase(bytes: Uint8Array): Uint8Array {
   const text = utf8Decode(bytes);
-  return text === undefined ? bytes.map(lower) : utf8Encode(text.toLowerCase().replaceAll("ς", "σ"));
+  return text === undefined ? bytes : utf8Encode(text.toLowerCase().replaceAll("ς", "σ"));
 }
 
 function isAscii(bytes: Uint8Array, from: number, length: number): boolean {

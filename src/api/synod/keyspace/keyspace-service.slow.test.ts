@@ -147,6 +147,16 @@ test("a search ignores the case of all letters", async () => {
   deepEqual([await find("οδοσ"), await find("οδος")], [["ΟΔΟΣ"], ["ΟΔΟΣ"]]);
 });
 
+test("a search finds a key by its very bytes, whatever their lower case is", async () => {
+  const kit = new Kit();
+  const keys = [Buffer.from("İzmir"), Buffer.from("Ⅷ"), Buffer.concat([Buffer.from("Ä"), Buffer.of(0xff)])];
+  for (const key of keys) {
+    kit.apply({ kind: "put", key, value: bytes("") });
+  }
+  const count = async (wanted: string) => (await kit.ask(findKeys, { text: Buffer.from(wanted) })).entries.length;
+  deepEqual(await Promise.all(["İzmir", "İZ", "Ⅷ", "ⅷ", "Ä"].map(count)), [1, 1, 1, 1, 1]);
+});
+
 test("a very large folder is counted in part, and does not hide what follows it", async () => {
   const kit = new Kit();
   for (let i = 0; i <= FOLDER_KEYS_MAX; i++) {
