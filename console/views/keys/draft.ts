@@ -25,6 +25,8 @@ export type Draft = {
   readonly lease: bigint;
   /** The revision whose value is brought back. */
   readonly restores?: bigint;
+  /** The save that is on its way, or has failed. It may end while another key is shown. */
+  readonly attempt?: "running" | { readonly error: unknown } | undefined;
 };
 
 export function isChanged({ base, value }: Pick<Draft, "base" | "value">): boolean {

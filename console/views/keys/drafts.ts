@@ -42,6 +42,10 @@ export function setDraft(name: KeyName, draft: Draft | undefined): void {
   changeDrafts({ ofKeys: new Map(draft === undefined ? others : [...others, [name, draft]]) });
 }
 
+export function draftOf(name: KeyName): Draft | undefined {
+  return drafts.ofKeys.get(name);
+}
+
 export function isFilled({ text, value }: NewKeyForm): boolean {
   return text !== "" || value.length > 0;
 }

@@ -1,14 +1,16 @@
 /** The question before a change is saved, with its difference. A second Enter or click must never answer a question that nobody has read. */
 import type { JSX } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { messageOf } from "../../../src/base/errors.js";
 import { utf8Decode } from "../../../src/base/utf8.js";
 import { CallError, CODE, isDenied } from "../../members/call-error.js";
 import { useCluster, useMembers } from "../../members/context.js";
+import type { Members } from "../../members/members.js";
 import { countText } from "../../parts/format.js";
 import type { KeyName } from "../../parts/key-name.js";
 import { Difference } from "./difference.js";
 import { type Base, type Draft, isChanged, isTyped, type Outcome, save } from "./draft.js";
+import { draftOf } from "./drafts.js";
 import { isJson } from "./json-text.js";
 import { formsOf } from "./value-forms.js";
 
@@ -30,66 +32,80 @@ export function onceOnly(act: () => void): (event: MouseEvent) => void {
 
 export function Review(props: StepProps): JSX.Element {
   const { draft, newest, onChange } = props;
-  const { base, value, step } = draft;
-  const { isBusy, error, onSave } = useSave(props);
-  const first = useRef<HTMLButtonElement>(null);
-  useLayoutEffect(() => first.current?.focus({ preventScroll: true }), []);
-  const isConflict = step === "conflict";
-  const canEdit = value !== undefined && formsOf(value).text !== undefined;
-  const focused = !isConflict && isTyped(draft) ? "save" : canEdit ? "edit" : "keep";
-  const edit = (): void => onChange({ ...draft, step: "write" });
+  const { base, value, step, attempt } = draft;
+  const edit = (): void => onChange({ ...draft, step: "write", attempt: undefined });
   const discard = (): void => onChange(undefined);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key === "Enter" && event.repeat) {
+      event.preventDefault();
+    } else if (event.key === "Escape" && attempt !== "running") {
+      (isTyped(draft) ? edit : discard)();
+    }
+  };
+  const members = useMembers();
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions: it only hears the Escape of its buttons
-    <div onKeyDown={({ key }) => key === "Escape" && (isTyped(draft) ? edit() : discard())}>
-      {isConflict ? <Conflict draft={draft} /> : <p class="strong question">{questionOf(draft)}</p>}
+    // biome-ignore lint/a11y/noStaticElementInteractions: it only hears the keys of its buttons
+    <div onKeyDown={onKeyDown}>
+      {step === "conflict" ? <Conflict draft={draft} /> : <p class="strong question">{questionOf(draft)}</p>}
       <Difference before={base.value} after={value} />
       <Warnings draft={draft} />
-      {!isBusy && <Moved draft={draft} newest={newest} />}
-      {error !== undefined && <Failure draft={draft} error={error} />}
-      <div class="row actions">
-        <button
-          ref={focused === "save" ? first : null}
-          type="button"
-          class={isConflict || value === undefined ? "hot" : "main"}
-          disabled={!isChanged(draft)}
-          aria-disabled={isBusy}
-          onClick={onceOnly(onSave)}
-        >
-          {saveText(draft)}
-        </button>
-        {canEdit && (
-          <button ref={focused === "edit" ? first : null} type="button" onClick={onceOnly(edit)}>
-            {isConflict ? "Edit mine" : "Edit"}
-          </button>
-        )}
-        <button ref={focused === "keep" ? first : null} type="button" class="bare" onClick={onceOnly(discard)}>
-          {isConflict ? "Keep theirs" : value === undefined ? "Keep it" : "Discard"}
-        </button>
-      </div>
-      {!isConflict && <p class="small soft">{guardOf(draft)}</p>}
+      {attempt !== "running" && <Moved draft={draft} newest={newest} />}
+      {typeof attempt === "object" && <Failure draft={draft} error={attempt.error} />}
+      <Answers draft={draft} onSave={() => void send(members, props)} onEdit={edit} onDiscard={discard} />
+      {step !== "conflict" && <p class="small soft">{guardOf(draft)}</p>}
     </div>
   );
 }
 
-function useSave({ name, draft, onChange, onDone }: StepProps): {
-  readonly isBusy: boolean;
-  readonly error: unknown;
-  readonly onSave: () => void;
-} {
-  const members = useMembers();
-  const [state, setState] = useState<{ readonly isBusy: boolean; readonly error?: unknown }>({ isBusy: false });
-  const onSave = (): void => {
-    if (state.isBusy) {
-      return;
-    }
-    setState({ isBusy: true });
-    save(members, name, draft).then(
-      (outcome) => (outcome.kind === "conflict" ? onChange({ ...draft, base: outcome.now, step: "conflict" }) : onDone(outcome)),
-      (error: unknown) => setState({ isBusy: false, error }),
-    );
-  };
-  return { isBusy: state.isBusy, error: state.error, onSave };
+type AnswersProps = { readonly draft: Draft } & Readonly<Record<"onSave" | "onEdit" | "onDiscard", () => void>>;
+
+/** None can be chosen while a save is on its way: it cannot be called off, and its end would drop further text. */
+function Answers({ draft, onSave, onEdit, onDiscard }: AnswersProps): JSX.Element {
+  const { value, step, attempt } = draft;
+  const first = useRef<HTMLButtonElement>(null);
+  useLayoutEffect(() => first.current?.focus({ preventScroll: true }), []);
+  const isBusy = attempt === "running";
+  const isConflict = step === "conflict";
+  const canEdit = value !== undefined && formsOf(value).text !== undefined;
+  const focused = !isConflict && isTyped(draft) ? "save" : canEdit ? "edit" : "keep";
+  return (
+    <div class="row actions">
+      <button
+        ref={focused === "save" ? first : null}
+        type="button"
+        class={isConflict || value === undefined ? "hot" : "main"}
+        disabled={!isChanged(draft)}
+        aria-disabled={isBusy}
+        onClick={onceOnly(() => isBusy || onSave())}
+      >
+        {saveText(draft)}
+      </button>
+      {canEdit && (
+        <button ref={focused === "edit" ? first : null} type="button" disabled={isBusy} onClick={onceOnly(onEdit)}>
+          {isConflict ? "Edit mine" : "Edit"}
+        </button>
+      )}
+      <button ref={focused === "keep" ? first : null} type="button" class="bare" disabled={isBusy} onClick={onceOnly(onDiscard)}>
+        {isConflict ? "Keep theirs" : value === undefined ? "Keep it" : "Discard"}
+      </button>
+    </div>
+  );
+}
+
+async function send(members: Members, { name, draft, onChange, onDone }: StepProps): Promise<void> {
+  const sent: Draft = { ...draft, attempt: "running" };
+  onChange(sent);
+  const result = await save(members, name, draft).catch((error: unknown) => ({ kind: "failed", error }) as const);
+  if (draftOf(name) !== sent) {
+    return; // a logout has dropped it
+  }
+  if (result.kind === "failed") {
+    onChange({ ...draft, attempt: result });
+  } else if (result.kind === "conflict") {
+    onChange({ ...draft, base: result.now, step: "conflict", attempt: undefined });
+  } else {
+    onDone(result);
+  }
 }
 
 /** Tells of a write that the draft is not based on. */
