@@ -33,10 +33,8 @@ export function useTree({ viewport, withDeleted, wanted, isHidden }: Options): T
   const [open, setOpen] = useState<ReadonlySet<KeyName>>(new Set());
   const [revealed, setRevealed] = useState<Options["wanted"]>(undefined);
   const { rightsRevision } = members.identity;
-  useLayoutEffect(() => {
-    setListings(new Map());
-    setRevealed(undefined);
-  }, [withDeleted, rightsRevision]);
+  // The wanted key may have a row now. The listings stay, and so does the place in them: what comes into view is read anew.
+  useLayoutEffect(() => setRevealed(undefined), [withDeleted, rightsRevision]);
   const rows = useMemo(() => rowsOf(listings, open), [listings, open]);
   const stretches = isHidden ? [] : stretchesOf(listings, rows, viewport);
   const due = wanted === revealed ? undefined : wanted?.name;
