@@ -77,18 +77,20 @@ function useKeyLog(name: KeyName): { readonly log: KeyLog | undefined; readonly 
   const members = useMembers();
   const [log, setLog] = useState<KeyLog | undefined>(undefined);
   const [error, setError] = useState<unknown>(undefined);
+  /** Counts failed loads of older versions. Each begins anew, so that the error is shown just as long as it lasts. */
+  const [failures, setFailures] = useState(0);
   const compacted = Math.max(0, ...(useCluster()?.rows ?? []).map(({ status }) => Number(status?.compactedRevision ?? 0)));
   useEffect(() => {
     const stopped = new AbortController();
     void followKey(members, name, { signal: stopped.signal, change: setLog, fail: setError });
     return () => stopped.abort();
-  }, [members, name, members.identity.rightsRevision, compacted]);
+  }, [members, name, members.identity.rightsRevision, compacted, failures]);
   const loadOlder = async (): Promise<void> => {
     const before = log?.versions.at(-1)?.revision ?? 0n;
     const older = logOf(await members.read(Keyspace.method.history, { key: bytesOf(name), before }), Date.now());
     setLog((now) => now && withOlder(now, before, older));
   };
-  return { log, error, loadOlder: () => void loadOlder().catch(setError) };
+  return { log, error, loadOlder: () => void loadOlder().catch(() => setFailures((count) => count + 1)) };
 }
 
 /** The name, in which each folder leads to its own page. */
