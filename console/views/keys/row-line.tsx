@@ -67,7 +67,7 @@ export function RowLine({ row, index, isActive, isSelected, seconds, marked, onC
 
 /** A long name gives way in its middle, since names differ at either end. keys.css shrinks its two halves. */
 function Label({ text, marked }: { readonly text: string; readonly marked: string }): JSX.Element {
-  const half = [...text].slice(0, text.length >> 1).join("").length;
+  const half = middleOf(text);
   const markFrom = marked === "" ? -1 : text.toLowerCase().indexOf(marked.toLowerCase());
   const markEnd = markFrom < 0 ? -1 : markFrom + marked.length;
   const part = (from: number, end: number): JSX.Element => {
@@ -86,4 +86,12 @@ function Label({ text, marked }: { readonly text: string; readonly marked: strin
       <span class="tail">{part(half, text.length)}</span>
     </>
   );
+}
+
+const RIGHT_TO_LEFT = /[\p{Script=Arabic}\p{Script=Hebrew}]/u;
+
+/** Where a name may be cut: not between a letter and its accents, and not at all if its halves would swap places. */
+function middleOf(text: string): number {
+  const half = [...text].slice(0, text.length >> 1).join("").length;
+  return RIGHT_TO_LEFT.test(text) ? text.length : half + text.slice(half).search(/\P{M}|$/u);
 }
