@@ -137,6 +137,13 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
     "now",
   ],
   [
+    "a server is down, and another is cut off",
+    [...[1, 2, 3].map((id) => seen(id, [1, 2, 3])), seen(4, [4], { coordinator: "", blocked: "Only 1 of 5 voters answers" }), silent(5)],
+    "Server 5 does not answer. Server 4 takes no writes.",
+    "Start server 5 (10.0.0.5:8000) again. It catches up by itself.",
+    "now",
+  ],
+  [
     "two are down, and no further one may fail",
     [seen(1, [1, 2, 3]), seen(2, [1, 2, 3]), seen(3, [1, 2, 3]), silent(4), silent(5)],
     "Servers 4 and 5 do not answer. Clients notice nothing.",
@@ -221,7 +228,7 @@ test("a disk that takes nothing, a server that catches up, and different data ha
   const unfit = IDS.map((id) => seen(id, IDS, { members: members({ disk: "full" }) }));
   match(explain(unfit).headline, /^Server 4 takes no new values/);
   const behind = IDS.map((id) => seen(id, IDS, { members: members({ kind: "observer", electable: true }) }));
-  match(explain(behind).headline, /^Server 4 catches up, and then votes again/);
+  match(explain(behind).headline, /^Server 4 catches up, and then votes\. /);
   match(explain([seen(1, IDS, { stateHash: "0bad" }), ...[2, 3, 4, 5].map((id) => seen(id, IDS))]).headline, /different data/);
 });
 

@@ -170,7 +170,7 @@ function explainTrouble(trouble: Trouble, rows: readonly ServerRow[], view: Stat
     case "changing":
       return explainWarnings(rows, view, "The cluster works, and is completing a change of its members.");
     case "behind": {
-      const headline = `${about(trouble.servers, "catches up, and then votes", "catch up, and then vote")} again. Clients notice nothing.`;
+      const headline = `${about(trouble.servers, "catches up, and then votes", "catch up, and then vote")}. Clients notice nothing.`;
       return { headline, remedy: "", urgency: "none" };
     }
     default:
@@ -190,7 +190,7 @@ function explainServers(
       const silence = `${about(servers, "does not answer", "do not answer")}.`;
       const again = servers.every(isStopped) ? " again" : "";
       const remedy = `${bringBack(servers, "and")}${again}. ${isOne ? "It catches up by itself." : "They catch up by themselves."}`;
-      const stuck = rows.filter(({ status }) => status?.stuck);
+      const stuck = rows.filter(({ status }) => status !== undefined && obstacleAt(status) !== "");
       return stuck.length === 0
         ? { headline: `${silence} Clients notice nothing.`, remedy }
         : { headline: `${silence} ${about(stuck, "takes", "take")} no writes.`, clients: WORKS_ELSEWHERE, remedy };
