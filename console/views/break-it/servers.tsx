@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import type { ProgressResponse } from "../../../src/api/gen/trial_pb.js";
 import { useCluster } from "../../members/context.js";
+import { onceOnly } from "../../parts/once-only.js";
 import { type Part, partOf, ServerGlyph } from "../../parts/server-glyph.js";
 import { type Choice, choicesOf, type Fault, isBroken, presetsOf } from "./presets.js";
 import { Quorum } from "./quorum.js";
@@ -79,7 +80,7 @@ function Button({ choice, name, isOld, onFault }: Acting & { readonly choice: Ch
       class={choice.isOn === true ? "hot" : ""}
       aria-disabled={!isPossible}
       aria-label={name}
-      onClick={() => isPossible && onFault(choice)}
+      onClick={onceOnly(() => isPossible && onFault(choice))}
     >
       {choice.label}
     </button>

@@ -2,11 +2,13 @@
  * The three steps of a change: write it, see the difference, and after a conflicting write, see both.
  * Nothing is saved without a difference shown.
  */
+
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { utf8Decode, utf8Encode } from "../../../src/base/utf8.js";
+import { onceOnly } from "../../parts/once-only.js";
 import { withLineEndsOf } from "./line-ends.js";
-import { Moved, onceOnly, Review, type StepProps } from "./review.js";
+import { Moved, Review, type StepProps } from "./review.js";
 
 export function Editor(props: StepProps): JSX.Element {
   const { draft, newest, onChange } = props;

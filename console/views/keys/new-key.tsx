@@ -1,13 +1,14 @@
 /** A key that does not exist yet: its name and its value. From the review on it is a draft like any other. */
+
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { utf8Encode } from "../../../src/base/utf8.js";
 import { useRights } from "../../members/rights.js";
 import { type KeyName, nameOf, nameOfText, textOf } from "../../parts/key-name.js";
+import { onceOnly } from "../../parts/once-only.js";
 import { ABSENT, isTyped } from "./draft.js";
 import { changeDrafts, type Drafts, EMPTY_FORM, type NewKeyForm, setDraft } from "./drafts.js";
 import { ValueBox } from "./editor.js";
-import { onceOnly } from "./review.js";
 
 type Props = { readonly drafts: Drafts; readonly onReview: (name: KeyName) => void };
 

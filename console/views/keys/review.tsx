@@ -1,4 +1,5 @@
 /** The question before a change is saved, with its difference. A second Enter or click must never answer a question that nobody has read. */
+
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { messageOf } from "../../../src/base/errors.js";
@@ -8,6 +9,7 @@ import { useCluster, useMembers } from "../../members/context.js";
 import type { Members } from "../../members/members.js";
 import { countText } from "../../parts/format.js";
 import type { KeyName } from "../../parts/key-name.js";
+import { onceOnly } from "../../parts/once-only.js";
 import { Difference } from "./difference.js";
 import { type Base, type Draft, isChanged, isTyped, type Outcome, save } from "./draft.js";
 import { draftOf } from "./drafts.js";
@@ -24,11 +26,6 @@ export type StepProps = {
   /** The key is as the draft wanted it. */
   readonly onDone: (outcome: Outcome) => void;
 };
-
-/** Ignores the second click of a double click, which was aimed at the button that stood here before. */
-export function onceOnly(act: () => void): (event: MouseEvent) => void {
-  return ({ detail }) => (detail > 1 ? undefined : act());
-}
 
 export function Review(props: StepProps): JSX.Element {
   const { draft, newest, onChange } = props;

@@ -1,6 +1,7 @@
 /** A question before a change. As a modal dialog, it closes on Escape, and gives the focus back to the button that opened it. */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { onceOnly } from "../../parts/once-only.js";
 
 export type Answer = { readonly label: string; readonly isHarmful?: boolean; readonly act: () => void };
 
@@ -30,11 +31,11 @@ export function Question({ title, children, answers, refusal, onClose }: Props):
       {children}
       <div class="row">
         {answers.map((answer) => (
-          <button key={answer.label} type="button" class={answer.isHarmful ? "hot" : ""} onClick={() => choose(answer)}>
+          <button key={answer.label} type="button" class={answer.isHarmful ? "hot" : ""} onClick={onceOnly(() => choose(answer))}>
             {answer.label}
           </button>
         ))}
-        <button type="button" ref={harmless} onClick={() => dialog.current?.close()}>
+        <button type="button" ref={harmless} onClick={onceOnly(() => dialog.current?.close())}>
           {refusal}
         </button>
       </div>

@@ -42,6 +42,15 @@ test("the members of a cluster", { skip: LACKS_BROWSER }, async (t) => {
       equal((await cluster.statusOf(0)).voters.length, 3);
     });
 
+    await t.test("the second click of a double click answers no question that has opened under it", async () => {
+      await ask.click();
+      await confirm.hover();
+      await page.mouse.down({ clickCount: 2 });
+      await page.mouse.up({ clickCount: 2 });
+      equal(await confirm.isVisible(), true);
+      await page.keyboard.press("Escape");
+    });
+
     for (const [width, scheme] of [
       [1280, "light"],
       [320, "dark"],
