@@ -351,7 +351,8 @@ export type Moment = Message<"synod.Moment"> & {
   /**
    * Of a slot, at the coordinator: "request" (the earliest of the batch), "sent" propose, "stored" (on its own disk), "received" accepted,
    * "decided", "answered", "sent" inform. At another voter: "received" propose, "stored", "sent" accepted, "received" inform, "decided".
-   * Of an election: "missed" (the coordinator), "stored" (the own promise), "sent" and "received" prepare, promise and nack, "coordinates".
+   * Of an election: "missed" (the coordinator), "stored" (the own promise), "sent" and "received" prepare, promise and nack, "coordinates",
+   * "resumed" (the end of gap_us; absent up to 0.8.0).
    *
    * @generated from field: string step = 2;
    */

@@ -58,8 +58,10 @@ function fromMissed(record: TraceResponse): TraceResponse {
 /** The picture begins with the last write before the election, where there was one. */
 function withLead(scene: Scene): Scene {
   const { reference, moments } = scene;
-  const decided = moments.find(({ server, step }) => server === reference.replicaId && step === "decided");
-  const leadUs = decided === undefined ? 0 : Math.max(0, Number(reference.gapUs) - decided.atUs);
+  const own = moments.filter(({ server }) => server === reference.replicaId);
+  // The end of the gap. Servers up to 0.8.0 record only the first slot, which mostly holds that write.
+  const end = own.find(({ step }) => step === "resumed") ?? own.find(({ step }) => step === "decided");
+  const leadUs = end === undefined ? 0 : Math.max(0, Number(reference.gapUs) - end.atUs);
   return { ...scene, moments: moments.map((moment) => ({ ...moment, atUs: moment.atUs + leadUs })) };
 }
 

@@ -125,6 +125,15 @@ test("an election: from the last write before it to the first one after it; the 
   }
 });
 
+test("an election: the last write keeps its place if the first slot holds no write", () => {
+  const [reference, ...others] = recordedElection(EVEN);
+  const decided = present(reference.moments.at(-1), "the record ends with the first slot");
+  const resumed = { ...decided, step: "resumed", atUs: decided.atUs + 500_000n };
+  const late = { ...reference, gapUs: reference.gapUs + 500_000n, moments: [...reference.moments, resumed] };
+  const timesOf = (record: typeof reference) => electionStory(record, others)?.steps.map(({ atUs }) => atUs);
+  deepEqual(timesOf(late), timesOf(reference));
+});
+
 test("an election: an answer to another candidate before it stays out of the picture", () => {
   const [reference, ...others] = recordedElection(EVEN);
   const first = present(reference.moments[0], "the record begins with the coordinator being missed");

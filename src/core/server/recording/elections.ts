@@ -199,6 +199,7 @@ export class Elections {
       const before = election.former?.lastWriteAt ?? null;
       if (election.wonAt !== null && election.gap === 0 && before !== null) {
         election.gap = now - before;
+        note(election, { at: now, step: "resumed", message: "", peer: UNASSIGNED });
       }
     }
     this.lastWriteAt = now;

@@ -3,8 +3,8 @@ import type { Micros, ReplicaId, Slot } from "../../../paxos/terms/ids.js";
 
 export type Moment = {
   readonly at: Micros;
-  /** `stored`: synced on this server. `missed`: this server noticed the loss of the coordinator. */
-  readonly step: "request" | "sent" | "received" | "stored" | "decided" | "answered" | "missed" | "coordinates";
+  /** `stored`: synced on this server. `missed`: this server noticed the loss of the coordinator. `resumed`: the gap ended. */
+  readonly step: "request" | "sent" | "received" | "stored" | "decided" | "answered" | "missed" | "coordinates" | "resumed";
   /** The message that was sent or received; empty for the other steps. */
   readonly message: "" | "propose" | "accepted" | "inform" | "prepare" | "promise" | "nack";
   /** The other end of the message, or the coordinator that was missed; UNASSIGNED stands for all voters. */

@@ -101,6 +101,7 @@ test("a server that takes over has the election, the first write after it, and t
     "request",
     "sent propose",
     "stored",
+    "resumed",
     `received accepted ${other + 1}`,
     "decided",
     "answered",
@@ -119,6 +120,22 @@ test("a server that takes over has the election, the first write after it, and t
   ]);
   const told = happenings.after(0).at(-1)?.text ?? "";
   match(told, new RegExp(`^Server ${successor + 1} took over from server 1, whose process had ended\\. No write for \\d+ ms\\.$`));
+});
+
+test("the end of the gap is recorded also if the first slot after the election holds no write", async () => {
+  const cluster = await TestCluster.started(5, { quorum: "shrinking", removeAfterMs: 1000 });
+  await cluster.outcomeOf(cluster.put(0, "apple", "red"));
+  await cluster.run(5);
+  cluster.kill(0);
+  await cluster.run(3000); // server 1 loses its vote
+  await cluster.outcomeOf(cluster.put(coordinatorOf(cluster), "apple", "blue"));
+  await cluster.run(SETTLED_MS);
+  const trace = present(cluster.server(coordinatorOf(cluster)).recorder.trace(LAST_ELECTION), "an election is recorded");
+  const atOf = (wanted: string): number => trace.moments.find(({ step }) => step === wanted)?.at ?? Number.NaN;
+  ok("ballot" in trace && trace.gap > 3_000_000);
+  ok(atOf("decided") - atOf("missed") < 2_000_000);
+  const leadMicros = atOf("missed") - (atOf("resumed") - trace.gap);
+  ok(leadMicros > 0 && leadMicros < 100_000, `the last write came ${leadMicros} µs before the coordinator was missed`);
 });
 
 test("an election without writes has no gap, and elections are kept although nobody looks", async () => {
