@@ -3,7 +3,8 @@
  * still, cross = no answer, square = runs, but tells no status.
  */
 import type { JSX } from "preact";
-import type { Refusal, ServerRow } from "../../src/api/operator/gather.js";
+import { isStarting, type Refusal, type ServerRow } from "../../src/api/operator/gather.js";
+import { membersOf } from "../../src/api/operator/members.js";
 
 export type Part = "coordinates" | "votes" | "no vote" | "cut off" | "paused" | "no answer" | "starting" | Refusal;
 
@@ -16,9 +17,11 @@ export function partOf(row: ServerRow, view: ServerRow | undefined): Part {
   if (row === view) {
     return "coordinates";
   }
-  const voter = (view?.status ?? status).voters.find((one) => Number(one.replicaId) === replicaId);
-  if (view !== undefined && voter?.live === false) {
-    return "cut off";
+  const seen = view?.status ?? status;
+  const isIt = (one: { readonly replicaId: bigint }): boolean => Number(one.replicaId) === replicaId;
+  const voter = seen.voters.find(isIt);
+  if (view !== undefined && (voter ?? membersOf(seen).find(isIt))?.live === false) {
+    return isStarting(row) ? "starting" : "cut off";
   }
   return voter === undefined ? "no vote" : "votes";
 }
