@@ -70,17 +70,21 @@ test("Break it has the page's members", { skip: LACKS_BROWSER }, async (t) => {
         await there.context().close();
       });
 
+      // Whoever coordinated at the join breaks ties.
+      const tieBreak = Number((await up.call(Admin.method.status, {})).configuration?.tieBreak);
+      const cut = [1, 2, 3].filter((id) => id !== tieBreak).slice(-2);
+
       await t.test("half with the tie-break is a quorum, in the sentence and in the dots", async () => {
-        await click(page, "Cut off: server 2");
-        await click(page, "Cut off: server 3");
+        for (const id of cut) {
+          await click(page, `Cut off: server ${id}`);
+        }
         await says(page, /2 of 4 voters can talk to each other, 2 are needed\./);
         equal(await page.locator(".quorum .pebbles").getAttribute("aria-label"), "2 of 4, 2 needed");
       });
 
       await t.test("a server that is cut off is cut off from the joiner, too", async () => {
-        await until("server 3 to hear nobody", async () =>
-          (await up.call(Admin.method.status, {}, [1, 2])).live.length === 1 ? true : null,
-        );
+        const others = [1, 2, 3].filter((id) => id !== cut[1]);
+        await until("it to hear nobody", async () => ((await up.call(Admin.method.status, {}, others)).live.length === 1 ? true : null));
         await click(page, "Undo everything");
         await says(page, /4 of 4 voters.* It goes on\./);
       });
@@ -141,6 +145,13 @@ test("each sentence of Break it is true", { skip: LACKS_BROWSER }, async (t) => 
       doesNotMatch(await costs(page).nth(1).innerText(), /took over/);
     });
 
+    await t.test("a double click is one fault", async () => {
+      await page.getByRole("button", { name: "Slow disk: server 3" }).dblclick();
+      await rowOf(page, 3).getByRole("button", { name: "Fix disk" }).waitFor();
+      await costs(page).first().filter({ hasText: "server 3" }).getByText("No write").waitFor();
+      doesNotMatch(await page.getByRole("main").innerText(), /Your last click/);
+    });
+
     await t.test("no click is dropped after the page's own server is paused", async () => {
       await click(page, "Pause: server 1");
       await click(page, "Pause: server 2");
@@ -173,5 +184,17 @@ test("each sentence of Break it is true", { skip: LACKS_BROWSER }, async (t) => 
       doesNotMatch(await servers(page).innerText(), /It goes on|can talk|coordinates/);
       equal(await servers(page).getByRole("button", { disabled: false }).count(), 0);
     });
+  });
+});
+
+test("a server that is cut off is still told as that once it has lost its vote", { skip: LACKS_BROWSER }, async () => {
+  await withUp(5, async (up, visit) => {
+    await up.call(Trial.method.fault, { kind: "cut-off", servers: [4] });
+    await until("server 4 to lose its vote", async () => ((await up.call(Admin.method.status, {}, [4])).voters.length === 4 ? true : null));
+    await up.call(Trial.method.fault, { kind: "kill", servers: [5] });
+    const page = await visit(`http://${up.endpoints[0]}/`);
+    page.setDefaultTimeout(PATIENCE_MS);
+    await says(page, "Server 5 does not answer. Server 4 takes no writes.");
+    match(await page.getByRole("row", { name: "Server 4" }).innerText(), /cut off/);
   });
 });
