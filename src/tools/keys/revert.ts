@@ -55,7 +55,7 @@ export const revert = storeCommand({
     "--rev <revision>": "the value at this revision (default: before the last write)",
     "--prefix": "all keys that begin with <key>; without --rev, undo a deletion",
     "--to <revision>": "with --prefix: keep all writes after this revision",
-    "--yes": "undo a deletion without asking",
+    "--yes": "do not ask before undoing a deletion, or changing many keys",
     ...DRY_RUN_FLAG,
   },
   notes: `With --rev, a key that did not exist then is deleted. Keys that had or have a lease, such as locks, are left alone.
@@ -143,6 +143,9 @@ async function planDeletion(run: Run): Promise<Planned> {
   for (const other of others.filter(({ pairs, kind }) => kind === "at-once" && pairs.length > 1).slice(0, SAMPLE_KEYS)) {
     note(`An earlier one, of ${counted(other.pairs.length, "key")}, is undone with --to ${other.revision}.`);
   }
+  if (others.some(({ revision }) => revision > chosen.revision)) {
+    note("Keys that were deleted one by one after it stay deleted. To undo that too, use --rev.");
+  }
   return { ...(await planBringBack(port, past, chosen)), deletions };
 }
 
@@ -162,8 +165,9 @@ async function carryOut(run: Run, plan: Planned): Promise<void> {
   ifStdoutFails("nothing was written");
   await (steps.length <= LINES_MAX ? printEach(steps, (step) => changeLine(changeOf(step))) : print(stepLines(steps, SAMPLE_KEYS)));
   ifStdoutFails(undefined);
-  if (revisionBack === undefined && steps.length > 0) {
-    await confirm(job.flags, { word: "yes", purpose: `restore ${counted(steps.length, "key")}`, otherwise: "nothing was written" });
+  // A wrong --rev could empty the store, and a summary does not show every key.
+  if (steps.length > (revisionBack === undefined ? 0 : LINES_MAX)) {
+    await confirm(job.flags, { word: "yes", purpose: `change ${counted(steps.length, "key")}`, otherwise: "nothing was written" });
   }
   const tally = await write(run, plan);
   tally.throwIfTooLarge();

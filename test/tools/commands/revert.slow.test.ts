@@ -79,6 +79,7 @@ async function bringsBack(site: Site): Promise<void> {
     /^198 keys to restore, deleted since:\n {2}\+ t\/0000\n {2}\+ t\/0003\n(.*\n){3} {2}and 193 more; --dry-run lists all\n$/,
   );
   match(asked.stderr, new RegExp(`^Undoing the deletion of 201 keys at revision ${deletedAt}\\.\nAn earlier one, of 2 keys, `));
+  match(asked.stderr, /\nKeys that were deleted one by one after it stay deleted/);
   match(asked.stderr, /lease then or now: t\/lock\n.*written since: t\/0001\n.*written since: t\/0002\n.*\ntry: --yes/);
   equal((await site.run(0, "revert t/ --prefix --dry-run")).stdout.split("\n").length, 198 + 1);
   deepEqual(await site.stored("t/"), { "0001": "theirs", new: "theirs" });
@@ -118,7 +119,7 @@ async function writesAllOrNothing(site: Site, good: string): Promise<void> {
 
 async function goesOn(site: Site, signal: NodeJS.Signals): Promise<void> {
   const prefix = `${signal}/`;
-  const words = `revert ${prefix} --prefix --rev ${await site.fill(prefix, numbered(MANY))}`;
+  const words = `revert ${prefix} --prefix --yes --rev ${await site.fill(prefix, numbered(MANY))}`;
   await site.run(0, `del ${prefix} --prefix`);
   using first = await site.begin(prefix, words);
   equal(await first.status(signal), signal === "SIGINT" ? 5 : null, first.output);

@@ -47,8 +47,10 @@ test("history, diff and revert reach back to the compaction", async () => {
   await refused(`revert past/ --prefix --rev ${start}`, 1, /compacted\ntry: a later revision, or 'archive revert' of the program synod,/);
   const before = await db.revision();
   await user.output("import many/", { input: JSON.stringify({ ...Array(129).fill("v") }) });
+  const unasked = await user.run(`revert many/ --prefix --rev ${before}`);
+  match(unasked.stderr, /nothing was written: confirmation needs a terminal\ntry: --yes/);
   match(
-    await user.output(`revert many/ --prefix --rev ${before}`),
+    await user.output(`revert many/ --prefix --rev ${before} --yes`),
     /^129 keys to delete, created since:\n( {2}- many\/\d+\n){5} {2}and 124 more/,
   );
   deepEqual(await user.stored("many/"), {});
