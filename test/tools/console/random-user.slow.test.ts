@@ -38,7 +38,8 @@ const KEYS = [
   "Backspace",
   "Control+Enter",
 ];
-const CONTROL = 'a[href], button, input, textarea, select, summary, [tabindex="0"]';
+/** Members puts the focus on the outcome of a change, since the button for it is gone. */
+const CONTROL = 'a[href], button, input, textarea, select, summary, [tabindex="0"], .outcome:not(:empty)';
 /** Leaves out what would end the test's page. */
 const CLICKABLE = 'a[href^="#"], button:not(.logout, .skip), input[type=checkbox], summary, .rows tr[aria-level]';
 const INTERNAL =
@@ -274,6 +275,7 @@ test(`a random user takes ${STEPS} steps`, { skip: LACKS_BROWSER }, (t) =>
         equal(focus, "a control");
       }
     } catch (error) {
+      t.diagnostic(`The page says: ${await page.locator("body").innerText().catch(String)}`);
       throw new Error(`seed ${SEED}, step ${steps.length}, after: ${steps.slice(-12).join(" | ")}`, { cause: error });
     }
     const members = await world.members();
