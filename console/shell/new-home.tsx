@@ -1,18 +1,19 @@
 /** Tells where the page can be loaded once the server that it came from is gone. */
 import type { JSX } from "preact";
 import { useCluster, useMembers } from "../members/context.js";
-import { storeLogin, VISITOR } from "../members/token.js";
+import { storeLogin } from "../members/token.js";
 
 export function NewHome(): JSX.Element | null {
   const members = useMembers();
   const origin = useCluster()?.newHome;
   // The tab's storage belongs to this address. The token is not in the link, which people may copy.
   const takeTokenAlong = (event: MouseEvent): void => {
-    const { hasConsoleToken, token } = members.identity;
+    const { hasConsoleToken, token, user } = members.identity;
     if (event.ctrlKey || event.metaKey || event.shiftKey) {
       return;
     }
-    storeLogin(VISITOR); // a logout at the new address could not clear it, and Back would lead to it
+    // A logout at the new address could not clear the token, and Back would lead to it. The user may yet choose to stay with her drafts.
+    storeLogin({ user, token: "" });
     if (hasConsoleToken) {
       event.preventDefault();
       location.assign(`${origin}/#token=${encodeURIComponent(token)}`);

@@ -1,0 +1,54 @@
+// Only in a full run.
+/** What must not pass on in a real browser: a user's text to the tab's next user. */
+import { equal } from "node:assert/strict";
+import { test } from "node:test";
+import type { Locator, Page } from "playwright-core";
+import { CHEAP_LOGINS, withServers } from "../../support/stores.js";
+import { PATIENCE_MS } from "../../support/wait.js";
+import { LACKS_BROWSER, tokenOf, typeInto, withPages } from "./browser.js";
+
+const button = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });
+const valueBox = (page: Page): Locator => page.getByRole("textbox", { name: "Value" });
+
+async function logInAsAnn(page: Page): Promise<void> {
+  await page.getByLabel("User", { exact: true }).fill("ann");
+  await page.getByLabel("Password").fill("secret");
+  await page.keyboard.press("Enter");
+}
+
+test("a user's text stays hers", { skip: LACKS_BROWSER }, (t) =>
+  withServers("Synod", { ...CHEAP_LOGINS, size: 3 }, (servers) =>
+    withPages(async (visit) => {
+      const home = `http://${servers.endpoint(0)}/`;
+      const link = `${home}#token=${await tokenOf(servers.cluster)}`;
+      const put = (value: string): Promise<unknown> => servers.ask(1, "kv/put", { key: btoa("app/colour"), value: btoa(value) });
+      await put("green");
+      await servers.addUser("ann", "secret", "app/");
+      await servers.enableUsers();
+      const step = (title: string, body: (page: Page) => Promise<void>): Promise<void> =>
+        t.test(title, async () => {
+          const page = await visit(`${home}#keys=app%2Fcolour`);
+          await using context = page.context();
+          context.setDefaultTimeout(PATIENCE_MS);
+          await logInAsAnn(page);
+          await button(page, "Edit").click();
+          await valueBox(page).clear();
+          await typeInto(valueBox(page), "hers");
+          await body(page);
+        });
+
+      await step("also if she follows the link to another server, and then chooses to stay", async (page) => {
+        await servers.kill(0);
+        const asked = page.waitForEvent("dialog").then((dialog) => dialog.dismiss());
+        await page.locator(".new-home a").click({ noWaitAfter: true });
+        await asked;
+        await page.evaluate(`location.href = "${link}"`);
+        await button(page, "Keep my changes").click();
+        await servers.ask(1, "auth/user/changepw", { name: "ann", password: "secret" });
+        await page.getByText("Your login has ended").waitFor();
+        await logInAsAnn(page);
+        equal(await valueBox(page).inputValue(), "hers");
+      });
+    }),
+  ),
+);
