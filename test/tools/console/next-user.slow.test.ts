@@ -1,6 +1,7 @@
 // Only in a full run.
 /** What must not pass on in a real browser: a user's text to the tab's next user. */
 import { equal } from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
 import { CHEAP_LOGINS, withServers } from "../../support/stores.js";
@@ -36,6 +37,24 @@ test("a user's text stays hers", { skip: LACKS_BROWSER }, (t) =>
           await typeInto(valueBox(page), "hers");
           await body(page);
         });
+
+      await step("a conflict that is answered after the next login does not bring it back", async (page) => {
+        await put("blue");
+        await button(page, "Review change").click();
+        const network = new EventEmitter();
+        const delivery = once(network, "deliver");
+        await page.route("**/v3/kv/txn", (route) => delivery.then(() => route.continue()));
+        await button(page, "Save").click();
+        await page.goto(link);
+        await button(page, "Discard and log in").click();
+        await button(page, "Edit").waitFor();
+        const answered = page.waitForEvent("requestfinished", (request) => request.url().endsWith("/txn"));
+        network.emit("deliver");
+        await answered;
+        await put("red");
+        await page.getByText("red", { exact: true }).or(page.getByText("hers")).first().waitFor();
+        equal(await page.getByText("hers").count(), 0);
+      });
 
       await step("also if she follows the link to another server, and then chooses to stay", async (page) => {
         await servers.kill(0);
