@@ -29,7 +29,9 @@ test("the first use of Keys", { skip: LACKS_BROWSER }, (t) =>
       "a search keeps typed spaces, and follows the store",
       { before: (other) => other.putAll(["my key", "mykey"]) },
       async ({ page, other }) => {
-        await typeInto(page.getByRole("searchbox"), "my key");
+        await typeInto(page.getByRole("searchbox"), "my ");
+        await page.getByText(/^2 keys found/).waitFor(); // the page is drawn while the text ends in a space
+        await typeInto(page.getByRole("searchbox"), "key");
         await becomes(() => labelsOf(page), ["my key"]);
         await other.delete("my key");
         await page.getByText("No key found.").waitFor();
@@ -98,9 +100,13 @@ test("Keys follows the store", { skip: LACKS_BROWSER || ONLY_IN_FULL }, (t) =>
     await scene("without a server the lists say so, and afterwards times are bounds", restarted, async ({ page, servers }) => {
       await rowOf(page, "old").waitFor();
       await servers.stop(0);
-      await page.locator(".finder").getByText("This may be out of date").waitFor();
-      await page.locator(".pane").getByText("This may be out of date").waitFor();
-      servers.restart(0);
+      try {
+        await page.locator(".finder").getByText("This may be out of date").waitFor();
+        await page.locator(".pane").getByText("This may be out of date").waitFor();
+      } finally {
+        servers.restart(0);
+        await servers.leader();
+      }
       await becomes(() => page.getByText("This may be out of date").count(), 0);
       await page
         .locator(".version")
