@@ -85,7 +85,9 @@ export class Members {
     const status: Asker["status"] = async ({ endpoint }) => this.probes.addTo(await this.statuses.of(endpoint), endpoint);
     const [gathered, isHomeUp] = await Promise.all([
       gatherStatus({ status, refusalOf, isStarting }, this.endpoints),
-      this.statuses.of(this.home).then(() => true, servesPage), // also once it has no row
+      this.endpoints.includes(this.home)
+        ? this.statuses.of(this.home).then(() => true, servesPage)
+        : isListening(this.destinationOf(this.home), READ_MS_MIN), // sends no token: any program may have a removed server's port
     ]);
     const rows = remembered(gathered, this.last?.rows ?? []);
     const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));

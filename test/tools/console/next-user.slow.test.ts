@@ -1,12 +1,13 @@
 // Only in a full run.
-/** What must not pass on in a real browser: a user's text to the tab's next user. */
-import { equal } from "node:assert/strict";
+/** What must not pass on in a real browser: a user's text to the tab's next user, and a token to an address that is no member's. */
+import { deepEqual, equal } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
 import { CHEAP_LOGINS, withServers } from "../../support/stores.js";
 import { PATIENCE_MS } from "../../support/wait.js";
-import { LACKS_BROWSER, tokenOf, typeInto, withPages } from "./browser.js";
+import { LACKS_BROWSER, tokenOf, typeInto, withConsole, withPages } from "./browser.js";
+import { goTo, rowOf } from "./member-rows.js";
 
 const button = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });
 const valueBox = (page: Page): Locator => page.getByRole("textbox", { name: "Value" });
@@ -70,4 +71,25 @@ test("a user's text stays hers", { skip: LACKS_BROWSER }, (t) =>
       });
     }),
   ),
+);
+
+test("the page's own server gets no token once it is removed", { skip: LACKS_BROWSER }, () =>
+  withConsole({ size: 3 }, async ({ cluster, open }) => {
+    const page = await open({ view: `token=${await tokenOf(cluster)}` });
+    page.setDefaultTimeout(PATIENCE_MS);
+    const home = cluster.server(0);
+    const name = `server ${(await cluster.statusOf(0)).replicaId}`;
+    home.mayEnd(true);
+    await goTo(page, "Members");
+    await button(page, `Remove… ${name}`).click();
+    await button(page, `Remove ${name}`).click();
+    await home.ended();
+    await rowOf(page, home).waitFor({ state: "detached" });
+    // Any program may take that port now.
+    const nextToken = async (): Promise<string | undefined> =>
+      (await page.waitForRequest((request) => new URL(request.url()).host === home.clientAddress)).headers()["authorization"];
+    await nextToken(); // this round may have begun with the row
+    deepEqual([await nextToken(), await nextToken()], [undefined, undefined]);
+    await page.getByText("This page came from").waitFor();
+  }),
 );
