@@ -9,6 +9,7 @@ import { Admin, type StatusResponse, StatusResponseSchema } from "../../src/api/
 import { answer, type Init, row, silent } from "../../src/api/operator/testing/answers.js";
 import { CallError, CODE } from "./call-error.js";
 import { inOrder } from "./choose.js";
+import { Identity } from "./identity.js";
 import { Members } from "./members.js";
 import { afterRunning, Patience } from "./patience.js";
 import { Probes } from "./probes.js";
@@ -61,6 +62,9 @@ test("when the server behind the page dies, a read goes on at another one; a wri
   one.end();
   equal((await page.read(Admin.method.status, {})).replicaId, 2n);
   const before = two.asked.length;
+  const ofEarlierUser = page.read(Admin.method.status, {});
+  page.identity = new Identity("t1");
+  await rejects(ofEarlierUser, "a call is not repeated as the next user");
   await rejects(
     page.write(Admin.method.handover, {}),
     (error) => error instanceof CallError && !error.isAnswered && error.code === CODE.unavailable,

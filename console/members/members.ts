@@ -125,11 +125,13 @@ export class Members {
     options: CallOptions = {},
   ): Promise<MessageShape<O>> {
     let last: unknown;
+    const { identity } = this;
     for (const endpoint of this.endpoints) {
       try {
         return await this.askAt(endpoint, method, request, { timeoutMs: READ_MS_MIN, ...options });
       } catch (error) {
-        if (!(error instanceof CallError && error.code === CODE.unavailable) || options.signal?.aborted === true) {
+        const isWanted = options.signal?.aborted !== true && identity === this.identity; // never repeated as the next user
+        if (!(error instanceof CallError && error.code === CODE.unavailable && isWanted)) {
           throw error;
         }
         last = error;
