@@ -67,6 +67,7 @@ export function Finder({ selected, onSelect, onCreate, children }: Props): JSX.E
         label={isTree ? "Keys by prefix" : "Keys found"}
         rows={isTree ? tree.rows : (search.value?.rows ?? NO_ROWS)}
         selected={selected}
+        isRevealing={isTree && tree.isRevealing}
         marked={text}
         onOpen={onOpen}
         onViewport={setViewport}

@@ -20,6 +20,8 @@ export type RowTableProps = {
   readonly rows: readonly Row[];
   /** The key or folder beside the table. Each new object brings its row into view, once there is one. */
   readonly selected: { readonly name: KeyName } | undefined;
+  /** The selected row may still move. */
+  readonly isRevealing: boolean;
   /** A text that is marked in the names. */
   readonly marked: string;
   /** Opens or closes a folder, shows a key. */
@@ -28,7 +30,7 @@ export type RowTableProps = {
   readonly onViewport: (viewport: Viewport) => void;
 };
 
-export function RowTable({ label, rows, selected, marked, onOpen, onViewport }: RowTableProps): JSX.Element {
+export function RowTable({ label, rows, selected, isRevealing, marked, onOpen, onViewport }: RowTableProps): JSX.Element {
   const area = useRef<HTMLDivElement>(null);
   const viewport = useViewport(area);
   const [at, setActive] = useActiveRow(rows);
@@ -54,10 +56,10 @@ export function RowTable({ label, rows, selected, marked, onOpen, onViewport }: 
   const brought = useRef<RowTableProps["selected"]>(undefined);
   useLayoutEffect(() => {
     if (selectedAt >= 0 && brought.current !== selected && viewport.end > 0) {
-      brought.current = selected;
+      brought.current = isRevealing ? undefined : selected;
       move(selectedAt);
     }
-  });
+  }, [selected, selectedAt, isRevealing, viewport.end > 0]);
   const onKeyDown = (event: TargetedKeyboardEvent<HTMLTableElement>): void => {
     const step = stepOf(event.key, { rows, at, page: viewport.end - viewport.from - 2 * SPARE_ROWS - 2 });
     const row = rows[at];

@@ -2,7 +2,7 @@
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { useMembers } from "../../members/context.js";
 import { type Polled, pause, usePoll } from "../../members/poll.js";
-import { foldersOf, type KeyName } from "../../parts/key-name.js";
+import { foldersOf, type KeyName, ROOT } from "../../parts/key-name.js";
 import { paceOf, type Reading } from "./reading.js";
 import { type Listings, type Row, rowsOf, stretchesOf, type Viewport } from "./tree.js";
 import { TreeLoader } from "./tree-loader.js";
@@ -12,6 +12,8 @@ const SCROLLING_MS = 60;
 
 export type Tree = Polled<Reading> & {
   readonly rows: readonly Row[];
+  /** The wanted row has not got its place yet. */
+  readonly isRevealing: boolean;
   /** Opens or closes a folder. */
   readonly toggle: (folder: KeyName) => void;
   /** Lists a folder from its start again. */
@@ -35,6 +37,10 @@ export function useTree({ viewport, withDeleted, wanted, isHidden }: Options): T
   const { rightsRevision } = members.identity;
   // The wanted key may have a row now. The listings stay, and so does the place in them: what comes into view is read anew.
   useLayoutEffect(() => setRevealed(undefined), [withDeleted, rightsRevision]);
+  // A folder that is loaded in part grows while its end is in view, and would push the wanted row out of it.
+  const pushes = (folder: KeyName): boolean =>
+    wanted !== undefined && folder < wanted.name && !wanted.name.startsWith(folder) && listings.get(folder)?.next !== ROOT;
+  useLayoutEffect(() => setOpen((now) => new Set([...now].filter((folder) => !pushes(folder)))), [wanted?.name]);
   const rows = useMemo(() => rowsOf(listings, open), [listings, open]);
   const stretches = isHidden ? [] : stretchesOf(listings, rows, viewport);
   const due = wanted === revealed ? undefined : wanted?.name;
@@ -56,5 +62,5 @@ export function useTree({ viewport, withDeleted, wanted, isHidden }: Options): T
     setOpen((now) => new Set(now.has(folder) ? [...now].filter((one) => one !== folder) : [...now, folder]));
     rewind(folder);
   };
-  return { ...usePoll(paceOf, refresh, subject), rows, toggle, rewind };
+  return { ...usePoll(paceOf, refresh, subject), rows, isRevealing: due !== undefined, toggle, rewind };
 }

@@ -80,6 +80,18 @@ test("Keys follows the store", { skip: LACKS_BROWSER || ONLY_IN_FULL }, (t) =>
       },
     );
 
+    await scene(
+      "a link's row stays in view below a large open folder",
+      { before: (other) => other.putAll([...numbered("a/", 3000), "b"]) },
+      async ({ page }) => {
+        await rowOf(page, "a/").click();
+        await rowOf(page, "0000").waitFor();
+        await page.evaluate('location.hash = "#keys=b"');
+        await page.locator('.rows [aria-expanded="false"]').waitFor();
+        deepEqual(await labelsOf(page), ["a/", "b"]);
+      },
+    );
+
     const versions = async (other: Other) => {
       for (let version = 0; version < 105; version++) {
         await other.put("busy", `${version}`);
