@@ -125,11 +125,12 @@ const ACTIONS: ReadonlyArray<readonly [weight: number, act: (world: World) => Pr
     async (world) => {
       const key = pick(KEYS) ?? "";
       const focused = world.page.locator(":focus");
+      const isSkipping = (await world.page.locator(".skip:focus").count()) > 0;
       if (await world.isHarmless(focused)) {
         await world.page.keyboard.press(key);
       }
-      if (key === "Tab") {
-        await tabToControl(world.page); // behind the last control comes the browser's own bar
+      if (key === "Tab" || isSkipping) {
+        await tabToControl(world.page); // behind the last control comes the browser's own bar, and a skip leads to the content
       }
       return `press ${key}`;
     },
@@ -161,6 +162,18 @@ const ACTIONS: ReadonlyArray<readonly [weight: number, act: (world: World) => Pr
 async function tabToControl(page: Page): Promise<void> {
   for (let presses = 0; presses < 2 && (await page.locator(CONTROL).and(page.locator(":focus")).count()) === 0; presses++) {
     await page.keyboard.press("Tab");
+  }
+}
+
+/** The other servers soon refuse the page of a removed one, so the user does as the page says. */
+async function leaveRemovedHome(world: World): Promise<void> {
+  const { page } = world;
+  const { host } = new URL(page.url());
+  if (!(await world.members()).includes(host)) {
+    await page.keyboard.press("Escape");
+    await page.locator(".new-home a").click();
+    await page.waitForURL((url) => url.host !== host);
+    await page.getByRole("link", { name: "Keys", exact: true }).click();
   }
 }
 
@@ -259,6 +272,7 @@ test(`a random user takes ${STEPS} steps`, { skip: LACKS_BROWSER }, (t) =>
     const world = new World(await open({ view: `token=${await tokenOf(cluster)}`, height: HEIGHT }), cluster);
     const { page, seen } = world;
     await page.getByRole("link", { name: "Keys", exact: true }).click();
+    page.on("dialog", (question) => void question.accept());
     const weighted = ACTIONS.flatMap(([weight, act]) => Array<typeof act>(weight).fill(act));
     const steps: string[] = [];
     try {
@@ -269,6 +283,7 @@ test(`a random user takes ${STEPS} steps`, { skip: LACKS_BROWSER }, (t) =>
           server.mayEnd(true); // the user may remove it
         }
         steps.push((await pick(weighted)?.(world)) ?? "");
+        await leaveRemovedHome(world);
         await until("the page to agree with the API", () => compare(world), AGREES_MS);
         const { text, focus }: Snapshot = await page.evaluate(SNAPSHOT);
         doesNotMatch(text, INTERNAL);
