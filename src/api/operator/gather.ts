@@ -5,7 +5,7 @@
 
 import { parseAddress } from "../../base/address.js";
 import { CONNECTING, CONNECTING_MS } from "../../base/connecting.js";
-import { messageOf } from "../../base/errors.js";
+import { isError, messageOf } from "../../base/errors.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { listedElsewhere, newestOf } from "./members.js";
 
@@ -96,7 +96,7 @@ async function ask(client: Asker, endpoint: string, known: Known, refusals: Erro
     const status = await client.status({ endpoint });
     return { endpoint, paxosAddress: status.paxosAddress, replicaId: Number(status.replicaId), status, error: undefined };
   } catch (error) {
-    if (error instanceof Error && "code" in error && (error.code === "unauthenticated" || error.code === "permission-denied")) {
+    if (isError(error) && "code" in error && (error.code === "unauthenticated" || error.code === "permission-denied")) {
       refusals.push(error);
     }
     const loading = client.isStarting?.(error) === true && { isLoading: true as const };
@@ -124,7 +124,7 @@ export function runs({ status, refusal }: ServerRow): boolean {
  * never tells this to a page.
  */
 export function isStopped({ failure }: ServerRow): boolean {
-  return failure instanceof Error && Object(failure.cause).code === "ECONNREFUSED";
+  return isError(failure) && Object(failure.cause).code === "ECONNREFUSED";
 }
 
 /** Whether the server has started so recently that it and the others may not have heard each other yet. */
