@@ -36,7 +36,7 @@ const VIEWS: readonly View[] = [
 ];
 
 const options = {
-  seconds: { type: "string", default: "10" },
+  seconds: { type: "string", default: "5" },
   rounds: { type: "string", default: "3" },
   write: { type: "boolean", default: false },
 } as const;
