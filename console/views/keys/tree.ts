@@ -138,6 +138,6 @@ export function stretchesOf(listings: Listings, rows: readonly Row[], viewport: 
 }
 
 /** The first name behind all keys of a folder: "0" follows "/". */
-function behindFolder(folder: KeyName): KeyName {
+export function behindFolder(folder: KeyName): KeyName {
   return `${folder.slice(0, -1)}0` as KeyName;
 }

@@ -10,6 +10,7 @@ import { useRights } from "../../../members/rights.js";
 import { counted } from "../../../parts/format.js";
 import { bytesOf, type KeyName } from "../../../parts/key-name.js";
 import { Old } from "../../../parts/old.js";
+import { behindFolder } from "../tree.js";
 import { FolderJob } from "./folder-job.js";
 import { Question } from "./question.js";
 import { Result } from "./result.js";
@@ -89,7 +90,7 @@ function useJob(prefix: KeyName): FolderJob {
   const members = useMembers();
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const own = jobs.get(members.identity) ?? new Map<KeyName, FolderJob>();
-  const span = { key: bytesOf(prefix), rangeEnd: bytesOf(`${prefix.slice(0, -1)}0` as KeyName) };
+  const span = { key: bytesOf(prefix), rangeEnd: bytesOf(behindFolder(prefix)) };
   const job = own.get(prefix) ?? new FolderJob(members, span);
   jobs.set(members.identity, own.set(prefix, job));
   useLayoutEffect(() => {
