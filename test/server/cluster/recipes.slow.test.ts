@@ -72,7 +72,7 @@ const isHealthy = (ask: () => Promise<string>, count: number) =>
 test("security on one machine: TLS and users, kept by a later up, and dropped only aloud", { skip: LACKS_OPENSSL }, async (t) => {
   const [port = 0] = await freePorts(8);
   const { home, run, up } = machine(t, port);
-  const [certs = "", start = ""] = recipe("operate/security", "**On this machine:**");
+  const [certs = "", start = ""] = recipe("operate/security", "**Try it on this machine:**");
   const words = (line = ""): readonly string[] => line.split(/ +/);
   deepEqual(words(printed(await run(certs))[0]), words(start));
   const first = await up(start, 2);
@@ -104,6 +104,15 @@ test("security on one machine: TLS and users, kept by a later up, and dropped on
   await isHealthy(() => run(printed(third.output)), 2);
 });
 
+test("the check of a user's certificate fails in its last 30 days, until it is renewed", { skip: LACKS_OPENSSL }, async (t) => {
+  const { run } = machine(t, 0);
+  const check = recipe("operate/security", "## Renew certificates");
+  await run("synod certs --user alice --days 29");
+  await run(check, 1);
+  await run("synod certs --user alice");
+  await run(check);
+});
+
 test("after an earlier up, certs says how to turn users on, and up warns until they are", async (t) => {
   const [port = 0] = await freePorts(8);
   const { run, up } = machine(t, port);
@@ -132,8 +141,7 @@ test("users: turned on in a running cluster", async (t) => {
 test("security on three machines, each with a home of its own", { skip: LACKS_ADDRESSES }, async (t) => {
   const [port = 0] = await freePorts(8);
   const desk = machine(t, port);
-  const [certs = ""] = recipe("operate/security", "**On several machines:**");
-  const commands = printed(await desk.run(certs.replace(/db(\d)(,\S+)?/g, (_, number) => `127.0.0.${Number(number) + 1}`)));
+  const commands = printed(await desk.run("synod certs --server 127.0.0.2 --server 127.0.0.3 --server 127.0.0.4"));
   const [status = "", get = ""] = commands.slice(3);
   const servers = commands.slice(0, 3).map((command) => {
     const server = machine(t, port);
@@ -146,8 +154,17 @@ test("security on three machines, each with a home of its own", { skip: LACKS_AD
   });
   await isHealthy(() => desk.run(status), 3);
   await desk.run(get);
-  const addUser = recipe("operate/security", "To give a program its user");
-  equal(await desk.run(addUser.map((line) => line.replace(/db(\d)/g, (_, number) => `127.0.0.${Number(number) + 1}`))), "OK\n");
+  const addUser = [
+    "export ETCDCTL_ENDPOINTS=127.0.0.2:8000,127.0.0.3:8000,127.0.0.4:8000 ETCDCTL_CACERT=synod-certs/ca.crt",
+    "export ETCDCTL_CERT=synod-certs/user-root.crt ETCDCTL_KEY=synod-certs/user-root.key",
+    "synod certs --user shop",
+    "synod user add shop --no-password",
+    "synod role add shop",
+    "synod role grant-permission shop readwrite shop/ --prefix",
+    "synod user grant-role shop shop",
+    "synod put shop/open yes --cert synod-certs/user-shop.crt --key synod-certs/user-shop.key",
+  ];
+  equal(await desk.run(addUser), "OK\n");
   for (const [at, server] of servers.entries()) {
     await isHealthy(() => server.run(status.replace(/--endpoints \S+/, `--endpoints 127.0.0.${at + 2}:8000`)), 3);
   }
