@@ -173,7 +173,7 @@ test("security on three machines, each with a home of its own", { skip: LACKS_AD
 test("users: a new cluster with JWTs, and a login without a quorum", { skip: LACKS_OPENSSL }, async (t) => {
   const [port = 0] = await freePorts(8);
   const { run, start } = machine(t, port);
-  const [makeKey = "", server = ""] = recipe("reference/access", "For JWTs, set");
+  const [makeKey = "", server = ""] = recipe("reference/access", "For JWTs, give");
   await run(makeKey);
   const [first, second] = [0, 1].map((at) => {
     const own = `--my-addr 127.0.0.1:${port + at} --my-paxos 127.0.0.1:${port + 5 + at}`;

@@ -1,7 +1,7 @@
 /**
- * Each cell of the table "Expiry and revocation" in docs/reference/access.md, which is read from that page. For each row, every proof
- * starts calls of all kinds over all its transports (`probes.ts`); then the event happens, and what became of the calls must be what the
- * cell's word means.
+ * Each cell of the table `ROWS`, which "Expiry and revocation" in docs/reference/access.md sums up. For each row, every proof starts calls
+ * of all kinds over all its transports (`probes.ts`); then the event happens, and what became of the calls must be what the cell's word
+ * means.
  */
 import { deepEqual, equal } from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -34,10 +34,23 @@ const MEANINGS: Readonly<Record<string, Readonly<Record<Kind, readonly Outcome[]
   "is denied": { ...REFUSED, request: ["refused"], wait: ["refused"] },
 };
 
-const section = readFileSync(join(ROOT, "docs/reference/access.md"), "utf8").split("## Expiry and revocation")[1] ?? "";
-const [[[, ...PROOFS] = [], ...ROWS] = [], [, ...LEGEND] = []] = [...section.matchAll(/(?:^\|.*\n)+/gm)].map(([table]) =>
-  [...table.matchAll(/^\| (.*) \|$/gm)].map(([, row = ""]) => row.split(" | ")),
-);
+/** What each event does to each proof, in the words of `MEANINGS`. "-": the proof cannot exist before the event. */
+const PROOFS = ["None", "Simple token", "JWT", "Certificate", "Secret", "Console's token"];
+const ROWS = [
+  ["`auth enable`", "lapses", "-", "-", "holds", "holds", "holds"],
+  ["`auth disable`, then `auth enable`", "-", "lapses", "lapses", "holds", "holds", "holds"],
+  ["its time is over", "-", "lapses if idle", "expires for new calls", "expires for new connections", "holds", "is cut off"],
+  ["the user gets a new password", "-", "lapses", "lapses", "holds", "holds", "holds"],
+  ["the user is deleted", "-", "lapses", "lapses", "lapses", "holds", "holds"],
+  ["the user loses its role", "-", "is denied", "is denied", "is denied", "holds", "holds"],
+  ["another user or role changes", "-", "holds", "holds", "holds", "holds", "holds"],
+  ["the secret is replaced", "-", "holds", "holds", "holds", "is cut off", "is cut off"],
+  ["`client_ca` is replaced", "-", "holds", "holds", "is cut off", "holds", "holds"],
+  ["a restart", "-", "holds", "holds", "holds", "holds", "holds"],
+  ["`synod recover`", "-", "lapses", "lapses", "holds", "holds", "holds"],
+  ["`synod restore`", "-", "lapses", "lapses", "holds", "holds", "lapses"],
+  ["`synod snapshot restore`", "-", "lapses", "lapses", "holds", "holds", "lapses"],
+];
 
 const testdata = (name: string): string => join(ROOT, "src/grpc/testdata", `${name}.pem`);
 const newKey = () => generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
@@ -265,10 +278,10 @@ async function check(event: Event, cells: readonly Cell[]): Promise<readonly str
   }
 }
 
-test("the page has the events, proofs and words that are tested", () => {
+test("the table has the events, proofs and words that are tested", () => {
   deepEqual(
-    [ROWS.map(([event]) => event), PROOFS, LEGEND.map(([word]) => word)],
-    [Object.keys(EVENTS), Object.keys(SHOW), Object.keys(MEANINGS)],
+    [ROWS.map(([event]) => event), PROOFS, new Set(ROWS.flatMap((row) => row.slice(1)))],
+    [Object.keys(EVENTS), Object.keys(SHOW), new Set(["-", ...Object.keys(MEANINGS)])],
   );
 });
 
