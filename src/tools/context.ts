@@ -73,6 +73,8 @@ export const context: Group = {
   summary: "save connection flags under a name, to use with -c NAME",
   commands: [add, use, list, remove],
   notes: `
+Contexts are kept in ~/.config/synod/contexts.json, or below XDG_CONFIG_HOME. They never hold a password.
+
 Example:
   synod context add prod --endpoints https://db1:2379,https://db2:2379 --cacert ca.pem
   synod -c prod get city`,

@@ -33,6 +33,7 @@ export const bench = storeCommand({
     "--prefix <prefix>": "an unused prefix for the keys, which are deleted afterwards",
   },
   formats: ["simple", "json"],
+  notes: "It uses one process and one connection, so a fast cluster can do more than it shows.",
   async run(job) {
     const { flags, caller } = job;
     const total = numberFlag(flags, "total", 1) ?? BENCH.total;

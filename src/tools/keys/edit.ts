@@ -34,7 +34,8 @@ export const edit = storeCommand({
   flags: DRY_RUN_FLAG,
   notes: `
 The editor is VISUAL, else EDITOR, else vi or notepad. All changes are written in one transaction, and keys keep their leases.
-Nothing is written if another client has changed one of the edited keys meanwhile.`,
+Nothing is written if another client has changed one of the edited keys meanwhile.
+By default, a transaction holds at most 128 keys.`,
   async run(job) {
     const [key = ""] = job.args;
     const isFolder = key.endsWith("/");

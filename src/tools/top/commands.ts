@@ -18,7 +18,18 @@ export const top: Command = {
   notes: `A terminal gets a live table, until q or Ctrl-C. A pipe gets a line of JSON for each sample.
 A caller is a user, or else an address. While users are on, --by caller needs root.
 On etcd, --by prefix watches all keys, and so sees writes only.
-With --count, the exit status is 5 if a sample lacks a server.`,
+With --count, the exit status is 5 if a sample lacks a server.
+
+Columns, added up over all servers:
+  WRITES, READS  requests for keys, whatever their outcome; a transaction that may write is one write
+  REFUSED        calls that ended with an error or timed out, except "not found"
+  IN, OUT        bytes of requests and of answers; by caller, OUT includes watch events
+  OTHER          calls for leases, locks, logins and status; a stream is one call
+  WAITING        calls that have no answer yet
+  CONNECTION     the caller's busiest recent connection
+
+Rates by prefix are estimates beyond 1,000 requests in a sample. A range or a transaction counts under one of its keys.
+In JSON, null is an unknown rate, and "missing" names the servers that were not counted.`,
   run: async ({ flags }) => (await tools()).runTop(flags),
 };
 
