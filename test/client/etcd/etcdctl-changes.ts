@@ -1,4 +1,4 @@
-/** Where etcdctl changed its output after 3.5, and `synodctl` keeps what its scripts parse. docs/reference/commands.md lists each case. */
+/** Where etcdctl changed its output after 3.5, and `synodctl` keeps what its scripts parse. docs/reference/commands.md sums them up. */
 const CHANGES: ReadonlyArray<readonly [theirs: RegExp, ours: string]> = [
   [/VERSION, VERSION, SIZE, SIZE, N%, SIZE, (.*), , false$/gm, "VERSION, SIZE, $1"],
   [/ added as learner to /g, " added to "],

@@ -1,7 +1,7 @@
 // Only in a full run.
 /**
  * The image's etcdctl on Synod beside etcdctl 3.7 on etcd: each command in each format, in a pipe and on a terminal. Output and exit status
- * must be the same, but for etcdctl-changes.ts and DIFFERING. docs/reference/commands.md lists both.
+ * must be the same, but for etcdctl-changes.ts and DIFFERING. docs/reference/commands.md has those that matter to scripts.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -77,7 +77,7 @@ const COMMANDS = [
 const OF_THE_RUN = /(?<=took = |"took":")[\d.]+[mµ]?s|(?<=^lease )\w{16}|(?<=remaining\()\d+|(?<=^compacted revision )\d+/gm;
 /** Errors may be worded differently. */
 const TIMED_OUT = /(?<="error":")(?:context deadline exceeded|[^"]* in time[^"]*)/g;
-/** What ours keeps of etcdctl 3.5, as docs/reference/commands.md says. */
+/** What ours keeps of etcdctl 3.5. */
 const OF_RELEASE_35 = /,"name":""|,"clientURLS":\[.*?\]|(?<=alarm:\w+) |(?<=^Finished defragmenting .*\])\. took.*/gm;
 /** Go's protobuf adds a space between fields in about half of all builds, so that nobody relies on its text. */
 const OF_THE_BUILD = /(?<=^memberID:\d+ ) /gm;
