@@ -49,7 +49,10 @@ function temporaryFolder(t: TestContext): string {
 }
 
 async function installGlobally(t: TestContext, { folder, clone, repository, env }: User, command: string): Promise<void> {
-  if (runOnline({ cwd: command.includes("git+") ? folder : clone, env }, "sh", "-c", fillIn(command, repository)) === undefined) {
+  // install.md has the reader pack in the clone, and copy the file to a machine without one.
+  const needsFile = command.includes(".tgz") && !command.includes("npm pack");
+  const line = needsFile ? `npm pack && mv synod-VERSION.tgz .. && cd .. && ${command}` : command;
+  if (runOnline({ cwd: command.includes("git+") ? folder : clone, env }, "sh", "-c", fillIn(line, repository)) === undefined) {
     return t.skip(NO_REGISTRY);
   }
   assert.equal(run(clone, "git", "status", "--porcelain"), "", "packing leaves the clone clean");
