@@ -1,6 +1,6 @@
 /**
  * The code in docs/develop/client.md compiles, and does on both kinds of servers what the page says. The five programs run as processes,
- * most of them twice, while each server is killed in turn. The first example names the ports of `npm start`, so test/release/package runs it.
+ * most of them twice, while each server is killed in turn. The examples under "Connect" name their servers, so test/release runs them.
  */
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
@@ -116,7 +116,7 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
 };
 
 /** The examples that other files run. */
-const ELSEWHERE = ["Start", "A scheduler"];
+const ELSEWHERE = ["Connect", "With TLS and a user", "A scheduler"];
 
 const examples = new Examples();
 after(() => examples.remove());
