@@ -24,7 +24,7 @@ const HELP = `Usage: npm run check -- bad-days [ROW ...] [options]
   --runs N         how often each row is played on each store; default 3
   --checkout DIR   play the Synod that is built there; default this one
   --keep           keep the servers' logs and data even if all is well
-  --write          replace the rows and stores that were played in docs/internals/bad-days.md
+  --write          replace the rows and stores that were played in bench/results/bad-days.md
 
 Rows: ${BAD_DAYS.map(({ name }) => name).join(", ")}`;
 

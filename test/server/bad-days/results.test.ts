@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../../support/processes.js";
-import { type Measurement, merge, pageOf, readResults } from "./results.js";
+import { type Measurement, merge, pageOf, readResults, verdictText } from "./results.js";
 
 function measured(row: string, store: string, version: string, gapsMs: readonly (number | null)[]): Measurement {
   const runs = gapsMs.map((gapMs) => (gapMs === null ? null : { isBlocked: false, servedPercent: 100, gapMs, lost: 0 }));
@@ -52,5 +52,6 @@ test("a median takes three runs", () => {
 });
 
 test("the manual shows the recorded runs", () => {
-  assert.ok(readFileSync(join(ROOT, "docs/internals/bad-days.md"), "utf8").includes(pageOf(readResults())));
+  assert.ok(readFileSync(join(ROOT, "bench/results/bad-days.md"), "utf8").includes(pageOf(readResults())));
+  assert.ok(readFileSync(join(ROOT, "docs/internals/bad-days.md"), "utf8").includes(verdictText(readResults())));
 });

@@ -26,16 +26,17 @@ export type Measurement = {
   readonly remark?: string;
 };
 
-/** What the manual shows. */
+/** The recorded runs. */
 export function readResults(): readonly Measurement[] {
   return JSON.parse(readFileSync(FILE, "utf8"));
 }
 
-/** Puts `fresh` into the file of results and into the manual. */
+/** Puts `fresh` into the file of results, their table into bench/results/, and the verdict into the manual. */
 export function writeResults(fresh: readonly Measurement[]): void {
   const all = merge(readResults(), fresh);
   writeFileSync(FILE, `[\n${all.map((measurement) => `  ${JSON.stringify(measurement)}`).join(",\n")}\n]\n`);
-  writeFigures("internals/bad-days", "bad days", pageOf(all));
+  writeFigures("../bench/results/bad-days", "bad days", pageOf(all));
+  writeFigures("internals/bad-days", "verdict", verdictText(all));
 }
 
 /** One measurement for each row and store, in the order of the table. */
@@ -65,6 +66,14 @@ function verdictOn(ours: readonly Outcome[], theirs: readonly Outcome[]): string
   return [...(hasMedians ? by("median", "by the median") : []), ...byWorst].join(" and ");
 }
 
+/** Counts and names the rows in which `majority` is worse than etcd, in Markdown. */
+export function verdictText(results: readonly Measurement[]): string {
+  const verdicts = verdictsOn(results);
+  const worse = [...verdicts].flatMap(([row, verdict]) => (verdict === "" ? [] : `- ${row}, ${verdict}`));
+  const count = `Under \`majority\`, Synod is worse than etcd in ${worse.length} of ${verdicts.size} rows compared`;
+  return [`${count}${worse.length === 0 ? "." : ":"}`, ...worse].join("\n");
+}
+
 /** The table, the machines and the verdict, in Markdown. */
 export function pageOf(results: readonly Measurement[]): string {
   const machines = [...new Set(results.map(({ machine }) => machine))];
@@ -78,11 +87,8 @@ export function pageOf(results: readonly Measurement[]): string {
     resultText(playedOf(one)),
   ]);
   const origins = [...usualOrigins].map(([store, origin]) => `- ${storeText(store)} ${origin}`);
-  const verdicts = verdictsOn(results);
-  const worse = [...verdicts].flatMap(([row, verdict]) => (verdict === "" ? [] : `- ${row}, ${verdict}`));
-  const count = `Under \`majority\`, Synod is worse than etcd in ${worse.length} of ${verdicts.size} rows compared`;
   return [
-    [`${count}${worse.length === 0 ? "." : ":"}`, ...worse].join("\n"),
+    verdictText(results),
     ["Unless a line says otherwise, it is from:", ...origins].join("\n"),
     "A result has the calls served, the longest gap, the calls that failed, and the acknowledged writes that were lost.",
     tableOf(["row", "store", "result"], lines),
