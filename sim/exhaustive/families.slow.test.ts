@@ -28,7 +28,7 @@ for (const [i, family] of real.FAMILIES.entries()) {
     equal(failure, null, [failure?.message, ...(failure?.commands ?? [])].join("\n"));
     deepEqual(missed, []);
     // The number moves with the length of a dialogue, so the manual gives it roughly.
-    const stated = Number(new RegExp(`^\\| \`${family.name}\` \\|.*\\| ([\\d,]+) \\|.*\\|.*\\|$`, "m").exec(manual)?.[1]?.replace(",", ""));
+    const stated = Number(new RegExp(`^\\| \`${family.name}\` \\|.*\\| ([\\d,]+) \\|$`, "m").exec(manual)?.[1]?.replace(",", ""));
     ok(schedules > stated / 2 && schedules < 2 * stated, `${schedules} schedules, and docs/internals/simulator.md says ${stated}`);
   });
 
