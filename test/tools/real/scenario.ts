@@ -111,7 +111,7 @@ type Flags = {
 function readFlags(name: string, takesUsers: boolean): Flags {
   const flag = { type: "boolean" } as const;
   const options = { store: { type: "string", default: "synod" }, node: { type: "string" }, write: flag, keep: flag, users: flag } as const;
-  const usage = `npm run ${name} -- [--store etcd | --node PATH] ${takesUsers ? "[--users] " : ""}[--write] [--keep]`;
+  const usage = `npm run check -- ${name} [--store etcd | --node PATH] ${takesUsers ? "[--users] " : ""}[--write] [--keep]`;
   const { store, ...rest } = flagsOf(() => parseArgs({ options }).values, usage);
   if (rest.users && !takesUsers) {
     fail(`this scenario has no --users\ntry: ${usage}`);
