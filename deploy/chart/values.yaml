@@ -28,8 +28,8 @@ storage:
 # Set it if manifests are rendered away from the cluster, as by Argo CD: each rendering would draw another one.
 existingSecret: ""
 
-# A job marks the cluster as founded, so that pods which have all lost their volumes do not serve an empty store. It needs a
-# Role for one ConfigMap. Set this to true if you may not create Roles.
+# A job marks the cluster as bootstrapped, so that pods which have all lost their volumes do not serve an empty store. It
+# needs a Role for one ConfigMap. Set this to true if you may not create Roles.
 skipFoundedMark: false
 
 # Whether clients must log in. false opens the store to every pod that reaches it, unless tls.clientCertificates is set.
@@ -64,7 +64,7 @@ archive:
   # { eks.amazonaws.com/role-arn: ... }, or the name of one that exists.
   serviceAccountAnnotations: {}
   existingServiceAccount: ""
-  # More variables, such as { AWS_REGION: eu-west-1, HTTPS_PROXY: "http://proxy:3128" }. They beat the Secret's.
+  # More variables, such as { AWS_REGION: eu-west-1, HTTPS_PROXY: "http://proxy:3128" }. They override the Secret's.
   env: {}
   existingClaim: ""
   # Of `synod archive run`, such as [--keep=30d, --recipient=age1...].
@@ -91,7 +91,7 @@ monitoring:
 # The setting coordinator_priority of the pods, in their order: [2, 1] prefers pod 0, then pod 1.
 coordinatorPriorities: []
 
-# Any of docs/reference/settings.md, such as { history_max_age_ms: 1h }. These beat the chart's own.
+# Any of docs/reference/settings.md, such as { history_max_age_ms: 1h }. These override the chart's own.
 settings: {}
 
 clusterDomain: cluster.local

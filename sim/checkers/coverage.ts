@@ -15,7 +15,7 @@ export const RARE_SEEDS_MIN = 5000;
 
 /** What an operator meets in a few of the seeds that have one. */
 const OPERATOR_RARE: readonly string[] = [
-  ...["first member wiped", "founder emptied", "restore corrected", "visit during a replay", "put beside a stalling member"],
+  ...["first member wiped", "initial member emptied", "restore corrected", "visit during a replay", "put beside a stalling member"],
   ...["second store while cut off", "second store reset", "second store rejoins by itself", "secret lost", "unlisted server started"],
 ].map((name) => `operator: ${name}`);
 
@@ -275,7 +275,7 @@ export function missingCoverage(tally: Tally, seeds: number): readonly string[] 
 }
 
 /** Ways in which a run ends without a demand for service, each with the share of the seeds that may. A bug must not hide behind them. */
-const EXCUSES: Readonly<Record<string, number>> = { "nothing demanded": 1 / 400, "never founded": 1 / 50 };
+const EXCUSES: Readonly<Record<string, number>> = { "nothing demanded": 1 / 400, "never bootstrapped": 1 / 50 };
 /** Any batch may have this many more, by chance. */
 const EXCUSES_BY_CHANCE = 3;
 

@@ -116,7 +116,7 @@ function describePolicies(scenario: Scenario): readonly string[] {
 
 /** Names only the lives in which the value changes. */
 function describeLives(values: readonly string[]): string {
-  return values.map((value, i) => (i === 0 ? value : value === values[i - 1] ? "" : `, from life ${i + 1} ${value}`)).join("");
+  return values.map((value, i) => (i === 0 ? value : value === values[i - 1] ? "" : `, from incarnation ${i + 1} ${value}`)).join("");
 }
 
 function schedule(scenario: Scenario): readonly string[] {
@@ -138,7 +138,7 @@ function conditions(scenario: Scenario): readonly string[] {
     ...describePolicies(scenario),
     ...(scenario.users === undefined
       ? []
-      : [`  users are on; given a root password: ${nameServers(scenario.users.withPassword) || "none"}`]),
+      : [`  authentication is enabled; given a root password: ${nameServers(scenario.users.withPassword) || "none"}`]),
     ...(scenario.upgrade?.builds ?? []).map((lives, i) => `  ${nameServer(i)} knows levels up to ${describeLives(lives.map(String))}`),
     ...(scenario.oldLog === undefined ? [] : describeOldLog(scenario.oldLog)),
   ];

@@ -67,7 +67,7 @@ test("a violation: status 1, a report a person can read, and a file that replays
   assert.match(stderr, /Making seed 4 smaller/);
   assert.match(stdout, /\nViolation of invariant 14, seed 4, (commit [0-9a-f]{12}|version )/);
   assert.match(stdout, /\nShrunk from \d+ faults to 0 faults in \d+ runs: \d servers?, 1 client, /);
-  assert.match(stdout, /\nTranscript.*:\n +0\.\d\d\d {2}-- n1 is started, life 1\n/);
+  assert.match(stdout, /\nTranscript.*:\n +0\.\d\d\d {2}-- n1 is started, incarnation 1\n/);
   assert.match(stdout, /\nTo replay the whole run: {3}npm run sim -- --seed 4 --mutant accepted-before-sync --minutes 0\.25 --servers 5\n/);
   const file = /To replay the shrunk run: {2}npm run sim -- --replay (\S+)\n/.exec(stdout)?.[1] ?? "";
   assert.ok(file.endsWith("synod-sim-4.json"), file);

@@ -164,5 +164,5 @@ test("files are checked before they are believed", () => {
 test("a page's heading counts the spares, and names a policy only when it changes", () => {
   const scenario = { ...drawScenario(7), servers: 4, spares: 1, policies: [["shrinking", "shrinking", "majority"]] } as const;
   const { paragraphs } = headingOf(scenario, { command: "", revision: "" });
-  assert.match(paragraphs.join(), /of 4 servers and 1 spare, .* n5 runs with quorum shrinking, from life 3 majority[;.]/);
+  assert.match(paragraphs.join(), /of 4 servers and 1 spare, .* n5 runs with quorum shrinking, from incarnation 3 majority[;.]/);
 });

@@ -81,7 +81,7 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
     machine.settlePolicy();
   }
   if (!(await found(run))) {
-    tally.add("never founded");
+    tally.add("never bootstrapped");
     return [];
   }
   const outlook = chooseLeft(cluster, scenario);
@@ -169,7 +169,7 @@ async function demandHealthy(context: HealingContext, check: HealthCheck): Promi
     tally.add("healed");
     tally.add("healing ms", Math.round((engine.now - began) / MICROS_A_MILLI));
   } else if (isUnfoundable(cluster)) {
-    tally.add("never founded");
+    tally.add("never bootstrapped");
   } else if (isOutvoted(context, coreOf(context))) {
     tally.add("nothing demanded");
   } else if (monitor.failure === null) {
@@ -255,7 +255,7 @@ async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
     monitor.fail(
       new Violation(
         "liveness",
-        `${nameServers(missing.map(({ index }) => index))} did not found within ${boundMs} ms after the faults ended`,
+        `${nameServers(missing.map(({ index }) => index))} did not bootstrap within ${boundMs} ms after the faults ended`,
       ),
     );
   }
@@ -264,7 +264,7 @@ async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
 
 /** A disk was lost before the others learned that it held Genesis, so the founding can never complete. */
 function isUnfoundable({ machines, protocol }: Cluster): boolean {
-  const isFounding = (text: string | null | undefined): boolean => text?.includes("being founded") === true;
+  const isFounding = (text: string | null | undefined): boolean => text?.includes("is bootstrapping") === true;
   return (
     protocol.decided === 0 &&
     machines.some(isDiskLost) &&
@@ -353,7 +353,7 @@ function blockedComplaint({ census, machines }: Cluster, { index, server, policy
   const isLost = !census.isSomeQuorum(({ unusable }) => unusable === null || unusable === LEFT_DEAD, policy);
   // If the quorum is lost for good, the status must point to a recovery. During the founding it names the missing founders.
   const isRight = isEnough || (isLost && text?.includes("recover") === true);
-  return isRight || (machines.length > 0 && text?.includes("being founded") === true)
+  return isRight || (machines.length > 0 && text?.includes("is bootstrapping") === true)
     ? null
     : `n${index + 1} does not say whom it needs of ${nameServers(left)}: ${JSON.stringify(text)}`;
 }

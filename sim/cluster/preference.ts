@@ -82,7 +82,7 @@ export class SicknessChecker implements Observer {
       }
     }
     const tries = sick.isNeverFit ? 0 : TRIES_MAX;
-    demand(this.handovers <= tries, `n${sick.server + 1} is sick, and was handed the office ${this.handovers} times`);
+    demand(this.handovers <= tries, `n${sick.server + 1} is sick, and was handed the leadership ${this.handovers} times`);
     // Each term of the sick server ends with an election and a move to the second best. It may also win an election by itself.
     demand(this.moves <= 3 * (tries + 2), `the coordinator changed ${this.moves} times while n${sick.server + 1} is sick`);
     demand(at - this.servedAt <= OUTAGE_MS_MAX * MICROS_A_MILLI, `no write for ${OUTAGE_MS_MAX} ms while n${sick.server + 1} is sick`);

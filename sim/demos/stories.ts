@@ -49,7 +49,7 @@ const STORIES: Readonly<Record<StoryName, Story>> = {
     steps: [
       say(
         0,
-        "The start. The servers found their cluster, and elect a coordinator: a candidate sends Prepare, and needs a majority's Promise.",
+        "The start. The servers bootstrap their cluster, and elect a coordinator: a candidate sends Prepare, and needs a majority's Promise.",
       ),
       say(3000, "PUT. n1 is the coordinator. It proposes the write for the next slot, and needs one more server to accept it."),
       { at: 3000, ...CITY, server: 0, input: { op: "put", value: "Paris" } },

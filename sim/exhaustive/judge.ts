@@ -63,7 +63,7 @@ export class Judge {
   }
 
   private governing(slot: number): Configuration {
-    return present(governing(this.cluster.history, slot), "the cluster is founded");
+    return present(governing(this.cluster.history, slot), "the cluster has bootstrapped");
   }
 
   private isMajority(name: string): boolean {

@@ -72,7 +72,7 @@ export class Narrator implements Observer {
   }
 
   started(at: number, server: number, life: number): void {
-    this.lines.add(at, `-- ${nameServer(server)} is started, life ${life}`);
+    this.lines.add(at, `-- ${nameServer(server)} is started, incarnation ${life}`);
   }
 
   ended(at: number, server: number, how: string): void {

@@ -71,7 +71,7 @@ function describeCommand(command: Command): string {
     case "endLease":
       return `end lease ${showLease(command.lease)}, granted in slot ${command.grantSlot}, as of take-over ${command.takeOvers}`;
     case "beat":
-      return `beat ${command.number}`;
+      return `lease checkpoint ${command.number}`;
     case "renewLease":
       return `renew lease ${showLease(command.lease)}`;
     case "takeOverLeases":

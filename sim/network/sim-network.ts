@@ -73,7 +73,7 @@ export class SimNetwork implements Fabric {
       suspectMs: this.suspectMs,
       indexOf: (peer) => present(this.indexes.get(peer), "a peer is of this run"),
       listen: (port) => {
-        assert(this.listeners[host.index] === null, "the former life of a server has left before the next one starts");
+        assert(this.listeners[host.index] === null, "the former incarnation of a server has left before the next one starts");
         this.listeners[host.index] = port;
       },
     });

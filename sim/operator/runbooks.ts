@@ -43,7 +43,7 @@ export async function found(site: Site): Promise<void> {
   const [late, again, ...others] = shuffled(site.prng, founders);
   if (late !== undefined && again !== undefined && others.length > 0 && site.plan.beginMs === 0 && nextChance(site.prng, 0.5)) {
     await startInTurn(site, [again, ...others]);
-    site.say(`n${again + 1} is emptied before the cluster has formed`, "founder emptied");
+    site.say(`n${again + 1} is emptied before the cluster has formed`, "initial member emptied");
     await site.stop(again);
     site.setDirectory(again);
     await startInTurn(site, [late, again]);
@@ -112,7 +112,7 @@ async function startUnlisted(site: Site, index: number, flags: Flags): Promise<v
   if (!site.isCalm(from, MISTAKE_MS)) {
     return;
   }
-  site.say(`n${index + 1} is no member, and starts with a list of founders`, "unlisted server started");
+  site.say(`n${index + 1} is no member, and starts with a list of initial members`, "unlisted server started");
   site.cluster.machine(index).disk.wipe();
   site.flags.set(index, flags);
   site.start(index);

@@ -188,7 +188,7 @@ export class Site {
 
   /** Resets a server in quarantine. Null if the server answers for the cluster. */
   private async secondStoreAt(index: number): Promise<string | null> {
-    if (this.cluster.server(index)?.status().blocked?.includes("founded a cluster of its own") === true) {
+    if (this.cluster.server(index)?.status().blocked?.includes("bootstrapped a cluster of its own") === true) {
       this.say(`\`synod status\` calls n${index + 1} a second store, so it is reset`, "second store reset");
       await this.stop(index);
       this.reset(index);

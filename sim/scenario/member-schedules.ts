@@ -129,7 +129,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
     };
   },
   /** A disk is lost between its first Hello and Genesis, or soon after. */
-  "wiped while founding": (base, prng) => {
+  "wiped during the bootstrap": (base, prng) => {
     const servers = pick(prng, [2, 3, 3]);
     return {
       ...all(servers),

@@ -283,7 +283,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
     ...whole(base.servers),
   }),
   /** A busy server restarts again and again, and receives replies that were meant for its earlier lives. */
-  "answers to a former life": (base, prng) => {
+  "answers to a former incarnation": (base, prng) => {
     const server = nextInt(prng, 0, 3);
     const links = { from: range(3), to: range(3) };
     const everyMs = pick(prng, [600, 1000, 1200]);

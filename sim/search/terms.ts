@@ -14,7 +14,7 @@ import type { Schedule } from "./schedule.js";
 import { isQuorumAlone } from "./situations.js";
 
 /** Every seed has elections, writes and restarts. It draws a few of these beside them, so that each pair gets a search of its own. */
-export const THEMES = ["changes", "reads", "founding", "joins", "snapshots", "parts", "moves", "recovery", "stops"] as const;
+export const THEMES = ["changes", "reads", "bootstrap", "joins", "snapshots", "parts", "moves", "recovery", "stops"] as const;
 export type Theme = (typeof THEMES)[number];
 export type Setup = {
   readonly servers: number;
@@ -28,7 +28,7 @@ const KINDS = ["prepare", "promise", "propose", "propose", "accepted", "inform",
 const KINDS_OF: Partial<Record<Theme, readonly string[]>> = {
   changes: ["settleAck"],
   reads: ["pong", "supportedRead", "readIndexReply"],
-  founding: ["hello", "genesis", "genesisAck"],
+  bootstrap: ["hello", "genesis", "genesisAck"],
   joins: ["hello", "join", "joinReply", "catchUp"],
   snapshots: ["snapshotOffer", "snapshotChunk"],
   stops: ["priority", "handover"],
@@ -54,7 +54,7 @@ export class Terms {
     const removeAfterMs = this.draws("changes", 0.3) ? 500 : this.draws("stops", 1) ? 600_000 : 0;
     const limits = `window=${this.one([2, 4])} keep=${this.one([0, 0, 2])} remove-after=${removeAfterMs} stable=250 min-voters=${minVoters}`;
     const settings = `quorum=${policy === "majority" ? policy : "shrinking"} ${limits} tick=250 ping=250 grant=500`;
-    const founds = this.draws("founding", 1);
+    const founds = this.draws("bootstrap", 1);
     this.run(founds ? `new-servers ${all} ${settings}` : `cluster ${all} ${settings} level=${LEVEL_MAX}`);
     if (policy === "mixed") {
       this.run(`policy ${this.some(names, 0.5).join(" ")} quorum=majority`);
@@ -151,7 +151,7 @@ export class Terms {
 
   private restart(name: string): void {
     this.crash(name);
-    if (this.draws("joins", 0.2) || this.draws("founding", 0.1)) {
+    if (this.draws("joins", 0.2) || this.draws("bootstrap", 0.1)) {
       this.run(`wipe ${name}`);
     } else if (this.draws("recovery", 0.15)) {
       const others = this.some(this.others(name), 0.5);

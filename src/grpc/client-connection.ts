@@ -190,7 +190,7 @@ export class ClientConnection implements SessionRole, ClientCallHost {
   onPingAnswer(): void {}
 
   onGoaway(lastStream: number, _code: number, text: string): void {
-    this.goodbye = text === "" ? (this.goodbye ?? "the server said goodbye") : `the server said goodbye: ${text}`;
+    this.goodbye = text === "" ? (this.goodbye ?? "the server sent GOAWAY") : `the server sent GOAWAY: ${text}`;
     for (const call of [...this.calls.values()]) {
       if (call.stream > lastStream) {
         call.lost("the server takes no more calls", "untouched");

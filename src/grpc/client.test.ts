@@ -345,7 +345,7 @@ test("goodbye: calls that the server did not take end at once, the others go on,
   ]);
   assert.equal(String(first.message), "done");
   assert.equal(second.status, GRPC_STATUS.UNAVAILABLE);
-  assert.match(await ended, /goodbye: bye/);
+  assert.match(await ended, /GOAWAY: bye/);
   assert.equal(channel.usable, false);
 });
 

@@ -8,7 +8,7 @@ import type { ServerConfig } from "../core/server/terms/config.js";
 import type { Logger } from "../core/server/terms/logger.js";
 
 const TEXT = "A cluster of Synod has been founded. While this file exists, a server with an empty data directory only joins it.\n";
-const RISK = "Until it exists, servers that have all lost their data found a new cluster";
+const RISK = "Until it exists, servers that have all lost their data bootstrap a new cluster";
 
 /** A path that cannot be read counts as marked: in doubt, a server founds nothing. */
 function isMarked(path: string): boolean {

@@ -61,7 +61,7 @@ export function step(state: ReplicaState, event: Event): readonly Effect[] {
   if (isQuarantined(state)) {
     return out; // its data cannot be trusted (PROTOCOL §6)
   }
-  assert(event.now >= state.now + state.stalled, "time does not go back within one life");
+  assert(event.now >= state.now + state.stalled, "time does not go back within one incarnation");
   assert(state.started === (event.kind !== "start"), "start is the first event, and comes once");
   advanceClock(state, event.now);
   const before = mark(state);

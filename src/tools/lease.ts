@@ -23,7 +23,7 @@ const RENEW_SHARE = 1 / 3;
 const grant = storeCommand({
   name: "grant",
   summary: "create a lease",
-  args: { "<ttl>": "seconds that it lives without a renewal" },
+  args: { "<ttl>": "its time to live, in seconds" },
   formats,
   async run({ args: [text = ""], caller, show }) {
     const { header, id, ttl } = await caller.write(Lease.grant, { ttl: wholeNumber(text, "the ttl", "synod lease grant 60") });

@@ -27,7 +27,7 @@ export function UsersView(): JSX.Element {
       {isRoot && <Search text={typed} onInput={setTyped} />}
       {now?.isEnabled === false && (
         <p class="note">
-          Users are off: every client that the servers admit may read and change every key. <code>synod auth enable</code> turns them on,
+          Authentication is disabled: every client that the servers admit may read and change every key. <code>synod auth enable</code> enables it,
           once there is a user root.
         </p>
       )}

@@ -61,7 +61,7 @@ export function checkIdentity(synced: Durable, header: Header, message: Message)
   if (message.kind === "hello" && (message.boot !== synced.boot || message.diskId !== synced.diskId)) {
     throw new Violation(
       "14",
-      `Hello names life ${message.boot} of disk ${message.diskId}, but ${synced.boot} of ${synced.diskId} is on it`,
+      `Hello names incarnation ${message.boot} of disk ${message.diskId}, but ${synced.boot} of ${synced.diskId} is on it`,
     );
   }
   if (message.kind === "genesisAck" && synced.replica === UNASSIGNED) {

@@ -239,7 +239,7 @@ export class ProtocolChecker implements Observer {
   }
 
   synced(_at: number, server: number, records: readonly WalRecord[]): void {
-    const disk = present(this.disks.get(server), "a server that commits has begun a life");
+    const disk = present(this.disks.get(server), "a server that commits has begun an incarnation");
     for (const record of records) {
       applyRecord(disk, record);
       if (record.kind === "identity") {

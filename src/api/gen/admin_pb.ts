@@ -124,7 +124,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
   replicaId: bigint;
 
   /**
-   * 64 bits as 16 hex digits; empty until the cluster is founded.
+   * 64 bits as 16 hex digits; empty until the cluster has bootstrapped.
    *
    * @generated from field: string cluster_id = 5;
    */
@@ -291,7 +291,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
   failRate: number;
 
   /**
-   * Absent until the cluster is founded or joined.
+   * Absent until the cluster has bootstrapped, or this server has joined it.
    *
    * @generated from field: synod.Configuration configuration = 30;
    */
@@ -405,7 +405,7 @@ export type Configuration = Message<"synod.Configuration"> & {
   epoch: bigint;
 
   /**
-   * The slot of its entry; 0 for that of the founding.
+   * The slot of its entry; 0 for that of the bootstrap.
    *
    * @generated from field: uint64 slot = 2;
    */

@@ -185,7 +185,7 @@ const VERDICTS: ReadonlyArray<
       row(2, { role: "founding", coordinator: "", blocked: "1 of 3 servers have said hello" }),
     ],
     "blocked",
-    "blocked: 2 of 2 servers answer; the cluster is being founded",
+    "blocked: 2 of 2 servers answer; the cluster is bootstrapping",
     ["10.0.0.1:8000, 10.0.0.2:8000: 1 of 3 servers have said hello"],
   ],
   [

@@ -77,7 +77,7 @@ function causeText(cause: Cause): string {
     case "emptied":
       return `the disks of ${listed(cause.empty)} are empty; the data is on ${listed(cause.holders)}`;
     case "founding":
-      return "the cluster is being founded";
+      return "the cluster is bootstrapping";
     case "stuck":
       return "no voter takes writes";
     default:

@@ -58,7 +58,7 @@ export function promotesByItself({ quorum, removeAfterMs }: StatusResponse): boo
 export function configurationLine(view: StatusResponse): string {
   const { configuration, members, role } = view;
   if (configuration === undefined) {
-    return "no configuration yet: the cluster is being founded, or joined";
+    return "no configuration yet: the cluster is bootstrapping, or this server is joining it";
   }
   const voters = membersOf(view).filter(({ kind }) => kind === "voter");
   const tieBreak = tieBreakOf(view);

@@ -60,10 +60,10 @@ const WITH_SECRET = "With the secret (--secret-file), `synod member` and `synod 
 const NEEDS_CERTIFICATE = `From other hosts this call needs a verified client certificate, or the role root. Run it on the server's machine, with an endpoint at 127.0.0.1, or set admin_from (SYNOD_ADMIN_FROM) to anywhere. ${WITH_SECRET}`;
 
 const TO_COPY =
-  "give the cluster's secret to `synod` with --secret-file, run it on the server's machine with an endpoint at 127.0.0.1, or enable users and call as root.";
+  "give the cluster's secret to `synod` with --secret-file, run it on the server's machine with an endpoint at 127.0.0.1, or enable authentication and call as root.";
 
 const REASONS: Readonly<Partial<Record<Rule, string>>> = {
-  admin: `This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. To allow it from other hosts, enable users and call as root, or set admin_from (SYNOD_ADMIN_FROM) to certificate or anywhere. ${WITH_SECRET}`,
+  admin: `This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. To allow it from other hosts, enable authentication and call as root, or set admin_from (SYNOD_ADMIN_FROM) to certificate or anywhere. ${WITH_SECRET}`,
   copier: `Snapshots are not open to other hosts (admin_from): ${TO_COPY}`,
   operator: NEEDS_SECRET,
   owner: NEEDS_SECRET,
@@ -121,7 +121,7 @@ const TO_OPEN = "restart the server with --open-to-all true (SYNOD_OPEN_TO_ALL=t
 /** Whom a server without users serves, and how others get in. For its refusals and its log. */
 export const CLOSED = {
   machine: `this server serves only its own machine and holders of the cluster's secret (--secret-file). To let others log in, run \`synod user add root\` and \`synod auth enable\` on its machine. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
-  operators: `this server, which has a root password, serves only holders of the cluster's secret (--secret-file). That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without users, remove the password from the settings, or ${TO_OPEN}.`,
+  operators: `this server, which has a root password, serves only holders of the cluster's secret (--secret-file). That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without authentication, remove the password from the settings, or ${TO_OPEN}.`,
 } as const;
 
 /** Why `caller` is not served while users are off. `isKnown`: the server has the cluster's data, and so its users. */

@@ -15,7 +15,7 @@ export type Need = Required<Span> & { readonly right: "read" | "write" };
 export type Proofs = { readonly user: string | undefined; readonly security: SecuritySource };
 
 /** Ends the message of a call without a login. Commands have a remedy of their own. */
-export const PASS_LOGIN = "; users are on: pass the option `login`";
+export const PASS_LOGIN = "; authentication is enabled: pass the option `login`";
 const ROOT_ONLY = /\.(Auth\/(?!Authenticate)|Maintenance\/(?!Status)|Cluster\/(?!MemberList)|KV\/Compact|Admin\/(?!Status))/;
 const NEEDS_SHOWN = 4;
 const KEY_BYTES_SHOWN = 200;

@@ -186,7 +186,7 @@ function quarantineText({ directory, durable: { quarantinedAt } }: ReadDirectory
 
 function skippedText({ directory }: ReadDirectory, { survivor }: Merged): string {
   const outcome = hasSkippedSnapshot(survivor)
-    ? "and no healthy state is given. USERS MAY BE OFF: check `synod auth status` before clients can connect."
+    ? "and no healthy state is given. AUTHENTICATION MAY BE DISABLED: check `synod auth status` before clients can connect."
     : "so its state is not used. Writes that only it allowed, such as those without a login, are left out.";
   return `${directory}: its server joined without a snapshot, ${outcome}`;
 }

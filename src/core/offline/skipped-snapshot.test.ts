@@ -69,7 +69,7 @@ for (const mark of ["decided", "snapshot"] as const) {
   test(`${which} is recovered if it is the only one`, async () => {
     const { state, warnings } = await recover(await directories(mark), ["/joiner"]);
     assert.deepEqual(state, { hasUsers: false, keys: 1 });
-    assert.match(warnings, /^\/joiner: .* USERS MAY BE OFF/);
+    assert.match(warnings, /^\/joiner: .* AUTHENTICATION MAY BE DISABLED/);
   });
 }
 

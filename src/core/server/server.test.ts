@@ -122,7 +122,7 @@ test("a write whose deadline passes before it was sent anywhere says that nothin
   await cluster.start(0);
   match(await cluster.outcomeOf(cluster.put(0, "k", "v", 200)), /This server is connecting to its peers\. Nothing was written\./);
   const write = cluster.put(0, "k", "v", 5000);
-  match(await cluster.outcomeOf(write), /The cluster is being founded: 1 of 3 servers have said hello.*Nothing was written\./);
+  match(await cluster.outcomeOf(write), /The cluster is bootstrapping: 1 of 3 servers have said hello.*Nothing was written\./);
   equal(write.outcome?.error?.outcome, "not-applied");
 });
 

@@ -102,7 +102,7 @@ export type ClusterOptions = {
   readonly cipherSuites?: string;
   /** Whether clients may connect without TLS; auto: only while cert is not set. */
   readonly plainText?: boolean | "auto";
-  /** The password of user root: a new cluster then starts with users on. */
+  /** The password of user root: a new cluster then starts with authentication enabled. */
   readonly rootPassword?: string;
   /** A file with that password. */
   readonly rootPasswordFile?: string;
@@ -122,15 +122,15 @@ export type ClusterOptions = {
   readonly bumpRevision?: number;
   /** After etcd's own etcdutl, without bump_revision: make no step, as a mirror needs. */
   readonly keepRevisions?: boolean;
-  /** Whether other machines are served while users are off; auto: only with `clientCa`, and without a root password. */
+  /** Whether other machines are served while authentication is disabled; auto: only with `clientCa`, and without a root password. */
   readonly openToAll?: boolean | "auto";
   /** Whether a client without a token is the user that its certificate names. */
   readonly certUsers?: boolean;
-  /** Whether etcd's MemberList needs no login while users are on, for older Patroni. */
+  /** Whether etcd's MemberList needs no login while authentication is enabled, for older Patroni. */
   readonly openMemberList?: boolean;
-  /** Whether etcd's Status needs no login while users are on, for RabbitMQ. */
+  /** Whether etcd's Status needs no login while authentication is enabled, for RabbitMQ. */
   readonly openStatus?: boolean;
-  /** While users are off: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients. */
+  /** Without authentication: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients. */
   readonly adminFrom?: "loopback" | "certificate" | "anywhere";
   /** File for the audit log: logins, refusals, changes of users and members. */
   readonly auditLog?: string;
@@ -140,7 +140,7 @@ export type ClusterOptions = {
   readonly failRate?: number;
   /** Heartbeat interval. */
   readonly pingMs?: Duration;
-  /** Coordinator lease: no other server takes over within this time after a heartbeat. */
+  /** Leader lease: no other server takes over within this time after a heartbeat. */
   readonly grantMs?: Duration;
   /** Heartbeat timeout: a silent server counts as down after this time; grows for a slow one. */
   readonly suspectMs?: Duration;

@@ -315,7 +315,7 @@ function listsOf(merged: RawSettings): { readonly replicas: readonly RawValue[];
   const [joined] = join;
   if (replica !== undefined && joined !== undefined) {
     throw new SettingError(
-      `replica (${replica.origin.where}) and join (${joined.origin.where}) are both given; expected replica for servers that found a cluster together, or join for one that is added to a running cluster`,
+      `replica (${replica.origin.where}) and join (${joined.origin.where}) are both given; expected replica for servers that bootstrap a cluster together, or join for one that is added to a running cluster`,
       "leaving out replica, to add this server",
     );
   }

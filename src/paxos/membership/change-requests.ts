@@ -202,7 +202,7 @@ function waitingFor(state: ReplicaState): string {
     return "Nothing was changed: no server coordinates at present. Try again.";
   }
   if (state.membership.pinning !== null && state.membership.pinning.level > currentLevel(state) && mayChange(state)) {
-    return "The level was not raised: not every member has pinned its disk yet. Try again.";
+    return "The level was not raised: not every member has recorded the new level on its disk yet. Try again.";
   }
   const open = settlingSlot(state);
   return open === null

@@ -244,7 +244,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
   const first = atLevel(withLabels(state, genesisConfiguration(members)), level);
   const configuration = { ...first, ...(origin && { origin }), ...(restored && AFTER_SNAPSHOT) };
   giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration });
-  notice(state, out, "info", "founded", `Founding a cluster of ${members.length}: ${list.join(", ")}.`);
+  notice(state, out, "info", "founded", `Bootstrapping a cluster of ${members.length}: ${list.join(", ")}.`);
 }
 
 /** Writes the identity to our disk, which happens only once. After the sync a new Hello is sent, and a founder also sends GenesisAck. */
@@ -254,7 +254,7 @@ export function takeIdentity(
   given: Pick<Genesis, "clusterId" | "lineage" | "configuration"> & { readonly replica: ReplicaId },
 ): void {
   const { clusterId: cluster, lineage, configuration, replica } = given;
-  assert(!hasIdentity(state), "a new server takes one identity in its life");
+  assert(!hasIdentity(state), "a new server takes an identity only once");
   assertListed(state, configuration, replica);
   const to = allPeers(state);
   const entries = genesisRecords(state, given);

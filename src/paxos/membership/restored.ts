@@ -29,7 +29,7 @@ export function foundersConfiguration(list: readonly Address[], own: Address, di
   );
   const { replica } = present(
     roster.find(({ address }) => address === own),
-    "the founders include this server",
+    "the initial members include this server",
   );
   return { ...first, roster, voters: [replica], tieBreak: replica, level: LEVEL_SERVING };
 }

@@ -39,7 +39,7 @@ export function quarantineText(state: ReplicaState): string {
   const { durable } = state;
   if (isSecondStore(state)) {
     return (
-      "This server founded a cluster of its own, but another cluster has a member at its address: it does not serve. " +
+      "This server bootstrapped a cluster of its own, but another cluster has a member at its address: it does not serve. " +
       "Set its data directory aside and start it with an empty one; it joins that cluster. " +
       "The writes that it acknowledged are only in that directory. To keep them, or if the other cluster is obsolete, " +
       "run `synod recover` on it."

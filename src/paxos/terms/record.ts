@@ -155,7 +155,7 @@ export function applyRecord(durable: Durable, record: WalRecord): void {
       durable.start = record.start;
       return;
     case "identity":
-      assert(durable.replica === UNASSIGNED || durable.replica === record.replica, "a disk takes one identity in its life");
+      assert(durable.replica === UNASSIGNED || durable.replica === record.replica, "a disk takes an identity only once");
       durable.clusterId = record.clusterId;
       durable.lineage = record.lineage;
       durable.replica = record.replica;

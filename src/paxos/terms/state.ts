@@ -540,7 +540,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     options.pingMs > 0 && options.grantMs > options.pingMs && options.suspectMs > options.pingMs,
     "pingMs is below grantMs and suspectMs",
   );
-  assert(options.join.length === 0 || options.list.length === 1, "a server that joins a cluster founds none");
+  assert(options.join.length === 0 || options.list.length === 1, "a server that joins a cluster bootstraps none");
   const known = new Set([...options.list, ...options.join]);
   known.delete(options.address);
   const peers = new Map([...known].map((listed) => [listed, newPeer(listed)]));

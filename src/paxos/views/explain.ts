@@ -43,7 +43,7 @@ function diskDifference(state: ReplicaState, { address, replica, hello }: Peer):
   const held = (fingerprint: string | undefined): string => (fingerprint === undefined ? "no data" : `the snapshot ${fingerprint}`);
   return own === hello.restored
     ? null
-    : `${address} has ${held(hello.restored)}, but this server has ${held(own)}, so they found no cluster. Stop the one that is wrong, ` +
+    : `${address} has ${held(hello.restored)}, but this server has ${held(own)}, so they bootstrap no cluster. Stop the one that is wrong, ` +
         "remove its data directory, and run `synod snapshot restore` there with the same file and --bump-revision as on the others.";
 }
 
@@ -121,8 +121,8 @@ export function joiningText(state: ReplicaState): string | null {
   }
   if (!joining.listed && state.options.join.length === 0) {
     return (
-      `${joining.via} belongs to a cluster that has no member at ${state.options.address}, so this server does not join it. To found ` +
-      `a new cluster, take ${joining.via} out of every founder's replica (--initial-cluster). To join that one, start this server with ` +
+      `${joining.via} belongs to a cluster that has no member at ${state.options.address}, so this server does not join it. To bootstrap ` +
+      `a new cluster, take ${joining.via} out of every initial member's replica (--initial-cluster). To join that one, start this server with ` +
       `--join ${joining.via} in place of its replica (with etcd's flags: --initial-cluster-state existing).`
     );
   }

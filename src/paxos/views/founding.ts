@@ -15,7 +15,7 @@ export const AWAITS_DATA = "It waits for a member that has the data.";
 export const IF_NO_DATA = "If none is left, restore a backup.";
 
 const OTHER_SECRET =
-  "This server's disk is empty, and a server with another secret calls it, so it founds no cluster. If it was a member and has lost " +
+  "This server's disk is empty, and a server with another secret calls it, so it bootstraps no cluster. If it was a member and has lost " +
   "its secret too, replace its secret with a member's: it then joins them. If the caller is meant to join this server, give it this " +
   "server's secret. Otherwise stop the caller, whose address is in the log (peer-refused), or restart with founding_wait_ms 0.";
 
@@ -24,20 +24,20 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
   const isEarly = hasJustStarted(state);
   if (!hasIdentity(state) && state.options.onlyJoins === true) {
     const wait = `This server's disk is empty, and its founded_file says that its cluster exists. ${AWAITS_DATA}`;
-    const wayOn = `${IF_NO_DATA} To found a new, empty cluster, delete that file and restart, on every founder.`;
+    const wayOn = `${IF_NO_DATA} To bootstrap a new, empty cluster, delete that file and restart, on every initial member.`;
     return isEarly ? wait : `${wait} ${wayOn}`;
   }
   if (awaited.length === 0 && isCalledWithOtherSecret(state)) {
     return OTHER_SECRET;
   }
   if (awaited.length === 0) {
-    return `The cluster is being founded.${isEarly ? "" : callersText(state)}`;
+    return `The cluster is bootstrapping.${isEarly ? "" : callersText(state)}`;
   }
   const [total, done, wayOn] = hasIdentity(state)
     ? [currentConfiguration(state).roster.length, "joined it", wayOnAfterGenesis(state, awaited)]
     : [state.options.list.length, "said hello", wayOnBeforeGenesis(state, awaited)];
   const progress = `${total - awaited.length} of ${total} servers have ${done}; waiting for ${awaited.join(", ")}`;
-  return isEarly && wayOn === "" ? CONNECTING : `The cluster is being founded: ${progress}. ${wayOn}`.trim();
+  return isEarly && wayOn === "" ? CONNECTING : `The cluster is bootstrapping: ${progress}. ${wayOn}`.trim();
 }
 
 /** Why this founder does not serve; null if no other cluster claims its address. */
@@ -46,8 +46,8 @@ export function claimedText({ founding, options }: ReplicaState): string | null 
   return claimant === undefined
     ? null
     : `${claimant} belongs to another cluster, which has a member at ${options.address}. This server does not serve while it is called from ` +
-        "there. If that cluster is obsolete, stop its servers. Otherwise this one was founded on disks that had lost their data: set the " +
-        "data directory of each founder aside, and start it with an empty one. The writes that they acknowledged are only in those directories.";
+        "there. If that cluster is obsolete, stop its servers. Otherwise this one was bootstrapped on disks that had lost their data: set the " +
+        "data directory of each initial member aside, and start it with an empty one. The writes that they acknowledged are only in those directories.";
 }
 
 function callersText({ founding }: ReplicaState): string {
@@ -62,7 +62,7 @@ function wayOnBeforeGenesis(state: ReplicaState, awaited: readonly Address[]): s
   const how = fingerprintOf(state.durable) === undefined ? "restart" : "restore";
   const silent = awaited.filter((address) => state.peers.get(address)?.hello == null);
   const start = (which: string): string =>
-    `Founding needs every listed server: start ${which}, or check the network. Or ${how} the others with a list that leaves them out, and add them later with --join.`;
+    `The bootstrap needs every listed server: start ${which}, or check the network. Or ${how} the others with a list that leaves them out, and add them later with --join.`;
   return [adviceFor(state, silent, start), ...differences, ...joinersText(state, awaited)].join(" ").trim();
 }
 
@@ -73,7 +73,7 @@ function joinersText(state: ReplicaState, among: readonly Address[]): string[] {
     ? []
     : [
         `An empty server with --initial-cluster-state existing, or whose founded_file exists, only joins: ${joiners.map(({ address }) => address).join(", ")}.`,
-        "If the cluster exists, start a member that has the data, or restore a backup. To found a new, empty cluster, restart each without that state or file.",
+        "If the cluster exists, start a member that has the data, or restore a backup. To bootstrap a new, empty cluster, restart each without that state or file.",
       ];
 }
 
@@ -94,5 +94,5 @@ function wayOnAfterGenesis(state: ReplicaState, awaited: readonly Address[]): st
     return [start, ...joinersText(state, left)].join(" ").trim();
   }
   const again = epoch === FOUNDING_EPOCH ? "" : " restore the snapshot on each,";
-  return `Too many founders have lost their disks, and the others hold no write. Stop all servers, empty their data directories,${again} and start them again.`;
+  return `Too many initial members have lost their disks, and the others hold no write. Stop all servers, empty their data directories,${again} and start them again.`;
 }

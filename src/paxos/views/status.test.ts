@@ -17,6 +17,6 @@ test("blockedSentence of a joining server asks whether the members run only if t
 
   step(state, { kind: "connected", address: N2, now: state.now });
   tickUntil(state, 12_000_000);
-  match(blockedSentence(state) ?? "", /answered yet: n2:1\. .*only once their cluster is founded\.$/);
+  match(blockedSentence(state) ?? "", /answered yet: n2:1\. .*only once their cluster has bootstrapped\.$/);
   doesNotMatch(blockedSentence(state) ?? "", /Check that they run/);
 });

@@ -345,7 +345,7 @@ function unansweredJoinSentence(state: ReplicaState): string {
   const { join, onlyJoins } = state.options;
   const check = join.every((address) => state.peers.get(address)?.gone)
     ? "Check that they run, and that these are their addresses for servers (my_paxos)."
-    : "They answer only at their addresses for servers (my_paxos), and only once their cluster is founded.";
+    : "They answer only at their addresses for servers (my_paxos), and only once their cluster has bootstrapped.";
   const remedy = remedyText(
     state,
     join.every((address) => seemsDown(state, address)) ? check : null,

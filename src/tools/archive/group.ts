@@ -30,8 +30,8 @@ const run: Command = {
     "--new-cluster <id>": "admit another cluster or history, as after a restore; the refusal prints the value",
     "--end-timeline <names...>": "let the last state of this ended timeline expire after --keep; may be repeated",
   },
-  notes: `It only reads from the cluster, as root if there are users. It waits for servers or a bucket that are down, and resumes
-after a crash. It exits on what waiting cannot mend, such as a wrong login or another cluster's archive.
+  notes: `It only reads from the cluster, as root if authentication is enabled. It waits for servers or a bucket that are down, and
+resumes after a crash. It exits on what waiting cannot mend, such as a wrong login or another cluster's archive.
 At SIGTERM it writes what is left; status 0 then means that the archive has every write and user from before the signal.`,
   connects: true,
   run: async ({ args: [url = ""], flags }) => (await import("./run.js")).runArchive(url, flags),
@@ -110,7 +110,7 @@ const revert: Command = {
     ...POINT_FLAGS,
     "--all": "all keys, in place of a prefix",
     "--only-deleted": "only restore deleted keys; overwrite and delete nothing",
-    "--live-leases": "also restore deleted keys whose lease still lives, with that lease",
+    "--live-leases": "also restore deleted keys whose lease has not ended, with that lease",
     "--dry-run": "list every key of the plan, and change nothing",
     "--yes": "do not ask for confirmation",
     "--new-cluster <id>": "the id of the running cluster, if the state is of another cluster or history, as after a restore",

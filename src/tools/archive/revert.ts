@@ -72,7 +72,7 @@ function planLines({ steps, leased, later, restorable }: ArchivePlan, keysMax: n
   return [
     ...stepLines(steps, keysMax),
     ...keyLines(leased, "=", "left alone, with a lease then or now", keysMax),
-    ...keyLines(restorable, "=", "left deleted, though the lease still lives", keysMax),
+    ...keyLines(restorable, "=", "left deleted, though the lease has not ended", keysMax),
     ...keyLines(later, "=", "left alone, written while this plan was made", keysMax),
   ];
 }

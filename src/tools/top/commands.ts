@@ -16,7 +16,7 @@ export const top: Command = {
     "-n, --count <n>": "print so many samples, and end",
   },
   notes: `A terminal gets a live table, until q or Ctrl-C. A pipe gets a line of JSON for each sample.
-A caller is a user, or else an address. While users are on, --by caller needs root.
+A caller is a user, or else an address. While authentication is enabled, --by caller needs root.
 On etcd, --by prefix watches all keys, and so sees writes only.
 With --count, the exit status is 5 if a sample lacks a server.
 

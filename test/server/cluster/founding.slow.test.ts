@@ -40,8 +40,8 @@ test("while one server is awaited, status and log name it, and nothing is decide
       assert.equal(status.clusterId, "");
       assert.equal(
         status.blocked,
-        `The cluster is being founded: 2 of 3 servers have said hello; waiting for ${awaited}. ` +
-          `Founding needs every listed server: start ${awaited}, or check the network. Or restart the others with a list that leaves them out, ` +
+        `The cluster is bootstrapping: 2 of 3 servers have said hello; waiting for ${awaited}. ` +
+          `The bootstrap needs every listed server: start ${awaited}, or check the network. Or restart the others with a list that leaves them out, ` +
           "and add them later with --join.",
       );
       await until("the log to name who is awaited", () => (cluster.server(index).log.includes(`waiting for ${awaited}`) ? true : null));

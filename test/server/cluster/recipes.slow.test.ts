@@ -82,7 +82,7 @@ test("security on one machine: TLS and users, kept by a later up, and dropped on
   equal(await run(get), "city\nParis\n");
   match(await run(curl), /"UGFyaXM="/);
   await isHealthy(() => run("synod status"), 2);
-  doesNotMatch(first.output, /Warning from server .*(empty data|Users are off)/);
+  doesNotMatch(first.output, /Warning from server .*(empty data|Authentication is disabled)/);
 
   await run("cd synod-certs; synod certs --user eve");
   ok(!readdirSync(join(home, "synod-certs")).includes("synod-certs"));
@@ -118,7 +118,7 @@ test("after an earlier up, certs says how to turn users on, and up warns until t
   const { run, up } = machine(t, port);
   await (await up("synod up", 1)).status("SIGTERM");
   const [start = "", add = "", enable = "", _asRoot, asEve = ""] = printed(await run("synod certs --user eve"));
-  await (await up(start, 1)).prints(/Warning from server 1: .*Users are off/);
+  await (await up(start, 1)).prints(/Warning from server 1: .*Authentication is disabled/);
   await run([add, enable]);
   match(await run(asEve, 1), /permission denied/);
   await isHealthy(() => run("synod status"), 1);

@@ -142,7 +142,7 @@ test("a restored server joins no running cluster, and founds none with an empty 
   b.start([]);
   c.start([]);
   await b.logs(/has a restored snapshot, but \S+ is a member of a cluster already/);
-  await b.logs(/has the snapshot \w+, but this server has the snapshot \w+, so they found no cluster/);
+  await b.logs(/has the snapshot \w+, but this server has the snapshot \w+, so they bootstrap no cluster/);
   assert.deepEqual(await a.urls(), [a.url]);
   await a.wipe();
   a.start(ALL);
@@ -154,7 +154,7 @@ test("restored on each member with a bump of 0, a backup gives one cluster with 
   a.start([a], "--force-new-cluster"); // the list of the restore beats both
   writeFileSync(join(folder, "password"), "unused");
   c.start(ALL, "--initial-cluster-state=existing", `--root-password-file=${join(folder, "password")}`, "--open-to-all=true");
-  await c.logs(/root password is not used.* They are off/);
+  await c.logs(/root password is not used.* Authentication is disabled/);
   assert.equal((await b.put("Oslo")).header.revision, "4");
   assert.deepEqual(await Promise.all([a.get("2"), b.get("3"), c.get()]), ["Rome", "Paris", "Oslo"]);
   assert.deepEqual(await a.urls(), [a.url, b.url, c.url]);

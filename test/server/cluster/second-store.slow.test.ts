@@ -96,7 +96,7 @@ test("a wiped first member is no second store", async (t) => {
       const before = first.log.length;
       first.start({ founding_wait_ms: 60_000 });
       await assertOneStore(cluster, "waited");
-      assert.doesNotMatch(first.log.slice(before), /Founding a cluster/);
+      assert.doesNotMatch(first.log.slice(before), /Bootstrapping a cluster/);
     });
 
     await cluster.step(t, "they call after its founding, but before any write: it joins them", async () => {

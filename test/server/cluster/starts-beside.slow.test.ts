@@ -52,7 +52,7 @@ const STARTS: Readonly<Record<string, Start>> = {
   "a member of three": { before: 3, flags: THREE },
   "a member of three with --force-new-cluster": { before: 3, flags: `${THREE} --force-new-cluster` },
   "an empty server that lists itself": { before: 0, flags: alone(1) },
-  "an empty server with the state new": { before: 0, flags: TWO, refusal: /is being founded|only joins|has no member at/ },
+  "an empty server with the state new": { before: 0, flags: TWO, refusal: /is bootstrapping|only joins|has no member at/ },
   "an empty server with the state existing": { before: 0, flags: `${TWO} ${EXISTING}`, refusal: /joins a cluster/ },
 };
 

@@ -106,7 +106,7 @@ await networkTest(import.meta.url, "users let other machines in, and `auth disab
   await second.serve(serverOn(second, `--join ${first.address}:9000`));
   const early = new Visitor(joined);
   match((await early.grpc(Admin.method.status, {})).text, /^Until it learns that authentication is on, .*own machine/);
-  match((await here.attempt(`synod status --endpoints ${joined}`)).output, /the cluster is being founded/);
+  match((await here.attempt(`synod status --endpoints ${joined}`)).output, /the cluster is bootstrapping/);
 
   await first.serve(serverOn(first));
   await first.run(`export SYNOD_ENDPOINTS=${endpoint}; synod user add root:root; synod auth enable`);

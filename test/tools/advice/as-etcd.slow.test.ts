@@ -136,7 +136,7 @@ test("the log names a peer that answers in plain HTTP, and certificates beside h
   const files = "--peer-cert-file c/server-store.test.crt --peer-key-file c/server-store.test.key --peer-trusted-ca-file c/ca.crt";
   for (const more of ["", files]) {
     const server = desk.start(etcd(1, `--initial-cluster m1=http://$P1,m2=http://$P2 ${more}`));
-    await server.prints(/being founded.*answers, but not by TLS; a proxy there must pass TCP through/);
+    await server.prints(/is bootstrapping.*answers, but not by TLS; a proxy there must pass TCP through/);
     doesNotMatch(server.output, /(start|bring back) 127/);
     equal(/drop --peer-cert-file/.test(server.output), more !== "");
     await desk.stopAll();

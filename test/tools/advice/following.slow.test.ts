@@ -236,7 +236,7 @@ test("founders that leave a missing server out can add it with --join, and blame
   await first.status("SIGTERM");
   const founder = start(1, "--replica $P1,$P2");
   start(3, "--join $P1");
-  await desk.shows("synod status --endpoints $C3", /only once their cluster is founded/);
+  await desk.shows("synod status --endpoints $C3", /only once their cluster has bootstrapped/);
   start(2, "--replica $P1,$P2");
   await desk.shows("synod status", /^ +Voters: 1, 2, 3/m);
   doesNotMatch(founder.output, /check both lists/);

@@ -194,7 +194,7 @@ async function plansAndAsks(site: Site, { goodMs, lease }: Recorded): Promise<vo
 2 keys left alone, with a lease then or now:
   = mix/held
   = mix/taken
-1 key left deleted, though the lease still lives:
+1 key left deleted, though the lease has not ended:
   = mix/lock
 `;
   const dry = await site.revert(0, "mix/", "--dry-run", "--at", new Date(goodMs).toISOString());

@@ -38,7 +38,7 @@ testOnBoth("a user with few rights", CHEAP_LOGINS, async (servers, t) => {
     match(await ada("del z/ --prefix"), /to write all keys that begin with "z\/"\ntry: .* ROLE write z\/ --prefix\n/);
     match(await ada("watch other"), /user "ada" needs the right to read "other"/);
     match(await ada("user list"), /user "ada" needs the role root/);
-    match(await as("")("get other"), /user name is empty\ntry: --user NAME\n.*users are on/);
+    match(await as("")("get other"), /user name is empty\ntry: --user NAME\n.*authentication is enabled/);
   });
 
   await t.test("a right to one key that looks like many is granted with a warning", async () => {

@@ -48,7 +48,7 @@ test("the console with users", { skip: LACKS_BROWSER }, (t) =>
         page.setDefaultTimeout(PATIENCE_MS);
 
         await t.test("turning users on replaces an open page by the form", async () => {
-          await page.getByText("Users are off").waitFor();
+          await page.getByText("Authentication is disabled").waitFor();
           await servers.enableUsers();
           await button(page, "Log in").waitFor();
           doesNotMatch(await textOf(page), /127\.0\.0\.1|healthy|has ended/);

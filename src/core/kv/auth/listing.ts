@@ -36,7 +36,7 @@ export function listingProblem({ isEnabled, revision, users, roles }: UserListin
     return "a user or a role is listed twice";
   }
   const hasRoot = users.some((user) => user.name === ROOT && user.roles.includes(ROOT));
-  return isEnabled && !hasRoot ? "users are enabled, but there is no user root with the role root" : undefined;
+  return isEnabled && !hasRoot ? "authentication is enabled, but there is no user root with the role root" : undefined;
 }
 
 /** Fills a table that never had users. Keeps the listing's bytes. */

@@ -58,7 +58,7 @@ export async function loadServer({
   if (fingerprintOf(durable) !== undefined && (config.rootPassword ?? config.rootPasswordFile) !== null) {
     const outcome = store.auth.isEnabled
       ? "Root keeps the password that it had there."
-      : "They are off: run `synod user add root` and `synod auth enable` with --secret-file.";
+      : "Authentication is disabled: run `synod user add root` and `synod auth enable` with --secret-file.";
     log.log("warn", "configuration", `The root password is not used, because a restored cluster has the users of its snapshot. ${outcome}`);
   }
   const wallMillis = options.clock.wallMillis();

@@ -338,7 +338,7 @@ export const SETTING_TABLE = {
     "cluster",
     "duration",
     [50, 600, 10 * MINUTE],
-    "coordinator lease: no other server takes over within this time after a heartbeat",
+    "leader lease: no other server takes over within this time after a heartbeat",
   ),
   suspectMs: number(
     "cluster",

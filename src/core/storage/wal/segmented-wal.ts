@@ -119,7 +119,7 @@ export class SegmentedWal implements Wal {
    * If they are complete, the last of them, once on disk, makes the earlier segments superfluous. Rejects with the disk's error.
    */
   async begin({ batches, isComplete }: FirstBatches): Promise<void> {
-    assert(batches.length > 0, "a life begins with its boot record");
+    assert(batches.length > 0, "an incarnation begins with its boot record");
     const before = isComplete ? this.live.length : 0;
     await this.markContinued(this.unmarked);
     await (this.isResumable && !isComplete ? this.resume() : this.beginSegment({ ...this.state }, 0));

@@ -239,7 +239,7 @@ function checkPrepare(history: History, ballot: Ballot, use: BallotUse): void {
   demand(
     held === undefined || held.boot === use.boot,
     7,
-    () => `ballot ${key} is used in life ${held?.boot}, and again in life ${use.boot}`,
+    () => `ballot ${key} is used in incarnation ${held?.boot}, and again in incarnation ${use.boot}`,
   );
   history.ballots.set(key, use);
   const founders = history.configurations[0]?.configuration.roster ?? [];

@@ -43,7 +43,7 @@ export const hintsWith = (of: "--" | "--dest-"): Hints => ({
     ["future-revision", "a lower revision; synod get KEY -w fields shows the current one"],
     ["duplicate-key", "one put for each key; a transaction cannot write a key twice"],
     ["too-many-operations", "fewer keys at a time; by default a transaction holds 128"],
-    ["user-empty", `${of}user NAME\nbecause users are on; the command asks for the password`],
+    ["user-empty", `${of}user NAME\nbecause authentication is enabled; the command asks for the password`],
     ["user-not-found", "synod user list"],
     ["user-exists", "synod user list"],
     ["role-not-found", "synod role list"],

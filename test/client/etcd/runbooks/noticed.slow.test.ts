@@ -193,7 +193,7 @@ test(
       await host.run([0, 1].map((index) => `etcdutl snapshot restore s.db --data-dir r${index} ${memberOf(index)} ${TWO}`).join("\n"));
       const first = await host.serve("etcd $N0 --data-dir r0");
       const second = await host.serve(`node ${before.program} server $N1 --data-dir r1`);
-      await first.prints(/so they found no cluster/);
+      await first.prints(/so they bootstrap no cluster/);
       await second.status("SIGKILL");
       await host.serve("etcd $N1 --data-dir r1");
       const jumped = await revisionOf(host, 1);

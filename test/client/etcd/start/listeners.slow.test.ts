@@ -114,7 +114,7 @@ test("a founder that waits for the others has no status, as in etcd, and its pro
   const server = await start(flags, mkdtempSync(join(folder, "founder-")));
   context.after(() => server.stop());
   const probe = async () => (await askHttp(`127.0.0.1:${client}`, "/readyz", "", { method: "GET" })).text;
-  await until("the reason", async () => /being founded: 1 of 2/.test(await probe()) || null);
+  await until("the reason", async () => /is bootstrapping: 1 of 2/.test(await probe()) || null);
   const { status, stdout } = await runProgram("etcdctl", words(`--endpoints 127.0.0.1:${client} --command-timeout=1s endpoint status`));
   assert.deepEqual([status, stdout], [1, ""]);
 });

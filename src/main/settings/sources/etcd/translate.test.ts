@@ -203,7 +203,7 @@ test("a flag beats a variable, which beats a file; each value names its origin",
     [ping("", {}), ping("", etcd), ping("", both), ping("--heartbeat-interval 40", both)],
     ["10 etcd.yml 1: heartbeat-interval", "20 ETCD_HEARTBEAT_INTERVAL", "30 SYNOD_PING_MS", "40 --heartbeat-interval"],
   );
-  assert.match(sourcesOf(file, etcd).notes.join(), /beat the file, unlike in etcd: .*heartbeat-interval\.$/);
+  assert.match(sourcesOf(file, etcd).notes.join(), /override the file, unlike in etcd: .*heartbeat-interval\.$/);
 });
 
 test("the file beats the variables only if it alone leads to data", () => {

@@ -59,7 +59,7 @@ export function etcdTranslator(
   const given = withFreePorts(mergeGiven(file, stronger));
   return (owner, alias, discovered = []) => {
     const to = new Translation(withDiscovered(given, discovered), own);
-    to.ignore(overridden, "because flags and variables beat the file, unlike in etcd");
+    to.ignore(overridden, "because flags and variables override the file, unlike in etcd");
     to.ignore(beaten, "as by etcd, because the data is where the file says");
     to.ignore(unknownVariables(environment), "because etcd has no such variable");
     checkAll([
