@@ -1,6 +1,6 @@
 /** Reads one start as each store would, and compares the results. No server runs. */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../base/testing/temporary-folder.js";
@@ -155,10 +155,15 @@ test("one refusal lists the differences that are not accepted, and their flags",
   assert.throws(() => acceptedIn({ accept: ["quota,all"] }), { exitCode: 128, message: /--accept is 'all'/ });
 });
 
-test("the manual lists each name of a difference, and a row above finds each one of the settings", () => {
-  const page = readFileSync(new URL("../../../../docs/etcd/migration.md", import.meta.url), "utf8");
-  const listed = [...page.matchAll(/^\| (`[^|]*`) \| /gm)].flatMap(([, cell = ""]) => cell.match(/(?<=^`|, `)[a-z\d-]+(?=`)/g) ?? []);
-  assert.deepEqual(listed.toSorted(), DIFFERENCE_NAMES.toSorted());
+test("a refusal prints the flag that accepts each difference", () => {
+  for (const name of DIFFERENCE_NAMES) {
+    const refuse = () => refuseUnaccepted([{ name, text: "why" }], [], "no", "mend");
+    assert.throws(refuse, { message: `no:\n- ${name}: why`, hint: `mend\nto go on regardless: --accept ${name}` });
+    assert.deepEqual(acceptedIn({ accept: [name] }), [name]);
+  }
+});
+
+test("a row above finds each difference of the settings", () => {
   const found = ROWS.flatMap(([, there, back = ""]) => `${there} ${back}`.split(" "));
   assert.deepEqual(
     DIFFERENCE_NAMES.filter((name) => !found.includes(name)),

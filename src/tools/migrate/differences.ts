@@ -84,7 +84,7 @@ function audienceOf({ audience, clientListen }: Service): string {
 const withoutUsers: Rule = (comparison) =>
   comparison.hasUsers ? undefined : rule("who is served while authentication is off", audienceOf)(comparison);
 
-/** The differences of settings. docs/etcd/migration.md lists the same names. */
+/** The differences of settings, by the names that a refusal prints and --accept takes. */
 const RULES = {
   "data-dir": rule("the data directory", (one) => one.dataDir),
   "plain-text": rule("addresses without TLS", (one) => addressesFor(one, "plain text")),
