@@ -1,4 +1,4 @@
-/** Every reason for which the exact mirror stops, with its remedy. docs/etcd/mirror.md lists them. */
+/** Every reason for which the exact mirror stops, with its remedy. The manual has no list, so each error must say all. */
 import { CliError, EXIT } from "../../terminal/errors.js";
 
 /** The command fills in the flags that reach each store. */

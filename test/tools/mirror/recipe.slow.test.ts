@@ -10,7 +10,7 @@ import { pipeline } from "node:stream";
 import { after, test } from "node:test";
 import { splitAddress } from "../../../src/base/address.js";
 import { connect } from "../../../src/client/index.js";
-import { REMEDIES } from "../../../src/tools/mirror/stops.js";
+import { REMEDIES, stop } from "../../../src/tools/mirror/stops.js";
 import { LACKS_ETCDCTL } from "../../client/etcd/etcdctl.js";
 import { LACKS_ETCD } from "../../support/etcd.js";
 import { askHttp } from "../../support/http-ask.js";
@@ -175,8 +175,10 @@ test("with --with-leased the plain mirror copies keys without their leases, and 
   }),
 );
 
-test("the page lists every stop", () => {
-  for (const name of Object.keys(REMEDIES)) {
-    ok(PAGE.includes(`| \`${name}\` |`), name);
+test("every stop names itself, its cause and a remedy, as the page promises", () => {
+  for (const name of Object.keys(REMEDIES) as ReadonlyArray<keyof typeof REMEDIES>) {
+    const { message, hint } = stop(name, "the cause");
+    equal(message, `the mirror stopped (${name}): the cause`);
+    ok(hint, name);
   }
 });
