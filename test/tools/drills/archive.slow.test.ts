@@ -98,7 +98,7 @@ class Drill {
     const [first, ...others] = site.hosts;
     await site.stopServers("SIGKILL");
     await Promise.all([...site.hosts, site.operator].map((host) => host.run("rm -rf synod-data data state.db")));
-    await site.operator.run(block);
+    await site.operator.run(`${block}\nsynod restore state.db --to data --address ${first.address}:9000`);
     copy(site.operator, "data", first, "synod-data");
     first.start(site.serverCommand(first).replace(/--replica \S+/, `--replica ${first.address}:9000`));
     for (const host of others) {
@@ -120,9 +120,9 @@ class Drill {
   private async serve(): Promise<void> {
     const [host] = this.site.hosts;
     await host.run("mkdir /etc/synod");
-    copy(host, SECRET_FILE, host, `etc/synod/${SECRET_FILE}`);
+    copy(host, SECRET_FILE, host, "etc/synod/secret");
     copy(this.site.operator, "key.txt", host);
-    const prelude = 'cp "$DEPLOY"/synod-archive* .\nsystemctl() { echo "$@"; }';
+    const prelude = 'mkdir -p lib/synod\nln -s "$DEPLOY" lib/synod/deploy\nnpm() { echo "$PWD/lib"; }\nsystemctl() { echo "$@"; }';
     const asked = await host.run(`${prelude}\n${filled(this.manual.block("systemd"), this.keys)}`, { DEPLOY });
     equal(asked, "enable --now synod-archive synod-archive-verify.timer\n");
     await host.run("test -f /etc/systemd/system/synod-archive-verify.timer");

@@ -37,10 +37,7 @@ export const DRILLED = {
 
 /** The other blocks, and why no drill runs them. */
 export const EXCUSED: Readonly<Record<Page, Readonly<Record<string, string>>>> = {
-  archive: {
-    "helm upgrade": "It needs Kubernetes. test/release/deploy/archiver.slow.test.ts runs the commands that the chart makes of such values.",
-    "TIMELINE/base/": "It shows the names of objects, and has no command.",
-  },
+  archive: { "TIMELINE/base/": "It shows the names of objects, and has no command." },
   recovery: { "--salvage": "It needs a damaged directory. test/tools/commands/salvage.slow.test.ts runs it." },
 };
 
