@@ -26,7 +26,7 @@ export type HealingContext = {
 const SLACK_MS = 15_000;
 const ELECTION_WAITS = 10;
 
-/** The longest random part of an election wait (PROTOCOL §0). */
+/** The longest random part of an election wait (src/paxos/liveness/election.ts). */
 export const SPREAD_MS = 350;
 
 /** Operations of the disk for each segment of a log at a start. */
@@ -39,7 +39,7 @@ const BLOCKS_A_SLOT = 3;
 /** Under lasting slowness: the steps of a start, of some failed elections and of catching up. */
 const SLOW_STEPS = 40;
 
-/** The longest that the autopilot makes a server wait for its vote (PROTOCOL §0). */
+/** The longest that the autopilot makes a server wait for its vote (PROTOCOL §4.2). */
 const STABLE_MS_MAX = 300_000;
 /** Starts, joins, snapshots, and a change with its election and its settling. */
 const REST_SLACK_MS = 20_000;

@@ -40,7 +40,7 @@ export type Origin = {
   readonly seq: number;
   readonly firstUnacked: number;
   readonly signature?: Signature;
-  /** Whether it follows another request of its group. A group uses its session once, at its start (PROTOCOL §5.1). */
+  /** Whether it follows another request of its group. A group uses its session once, at its start. */
   readonly continuesGroup?: boolean;
 };
 

@@ -40,6 +40,7 @@ export type Redirect = {
   readonly drains: boolean;
 };
 
+/** REFUSED_STREAM would not do, because gRPC repeats such a call only once. Go's etcd client repeats one with this error, even a write. */
 const GO_CALL: Redirect = { waitMs: 0, code: "cut-off", drains: true };
 /** Also for a login, with which each stream of a client that has a password begins. */
 const GO_STREAM: Redirect = { waitMs: 0, code: "unavailable", words: TRY_AGAIN, drains: true };

@@ -19,7 +19,10 @@ const RANKED_SPAN_MS = 50;
 /** A grant may always grow to this multiple of grantMs: a busy coordinator is a little late, and its successor would be as busy. */
 const BUSY_FACTOR = 1.5;
 
-/** The grant in force, which may be to this replica itself. */
+/**
+ * The grant in force, which may be to this replica itself. One that has run out binds nothing: its owner may have coordinated an older
+ * configuration, under a higher ballot than that of the working coordinator.
+ */
 export function currentGrant(state: ReplicaState): NonNullable<ReplicaState["grant"]> | null {
   const { grant } = state;
   return grant !== null && grant.until > state.now ? grant : null;

@@ -33,6 +33,7 @@ export type Command =
   | ({ readonly kind: "put" } & PutRequest)
   | ({ readonly kind: "deleteRange" } & DeleteRangeRequest)
   | ({ readonly kind: "txn" } & TxnRequest)
+  /** Drops the events up to `revision`, and the versions that the next revision replaced or deleted. etcd's Compact(R) is R − 1 here. */
   | { readonly kind: "compact"; readonly revision: number }
   /**
    * `nonce`: 64 bits by which a server recognises the reply to its own registration; 0n if the command has a sequence number instead.

@@ -36,7 +36,7 @@ export type ServerOptions = {
   readonly memoryLimit?: MemoryLimit | undefined;
   /** The simulator scales it, for all servers alike. Default: LEASE_TIMING. */
   readonly leaseTiming?: LeaseTiming | undefined;
-  /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */
+  /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §4.8). Otherwise it is ignored. */
   readonly rootPasswordHash?: Uint8Array | undefined;
   /** Set for a restored disk whose revisions jump at the founding. */
   readonly jump?: Jump | undefined;
