@@ -67,7 +67,7 @@ const HELP = `Usage: npm run bench -- all [options]
 
 Measures every table of docs/internals/performance.md, in about an hour. It needs etcd 3.7, kube-apiserver and Patroni.
 
-  --node PATH   the Node.js of the image, on which Synod is measured; some tables have the running Node.js beside it
+  --node PATH   another Node.js, on which Synod is measured; some tables have the running Node.js beside it
   --write       write the page, the chart and the README's figures
   --only A,B    only these of ${NAMES.join(", ")}; with --write, only at the page's commit
   --trial       tiny loads, to see that it runs`;

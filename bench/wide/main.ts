@@ -12,7 +12,7 @@ import { etcdIfAny, type System, synodAt } from "../common/systems.js";
 import { fullName } from "../common/text.js";
 import { Input, type Size } from "./input.js";
 import { FULL, measure, type Pace, QUICK, TRIAL } from "./measure.js";
-import { lostTable, meansTable, progressLine, type Result, rankingTable, verdict } from "./report.js";
+import { meansTable, progressLine, type Result, rankingTable, verdict } from "./report.js";
 import type { Case } from "./row.js";
 import { CASES } from "./rows/all.js";
 import { Stage } from "./stage.js";
@@ -123,7 +123,6 @@ function publish(all: readonly Result[]): void {
   const legend = `CPU time for an operation, Synod / etcd, with the highest ratio first.\n${page} explains the columns.`;
   writeResult("wide.md", `# Every feature\n${legend}\n\n${measured}\n\n${rankingTable(all)}`);
   writeFigures("internals/performance", "wide", `${meansTable(all)}\n\n${measured}`);
-  writeFigures("internals/performance", "wide-lost", lostTable(all));
 }
 
 console.log(`${setUp} CPU time for an operation:`);

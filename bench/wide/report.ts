@@ -118,15 +118,6 @@ export function meansTable(results: readonly Result[]): string {
   return tableOf(["area", "rows", "geometric mean", "highest ratio"], [...byArea(server), ...whole, ...byArea(others)]);
 }
 
-/** The median ratios of the rows in which the other store is cheaper at either size. */
-export function lostTable(results: readonly Result[]): string {
-  const cellsOf = (result: Result): string[] => {
-    const [usual = "", large = ""] = mediansOf(result).map(({ ratio }) => ratioText(ratio));
-    return [result.name, usual, large];
-  };
-  return tableOf(["row", "usual", "large"], ranked(results.filter((result) => worstRatio(result) > 1)).map(cellsOf));
-}
-
 /** Says which targets hold, and ranks the rows that grow too fast. */
 export function verdict(results: readonly Result[]): string {
   const server = results.filter(isOfServer);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Input } from "../../../bench/wide/input.js";
-import { lostTable, meansTable, type Result, rankingTable, type Sides, verdict } from "../../../bench/wide/report.js";
+import { meansTable, type Result, rankingTable, type Sides, verdict } from "../../../bench/wide/report.js";
 
 /** Synod's cost for an operation in each round, against a cost of 10. */
 const sides = (...costs: readonly number[]): Sides => [
@@ -23,11 +23,6 @@ test("rows are ranked by their worst median, and keep the range of their rounds"
     "| json/range/grows | 1 / 10 | **0.10** | 16 / 10 | **1.60** | 16.0 / 1.0 |",
     "| grpc/tls/handshake-rsa | 13 / 10 | **1.30** |  |  |  |",
     "| grpc/range/cheap | 1 / 10 | **0.10** (0.05 to 0.90) |  |  |  |",
-  ]);
-  assert.deepEqual(lostTable(RESULTS).split("\n").slice(2), [
-    "| command/bulk/get | 3.00 | 0.90 |",
-    "| json/range/grows | 0.10 | 1.60 |",
-    "| grpc/tls/handshake-rsa | 1.30 |  |",
   ]);
 });
 
