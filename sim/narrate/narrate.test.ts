@@ -130,7 +130,14 @@ test("a run is told the same way twice, without its pulse", { skip: ONLY_IN_FULL
   const lines = await tell(false);
   assert.deepEqual(await tell(false), lines);
   const text = lines.join("\n");
-  for (const words of ["is started, incarnation 1", " coordinates ", "has on disk accept ", "decides slot ", " asks n", "the faults are over"]) {
+  for (const words of [
+    "is started, incarnation 1",
+    " coordinates ",
+    "has on disk accept ",
+    "decides slot ",
+    " asks n",
+    "the faults are over",
+  ]) {
     assert.ok(text.includes(words), words);
   }
   assert.doesNotMatch(text, /sends (ping|pong|hello)|127\.0\.0\.1|undefined/);

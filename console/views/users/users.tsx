@@ -27,8 +27,8 @@ export function UsersView(): JSX.Element {
       {isRoot && <Search text={typed} onInput={setTyped} />}
       {now?.isEnabled === false && (
         <p class="note">
-          Authentication is disabled: every client that the servers admit may read and change every key. <code>synod auth enable</code> enables it,
-          once there is a user root.
+          Authentication is disabled: every client that the servers admit may read and change every key. <code>synod auth enable</code>{" "}
+          enables it, once there is a user root.
         </p>
       )}
       {isLimited && <p class="note">These are your own rights. To see those of others, you need the role root.</p>}

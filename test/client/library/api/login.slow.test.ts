@@ -136,7 +136,10 @@ testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
   await t.test("refusals have their codes", async () => {
     await rejects(client.put("other", ""), { code: "permission-denied", outcome: "not-applied" });
     await rejects(client.create("other", ""), /permission denied: user "app" needs each of the rights to write "other", read "other"$/);
-    await rejects(patient(servers.endpoints, { tls: { ca } }).get("app/k"), /user name is empty; authentication is enabled: pass the option `login`$/);
+    await rejects(
+      patient(servers.endpoints, { tls: { ca } }).get("app/k"),
+      /user name is empty; authentication is enabled: pass the option `login`$/,
+    );
     await rejects(take(client.watch({ from: "app/", to: "b" }), 1), { code: "permission-denied" });
     for (const login of [undefined, { user: "app", password: "wrong" }]) {
       await rejects(patient(servers.endpoints, { tls: { ca }, login }).get("app/k"), { code: "unauthenticated" });
