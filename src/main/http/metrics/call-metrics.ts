@@ -1,4 +1,7 @@
-/** The metrics of calls, as etcd's gRPC server has them. As there, calls by JSON count too. */
+/**
+ * The metrics of calls, as etcd's gRPC server has them. As there, calls by JSON count too. Only real messages are counted, as in etcd 3.5:
+ * 3.7 also counts an error and the end of a client's stream.
+ */
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Watch } from "../../../api/gen/etcd/rpc_pb.js";
 import { FILES } from "../../../api/rpc/catalog.js";
