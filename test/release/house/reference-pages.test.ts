@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LOG_CODES } from "../../../src/base/log-codes.js";
+import { LOG_CODES, ROUTINE_LOG_CODES } from "../../../src/base/log-codes.js";
 import { startServer } from "../../../src/main/embedded/index.js";
 import { metricsText } from "../../../src/tools/archive/record/metrics.js";
 import { newStatus } from "../../../src/tools/archive/record/status.js";
@@ -26,31 +26,37 @@ function checkTable(page: string, name: string, table: string): void {
   assert.equal(text?.split(`<!-- ${name} -->`)[1]?.split("<!-- end -->")[0]?.trim(), table, REMEDY);
 }
 
-/** A row for each metric of a scrape: its name, type and help. */
-function rowsOf(scrape: string): ReadonlyArray<readonly [string, string, string]> {
-  const metrics = [...scrape.matchAll(/^# HELP (\S+) (.*)\n# TYPE \1 (\S+)$/gm)];
+/** A row for each metric of a scrape: its name and help. */
+function rowsOf(scrape: string): ReadonlyArray<readonly [string, string]> {
+  const metrics = [...scrape.matchAll(/^# HELP (\S+) (.*)\n# TYPE \1 \S+$/gm)];
   assert.equal(metrics.length, scrape.match(/^# TYPE /gm)?.length, "every metric has its help");
-  return metrics.map(([, name, help = "", type = ""]) => [`\`${name}\``, type, help]);
+  return metrics.map(([, name, help = ""]) => [`\`${name}\``, help]);
+}
+
+/** A paragraph of names, wrapped at 120 columns. */
+function listOf(names: readonly string[]): string {
+  return `${names.join(", ")}.`.replace(/(.{1,120})(?: |$)/g, "$1\n").trim();
 }
 
 test("the page on metrics has those that a server, an archiver and a mirror serve", { skip: LACKS_FILE_METRICS }, async () => {
   await using server = await startServer({ inMemory: true, metricsDetail: "extensive" });
   const served = rowsOf((await askHttp(server.endpoint, "/metrics", "", { method: "GET" })).text);
-  const isOwn = ([name]: readonly [string, string, string]): boolean => name.startsWith("`synod_");
+  const isOwn = ([name]: readonly [string, string]): boolean => name.startsWith("`synod_");
   const tables = {
     synod: served.filter(isOwn),
-    etcd: served.filter((row) => !isOwn(row)),
     archiver: rowsOf(metricsText({ ...newStatus(), timeline: 1, keepMs: 0 })),
     mirror: rowsOf(mirrorMetrics({ ...newMirrorStatus(), revision: 1, inStepMs: 0, shortestLeaseSeconds: 1 }, 0)),
   };
   for (const [name, rows] of Object.entries(tables)) {
-    checkTable("reference/metrics", name, tableOf(["Metric", "Type", "Meaning"], rows));
+    checkTable("reference/metrics", name, tableOf(["Metric", "Meaning"], rows));
   }
+  checkTable("reference/metrics", "etcd", listOf(served.filter((row) => !isOwn(row)).map(([name]) => name)));
 });
 
 test("the page on log codes is up to date", () => {
   const rows = Object.entries(LOG_CODES).map(([code, text]) => [`\`${code}\``, text]);
-  checkTable("reference/log-codes", "codes", tableOf(["Code", "Meaning, and what to do"], rows));
+  checkTable("reference/log-codes", "codes", tableOf(["Code", "Meaning"], rows));
+  checkTable("reference/log-codes", "routine", listOf(ROUTINE_LOG_CODES.map((code) => `\`${code}\``)));
 });
 
 // The compiler checks the reverse: no other code can be logged.
@@ -59,7 +65,7 @@ test("each log code is still named by a server's source", () => {
     ({ path }) => /^src\/(api|core\/(links|server)|main|paxos)\/.*\.ts$/.test(path) && !/\.test\.ts$|\/testing\//.test(path),
   );
   assert.deepEqual(
-    Object.keys(LOG_CODES).filter((code) => !sources.some(({ text }) => text.includes(`"${code}"`))),
+    [...ROUTINE_LOG_CODES, ...Object.keys(LOG_CODES)].filter((code) => !sources.some(({ text }) => text.includes(`"${code}"`))),
     [],
   );
 });
