@@ -21,7 +21,11 @@ export function reportToSystemd(server: RunningServer, log: Logger): RunningServ
     return server;
   }
   if (!descriptor) {
-    log.log("info", "systemd", "Readiness is reported by systemd-notify, so the unit needs NotifyAccess=all. See docs/operate/deploy.md.");
+    log.log(
+      "info",
+      "systemd",
+      "Readiness is reported by systemd-notify, so the unit needs NotifyAccess=all. See docs/reference/status.md.",
+    );
   }
   const notify = (state: string): void => {
     try {

@@ -72,6 +72,14 @@ function realPath(text: string): string {
 
 /** The data directory to make, and the Paxos address of the server that will run on it, as the configuration lists it. */
 export function target(flags: Flags): { readonly to: string; readonly address: string; readonly bump: number | undefined } {
+  return {
+    bump: bumpOf(flags),
+    to: resolve(required(flags, "to", "a directory that does not exist yet", "--to /var/lib/synod")),
+    address: paxosAddress(required(flags, "address", "the my_paxos of the server that will run on it", "--address 10.0.0.1:9000")),
+  };
+}
+
+export function bumpOf(flags: Flags): number | undefined {
   const bump = numberFlag(flags, "bump-revision");
   if (bump !== undefined && bump > LIMITS.bumpRevision.max) {
     throw badArgument(
@@ -79,11 +87,7 @@ export function target(flags: Flags): { readonly to: string; readonly address: s
       "leaving it out, so that the clock decides",
     );
   }
-  return {
-    bump,
-    to: resolve(required(flags, "to", "a directory that does not exist yet", "--to /var/lib/synod")),
-    address: paxosAddress(required(flags, "address", "the my_paxos of the server that will run on it", "--address 10.0.0.1:9000")),
-  };
+  return bump;
 }
 
 function required(flags: Flags, name: string, what: string, example: string): string {
@@ -94,10 +98,10 @@ function required(flags: Flags, name: string, what: string, example: string): st
   return text;
 }
 
-function paxosAddress(text: string): string {
+export function paxosAddress(text: string, flag = "--address"): string {
   const address = parseAddress(text.replace(/^https?:\/\//, "")); // etcd's operators have it as a URL
   if ("problem" in address) {
-    throw badArgument(`--address '${text}' ${address.problem}; expected ${address.allowed}`, "--address 127.0.0.1:9000");
+    throw badArgument(`${flag} '${text}' ${address.problem}; expected ${address.allowed}`, `${flag} 127.0.0.1:9000`);
   }
   return address.canonical;
 }

@@ -21,16 +21,7 @@ spec:
           containers:
             - name: backup
               {{- include "synod.container" . | nindent 14 }}
-              # Old backups go only after the new one is read back.
-              command:
-                - sh
-                - -ec
-                - |
-                  cd /backups
-                  rm -f {{ $name }}-2*Z.backup?*
-                  synod backup {{ $name }}-$(date -u +%Y%m%dT%H%M%SZ).backup
-                  set -- {{ $name }}-2*Z.backup
-                  while [ $# -gt {{ int .Values.backup.keep }} ]; do rm "$1"; shift; done
+              command: [synod, backup, /backups/{{ $name }}, --keep={{ int .Values.backup.keep }}]
               env:
                 - { name: SYNOD_ENDPOINTS, value: "{{ $name }}:2379" }
                 - { name: SYNOD_SECRET_FILE, value: /etc/synod/secret/secret }

@@ -11,7 +11,12 @@ import type { Saved } from "./backup-stream.js";
 import type { OpenOptions } from "./etcd-snapshot.js";
 
 /** How far a file was checked: only by its checksums, also by loading it, or also by its state hash. A warning says why not further. */
-export type Checked = { readonly depth: "checksums" | "loaded" | "verified"; readonly warnings: readonly string[] };
+export type Checked = {
+  readonly depth: "checksums" | "loaded" | "verified";
+  readonly warnings: readonly string[];
+  /** What the file holds, if it was loaded. */
+  readonly held?: { readonly revision: number; readonly keys: number };
+};
 
 export type CheckOptions = Pick<OpenOptions, "onProgress"> & { readonly memoryBytesFree: number };
 
@@ -27,8 +32,8 @@ export async function checkSaved(fileSystem: FileSystem, path: string, saved: Sa
     if (obstacle !== null) {
       return { depth: "checksums", warnings: [obstacle] };
     }
-    const { isVerified, warnings } = await openBackup(fileSystem, path, options);
-    return { depth: isVerified ? "verified" : "loaded", warnings };
+    const { store, isVerified, warnings } = await openBackup(fileSystem, path, options);
+    return { depth: isVerified ? "verified" : "loaded", warnings, held: { revision: store.revision, keys: store.stats().keys } };
   } catch (error) {
     if (!(error instanceof StorageFailure && error.cause instanceof SnapshotFailure)) {
       throw error;

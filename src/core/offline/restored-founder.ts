@@ -5,6 +5,7 @@
 import type { Hash64 } from "../../base/hash64.js";
 import { LEVEL_SERVING } from "../../base/levels.js";
 import { foundersConfiguration, jumpingFingerprint } from "../../paxos/membership/restored.js";
+import type { RosterEntry } from "../../paxos/terms/configuration.js";
 import { type Address, slot } from "../../paxos/terms/ids.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { takeOrigin } from "../server/lifecycle/origin.js";
@@ -32,6 +33,10 @@ export type FounderOptions = Tools &
     readonly bump?: number | undefined;
     /** Whether etcd's tool has just restored the file. A bump that it made is then the operator's. */
     readonly isRestoredByEtcd?: boolean;
+    /** Whether the revisions jump even after a snapshot under the write fence, from which another cluster may have gone on. */
+    readonly jumpsIfFenced?: boolean;
+    /** Gets the members that the snapshot names, and may throw before anything is written. etcd's format names none. */
+    readonly checkRoster?: (roster: readonly RosterEntry[]) => void;
     /** Called as the snapshot is written. `bytesInAll` is an estimate until the last call. */
     readonly onWritten?: (bytes: number, bytesInAll: number) => void;
   };
@@ -52,13 +57,14 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
   const { fileSystem, path, to, bump = 0 } = options;
   await refuseOccupied(fileSystem, to);
   const { store, meta, isFenced, isBumped, warnings } = await openToRestore(fileSystem, path, options);
+  options.checkRoster?.(meta?.configuration.roster ?? []);
   if (bump > 0 && store.revision + bump > CLOCK_REVISION_MAX) {
     const remedy = `Bump it by at most ${Math.max(0, CLOCK_REVISION_MAX - store.revision)}.`;
     throw new StorageFailure("foreign", `its revision ${store.revision} cannot move forward by ${bump}`, { path, remedy });
   }
   takeOrigin(store, { trimmedConfiguration: meta?.configuration ?? null });
   const isChosen = options.bump !== undefined || (isBumped && options.isRestoredByEtcd === true);
-  const jumps = !isChosen && !isFenced;
+  const jumps = !isChosen && (!isFenced || options.jumpsIfFenced === true);
   // Also without a bump, so that even an empty store has a slot for its snapshot.
   for (const entry of firstEntries(store, bump)) {
     applyEntries(store, [entry], [LEVEL_SERVING]);

@@ -231,7 +231,7 @@ test("exit statuses, and one thing to try", async () => {
     [["backup", "/no/such/b", ...at], 1, /^Error: \/no\/such: there is no such directory\.\ntry: Check the path\.\n$/],
     [["backup", "--verify", "/"], 1, /^Error: \/: this is a directory, not a backup\.\ntry: Check the path\.\n$/],
     [["backup", "--verify", "package.json"], 1, /package\.json: this is not a backup of Synod or of etcd\.\ntry: Check the path\.\n$/],
-    [["restore", "b"], 128, /^Error: --to is missing: a directory that does not exist yet\ntry: --to /],
+    [["restore", "b"], 128, /^Error: no server is named\ntry: --config /],
     [["restore", "b", "--to", "d"], 128, /^Error: --address is missing: the my_paxos of the server that will run on it\ntry: --address /],
     [["restore", "/no/b", "--to", "/no/d", "--address", "a:9000"], 1, /^Error: \/no\/b: there is no such file\.\ntry: /],
     [["recover", "--from", "d", "--address", "a:9000"], 128, /^Error: --to is missing: a directory that does not exist yet\ntry: --to /],

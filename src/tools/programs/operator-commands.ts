@@ -3,7 +3,8 @@
  * `synod server` must never be among them: a server should not hold their code in memory.
  */
 
-export { runBackup, runRestore } from "../backup.js";
+export { runBackup } from "../backup/backup.js";
+export { runRestore } from "../backup/restore.js";
 export { runCheckHistory } from "../check-history.js";
 export { runConsole } from "../console.js";
 export { runHashkv } from "../hashkv.js";

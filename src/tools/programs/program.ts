@@ -283,14 +283,17 @@ const backup: Command = {
   needsUnix: true,
   summary: "save the whole store to a file, or verify such a file",
   args: { "<file>": "a new file, or - for stdout; with --verify a backup, or - for stdin" },
-  flags: { "--verify": "verify the file and show what it holds" },
+  flags: {
+    "--keep <n>": "<file> is a directory, or the start of a name: add a backup named by the time, and keep the newest n",
+    "--verify": "verify the file and show what it holds",
+  },
   connects: true,
   notes: "Here --command-timeout is an idle timeout: how long to wait for more data.",
   run: async ({ args: [file = ""], flags }) => (await tools()).runBackup(file, flags),
 };
 
 const NEW_SERVER_FLAGS: Terms = {
-  "--to <dir>": "new data directory for the first server",
+  "--to <dir>": "new data directory for the server",
   "--address <host:port>": "address of that server for other servers (my_paxos)",
   "--bump-revision <n>": "move the revision forward by n, even 0, not by the clock; fencing tokens can then repeat",
 };
@@ -302,7 +305,15 @@ const restore: Command = {
   needsUnix: true,
   summary: "start a new cluster from a backup",
   args: { "<file>": "the backup, also in gzip or zip; - is stdin" },
-  flags: { ...NEW_SERVER_FLAGS, ...SKIP_HASH_FLAG },
+  flags: {
+    "--config <file>": "this server's file of settings, which names its data directory, its address and the members",
+    "--replica <addresses...>": "my_paxos of all servers that you restore, in place of the file's list",
+    ...NEW_SERVER_FLAGS,
+    ...SKIP_HASH_FLAG,
+  },
+  notes:
+    "Run it on each server with the same backup, and start them as usual. Without a file of settings, give --to, --address and --replica.\n" +
+    "With --to and --address alone, that server is the whole new cluster, and empty ones may join it. See docs/operate/backup.md.",
   run: async ({ args: [file = ""], flags }) => (await tools()).runRestore(file, flags),
 };
 

@@ -48,7 +48,7 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
   if (owner !== null && replicas.length + join.length > 1 && wasAlwaysAlone(durable) && !awaitsMembers(durable, config)) {
     throw new StorageFailure("foreign", "this directory holds a cluster of one server, but the settings list other servers", {
       path: dataDir,
-      remedy: `To keep its data, list only this server in replica (or --initial-cluster) until another has joined. Start the others empty, with join (or --initial-cluster-state existing). To restore a backup on every server, use \`synod snapshot restore\`. To start afresh without that data, delete ${dataDir}.`,
+      remedy: `To keep its data, list only this server in replica (or --initial-cluster) until another has joined. Start the others empty, with join (or --initial-cluster-state existing). To restore a backup on every server, use \`synod restore --config\` or \`synod snapshot restore\`. To start afresh without that data, delete ${dataDir}.`,
     });
   }
 }

@@ -94,7 +94,7 @@ export async function refuseOccupied(fileSystem: FileSystem, directory: string, 
   if (names.some((name) => name !== allowed)) {
     throw new StorageFailure("foreign", "not empty: a new data directory needs an empty or missing folder", {
       path: directory,
-      remedy: "Name a directory that does not exist yet.",
+      remedy: "Name a directory that does not exist yet, or move this one aside while no server runs on it.",
     });
   }
 }

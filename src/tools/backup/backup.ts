@@ -1,0 +1,83 @@
+/** `synod backup`: saves a running store to a file, or verifies such a file. */
+import { resolve } from "node:path";
+import { counted } from "../../base/quantities.js";
+import { badArgument, EXIT } from "../../terminal/errors.js";
+import { type Flags, isSet, numberFlag } from "../../terminal/flags.js";
+import { type Pipe, pipeFor } from "../../terminal/output/pipe.js";
+import { progressLine } from "../../terminal/output/progress.js";
+import { interruption } from "../../terminal/signals.js";
+import { AdminClient } from "../common/admin-client.js";
+import { operatorOptions } from "../common/connect/client-options.js";
+import { inputPath, reading, told, warn } from "../common/file-work.js";
+import { describeBackup } from "./facts.js";
+import { Series } from "./series.js";
+
+/** Scripts look for the word "verified", so only one of these has it. */
+const CHECKED = {
+  checksums: "read back; only its checksums were checked",
+  loaded: "read back and loaded; its state hash could not be checked",
+  verified: "read back and verified",
+} as const;
+
+/** Resolves to the exit status. */
+export async function runBackup(file: string, flags: Flags): Promise<number> {
+  const keep = numberFlag(flags, "keep", 1);
+  if (keep !== undefined && (isSet(flags, "verify") || file === "-")) {
+    throw badArgument("--keep is for new backups in a directory", "synod backup /var/backups --keep 14");
+  }
+  if (isSet(flags, "verify")) {
+    await verify(inputPath(file));
+    return EXIT.ok;
+  }
+  const pipe = keep === undefined ? await pipeFor(file, "backup") : undefined;
+  const client = new AdminClient(await operatorOptions(flags));
+  try {
+    if (keep !== undefined) {
+      await saveToSeries(client, new Series(file, new Date()), keep);
+    } else {
+      await (pipe === undefined ? saveToFile(client, resolve(file)) : saveToPipe(client, pipe));
+    }
+    return EXIT.ok;
+  } finally {
+    client.close();
+  }
+}
+
+async function verify(path: string): Promise<void> {
+  const { inspectBackup } = await import("../../main/files/last-resort.js");
+  const facts = await told(inspectBackup(path, reading()));
+  process.stdout.write(describeBackup(path, facts));
+  warn(facts.warnings);
+}
+
+/** Old backups go only after the new one is read back. */
+async function saveToSeries(client: AdminClient, series: Series, keep: number): Promise<void> {
+  series.deleteDrafts();
+  await saveToFile(client, series.newest);
+  for (const path of series.deleteAllBut(keep)) {
+    process.stdout.write(`Deleted ${path}.\n`);
+  }
+}
+
+async function saveToFile(client: AdminClient, path: string): Promise<void> {
+  const { saveBackup } = await import("../../main/files/save-backup.js");
+  const signal = interruption();
+  const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
+  const { held, bytes, depth, warnings } = await told(saveBackup(path, client.backup({ signal }), watching));
+  const content = held === undefined ? "" : `revision ${held.revision}, ${counted(held.keys, "key")}, `;
+  process.stdout.write(`${path}: ${content}${bytes} bytes, ${CHECKED[depth]}.\n`);
+  warn(warnings);
+}
+
+async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
+  const { saveBackup } = await import("../../main/files/save-backup.js");
+  const onWritten = progressLine("Saving");
+  let written = 0;
+  const write = (piece: Uint8Array): Promise<void> => {
+    written += piece.length;
+    onWritten(written);
+    return pipe.write(piece);
+  };
+  const { bytes } = await told(saveBackup(write, client.backup()));
+  process.stderr.write(`${pipe.name}: ${bytes} bytes.\n`);
+}

@@ -1,0 +1,77 @@
+/** The server that `synod restore` makes a directory for, and the members of its new cluster. */
+import { REPLICAS_MAX } from "../../core/server/terms/config.js";
+import { readVersion } from "../../main/package.js";
+import { resolveServerConfig } from "../../main/settings/server-config.js";
+import { loadSources } from "../../main/settings/sources/read-sources.js";
+import type { RosterEntry } from "../../paxos/terms/configuration.js";
+import { badArgument } from "../../terminal/errors.js";
+import { type Flags, textFlag } from "../../terminal/flags.js";
+import { paxosAddress, target } from "../recover.js";
+
+export type Member = {
+  readonly to: string;
+  readonly address: string;
+  /** The peer addresses of the new cluster, sorted, with this one. */
+  readonly members: readonly string[];
+  /** Whether the list is that of a file of settings, which may be out of date, and not of --replica. */
+  readonly isListFromFile: boolean;
+};
+
+const REPLICA_EXAMPLE = "--replica 10.0.0.1:9000,10.0.0.2:9000,10.0.0.3:9000";
+
+/** Undefined if the flags name only a directory and an address: that server begins alone. */
+export async function memberOf(flags: Flags): Promise<Member | undefined> {
+  const config = textFlag(flags, "config");
+  const listed = listedMembers(flags);
+  if (config === undefined && flags["to"] === undefined) {
+    throw badArgument("no server is named", "--config with its file of settings, or --to and --address");
+  }
+  if (config === undefined) {
+    return listed === undefined ? undefined : checked({ ...target(flags), members: listed, isListFromFile: false });
+  }
+  if (flags["to"] !== undefined || flags["address"] !== undefined) {
+    throw badArgument("the file of --config names the directory and the address", "leaving out --to and --address");
+  }
+  const sources = { ...(await loadSources(undefined, { config })), version: readVersion(), workingDir: process.cwd() };
+  const { dataDir: to, paxosAddress: address, replicas, join } = resolveServerConfig(sources).config;
+  return checked({ to, address, members: listed ?? sortedOnce([...replicas, ...join]), isListFromFile: listed === undefined });
+}
+
+/**
+ * Nobody must update a file of settings when members come and go, so the servers' lists may differ. They would then form no cluster, or
+ * several. The backup tells which list is out of date, unless this server was no member, as on a new machine or in a drill.
+ */
+export function checkMembers({ address, members, isListFromFile }: Member, roster: readonly RosterEntry[]): void {
+  const former = sortedOnce(roster.flatMap((entry) => (entry.electable ? entry.address : [])));
+  if (!isListFromFile || roster.every((entry) => entry.address !== address) || former.join() === members.join()) {
+    return;
+  }
+  if (!former.includes(address)) {
+    throw badArgument(
+      `${address} was a learner, and a restore would give it a vote`,
+      "restoring the other servers, and then starting this one with an empty data directory\n" +
+        "To give it a vote, add --replica with all servers that you restore.",
+    );
+  }
+  throw badArgument(
+    `the settings list ${members.join(", ")}, but the backup's cluster had ${former.join(", ")}`,
+    `--replica ${former.join()}\nor whichever servers you restore; give each of them the same list`,
+  );
+}
+
+function listedMembers(flags: Flags): readonly string[] | undefined {
+  const given = flags["replica"];
+  const texts = [given ?? []].flat().flatMap((text) => String(text).match(/[^\s,]+/g) ?? []);
+  return given === undefined ? undefined : sortedOnce(texts.map((text) => paxosAddress(text, "--replica")));
+}
+
+function checked(member: Member): Member {
+  if (!member.members.includes(member.address) || member.members.length > REPLICAS_MAX) {
+    throw badArgument(`--replica must list ${member.address}, which is this server, and at most ${REPLICAS_MAX} in all`, REPLICA_EXAMPLE);
+  }
+  return member;
+}
+
+function sortedOnce(addresses: readonly string[]): readonly string[] {
+  return [...new Set(addresses)].sort();
+}

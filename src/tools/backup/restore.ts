@@ -1,0 +1,72 @@
+/** `synod restore`: makes the data directory of one server of a new cluster from a backup. */
+import { clientAddressBeside } from "../../api/operator/join-command.js";
+import { counted } from "../../base/quantities.js";
+import { quoteText } from "../../main/settings/sources/text-format.js";
+import { asTyped } from "../../terminal/as-typed.js";
+import { EXIT } from "../../terminal/errors.js";
+import { type Flags, isSet } from "../../terminal/flags.js";
+import { progressLine } from "../../terminal/output/progress.js";
+import { interruption } from "../../terminal/signals.js";
+import { inputPath, reading, told, warn } from "../common/file-work.js";
+import { bumpOf, target } from "../recover.js";
+import { describeBackup } from "./facts.js";
+import { checkMembers, type Member, memberOf } from "./member.js";
+
+/** Resolves to the exit status. */
+export async function runRestore(file: string, flags: Flags): Promise<number> {
+  const member = await memberOf(flags);
+  await (member === undefined ? restoreFirstServer(file, flags) : restoreMember(file, flags, member));
+  return EXIT.ok;
+}
+
+/** Every member restores the same file, and they form the cluster together. */
+async function restoreMember(file: string, flags: Flags, member: Member): Promise<void> {
+  const { to, address, members } = member;
+  const bump = bumpOf(flags);
+  const path = inputPath(file);
+  const { restoreAsFounder } = await import("../../main/files/last-resort.js");
+  const { onUnpacked, onProgress } = reading();
+  const { store, fingerprint, outlook, warnings } = await told(
+    restoreAsFounder(
+      {
+        ...{ path, to, address, bump, founders: members, isListed: true, jumpsIfFenced: true },
+        ...{ skipHashCheck: isSet(flags, "skipHashCheck"), onProgress, onWritten: progressLine("Writing") },
+        checkRoster: (roster) => checkMembers(member, roster),
+      },
+      { onUnpacked, catchSignals: interruption },
+    ),
+  );
+  const others = members.filter((one) => one !== address);
+  const next =
+    others.length > 0
+      ? `Restore the same file on ${others.join(", ")} too. Start each with its usual settings: the cluster forms once all run.`
+      : "Start the server with its usual settings.";
+  process.stdout.write(
+    `Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.\n${next}\n${outlook}\n`,
+  );
+  warn(warnings);
+}
+
+/** One server is the new cluster at once, and empty ones join it. */
+async function restoreFirstServer(file: string, flags: Flags): Promise<void> {
+  const { to, address, bump } = target(flags);
+  const path = inputPath(file);
+  const { restore } = await import("../../main/files/last-resort.js");
+  const skipHashCheck = isSet(flags, "skipHashCheck");
+  const made = await told(
+    restore(path, to, address, { ...reading(), bump, skipHashCheck, onWritten: progressLine("Writing"), catchSignals: interruption }),
+  );
+  const inQuotes = quoteText(to).replace(/["$`\\]/g, "\\$&");
+  process.stdout.write(
+    asTyped(`${describeBackup(path, made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
+  1. Start it, with a my_addr of your choice, and itself alone as replica:
+     synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:${inQuotes} replica:'${address}'"
+  2. Start other servers with empty data directories and --join ${address}
+     They join by themselves: do not restore the file on them.
+     With etcd's flags, use --initial-cluster-state existing instead of --join.
+  A backup has no settings. Add the old cluster's settings for TLS to each command, or strangers get in.
+  If it had a quorum setting, give each server that one too.
+`),
+  );
+  warn([...made.warnings, made.skip.warning]);
+}

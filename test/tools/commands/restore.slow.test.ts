@@ -1,0 +1,92 @@
+/** `synod restore --config` on clusters whose files of settings have aged, and `synod backup --keep` among other files. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { readdirSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { Desk } from "../advice/desk.js";
+
+/** Writes the settings of server `at`, and starts it. In `more`, `$P1` stands for a peer address. */
+async function serve(desk: Desk, at: number, more: string): Promise<void> {
+  await desk.run(`printf "my_addr: $C${at}\\nmy_paxos: $P${at}\\ndata_dir: d${at}\\nfounded_file: f${at}\\n${more}\\n" > ${at}.conf`);
+  desk.start(`synod server --config ${at}.conf`);
+}
+
+async function revisionAt(desk: Desk): Promise<number> {
+  return JSON.parse(await desk.repeat("synod get a -w json --endpoints $C1")).header.revision;
+}
+
+test("a cluster that has grown from one server is restored under its usual files, with its learner as a learner", async () => {
+  await using desk = await Desk.create();
+  await serve(desk, 1, "replica: $P1");
+  await desk.repeat("synod put a 1");
+  await serve(desk, 2, "join: $P1");
+  await serve(desk, 3, "join: [$P1, $P2]");
+  await serve(desk, 4, "join: $P1\\nelectable: false");
+  const members = /(voter +yes.*){3}/s;
+  await desk.repeat("synod member list", /^(?=(.*voter +yes){3}).*observer/s);
+  match(await desk.run("synod backup monday"), /monday: revision 2, 1 key, \d+ bytes, read back and verified\.$/m);
+  await desk.run("synod put a 2");
+  await desk.stopAll();
+
+  match(await desk.fails("synod restore monday --config 3.conf"), /d3: not empty.*move this one aside/s);
+  await desk.run("rm -r d1 d2 d3 d4");
+  match(await desk.fails("synod restore monday --config 4.conf"), /was a learner/);
+  const [, flag] = /^try: (--replica \S+)$/m.exec(await desk.fails("synod restore monday --config 1.conf")) ?? [];
+  match(await desk.fails("synod restore monday --config 2.conf"), /the settings list .*, but the backup's cluster had /);
+  match(await desk.fails("synod restore monday --config 1.conf --replica $P2,$P3"), /must list .* which is this server/);
+  await desk.run(`synod restore monday --config 1.conf ${flag}; synod restore monday --to d2 --address $P2 ${flag}`);
+  match(await desk.run("synod restore monday --config 3.conf"), /Restore the same file on \S+, \S+ too/);
+
+  for (const round of ["the first start", "a restart"]) {
+    for (const at of [1, 2, 3, 4]) {
+      desk.start(`synod server --config ${at}.conf`);
+    }
+    match(await desk.repeat("synod member list", /observer +yes/), members, round);
+    equal(await desk.repeat("synod get a --endpoints $C4"), "a\n1\n");
+    ok((await revisionAt(desk)) > 1e13);
+    await desk.stopAll();
+  }
+});
+
+test("the revisions jump also after a backup under the write fence, and a drill needs no list", async () => {
+  await using desk = await Desk.create();
+  await serve(desk, 2, "replica: $P2");
+  await desk.repeat("synod put a 1 --endpoints $C2");
+  await desk.run("synod fence --endpoints $C2; synod backup fenced --endpoints $C2");
+  await desk.run('printf "my_addr: $C1\\nmy_paxos: $P1\\nreplica: $P1\\n" > 1.conf; synod restore fenced --config 1.conf');
+  desk.start("synod server --config 1.conf");
+  ok((await revisionAt(desk)) > 1e13);
+  await desk.run("synod put a 2");
+  match(await desk.fails("synod restore fenced --config 1.conf --to x"), /leaving out --to/);
+});
+
+test("--keep deletes only older backups of its own name, and none if the new one fails", async () => {
+  await using desk = await Desk.create();
+  const old = ["synod-20200101T000000Z.backup", "synod-20200102T000000Z.backup", "synod-29990101T000000Z.backup"];
+  const foreign = ["monday", "synod-20200101T000000Z.backup.gz", "synod-test-20200101T000000Z.backup"];
+  await desk.run("mkdir kept");
+  for (const name of [...old, ...foreign, "synod-20200103T000000Z.backup.0123456789ab.part"]) {
+    writeFileSync(desk.path(`kept/${name}`), "");
+  }
+  const names = () => readdirSync(desk.path("kept")).sort();
+  const backUp = async (words: string): Promise<string> => /([^/]+): revision/.exec(await desk.run(`synod backup ${words}`))?.[1] ?? "";
+
+  await desk.fails("synod backup kept --keep 1 --command-timeout 300ms");
+  deepEqual(names(), [...old, ...foreign].sort());
+
+  await serve(desk, 1, "replica: $P1");
+  await desk.repeat("synod put a 1");
+  const first = await backUp("kept --keep 3");
+  deepEqual(names(), [first, ...old.slice(1), ...foreign].sort());
+  const other = await backUp("kept/synod-test --keep 1");
+  match(other, /^synod-test-\d{8}T\d{6}Z\.backup$/);
+  deepEqual(names(), [first, other, ...old.slice(1), ...foreign.slice(0, 2)].sort());
+
+  // The file from the future must not push out the new one.
+  await desk.run(`rm kept/${first}`);
+  deepEqual([await backUp("kept/ --keep 1"), other, ...foreign.slice(0, 2)].sort(), names());
+
+  match(await desk.fails("synod backup kept --keep 0"), /--keep/);
+  match(await desk.fails("synod backup - --keep 1"), /for new backups in a directory/);
+  match(await desk.fails("synod backup none/x --keep 1"), /cannot read .*none/);
+  match(await desk.fails("synod backup none/ --keep 1"), /cannot read .*none/);
+});
