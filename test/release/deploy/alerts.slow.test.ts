@@ -9,7 +9,7 @@ import { parse } from "yaml";
 import { startServer } from "../../../src/main/embedded/index.js";
 import { askHttp } from "../../support/http-ask.js";
 import { SYNOD } from "../../support/processes.js";
-import { ALERTS, ARCHIVE_ALERTS, missing, output } from "./tools.js";
+import { ALERTS, ARCHIVE_ALERTS, BACKUP_ALERTS, missing, output } from "./tools.js";
 
 const skip = missing("promtool");
 /** The clock of promtool begins at 0. */
@@ -20,7 +20,7 @@ const rules: ReadonlyArray<{ alert: string; expr: string }> = parse(readFileSync
 async function judge(series: Record<string, string>, expectations: object, interval = "1m"): Promise<void> {
   const input_series = Object.entries(series).map(([name, values]) => ({ series: name, values }));
   const input = JSON.stringify({
-    rule_files: [ALERTS, ARCHIVE_ALERTS],
+    rule_files: [ALERTS, ARCHIVE_ALERTS, BACKUP_ALERTS],
     evaluation_interval: interval,
     tests: [{ interval, input_series, ...expectations }],
   });
@@ -28,7 +28,7 @@ async function judge(series: Record<string, string>, expectations: object, inter
 }
 
 test("the rules are valid", { skip }, async () => {
-  await output(["promtool", "check", "rules", ALERTS, ARCHIVE_ALERTS]);
+  await output(["promtool", "check", "rules", ALERTS, ARCHIVE_ALERTS, BACKUP_ALERTS]);
 });
 
 test("a rolling restart raises no alert", { skip }, async () => {
@@ -155,6 +155,12 @@ test("in Kubernetes, a verify that fails or no longer runs is reported, and one 
   await judgeAlert("SynodArchiveVerifyFailed", cronJob(runs, "other-verify"), { quiet: [5, 15], firing: [] }, 5);
   const ages = { created: "0x106", status_last_successful_time: `_x54 ${54 * 3600}x52` };
   await judgeAlert("SynodArchiveNotVerified", cronJob(ages), { quiet: [2, 50, 54, 104], firing: [52, 106] }, 60);
+});
+
+test("a backup is missed two hours after its time, and where none was ever made", { skip }, async () => {
+  const daily = { synod_backup_success_timestamp_seconds: `0x24 ${25 * 3600}x30` };
+  await judgeAlert("SynodBackupMissed", daily, { quiet: [1, 24, 26, 51], firing: [53] }, 60);
+  await judgeAlert("SynodBackupMissed", { up: "1x5" }, { quiet: [1], firing: [4] }, 5);
 });
 
 test("every condition holds for a server that has every trouble", { skip }, async () => {

@@ -196,7 +196,7 @@ test("the compose file is valid, and its servers take their settings", { skip: m
   }
 });
 
-for (const name of ["synod.service", "synod-archive.service", "synod-archive-verify.service"]) {
+for (const name of ["synod.service", "synod-backup.service", "synod-archive.service", "synod-archive-verify.service"]) {
   test(`systemd finds no fault in ${name}, and little exposure`, { skip: missing("systemd-analyze") }, async () => {
     const unit = join(DEPLOY, name);
     const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", unit]);
@@ -217,7 +217,8 @@ test("the unit names a cache for compiled code, in a directory that systemd lets
   assert.match(unit, new RegExp(`^Environment=NODE_COMPILE_CACHE=%C/${directory}$`, "m"));
 });
 
-test("systemd finds no fault in the timer", { skip: missing("systemd-analyze") }, async () => {
-  const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", join(DEPLOY, "synod-archive-verify.timer")]);
+test("systemd finds no fault in the timers", { skip: missing("systemd-analyze") }, async () => {
+  const timers = ["synod-backup.timer", "synod-archive-verify.timer"].map((name) => join(DEPLOY, name));
+  const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", ...timers]);
   assert.deepEqual([status, stdout, stderr], [0, "", ""]);
 });

@@ -8,6 +8,7 @@ export const DEPLOY = join(ROOT, "deploy");
 export const CHART = join(DEPLOY, "chart");
 export const ALERTS = join(CHART, "alerts.yaml");
 export const ARCHIVE_ALERTS = join(CHART, "archive-alerts.yaml");
+export const BACKUP_ALERTS = join(DEPLOY, "backup-alerts.yaml");
 
 const SOURCES = {
   buildah: "Debian: buildah",
@@ -24,6 +25,8 @@ const SOURCES = {
   etcdctl: "Debian: etcd-client",
   promtool: "Debian: prometheus",
   "systemd-analyze": "Debian: systemd",
+  "systemd-nspawn": "Debian: systemd-container",
+  "prometheus-node-exporter": "Debian: prometheus-node-exporter",
   helm: "conda-forge: kubernetes-helm",
   kubectl: "conda-forge: kubernetes-client",
   "kube-apiserver": "conda-forge: kubernetes-server",

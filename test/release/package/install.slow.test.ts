@@ -21,7 +21,7 @@ import { NO_REGISTRY, npmOnline, run, runOnline } from "./npm.js";
 const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@12.31.0", "--"];
 /** Every file that the package may hold. */
 const SHIPPED =
-  /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/\w+\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
+  /^(LICENSE|\w+\.md|package\.json|bin\/.+|deploy\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/\w+\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
 /** Only these pages may link into src/, which is not shipped. They are for readers who have a clone. */
 const MAPS_OF_THE_CODE = ["docs/start/paxos-tutorial.md", "docs/internals/architecture.md"];
 /** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
@@ -105,6 +105,9 @@ function checkContents(project: string, tarball: string): void {
   }
   assert.equal(JSON.parse(read("package.json")).scripts.prepare, undefined, "npm 11 would warn of it at each install");
   assert.ok(paths.includes("proto/admin.proto"));
+  for (const path of run(ROOT, "git", "ls-files", "deploy/chart", "deploy/synod*", "deploy/*alerts*").trim().split("\n")) {
+    assert.ok(paths.includes(path), `${path} is not shipped`);
+  }
   const bundled = new Set([...code.matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)].map(([, name]) => name));
   assert.ok(bundled.has("@bufbuild/protobuf"));
   for (const name of bundled) {
