@@ -19,6 +19,7 @@ install_from_debian() {
   [ -z "$full" ] || { command -v haproxy && command -v nginx && command -v caddy; } || missing+=(haproxy nginx caddy)
   command -v promtool || missing+=(prometheus)
   command -v systemd-analyze || missing+=(systemd)
+  [ -z "$full" ] || { command -v systemd-nspawn && command -v prometheus-node-exporter; } || missing+=(systemd-container prometheus-node-exporter)
   command -v age-keygen || missing+=(age)
   command -v chromium || missing+=(chromium)
   [ -z "$full" ] || { command -v certutil && command -v openssl; } || missing+=(libnss3-tools openssl)

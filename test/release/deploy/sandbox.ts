@@ -38,7 +38,7 @@ const MOUNTS = `
 type Cgroup = { readonly path: string; readonly mountCommand: string };
 
 /** A place below our own cgroup in each hierarchy, so that the limits of this process hold for the containers too. */
-function cgroupsNamed(name: string): readonly Cgroup[] {
+export function cgroupsNamed(name: string): readonly Cgroup[] {
   const own = [...readFileSync("/proc/self/cgroup", "utf8").matchAll(/^\d+:([^:,]*)[^:]*:(.*)/gm)];
   return [...readFileSync("/proc/mounts", "utf8").matchAll(/ (\/sys\/fs\/cgroup\S*) (cgroup2?) (\S+)/g)].map(
     ([, place = "", type, options = ""]) => {
@@ -46,6 +46,11 @@ function cgroupsNamed(name: string): readonly Cgroup[] {
       return { path: join(place, line?.[2] ?? "", name), mountCommand: `mkdir -p ${place}; mount -t ${type} -o ${options} none ${place}` };
     },
   );
+}
+
+/** Waits until its processes have ended. */
+export async function removeCgroup(path: string): Promise<void> {
+  await until(`${path} to be empty`, () => execFileSync("find", [path, "-type", "d", "-delete"], { stdio: "pipe" }));
 }
 
 /** Why this machine cannot do it, or false. */
@@ -83,7 +88,7 @@ export async function runInSandbox(command: readonly string[], { isOnline }: { r
     return (await once(child, "exit"))[0] ?? 1;
   } finally {
     for (const { path } of cgroups.filter((one) => existsSync(one.path))) {
-      await until(`${path} to be empty`, () => execFileSync("find", [path, "-type", "d", "-delete"], { stdio: "pipe" }));
+      await removeCgroup(path);
     }
     rmSync(folder, { recursive: true, force: true });
   }

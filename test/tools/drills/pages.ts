@@ -11,7 +11,7 @@ const PAGES = {
   deploy: ["operate/deploy"],
 } as const;
 
-export type Page = "archive" | "recovery";
+export type Page = keyof typeof PAGES;
 
 /** The blocks that the drill of each page must run, each by words that only it has. */
 export const DRILLED = {
@@ -31,14 +31,30 @@ export const DRILLED = {
     removeLost: "for lost in",
     pipe: "gzip",
     everyMember: "synod snapshot restore",
-    oneServer: "synod restore",
+    oneServer: "--to restored",
+  },
+  // test/release/deploy/production.slow.test.ts runs these.
+  deploy: {
+    account: "useradd",
+    certificates: "synod certs --server",
+    server: "cat > /etc/synod.conf",
+    context: "synod context add",
+    user: "synod user add",
+    alerts: "apt-get",
+    backups: "synod-backup.env",
+    drill: "synod restore",
+    look: "synod get",
   },
 } as const;
 
 /** The other blocks, and why no drill runs them. */
 export const EXCUSED: Readonly<Record<Page, Readonly<Record<string, string>>>> = {
   archive: { "TIMELINE/base/": "It shows the names of objects, and has no command." },
-  recovery: { "--salvage": "It needs a damaged directory. test/tools/commands/salvage.slow.test.ts runs it." },
+  recovery: {
+    "--salvage": "It needs a damaged directory. test/tools/commands/salvage.slow.test.ts runs it.",
+    "--config /etc/synod.conf": "It needs systemd. test/release/deploy/production.slow.test.ts runs it.",
+  },
+  deploy: { "--my-addr 10.0.0.1:8000": "The other drills start their servers with its first command." },
 };
 
 function textOf(page: keyof typeof PAGES): string {

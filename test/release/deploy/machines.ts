@@ -1,0 +1,90 @@
+/**
+ * Machines with a running systemd and an installed package: containers of systemd-nspawn, each on an overlay of this machine's root. They
+ * change only their overlay, which is in memory. Only in a `networkTest`.
+ */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { CutNetwork } from "../../support/cut-network.js";
+import { Host, type Variables } from "../../support/host.js";
+import { ROOT } from "../../support/processes.js";
+import { until } from "../../support/wait.js";
+import { cgroupsNamed, removeCgroup } from "./sandbox.js";
+
+/** CutNetwork has given this run a /run of its own. */
+const SCRATCH = "/run/machines";
+const PATH = "/usr/local/bin:/usr/sbin:/usr/bin";
+/** The signal on which systemd halts without stopping any service: SIGRTMIN+13. */
+const HALT_AT_ONCE = 47;
+
+/** What `npm install -g` leaves, with this Node.js and npm. npm itself would ask a registry for the dependency. */
+const INSTALL = `
+  mkdir -p ${SCRATCH}/installed/usr/local/{bin,lib/node_modules/synod/node_modules}
+  cd ${SCRATCH}/installed/usr/local
+  tar -xzf "${SCRATCH}/$(npm pack --silent --ignore-scripts --pack-destination ${SCRATCH} "$ROOT")" --strip-components 1 -C lib/node_modules/synod
+  cp -rL "$ROOT/node_modules/ws" lib/node_modules/synod/node_modules/
+  ln -s ../lib/node_modules/synod/bin/synod bin/synod
+  ln -s "$(realpath "$(command -v npm)")" bin/npm
+  cp "$NODE" bin/node`;
+
+/** Runs in the machine's folder. No service of this machine is to start there. */
+const MOUNT = `
+  mkdir root upper work
+  mount -t overlay -o lowerdir=${SCRATCH}/installed:/,upperdir=upper,workdir=work none root
+  rm -rf root/etc/systemd/system/* root/etc/rc?.d/* root/etc/fstab root/etc/machine-id root/var/lib/prometheus/metrics2/*
+  systemd-id128 new > root/etc/machine-id
+  mkdir root/home/operator`;
+
+export class Machines implements AsyncDisposable {
+  private readonly network: CutNetwork;
+  private readonly endings: Array<() => Promise<void>> = [];
+
+  constructor(size: number) {
+    this.network = new CutNetwork(size, "10.0.0");
+    execFileSync("bash", ["-ec", INSTALL], { env: { ...process.env, ROOT, NODE: process.execPath } });
+  }
+
+  /** The files of each machine in `reaches` are below /mnt/ADDRESS. Root's commands run in the host's folder. */
+  async boot(index: number, reaches: readonly Host[] = []): Promise<Host> {
+    const address = this.network.addressOf(index);
+    const folder = join(SCRATCH, address);
+    mkdirSync(folder);
+    execFileSync("sh", ["-ec", MOUNT], { cwd: folder });
+    const binds = reaches.map((other) => `--bind=${SCRATCH}/${other.address}/root:/mnt/${other.address}`);
+    const init = await this.startInit(index, [`--directory=${folder}/root`, `--machine=machine${index}`, ...binds]);
+    const shell = (script: string, variables: Variables): readonly string[] => {
+      const pairs = Object.entries(variables).map((pair) => pair.join("="));
+      return ["nsenter", "--all", `--target=${init}`, "env", "-i", "--chdir=/home/operator", ...pairs, "bash", "--norc", "-ec", script];
+    };
+    const host = new Host({ address, folder: join(folder, "root/home/operator"), env: { PATH, HOME: "/home/operator" }, shell });
+    await host.repeat("systemctl is-active multi-user.target");
+    return host;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.endings.map((end) => end()));
+  }
+
+  /** Returns the pid of the machine's systemd. Each needs a cgroup of its own, below which it keeps its services. */
+  private async startInit(index: number, flags: readonly string[]): Promise<number> {
+    const cgroups = cgroupsNamed(`${basename(tmpdir())}-${index}`).filter(({ mountCommand }) => /cgroup2|name=systemd/.test(mountCommand));
+    const enter = [...cgroups.map(({ path }) => `mkdir '${path}'; echo $$ > '${path}/cgroup.procs'`), 'exec "$@"'];
+    const apart = ["--register=no", "--keep-unit", "--link-journal=no", "--resolv-conf=off", "--timezone=off", "--console=passive"];
+    const network = `--network-namespace-path=/run/netns/host${index}`;
+    const nspawn = ["systemd-nspawn", "--quiet", "--boot", `--kill-signal=${HALT_AT_ONCE}`, network, ...apart, ...flags];
+    // The signal at the parent's death ends the machine if the test is killed.
+    const child = spawn("sh", ["-ec", enter.join("\n"), "sh", "setpriv", "--pdeathsig=TERM", ...nspawn], { stdio: "inherit" });
+    const exited = once(child, "exit");
+    this.endings.push(async () => {
+      child.kill();
+      await exited;
+      await Promise.all(cgroups.map(({ path }) => removeCgroup(path)));
+    });
+    return await until(`systemd of machine ${index}`, () => {
+      const pid = Number.parseInt(readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8"), 10);
+      return readFileSync(`/proc/${pid}/comm`, "utf8") === "systemd\n" ? pid : null;
+    });
+  }
+}
