@@ -96,7 +96,7 @@ test("an installed snapshot keeps what was accepted above it, and the promise", 
 
 test("a disk takes one identity in its life, and its boot count never falls", () => {
   const made = durable({ kind: "boot", diskId: DISK, boot: 3, start: 1 });
-  assert.throws(() => applyRecord(made, { ...IDENTITY, replica: replicaId(2) }), /one identity/);
+  assert.throws(() => applyRecord(made, { ...IDENTITY, replica: replicaId(2) }), /an identity only once/);
   assert.throws(() => applyRecord(made, { kind: "boot", diskId: DISK, boot: 2, start: 2 }), /boot/);
   applyRecord(made, IDENTITY);
   assert.equal(made.replica, 1);
