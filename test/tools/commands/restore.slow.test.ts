@@ -4,6 +4,8 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { Desk } from "../advice/desk.js";
 
+const ALL_ANSWER = /^(?=(.*voter +yes){3}).*observer +yes/s;
+
 /** Writes the settings of server `at`, and starts it. In `more`, `$P1` stands for a peer address. */
 async function serve(desk: Desk, at: number, more: string): Promise<void> {
   await desk.run(`printf "my_addr: $C${at}\\nmy_paxos: $P${at}\\ndata_dir: d${at}\\nfounded_file: f${at}\\n${more}\\n" > ${at}.conf`);
@@ -21,8 +23,7 @@ test("a cluster that has grown from one server is restored under its usual files
   await serve(desk, 2, "join: $P1");
   await serve(desk, 3, "join: [$P1, $P2]");
   await serve(desk, 4, "join: $P1\\nelectable: false");
-  const members = /(voter +yes.*){3}/s;
-  await desk.repeat("synod member list", /^(?=(.*voter +yes){3}).*observer/s);
+  await desk.repeat("synod member list", ALL_ANSWER);
   match(await desk.run("synod backup monday"), /monday: revision 2, 1 key, \d+ bytes, read back and verified\.$/m);
   await desk.run("synod put a 2");
   await desk.stopAll();
@@ -40,8 +41,8 @@ test("a cluster that has grown from one server is restored under its usual files
     for (const at of [1, 2, 3, 4]) {
       desk.start(`synod server --config ${at}.conf`);
     }
-    match(await desk.repeat("synod member list", /observer +yes/), members, round);
-    equal(await desk.repeat("synod get a --endpoints $C4"), "a\n1\n");
+    await desk.repeat("synod member list", ALL_ANSWER);
+    equal(await desk.repeat("synod get a --endpoints $C4"), "a\n1\n", round);
     ok((await revisionAt(desk)) > 1e13);
     await desk.stopAll();
   }
