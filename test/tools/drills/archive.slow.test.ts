@@ -95,14 +95,14 @@ class Drill {
   /** Loses the cluster, and starts another as docs/operate/backup.md says. */
   private async restore(block: string, wanted: Contents): Promise<void> {
     const { site } = this;
-    const [first, ...others] = site.hosts;
+    const members = site.hosts.map(({ address }) => `${address}:9000`).join();
     await site.stopServers("SIGKILL");
-    await Promise.all([...site.hosts, site.operator].map((host) => host.run("rm -rf synod-data data state.db")));
-    await site.operator.run(`${block}\nsynod restore state.db --to data --address ${first.address}:9000`);
-    copy(site.operator, "data", first, "synod-data");
-    first.start(site.serverCommand(first).replace(/--replica \S+/, `--replica ${first.address}:9000`));
-    for (const host of others) {
-      host.start(site.serverCommand(host).replace(/--replica \S+/, `--join ${first.address}:9000`));
+    await Promise.all([...site.hosts, site.operator].map((host) => host.run("rm -rf synod-data state.db")));
+    await site.operator.run(block);
+    for (const host of site.hosts) {
+      copy(site.operator, "state.db", host);
+      await host.run(`synod restore state.db --to synod-data --address ${host.address}:9000 --replica ${members}`);
+      host.start(site.serverCommand(host));
     }
     await site.judge(site.servers(), wanted);
   }
