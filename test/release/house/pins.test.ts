@@ -12,7 +12,7 @@ const { PIN_FILES, pinsOf, behind } = await import(pathToFileURL(join(root, "scr
 
 test("the table of clients has each pinned one with its version", () => {
   const page = readFileSync(join(root, "docs/etcd/compatibility.md"), "utf8");
-  const rows = page.split("\n").map((line) => line.split(" | "));
+  const rows = page.split("\n").map((line) => line.replace(/ \|$/, "").split(" | "));
   const pins: readonly Pin[] = Object.keys(PIN_FILES).flatMap((file) => (file.startsWith("test/client/languages/") ? pinsOf(file) : []));
   assert.equal(pins.length, 7);
   for (const { name, version } of pins) {
