@@ -118,10 +118,12 @@ export function refusalWithoutUsers(rule: Rule, caller: Caller, adminFrom: Admin
 
 const TO_OPEN = "restart the server with --open-to-all true (SYNOD_OPEN_TO_ALL=true)";
 
+const SECRET_HOLDERS = "holders of the cluster's secret (--secret-file)";
+
 /** Whom a server without users serves, and how others get in. For its refusals and its log. */
 export const CLOSED = {
-  machine: `this server serves only its own machine and holders of the cluster's secret (--secret-file). To let others log in, run \`synod user add root\` and \`synod auth enable\` on its machine. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
-  operators: `this server, which has a root password, serves only holders of the cluster's secret (--secret-file). That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without authentication, remove the password from the settings, or ${TO_OPEN}.`,
+  machine: `this server serves only its own machine and ${SECRET_HOLDERS}. To let others log in, run \`synod user add root\` and \`synod auth enable\` on its machine. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
+  operators: `this server, which has a root password, serves only ${SECRET_HOLDERS}. That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without authentication, remove the password from the settings, or ${TO_OPEN}.`,
 } as const;
 
 /** Why `caller` is not served while users are off. `isKnown`: the server has the cluster's data, and so its users. */
@@ -132,8 +134,12 @@ export function refusalOfOutsider(caller: Caller, audience: Audience, isKnown: b
   if (audience === "machine" && (caller.isLoopback || caller.hasOwnAddress === true || caller.proof !== null)) {
     return undefined;
   }
-  const reason = isKnown ? "Authentication is off, so" : "Until it learns that authentication is on,";
-  return barred(GRPC_STATUS.PERMISSION_DENIED, `${reason} ${CLOSED[audience]} Nothing was changed.`, caller);
+  // A server without data must not advise to open it: its cluster may well have users.
+  const served = audience === "machine" ? `its own machine and ${SECRET_HOLDERS}` : SECRET_HOLDERS;
+  const reason = isKnown
+    ? `Authentication is off, so ${CLOSED[audience]}`
+    : `Until it learns that authentication is on, this server serves only ${served}. It does not have the cluster's data yet, and \`synod status\` with --secret-file says why.`;
+  return barred(GRPC_STATUS.PERMISSION_DENIED, `${reason} Nothing was changed.`, caller);
 }
 
 /** A refusal whose message has the remedy. */

@@ -1,5 +1,5 @@
 /** Whom a server without users serves. The servers run in network namespaces, so the test itself is another machine. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -105,7 +105,9 @@ await networkTest(import.meta.url, "users let other machines in, and `auth disab
   const [endpoint, joined] = [`${first.address}:8000`, `${second.address}:8000`];
   await second.serve(serverOn(second, `--join ${first.address}:9000`));
   const early = new Visitor(joined);
-  match((await early.grpc(Admin.method.status, {})).text, /^Until it learns that authentication is on, .*own machine/);
+  const { text } = await early.grpc(Admin.method.status, {});
+  match(text, /^Until it learns that authentication is on, .*own machine.*`synod status` with --secret-file/);
+  doesNotMatch(text, /open-to-all|auth enable/);
   match((await here.attempt(`synod status --endpoints ${joined}`)).output, /the cluster is bootstrapping/);
 
   await first.serve(serverOn(first));
