@@ -29,6 +29,7 @@ export type Diagnosis = { readonly state: State } & (
 export type Cause =
   | { readonly kind: "disks"; readonly unfit: readonly Member[] }
   | { readonly kind: "emptied"; readonly empty: readonly StatusResponse[]; readonly holders: readonly StatusResponse[] }
+  | { readonly kind: "half restored"; readonly restored: readonly StatusResponse[]; readonly holders: readonly StatusResponse[] }
   | { readonly kind: "founding" | "election" | "stuck" | "no coordinator" };
 
 /** Too few voters answer. `start`: the stopped servers that would bring the quorum back; empty if a start does not help. */
@@ -146,6 +147,10 @@ function causeOf(answers: readonly StatusResponse[], view: StatusResponse): Caus
   }
   const empty = answers.filter(({ role }) => role === "founding");
   const holders = answers.filter(({ role, decidedSlot }) => role !== "founding" && decidedSlot > 0n);
+  const restored = empty.filter(({ clusterId, snapshotSlot }) => clusterId === "" && snapshotSlot > 0n);
+  if (restored.length > 0 && holders.length > 0) {
+    return { kind: "half restored", restored, holders };
+  }
   if (empty.length > 0) {
     return holders.length === 0 ? { kind: "founding" } : { kind: "emptied", empty, holders };
   }

@@ -76,6 +76,8 @@ function causeText(cause: Cause): string {
       return `no write can be stored: see the disks of ${listed(cause.unfit)}`;
     case "emptied":
       return `the disks of ${listed(cause.empty)} are empty; the data is on ${listed(cause.holders)}`;
+    case "half restored":
+      return `a backup was restored on ${listed(cause.restored)}, but not on ${listed(cause.holders)}`;
     case "founding":
       return "the cluster is bootstrapping";
     case "stuck":
@@ -93,6 +95,9 @@ function closingNotes(diagnosis: Diagnosis, rows: readonly ServerRow[]): readonl
     case "clusters":
       return [`the servers belong to ${diagnosis.clusters.size} different clusters: ${[...diagnosis.clusters.keys()].join(", ")}`];
     case "blocked":
+      if (diagnosis.cause.kind === "half restored") {
+        return [`to finish the restore, stop ${listed(diagnosis.cause.holders)}, set the data aside, and restore the same file there`];
+      }
       return diagnosis.cause.kind === "emptied" ? [recoverText(diagnosis.cause.holders)] : [];
     default:
       return [];

@@ -88,7 +88,8 @@ function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
         remedy: "Stop writing, and keep the data directories of both.",
       };
     case "blocked": {
-      const hasOtherCause = Boolean(diagnosis.shortage?.start.length) || ["disks", "emptied", "stuck"].includes(diagnosis.cause.kind);
+      const hasOtherCause =
+        Boolean(diagnosis.shortage?.start.length) || ["disks", "emptied", "half restored", "stuck"].includes(diagnosis.cause.kind);
       return (hasOtherCause ? undefined : explainStart(rows, WAITS)) ?? { clients: WAITS, ...explainBlocked(diagnosis) };
     }
     case "working": {

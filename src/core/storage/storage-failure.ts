@@ -64,8 +64,8 @@ const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
   EEXIST: "Choose a directory as data_dir, or a new name: a file is in its place.",
   ENOTDIR: "Choose a directory as data_dir, or a new name: a file is in its place.",
   ENOENT: "Choose a data_dir on an ordinary file system: none can be made here.",
-  EACCES: "Choose a data_dir that this user may write to, or give the user that right.",
-  EPERM: "Choose a data_dir that this user may write to, or give the user that right.",
+  EACCES: "Choose a data_dir that this user may write to, or give the user that right, as with chown -R after a restore by root.",
+  EPERM: "Choose a data_dir that this user may write to, or give the user that right, as with chown -R after a restore by root.",
   EROFS:
     "Choose a data_dir that can be written. If this one used to be writable, see the system's log: a file system with errors is made read-only. " +
     "If no other server has its data, `synod recover --salvage` reads them from there.",

@@ -44,7 +44,7 @@ function diskDifference(state: ReplicaState, { address, replica, hello }: Peer):
   return own === hello.restored
     ? null
     : `${address} has ${held(hello.restored)}, but this server has ${held(own)}, so they bootstrap no cluster. Stop the one that is wrong, ` +
-        "remove its data directory, and run `synod snapshot restore` there with the same file and --bump-revision as on the others.";
+        "remove its data directory, and restore the same file there, with the same command and --bump-revision as on the others.";
 }
 
 /** Whether the peer is a new server that was told that its cluster exists. */

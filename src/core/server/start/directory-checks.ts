@@ -24,7 +24,10 @@ export function withFounders(config: ServerConfig, durable: Durable): ServerConf
   const isAlone = namesItsMembers(durable, config);
   const replicas = roster.length > 1 ? roster.map(({ address }) => address) : isAlone ? [config.paxosAddress] : listed;
   const others = listed.filter((address) => !replicas.includes(address));
-  const warnings = others.length > 0 ? [`the settings list ${others.join(", ")}, but the restored cluster bootstraps without them`] : [];
+  const warnings =
+    others.length > 0
+      ? [`the settings list ${others.join(", ")}, but the restored cluster bootstraps without them: correct replica or join`]
+      : [];
   return { ...config, replicas, join: [], onlyJoins: false, warnings: [...config.warnings, ...warnings] };
 }
 
