@@ -21,7 +21,7 @@ spec:
           containers:
             - name: backup
               {{- include "synod.container" . | nindent 14 }}
-              command: [synod, backup, /backups/{{ $name }}, --keep={{ int .Values.backup.keep }}]
+              command: [synod, backup, /backups, --name={{ $name }}, --keep={{ int .Values.backup.keep }}]
               env:
                 - { name: SYNOD_ENDPOINTS, value: "{{ $name }}:2379" }
                 - { name: SYNOD_SECRET_FILE, value: /etc/synod/secret/secret }

@@ -41,7 +41,8 @@ export async function saveBackup(
   } catch (error) {
     throw isError(error) && /^E[A-Z]+$/.test(codeOf(error)) ? unwritable(error, to) : error;
   }
-  throw new StorageFailure("foreign", "exists already: a backup overwrites nothing", { path: to, remedy: "Name another file." });
+  const remedy = "Name another file. To add a backup to a directory, use --keep.";
+  throw new StorageFailure("foreign", "exists already: a backup overwrites nothing", { path: to, remedy });
 }
 
 /** Syncs in steps, because a server's log may share the disk. Then reads all back. */

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { counted } from "../../base/quantities.js";
 import { badArgument, EXIT } from "../../terminal/errors.js";
-import { type Flags, isSet, numberFlag } from "../../terminal/flags.js";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
 import { type Pipe, pipeFor } from "../../terminal/output/pipe.js";
 import { progressLine } from "../../terminal/output/progress.js";
 import { interruption } from "../../terminal/signals.js";
@@ -19,21 +19,20 @@ const CHECKED = {
   verified: "read back and verified",
 } as const;
 
+const KEEP_EXAMPLE = "synod backup /var/backups --keep 14";
+
 /** Resolves to the exit status. */
 export async function runBackup(file: string, flags: Flags): Promise<number> {
-  const keep = numberFlag(flags, "keep", 1);
-  if (keep !== undefined && (isSet(flags, "verify") || file === "-")) {
-    throw badArgument("--keep is for new backups in a directory", "synod backup /var/backups --keep 14");
-  }
+  const kept = keptOf(file, flags);
   if (isSet(flags, "verify")) {
     await verify(inputPath(file));
     return EXIT.ok;
   }
-  const pipe = keep === undefined ? await pipeFor(file, "backup") : undefined;
+  const pipe = kept === undefined ? await pipeFor(file, "backup") : undefined;
   const client = new AdminClient(await operatorOptions(flags));
   try {
-    if (keep !== undefined) {
-      await saveToSeries(client, new Series(file, new Date()), keep);
+    if (kept !== undefined) {
+      await saveToSeries(client, new Series({ directory: file, name: kept.name, now: new Date() }), kept.count);
     } else {
       await (pipe === undefined ? saveToFile(client, resolve(file)) : saveToPipe(client, pipe));
     }
@@ -41,6 +40,21 @@ export async function runBackup(file: string, flags: Flags): Promise<number> {
   } finally {
     client.close();
   }
+}
+
+/** Undefined without --keep. An empty directory is refused, because it is mostly a variable that is not set. */
+function keptOf(directory: string, flags: Flags): { readonly count: number; readonly name: string } | undefined {
+  const [count, name] = [numberFlag(flags, "keep", 1), textFlag(flags, "name")];
+  if (count === undefined && name === undefined) {
+    return undefined;
+  }
+  if (count === undefined || isSet(flags, "verify") || directory === "-" || directory === "") {
+    throw badArgument("--keep and its --name are for new backups in a directory", KEEP_EXAMPLE);
+  }
+  if (name === "" || name?.includes("/")) {
+    throw badArgument("--name must be the start of a file's name, without a slash", `${KEEP_EXAMPLE} --name prod`);
+  }
+  return { count, name: name ?? "synod" };
 }
 
 async function verify(path: string): Promise<void> {

@@ -62,7 +62,11 @@ export function checkMembers({ address, members, isListFromFile }: Member, roste
 function listedMembers(flags: Flags): readonly string[] | undefined {
   const given = flags["replica"];
   const texts = [given ?? []].flat().flatMap((text) => String(text).match(/[^\s,]+/g) ?? []);
-  return given === undefined ? undefined : sortedOnce(texts.map((text) => paxosAddress(text, "--replica")));
+  const members = sortedOnce(texts.map((text) => paxosAddress(text, "--replica")));
+  if (members.length < texts.length) {
+    throw badArgument("--replica lists a server twice", REPLICA_EXAMPLE);
+  }
+  return given === undefined ? undefined : members;
 }
 
 function checked(member: Member): Member {

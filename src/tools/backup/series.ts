@@ -1,10 +1,8 @@
-/** `synod backup PATH --keep N`: backups that have the time in their names, of which only the newest stay. */
-import { readdirSync, rmSync, statSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+/** `synod backup DIRECTORY --keep N`: backups that have the time in their names, of which only the newest stay. */
+import { readdirSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { fileFailure } from "../../terminal/errors.js";
 
-/** The name of a series whose path is a directory. */
-const USUAL_NAME = "synod";
 /** What follows the series' name: in a backup, and in the draft that a killed or failed run leaves. */
 const BACKUP = /^-\d{8}T\d{6}Z\.backup$/;
 const DRAFT = /^-\d{8}T\d{6}Z\.backup\.[\da-f]+\.part(\.damaged)?$/;
@@ -16,12 +14,9 @@ export class Series {
   private readonly directory: string;
   private readonly name: string;
 
-  /** `typed` is a directory, or the beginning of the files' names. */
-  constructor(typed: string, now: Date) {
-    const path = resolve(typed);
-    const isDirectory = typed.endsWith("/") || orFail(`read ${path}`, () => statSync(path, { throwIfNoEntry: false })?.isDirectory());
-    this.directory = isDirectory ? path : dirname(path);
-    this.name = isDirectory ? USUAL_NAME : basename(path);
+  constructor({ directory, name, now }: { readonly directory: string; readonly name: string; readonly now: Date }) {
+    this.directory = resolve(directory);
+    this.name = name;
     this.newest = join(this.directory, `${this.name}-${now.toISOString().replaceAll(/[-:]|\.\d+/g, "")}.backup`);
   }
 

@@ -212,7 +212,7 @@ const member: Group = {
   commands: [
     {
       name: "list",
-      summary: "show the members: voters, observers (etcd's learners), and missing servers",
+      summary: "show the members: voters, observers (such as etcd's learners), and missing servers",
       formats: TABLE_FORMATS,
       connects: true,
       run: async ({ flags }) => (await tools()).runMemberList(flags),
@@ -284,7 +284,8 @@ const backup: Command = {
   summary: "save the whole store to a file, or verify such a file",
   args: { "<file>": "a new file, or - for stdout; with --verify a backup, or - for stdin" },
   flags: {
-    "--keep <n>": "<file> is a directory, or the start of a name: add a backup named by the time, and keep the newest n",
+    "--keep <n>": "<file> is a directory: add NAME-TIME.backup to it, and keep the newest n of that name",
+    "--name <name>": "that name (default synod)",
     "--verify": "verify the file and show what it holds",
   },
   connects: true,
@@ -339,7 +340,7 @@ const snapshotRestore: Command = {
     ...IGNORED_CONNECTION_FLAGS,
   },
   formats: ["simple"],
-  notes: "Run it on each member, with the same file. Keys, history, leases and users are kept. See docs/reference/restore.md.",
+  notes: "Run it on each member, with the same file. Keys, leases and users are kept. See docs/reference/restore.md.",
   run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotRestore(file, flags),
 };
 

@@ -1,5 +1,5 @@
 /** `synod restore --config` on clusters whose files of settings have aged, and `synod backup --keep` among other files. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { Desk } from "../advice/desk.js";
@@ -34,6 +34,7 @@ test("a cluster that has grown from one server is restored under its usual files
   const [, flag] = /^try: (--replica \S+)$/m.exec(await desk.fails("synod restore monday --config 1.conf")) ?? [];
   match(await desk.fails("synod restore monday --config 2.conf"), /the settings list .*, but the backup's cluster had /);
   match(await desk.fails("synod restore monday --config 1.conf --replica $P2,$P3"), /must list .* which is this server/);
+  match(await desk.fails("synod restore monday --config 1.conf --replica $P1,$P2,$P2"), /lists a server twice/);
   await desk.run(`synod restore monday --config 1.conf ${flag}; synod restore monday --to d2 --address $P2 ${flag}`);
   match(await desk.run("synod restore monday --config 3.conf"), /Restore the same file on \S+, \S+ too/);
 
@@ -46,6 +47,24 @@ test("a cluster that has grown from one server is restored under its usual files
     ok((await revisionAt(desk)) > 1e13);
     await desk.stopAll();
   }
+});
+
+test("the status of a restore that has missed a server advises to finish it, and not to recover the old data", async () => {
+  await using desk = await Desk.create();
+  for (const at of [1, 2, 3]) {
+    await serve(desk, at, "replica: [$P1, $P2, $P3]");
+  }
+  await desk.repeat("synod put a 1");
+  await desk.repeat("synod get a --endpoints $C3");
+  await desk.run("synod backup monday");
+  await desk.stopAll();
+  await desk.run("rm -r d1 d2; synod restore monday --config 1.conf; synod restore monday --config 2.conf");
+  for (const at of [1, 2, 3]) {
+    desk.start(`synod server --config ${at}.conf`);
+  }
+  const { input } = await desk.shows("synod status --endpoints $C1,$C2,$C3", /a backup was restored on \S+, \S+, but not on \S+/);
+  match(input, new RegExp(`to finish the restore, stop ${desk.at("P3")}, `));
+  doesNotMatch(input, /synod recover --from|are empty/);
 });
 
 test("the revisions jump also after a backup under the write fence, and a drill needs no list", async () => {
@@ -78,7 +97,7 @@ test("--keep deletes only older backups of its own name, and none if the new one
   await desk.repeat("synod put a 1");
   const first = await backUp("kept --keep 3");
   deepEqual(names(), [first, ...old.slice(1), ...foreign].sort());
-  const other = await backUp("kept/synod-test --keep 1");
+  const other = await backUp("kept --name synod-test --keep 1");
   match(other, /^synod-test-\d{8}T\d{6}Z\.backup$/);
   deepEqual(names(), [first, other, ...old.slice(1), ...foreign.slice(0, 2)].sort());
 
@@ -88,6 +107,8 @@ test("--keep deletes only older backups of its own name, and none if the new one
 
   match(await desk.fails("synod backup kept --keep 0"), /--keep/);
   match(await desk.fails("synod backup - --keep 1"), /for new backups in a directory/);
-  match(await desk.fails("synod backup none/x --keep 1"), /cannot read .*none/);
-  match(await desk.fails("synod backup none/ --keep 1"), /cannot read .*none/);
+  match(await desk.fails('synod backup "" --keep 1'), /for new backups in a directory/);
+  match(await desk.fails("synod backup kept --keep 1 --name ../x"), /without a slash/);
+  match(await desk.fails("synod backup none --keep 1"), /cannot read .*none/);
+  match(await desk.fails("synod backup kept"), /use --keep/);
 });
