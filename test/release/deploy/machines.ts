@@ -35,7 +35,7 @@ const MOUNT = `
   mount -t overlay -o lowerdir=${SCRATCH}/installed:/,upperdir=upper,workdir=work none root
   rm -rf root/etc/systemd/system/* root/etc/rc?.d/* root/etc/fstab root/etc/machine-id root/var/lib/prometheus/metrics2/*
   systemd-id128 new > root/etc/machine-id
-  mkdir root/home/operator`;
+  mkdir root/srv/operator`;
 
 export class Machines implements AsyncDisposable {
   private readonly network: CutNetwork;
@@ -56,9 +56,9 @@ export class Machines implements AsyncDisposable {
     const init = await this.startInit(index, [`--directory=${folder}/root`, `--machine=machine${index}`, ...binds]);
     const shell = (script: string, variables: Variables): readonly string[] => {
       const pairs = Object.entries(variables).map((pair) => pair.join("="));
-      return ["nsenter", "--all", `--target=${init}`, "env", "-i", "--chdir=/home/operator", ...pairs, "bash", "--norc", "-ec", script];
+      return ["nsenter", "--all", `--target=${init}`, "env", "-i", "--chdir=/srv/operator", ...pairs, "bash", "--norc", "-ec", script];
     };
-    const host = new Host({ address, folder: join(folder, "root/home/operator"), env: { PATH, HOME: "/home/operator" }, shell });
+    const host = new Host({ address, folder: join(folder, "root/srv/operator"), env: { PATH, HOME: "/srv/operator" }, shell });
     await host.repeat("systemctl is-active multi-user.target");
     return host;
   }

@@ -82,7 +82,7 @@ async function restore({ servers, operator }: Site): Promise<void> {
   await Promise.all(servers.map((server) => server.run("systemctl stop synod")));
   await awaitSeries(operator, 'ALERTS{alertname="SynodNoQuorum"}', "job", ["synod"]);
   for (const server of servers) {
-    await operator.run(`cp "$(ls ${BACKUPS}/*.backup | tail -n 1)" /mnt/${server.address}/home/operator/monday`);
+    await operator.run(`cp "$(ls ${BACKUPS}/*.backup | tail -n 1)" /mnt/${server.address}/srv/operator/monday`);
     await server.run(blockWith("recovery", "--config /etc/synod.conf"));
   }
   await awaitHealthy(operator);
