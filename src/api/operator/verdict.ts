@@ -6,7 +6,7 @@
 import { unreachable } from "../../base/assert.js";
 import { joined } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { type Diagnosis, diagnose, isConnecting, obstacleAt, straysOf, strayText, type Trouble } from "./diagnosis.js";
+import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, straysOf, strayText, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText, laxAccess } from "./differences.js";
 import { isStarting, isStopped, type Refusal, type ServerRow } from "./gather.js";
 import { isOneDiskEnough, listedElsewhere } from "./members.js";
@@ -88,8 +88,10 @@ function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
         remedy: "Stop writing, and keep the data directories of both.",
       };
     case "blocked": {
-      const hasOtherCause =
-        Boolean(diagnosis.shortage?.start.length) || ["disks", "emptied", "half restored", "stuck"].includes(diagnosis.cause.kind);
+      if (diagnosis.cause.kind === "half restored") {
+        return explainHalfRestored(diagnosis.cause);
+      }
+      const hasOtherCause = Boolean(diagnosis.shortage?.start.length) || ["disks", "emptied", "stuck"].includes(diagnosis.cause.kind);
       return (hasOtherCause ? undefined : explainStart(rows, WAITS)) ?? { clients: WAITS, ...explainBlocked(diagnosis) };
     }
     case "working": {
@@ -127,6 +129,19 @@ function bringBack(servers: readonly ServerRow[], word: "and" | "or"): string {
   return servers.every(isStopped)
     ? `Start ${listed(servers, word)}`
     : `Bring back ${listed(servers, word)}: ${servers.length === 1 ? "it" : "each"} may be stopped, paused, loading or out of reach`;
+}
+
+/** Only the operator knows which of the two states is wanted. */
+function explainHalfRestored({ restored }: Cause & { readonly kind: "half restored" }): Part {
+  const addresses = restored.map(({ paxosAddress }) => paxosAddress);
+  return {
+    headline: "Writes and reads wait. A backup was restored on only some of the servers.",
+    clients: WAITS,
+    data: "The writes since the backup are only in the old data directories.",
+    remedy:
+      "To finish the restore, which loses the writes since the backup, stop the other servers and restore the same file there. " +
+      `To give it up, stop ${joined(addresses, "and")}, and put the old data back there.`,
+  };
 }
 
 /** Explains a missing coordinator: by the missing voters, or else by a server's own message. */
