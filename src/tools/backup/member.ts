@@ -1,8 +1,8 @@
 /** The server that `synod restore` makes a directory for, and the members of its new cluster. */
-import { REPLICAS_MAX } from "../../core/server/terms/config.js";
+import { REPLICAS_MAX, type ServerConfig } from "../../core/server/terms/config.js";
 import { readVersion } from "../../main/package.js";
 import { resolveServerConfig } from "../../main/settings/server-config.js";
-import { loadSources } from "../../main/settings/sources/read-sources.js";
+import { readSources } from "../../main/settings/sources/read-sources.js";
 import type { RosterEntry } from "../../paxos/terms/configuration.js";
 import { badArgument } from "../../terminal/errors.js";
 import { type Flags, textFlag } from "../../terminal/flags.js";
@@ -13,8 +13,10 @@ export type Member = {
   readonly address: string;
   /** The peer addresses of the new cluster, sorted, with this one. */
   readonly members: readonly string[];
-  /** Whether the list is that of a file of settings, which may be out of date, and not of --replica. */
-  readonly isListFromFile: boolean;
+  /** Where the list is from: the flag, or a setting of the file, which may be out of date. `join` may name only some members. */
+  readonly listedBy: "--replica" | "replica" | "join";
+  /** Whether `to` depends on the working directory, which may not be the server's. */
+  readonly isRelative?: boolean;
 };
 
 const REPLICA_EXAMPLE = "--replica 10.0.0.1:9000,10.0.0.2:9000,10.0.0.3:9000";
@@ -27,24 +29,36 @@ export async function memberOf(flags: Flags): Promise<Member | undefined> {
     throw badArgument("no server is named", "--config with its file of settings, or --to and --address");
   }
   if (config === undefined) {
-    return listed === undefined ? undefined : checked({ ...target(flags), members: listed, isListFromFile: false });
+    return listed === undefined ? undefined : checked({ ...target(flags), members: listed, listedBy: "--replica" });
   }
   if (flags["to"] !== undefined || flags["address"] !== undefined) {
     throw badArgument("the file of --config names the directory and the address", "leaving out --to and --address");
   }
-  const sources = { ...(await loadSources(undefined, { config })), version: readVersion(), workingDir: process.cwd() };
-  const { dataDir: to, paxosAddress: address, replicas, join } = resolveServerConfig(sources).config;
-  return checked({ to, address, members: listed ?? sortedOnce([...replicas, ...join]), isListFromFile: listed === undefined });
+  // Without this shell's variables, which would override the file, and which the server may not have.
+  const { YAML_READERS } = await import("../../main/settings/sources/yaml.js");
+  const sources = { ...readSources(undefined, { config }, {}, YAML_READERS), version: readVersion() };
+  const configIn = (workingDir: string): ServerConfig => resolveServerConfig({ ...sources, workingDir }).config;
+  const { dataDir: to, paxosAddress: address, replicas, join } = configIn(process.cwd());
+  const listedBy = listed !== undefined ? "--replica" : join.length > 0 ? "join" : "replica";
+  const isRelative = configIn(`${process.cwd()}/elsewhere`).dataDir !== to;
+  return checked({ to, address, members: listed ?? sortedOnce([...replicas, ...join]), listedBy, isRelative });
 }
 
 /**
  * Nobody must update a file of settings when members come and go, so the servers' lists may differ. They would then form no cluster, or
  * several. The backup tells which list is out of date, unless this server was no member, as on a new machine or in a drill.
  */
-export function checkMembers({ address, members, isListFromFile }: Member, roster: readonly RosterEntry[]): void {
+export function checkMembers({ address, members, listedBy }: Member, roster: readonly RosterEntry[]): void {
   const former = sortedOnce(roster.flatMap((entry) => (entry.electable ? entry.address : [])));
-  if (!isListFromFile || roster.every((entry) => entry.address !== address) || former.join() === members.join()) {
+  const wasMember = roster.some((entry) => entry.address === address);
+  if (listedBy === "--replica" || (listedBy === "replica" && !wasMember) || former.join() === members.join()) {
     return;
+  }
+  if (!wasMember) {
+    throw badArgument(
+      "the settings have join, and neither they nor the backup list the servers of the new cluster",
+      `${REPLICA_EXAMPLE}\nwith all servers that you restore; give each of them the same list`,
+    );
   }
   if (!former.includes(address)) {
     throw badArgument(

@@ -44,7 +44,8 @@ async function restoreMember(file: string, flags: Flags, member: Member): Promis
   process.stdout.write(
     `Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.\n${next}\n${outlook}\n`,
   );
-  warn(warnings);
+  const relative = `The settings have no absolute data_dir, so start the server in ${process.cwd()}, or it will not find this data.`;
+  warn([...warnings, member.isRelative === true ? relative : null]);
 }
 
 /** One server is the new cluster at once, and empty ones join it. */

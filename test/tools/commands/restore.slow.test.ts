@@ -25,18 +25,20 @@ test("a cluster that has grown from one server is restored under its usual files
   await serve(desk, 4, "join: $P1\\nelectable: false");
   await desk.repeat("synod member list", ALL_ANSWER);
   match(await desk.run("synod backup monday"), /monday: revision 2, 1 key, \d+ bytes, read back and verified\.$/m);
-  await desk.run("synod put a 2");
+  await desk.run("synod snapshot save etcd.db; synod put a 2");
   await desk.stopAll();
 
   match(await desk.fails("synod restore monday --config 3.conf"), /d3: not empty.*move this one aside/s);
   await desk.run("rm -r d1 d2 d3 d4");
   match(await desk.fails("synod restore monday --config 4.conf"), /was a learner/);
+  match(await desk.fails("synod restore etcd.db --config 2.conf"), /the settings have join, and neither/);
   const [, flag] = /^try: (--replica \S+)$/m.exec(await desk.fails("synod restore monday --config 1.conf")) ?? [];
   match(await desk.fails("synod restore monday --config 2.conf"), /the settings list .*, but the backup's cluster had /);
   match(await desk.fails("synod restore monday --config 1.conf --replica $P2,$P3"), /must list .* which is this server/);
   match(await desk.fails("synod restore monday --config 1.conf --replica $P1,$P2,$P2"), /lists a server twice/);
   await desk.run(`synod restore monday --config 1.conf ${flag}; synod restore monday --to d2 --address $P2 ${flag}`);
-  match(await desk.run("synod restore monday --config 3.conf"), /Restore the same file on \S+, \S+ too/);
+  const made = await desk.run("SYNOD_DATA_DIR=other synod restore monday --config 3.conf");
+  match(made, /^Made \S+d3: .*Restore the same file on \S+, \S+ too.*no absolute data_dir/s);
 
   for (const round of ["the first start", "a restart"]) {
     for (const at of [1, 2, 3, 4]) {
@@ -63,8 +65,8 @@ test("the status of a restore that has missed a server advises to finish it, and
     desk.start(`synod server --config ${at}.conf`);
   }
   const { input } = await desk.shows("synod status --endpoints $C1,$C2,$C3", /a backup was restored on \S+, \S+, but not on \S+/);
-  match(input, new RegExp(`to finish the restore, stop ${desk.at("P3")}, `));
-  doesNotMatch(input, /synod recover --from|are empty/);
+  match(input, /Urgent\. To finish the restore, which loses the writes .* To give it up, stop /);
+  doesNotMatch(input, /synod recover|are empty|an empty disk/);
 });
 
 test("the revisions jump also after a backup under the write fence, and a drill needs no list", async () => {
@@ -82,11 +84,13 @@ test("the revisions jump also after a backup under the write fence, and a drill 
 test("--keep deletes only older backups of its own name, and none if the new one fails", async () => {
   await using desk = await Desk.create();
   const old = ["synod-20200101T000000Z.backup", "synod-20200102T000000Z.backup", "synod-29990101T000000Z.backup"];
-  const foreign = ["monday", "synod-20200101T000000Z.backup.gz", "synod-test-20200101T000000Z.backup"];
+  const [killed, running] = ["synod-20200103T000000Z.backup.0123456789ab.part", "synod-20200104T000000Z.backup.0123456789ab.part"];
+  const foreign = ["monday", "synod-20200101T000000Z.backup.gz", running, "synod-test-20200101T000000Z.backup"];
   await desk.run("mkdir kept");
-  for (const name of [...old, ...foreign, "synod-20200103T000000Z.backup.0123456789ab.part"]) {
+  for (const name of [...old, ...foreign, killed]) {
     writeFileSync(desk.path(`kept/${name}`), "");
   }
+  await desk.run(`touch -t 202001030000 kept/${killed}`);
   const names = () => readdirSync(desk.path("kept")).sort();
   const backUp = async (words: string): Promise<string> => /([^/]+): revision/.exec(await desk.run(`synod backup ${words}`))?.[1] ?? "";
 
@@ -99,11 +103,11 @@ test("--keep deletes only older backups of its own name, and none if the new one
   deepEqual(names(), [first, ...old.slice(1), ...foreign].sort());
   const other = await backUp("kept --name synod-test --keep 1");
   match(other, /^synod-test-\d{8}T\d{6}Z\.backup$/);
-  deepEqual(names(), [first, other, ...old.slice(1), ...foreign.slice(0, 2)].sort());
+  deepEqual(names(), [first, other, ...old.slice(1), ...foreign.slice(0, -1)].sort());
 
   // The file from the future must not push out the new one.
   await desk.run(`rm kept/${first}`);
-  deepEqual([await backUp("kept/ --keep 1"), other, ...foreign.slice(0, 2)].sort(), names());
+  deepEqual([await backUp("kept/ --keep 1"), other, ...foreign.slice(0, -1)].sort(), names());
 
   match(await desk.fails("synod backup kept --keep 0"), /--keep/);
   match(await desk.fails("synod backup - --keep 1"), /for new backups in a directory/);
