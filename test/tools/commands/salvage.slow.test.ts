@@ -7,7 +7,7 @@ import { Desk } from "../advice/desk.js";
 import { blockWith } from "../drills/pages.js";
 
 const etcd = (dataDir: string): string => `etcd --data-dir ${dataDir} --listen-client-urls http://$C1 --listen-peer-urls http://$P1`;
-const SALVAGE = `${blockWith("recovery", "--salvage").replace("/var/lib/synod", "old").replace("10.0.0.1:9000", "$P1")} --yes`;
+const SALVAGE = `${blockWith("recovery", "--salvage").replace("/var/lib/synod/data", "old").replace("10.0.0.1:9000", "$P1")} --yes`;
 
 test("recover --salvage brings back the writes before a zeroed block, and warns of a right that was revoked later", async () => {
   await using desk = await Desk.create();
