@@ -119,7 +119,7 @@ test("a large segment is applied over several turns", async () => {
   }
   await storage.close();
   const { store, turns } = await start(disk, segmentBytes);
-  assert.deepEqual([store?.appliedSlot, turns], [8, 1]);
+  assert.deepEqual([store?.appliedSlot, turns], [16, 2]);
 });
 
 test("a replay lets probes in during one large delete, and tells how far that is", async () => {

@@ -50,10 +50,7 @@ export type SegmentEnd = {
 type Opened = { readonly file: File; readonly at: SegmentFile; readonly head: Uint8Array; readonly header: SegmentHeader | null };
 type OpenedSegment = Opened & { readonly header: SegmentHeader };
 
-/** The newest segments, whose values always stay in memory. */
-const SEGMENTS_HELD = 2;
-
-/** `isLean`: the decided commands of older segments are checked and shown to `follower`, but left on disk. */
+/** `isLean`: the decided commands of all segments but the newest are checked and shown to `follower`, but left on disk. */
 export type Reading = { readonly isLean: boolean; readonly follower: LogFollower | null };
 
 /** Recovers the log of `directory` from the segment files with these numbers; null where none of them is a segment and none ever was. */
@@ -107,7 +104,7 @@ async function recoverFrom(
     throw corrupt(newest.at.path, `goes on in a segment of generation ${newest.header.generation + 1}, which is gone or damaged`);
   }
   const chain = chainOf(segments, newestScan.oldestLive, directory);
-  const leanSegments = isLean ? chain.length - SEGMENTS_HELD : 0;
+  const leanSegments = isLean ? chain.length - 1 : 0;
   if (leanSegments > 0) {
     await follower?.begin(() => outlookOf(newest, newestScan), {
       chunks: (index, roomFor) => chunksOf(fileSystem, pathIn(directory, snapshotName(index)), roomFor),
