@@ -27,8 +27,6 @@ export function judge(all: readonly ServerRow[]): Health {
   const levels = [upgradeLine(answers)].filter((line) => line !== null);
   // What the others say of a server that is connecting is from before its start.
   const connecting = rows.flatMap((row) => (row.paxosAddress !== "" && isConnecting(row, rows) ? row.paxosAddress : []));
-  // A server with the old data takes the restored disks for lost ones, and advises a recovery.
-  const misled = diagnosis.kind === "blocked" && diagnosis.cause.kind === "half restored" ? diagnosis.cause.holders : [];
   return {
     state,
     summary: `${state}: ${summaryOf(diagnosis, countText(rows))}`,
@@ -37,7 +35,7 @@ export function judge(all: readonly ServerRow[]): Health {
       ...dataDifferences(rows),
       ...silentNotes(rows),
       ...strays.map(strayText),
-      ...blockedNotes(rows.filter(({ status }) => status !== undefined && !misled.includes(status) && !awaitsOnly(connecting, status))),
+      ...blockedNotes(rows.filter(({ status }) => status !== undefined && !awaitsOnly(connecting, status))),
       ...warningNotes(rows),
       ...closingNotes(diagnosis, rows),
     ],

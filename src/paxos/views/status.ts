@@ -288,6 +288,12 @@ function hasLostDisk(state: ReplicaState, replica: ReplicaId): boolean {
   return isHere || (peer !== undefined && peer.hello !== null && !peer.gone && peer.hello.diskId !== entry?.diskId);
 }
 
+/** Whether the disk at this voter's address was made from a backup, and waits to bootstrap a new cluster. */
+function isRestored(state: ReplicaState, { replica }: Voter): boolean {
+  const entry = rosterEntry(currentConfiguration(state), replica);
+  return entry !== undefined && state.peers.get(entry.address)?.hello?.restored !== undefined;
+}
+
 /** Why nothing can be decided now, and what is needed; null when nothing stands in the way. */
 export function blockedSentence(state: ReplicaState): string | null {
   const elsewhere = joiningText(state) ?? claimedText(state);
@@ -377,20 +383,18 @@ function leftBehindSentence(state: ReplicaState): string | null {
 function missingSentence(state: ReplicaState, configuration: Configuration = currentConfiguration(state)): string {
   const voters = votersOf(state, configuration);
   const silent = voters.filter((voter) => !voter.live);
-  const emptied = silent.filter(({ replica }) => hasLostDisk(state, replica));
-  const missing = silent.filter((voter) => !emptied.includes(voter));
+  const replaced = silent.filter(({ replica }) => hasLostDisk(state, replica));
+  const restored = replaced.filter((voter) => isRestored(state, voter));
+  const missing = silent.filter((voter) => !replaced.includes(voter));
   const troubles = missing.map(({ replica }) => troubleOf(state, present(rosterEntry(configuration, replica), "a voter is a member")));
   const stopped = missing.filter(({ address }, at) => troubles[at] === null && seemsDown(state, address));
   const answering = voters.length - silent.length;
   const head = `Only ${answering} of ${voters.length} voters ${answering === 1 ? "answers" : "answer"}, too few for a quorum`;
-  const lost =
-    emptied.length === 0
-      ? ""
-      : ` ${addresses(emptied)} came back with an empty disk, which cannot vote for the one that was lost: put the data back where it still exists.`;
+  const lost = `${restoredSentence(restored)}${emptiedSentence(replaced.filter((voter) => !restored.includes(voter)))}`;
   const isEnough = (added: readonly Voter[]): boolean =>
     hasQuorum(state, (replica) => counts(state, replica) || added.some((voter) => voter.replica === replica), configuration);
   if (!isEnough(missing)) {
-    return `${head}.${lost} If the data is lost for good, stop all servers and use \`synod recover\`.`;
+    return `${head}.${lost}${restored.length > 0 ? "" : " If the data is lost for good, stop all servers and use `synod recover`."}`;
   }
   const alone = stopped.filter((voter) => isEnough([voter]));
   if (stopped.length > 0) {
@@ -404,6 +408,18 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
     return `${head}. ${reasons}${lost}`;
   }
   return lost === "" && hasJustStarted(state) ? CONNECTING : `${head}: waiting for ${addresses(missing)}.${lost}`;
+}
+
+function emptiedSentence(voters: readonly Voter[]): string {
+  return voters.length === 0
+    ? ""
+    : ` ${addresses(voters)} came back with an empty disk, which cannot vote for the one that was lost: put the data back where it still exists.`;
+}
+
+function restoredSentence(voters: readonly Voter[]): string {
+  return voters.length === 0
+    ? ""
+    : ` A backup was restored on ${addresses(voters)}, but not on this server: finish that restore, or put the old data back there.`;
 }
 
 /** Names `min_voters: 1` only to the one of two voters that it would let go on. An open change may have moved the tie-break away. */

@@ -51,22 +51,32 @@ test("a cluster that has grown from one server is restored under its usual files
   }
 });
 
-test("the status of a restore that has missed a server advises to finish it, and not to recover the old data", async () => {
+test("the status of a restore that has missed a server advises no recovery, and the restore can be given up", async () => {
   await using desk = await Desk.create();
   for (const at of [1, 2, 3]) {
     await serve(desk, at, "replica: [$P1, $P2, $P3]");
   }
   await desk.repeat("synod put a 1");
   await desk.repeat("synod get a --endpoints $C3");
-  await desk.run("synod backup monday");
+  await desk.run("synod backup monday; synod put a 2");
   await desk.stopAll();
-  await desk.run("rm -r d1 d2; synod restore monday --config 1.conf; synod restore monday --config 2.conf");
+  await desk.run("mv d1 old1; mv d2 old2; synod restore monday --config 1.conf; synod restore monday --config 2.conf");
   for (const at of [1, 2, 3]) {
     desk.start(`synod server --config ${at}.conf`);
   }
-  const { input } = await desk.shows("synod status --endpoints $C1,$C2,$C3", /a backup was restored on \S+, \S+, but not on \S+/);
+  const { input } = await desk.shows(
+    "synod status --endpoints $C1,$C2,$C3",
+    /a backup was restored on \S+, \S+, but not on \S+.*A backup was restored on \S+, \S+, but not on this server/s,
+  );
   match(input, /Urgent\. To finish the restore, which loses the writes .* To give it up, stop /);
   doesNotMatch(input, /synod recover|are empty|an empty disk/);
+
+  await desk.stopAll();
+  await desk.run("rm -r d1 d2; mv old1 d1; mv old2 d2");
+  for (const at of [1, 2, 3]) {
+    desk.start(`synod server --config ${at}.conf`);
+  }
+  equal(await desk.repeat("synod get a"), "a\n2\n");
 });
 
 test("the revisions jump also after a backup under the write fence, and a drill needs no list", async () => {
