@@ -45,7 +45,7 @@ export async function memberOf(flags: Flags): Promise<Member | undefined> {
 }
 
 /**
- * Nobody must update a file of settings when members come and go, so the servers' lists may differ. They would then form no cluster, or
+ * Files of settings often stay as they were when members come and go, so their lists may differ. They would then form no cluster, or
  * several. The backup tells which list is out of date, unless this server was no member, as on a new machine or in a drill.
  */
 export function checkMembers({ address, members, listedBy }: Member, roster: readonly RosterEntry[]): void {

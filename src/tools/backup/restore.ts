@@ -1,6 +1,5 @@
 /** `synod restore`: makes the data directory of one server of a new cluster from a backup. */
 import { clientAddressBeside } from "../../api/operator/join-command.js";
-import { counted } from "../../base/quantities.js";
 import { quoteText } from "../../main/settings/sources/text-format.js";
 import { asTyped } from "../../terminal/as-typed.js";
 import { EXIT } from "../../terminal/errors.js";
@@ -10,6 +9,7 @@ import { interruption } from "../../terminal/signals.js";
 import { inputPath, reading, told, warn } from "../common/file-work.js";
 import { bumpOf, target } from "../recover.js";
 import { describeBackup } from "./facts.js";
+import { restoreAndReport } from "./founder.js";
 import { checkMembers, type Member, memberOf } from "./member.js";
 
 /** Resolves to the exit status. */
@@ -22,28 +22,21 @@ export async function runRestore(file: string, flags: Flags): Promise<number> {
 /** Every member restores the same file, and they form the cluster together. */
 async function restoreMember(file: string, flags: Flags, member: Member): Promise<void> {
   const { to, address, members } = member;
-  const bump = bumpOf(flags);
-  const path = inputPath(file);
-  const { restoreAsFounder } = await import("../../main/files/last-resort.js");
-  const { onUnpacked, onProgress } = reading();
-  const { store, fingerprint, outlook, warnings } = await told(
-    restoreAsFounder(
-      {
-        ...{ path, to, address, bump, founders: members, isListed: true, jumpsIfFenced: true },
-        ...{ skipHashCheck: isSet(flags, "skipHashCheck"), onProgress, onWritten: progressLine("Writing") },
-        checkRoster: (roster) => checkMembers(member, roster),
-      },
-      { onUnpacked, catchSignals: interruption },
-    ),
-  );
   const others = members.filter((one) => one !== address);
   const next =
     others.length > 0
       ? `Restore the same file on ${others.join(", ")} too. Start each with its usual settings: the cluster forms once all run.`
       : "Start the server with its usual settings.";
-  process.stdout.write(
-    `Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.\n${next}\n${outlook}\n`,
-  );
+  const warnings = await restoreAndReport(file, flags, {
+    to,
+    address,
+    founders: members,
+    isListed: true,
+    bump: bumpOf(flags),
+    jumpsIfFenced: true,
+    checkRoster: (roster) => checkMembers(member, roster),
+    next,
+  });
   const relative = `The settings have no absolute data_dir, so start the server in ${process.cwd()}, or it will not find this data.`;
   warn([...warnings, member.isRelative === true ? relative : null]);
 }

@@ -1,6 +1,5 @@
 /** `synod snapshot restore`: etcdutl's command. It is run on each member, and the members then form one cluster. */
 
-import { counted } from "../../base/quantities.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import { findAlias } from "../../main/alias.js";
 import { readVersion } from "../../main/package.js";
@@ -8,9 +7,8 @@ import { resolveServerConfig } from "../../main/settings/server-config.js";
 import { readSources } from "../../main/settings/sources/read-sources.js";
 import { badArgument, EXIT } from "../../terminal/errors.js";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
-import { progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/signals.js";
-import { inputPath, reading, told, warn } from "../common/file-work.js";
+import { restoreAndReport } from "../backup/founder.js";
+import { warn } from "../common/file-work.js";
 
 /** Resolves to the exit status. */
 export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {
@@ -22,22 +20,13 @@ export async function runSnapshotRestore(file: string, flags: Flags): Promise<nu
     );
   }
   const { dataDir: to, paxosAddress: address, replicas: founders } = await memberOf(flags);
-  const path = inputPath(file);
-  const { restoreAsFounder } = await import("../../main/files/last-resort.js");
-  const { onUnpacked, onProgress } = reading();
   const isListed = String(flags["initialCluster"] ?? "") !== "";
-  const options = { path, to, address, founders, isListed, bump, skipHashCheck: isSet(flags, "skipHashCheck"), onProgress };
-  const { store, fingerprint, outlook, warnings } = await told(
-    restoreAsFounder({ ...options, onWritten: progressLine("Writing") }, { onUnpacked, catchSignals: interruption }),
-  );
-  warn([...warnings, textFlag(flags, "walDir") ? "--wal-dir is ignored: Synod keeps its log in the data directory." : null]);
   const next =
     founders.length > 1
       ? `Restore the same file on each of ${founders.join(", ")}, and start them. The cluster forms once all of them run.`
       : `Start the server on it. It forms a cluster ${isListed ? "alone" : "with the servers that its settings list, which need the same snapshot"}.`;
-  process.stdout.write(
-    `Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.\n${next}\n${outlook}\n`,
-  );
+  const warnings = await restoreAndReport(file, flags, { to, address, founders, isListed, bump, next });
+  warn([...warnings, textFlag(flags, "walDir") ? "--wal-dir is ignored: Synod keeps its log in the data directory." : null]);
   return EXIT.ok;
 }
 
