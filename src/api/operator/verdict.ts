@@ -6,7 +6,7 @@
 import { unreachable } from "../../base/assert.js";
 import { joined } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, straysOf, strayText, type Trouble } from "./diagnosis.js";
+import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Shortage, straysOf, strayText, type Trouble } from "./diagnosis.js";
 import { differingSettings, groupsText, laxAccess } from "./differences.js";
 import { isStarting, isStopped, type Refusal, type ServerRow } from "./gather.js";
 import { isOneDiskEnough, listedElsewhere } from "./members.js";
@@ -89,7 +89,7 @@ function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
       };
     case "blocked": {
       if (diagnosis.cause.kind === "half restored") {
-        return explainHalfRestored(diagnosis.cause);
+        return explainHalfRestored(diagnosis.cause.restored, diagnosis.shortage);
       }
       const hasOtherCause = Boolean(diagnosis.shortage?.start.length) || ["disks", "emptied", "stuck"].includes(diagnosis.cause.kind);
       return (hasOtherCause ? undefined : explainStart(rows, WAITS)) ?? { clients: WAITS, ...explainBlocked(diagnosis) };
@@ -132,16 +132,27 @@ function bringBack(servers: readonly ServerRow[], word: "and" | "or"): string {
 }
 
 /** Only the operator knows which of the two states is wanted. */
-function explainHalfRestored({ restored }: Cause & { readonly kind: "half restored" }): Part {
+function explainHalfRestored(restored: readonly StatusResponse[], shortage: Shortage | undefined): Part {
   const addresses = restored.map(({ paxosAddress }) => paxosAddress);
+  const wayBack = shortage?.start.length
+    ? `The old cluster can still go on, and then nothing is lost. ${startAdvice(shortage)}`
+    : `To give it up, stop ${joined(addresses, "and")}, and put the old data back there.`;
   return {
     headline: "Writes and reads wait. A backup was restored on only some of the servers.",
     clients: WAITS,
     data: "The writes since the backup are only in the old data directories.",
-    remedy:
-      "To finish the restore, which loses the writes since the backup, stop the other servers and restore the same file there. " +
-      `To give it up, stop ${joined(addresses, "and")}, and put the old data back there.`,
+    remedy: `To finish the restore, which loses the writes since the backup, stop the other servers and restore the same file there. ${wayBack}`,
+    otherwise: IF_LOST,
   };
+}
+
+function startAdvice({ start, isOneEnough }: Shortage): string {
+  const ofSeveral = isOneEnough
+    ? " One is enough."
+    : isOneEnough === false
+      ? " One alone is not enough."
+      : " Begin with the one that stopped last.";
+  return `${bringBack(start, isOneEnough ? "or" : "and")}.${start.length === 1 ? "" : ofSeveral}`;
 }
 
 /** Explains a missing coordinator: by the missing voters, or else by a server's own message. */
@@ -153,18 +164,12 @@ function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: 
       : { headline: "Writes and reads wait.", remedy: obstacleAt(view) };
   }
   const { voters } = view;
-  const { start, isOneEnough } = shortage;
   const count = `${voters.filter(({ live }) => live).length} of ${voters.length} voters answer`;
   const majority = voters.length === 1 ? "1 is" : `${(voters.length + 1) / 2} are`;
   const needed = voters.length % 2 === 1 ? `${majority} needed` : "too few for a quorum";
-  const ofSeveral = isOneEnough
-    ? " One is enough."
-    : isOneEnough === false
-      ? " One alone is not enough."
-      : " Begin with the one that stopped last.";
   return {
     headline: `Writes and reads wait. ${count}, ${needed}.`,
-    remedy: start.length > 0 ? `${bringBack(start, isOneEnough ? "or" : "and")}.${start.length === 1 ? "" : ofSeveral}` : view.blocked,
+    remedy: shortage.start.length > 0 ? startAdvice(shortage) : view.blocked,
     otherwise: IF_LOST,
   };
 }

@@ -394,7 +394,7 @@ function missingSentence(state: ReplicaState, configuration: Configuration = cur
   const isEnough = (added: readonly Voter[]): boolean =>
     hasQuorum(state, (replica) => counts(state, replica) || added.some((voter) => voter.replica === replica), configuration);
   if (!isEnough(missing)) {
-    return `${head}.${lost}${restored.length > 0 ? "" : " If the data is lost for good, stop all servers and use `synod recover`."}`;
+    return `${head}.${lost} If the data is lost for good, stop all servers and use \`synod recover\`.`;
   }
   const alone = stopped.filter((voter) => isEnough([voter]));
   if (stopped.length > 0) {
@@ -419,7 +419,7 @@ function emptiedSentence(voters: readonly Voter[]): string {
 function restoredSentence(voters: readonly Voter[]): string {
   return voters.length === 0
     ? ""
-    : ` A backup was restored on ${addresses(voters)}, but not on this server: finish that restore, or put the old data back there.`;
+    : ` A backup was restored on ${addresses(voters)}, but not on this server: finish that restore, which loses the writes since the backup, or put the old data back there.`;
 }
 
 /** Names `min_voters: 1` only to the one of two voters that it would let go on. An open change may have moved the tie-break away. */

@@ -51,7 +51,7 @@ test("a cluster that has grown from one server is restored under its usual files
   }
 });
 
-test("the status of a restore that has missed a server advises no recovery, and the restore can be given up", async () => {
+test("the status of a restore that has missed a server names each way out, and the restore can be given up", async () => {
   await using desk = await Desk.create();
   for (const at of [1, 2, 3]) {
     await serve(desk, at, "replica: [$P1, $P2, $P3]");
@@ -69,10 +69,20 @@ test("the status of a restore that has missed a server advises no recovery, and 
     /a backup was restored on \S+, \S+, but not on \S+.*A backup was restored on \S+, \S+, but not on this server/s,
   );
   match(input, /Urgent\. To finish the restore, which loses the writes .* To give it up, stop /);
-  doesNotMatch(input, /synod recover|are empty|an empty disk/);
+  match(input, /put the old data back there\. If the data is lost for good, .*synod recover/);
+  doesNotMatch(input, /are empty|an empty disk/);
 
   await desk.stopAll();
-  await desk.run("rm -r d1 d2; mv old1 d1; mv old2 d2");
+  await desk.run("rm -r d2; mv old2 d2");
+  for (const at of [1, 3]) {
+    desk.start(`synod server --config ${at}.conf`);
+  }
+  await desk.shows("synod status --endpoints $C1,$C2,$C3", /The old cluster can still go on, and then nothing is lost\. Start /);
+  desk.start("synod server --config 2.conf");
+  equal(await desk.repeat("synod get a --endpoints $C3"), "a\n2\n");
+
+  await desk.stopAll();
+  await desk.run("rm -r d1; mv old1 d1");
   for (const at of [1, 2, 3]) {
     desk.start(`synod server --config ${at}.conf`);
   }
