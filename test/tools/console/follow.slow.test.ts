@@ -4,6 +4,8 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
 import { present } from "../../../src/base/assert.js";
+import type { Cluster } from "../../support/cluster.js";
+import { TrustedChannel } from "../../support/grpc-call.js";
 import { PATIENCE_MS, until } from "../../support/wait.js";
 import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
 
@@ -30,6 +32,27 @@ async function story(page: Page): Promise<string> {
     match(told.at(-1) ?? "", new RegExp(`^${step}/${count} `));
   }
   return told.join("\n");
+}
+
+/**
+ * Kills the coordinator, so that the very next round elects its successor. On a busy machine two servers may stand at once, and the last
+ * election is then about their contest. In that case the server comes back, takes over, and is killed again.
+ */
+async function killCoordinator(cluster: Cluster, index: number): Promise<void> {
+  const server = cluster.server(index);
+  const round = async (): Promise<number> => Number.parseInt((await cluster.statusOf(await cluster.awaitCoordinator())).ballot, 10);
+  await until("an election in one round", async () => {
+    if (!server.running) {
+      await server.start();
+    }
+    await cluster.awaitVoters(cluster.servers.map((one) => one.index));
+    const channel = new TrustedChannel(server.paxosAddress);
+    const { code, details } = await channel.elect(server.paxosAddress).finally(() => channel.close());
+    equal(code, "OK", details);
+    const before = await round();
+    await server.kill();
+    return (await round()) === before + 1 ? true : null;
+  });
 }
 
 test("the newest write is followed", { skip: LACKS_BROWSER }, async (t) => {
@@ -98,7 +121,7 @@ test("an election is told as it was", { skip: LACKS_BROWSER }, async (t) => {
     await t.test("the chosen last election gives way to a new one", async () => {
       await page.locator(".rates .election").first().waitFor({ state: "attached" });
       await button(page, "election").click();
-      await cluster.server(first).kill();
+      await killCoordinator(cluster, first);
       await page.locator(".space-time").getByText("not heard").first().waitFor();
     });
 
