@@ -1,7 +1,50 @@
 /** Estimating the time of a write from the notes of (revision, wall clock), also after long pauses and after very many notes. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { RevisionTimes } from "./revision-times.js";
+import { noteTimes, RevisionTimes } from "./revision-times.js";
+
+/** A server in which each slot makes one revision. `look` fires its timer at a time, with that much applied and known to be decided. */
+function watched() {
+  const state = { atMs: 0, decided: 0, fire: () => {} };
+  const store = { appliedSlot: 0, revision: 0 };
+  const clock = {
+    nowMicros: () => state.atMs * 1000,
+    wallMillis: () => state.atMs,
+    after: (_ms: number, fire: () => void) => Object.assign(state, { fire }),
+  };
+  const replicaStatus = () => ({ coordinator: "n1:1", highestKnownDecided: state.decided });
+  const times = noteTimes({ life: { phase: "serving" }, store, clock, replicaStatus } as never);
+  const look = (atMs: number, applied: number, decided: number): void => {
+    Object.assign(state, { atMs, decided });
+    Object.assign(store, { appliedSlot: applied, revision: applied });
+    state.fire();
+  };
+  return { times, look };
+}
+
+test("a server that catches up on a few writes does not date them after its start", () => {
+  const { times, look } = watched();
+  look(1000, 10, 15);
+  look(2000, 15, 15);
+  deepEqual(times.spanOf(12), { afterMs: 0, beforeMs: 2000 });
+});
+
+test("a server that stood still does not date the writes that it missed after its pause", () => {
+  const { times, look } = watched();
+  look(1000, 10, 10);
+  look(60_000, 10, 10);
+  look(61_000, 12, 15);
+  look(62_000, 15, 15);
+  deepEqual(times.spanOf(14), { afterMs: 1000, beforeMs: 62_000 });
+});
+
+test("a busy server that always trails by a moment takes notes", () => {
+  const { times, look } = watched();
+  for (const second of [1, 2, 3]) {
+    look(second * 1000, second * 5000 - 300, second * 5000);
+  }
+  deepEqual(times.spanOf(12_000), { afterMs: 2000, beforeMs: 3000 });
+});
 
 test("a write came between the last look without it and the first look with it", () => {
   const times = new RevisionTimes();

@@ -5,12 +5,11 @@
 
 import { partitionPoint } from "../../../base/arrays.js";
 import { Samples } from "../../../base/samples.js";
+import { MICROS_A_MILLI } from "../../../base/time.js";
 import type { Server } from "../../../core/server/server.js";
 import { every } from "../../rpc/terms/timers.js";
 
 const NOTE_EVERY_MS = 1000;
-/** A server that is further behind applies writes noticeably later than they were made. */
-const LAG_SLOTS_MAX = 100;
 /** A time may be vague by this share of its age, so the last hour is exact. A year of continuous writes then leaves about 28,000 notes. */
 const VAGUE_SHARE = 1 / 1800;
 
@@ -40,14 +39,24 @@ export class RevisionTimes {
   }
 }
 
-/** Takes notes of `server` until it ends, except while it is behind the others: then it learns of writes too late. */
+/**
+ * Takes notes of `server` until it ends, except while it is behind the others: then it learns of writes too late. A busy server always
+ * trails by a few slots, so it is enough if it has applied all that was decided at the previous look.
+ */
 export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store" | "clock">, everyMs = NOTE_EVERY_MS): RevisionTimes {
   const times = new RevisionTimes();
+  let lookedAt = server.clock.nowMicros();
+  let decidedBefore = Number.POSITIVE_INFINITY;
   const look = (): void => {
     const { coordinator, highestKnownDecided } = server.replicaStatus();
-    if (coordinator !== null && highestKnownDecided - server.store.appliedSlot <= LAG_SLOTS_MAX) {
+    const now = server.clock.nowMicros();
+    // A process that stood still has not yet heard what it missed.
+    const isInformed = coordinator !== null && now - lookedAt <= 2 * everyMs * MICROS_A_MILLI;
+    if (isInformed && server.store.appliedSlot >= Math.min(decidedBefore, highestKnownDecided)) {
       times.note(server.store.revision, server.clock.wallMillis());
     }
+    lookedAt = now;
+    decidedBefore = isInformed ? highestKnownDecided : Number.POSITIVE_INFINITY;
   };
   const timer = every(server.clock, everyMs, () => (server.life.phase === "ended" ? timer.cancel() : look()));
   return times;
