@@ -102,6 +102,17 @@ test("another secret gets no answer, and both sides are told the two fingerprint
   assert.deepEqual(callers, []);
 });
 
+test("a caller that hangs up during the handshake is not reported as refused", async (context) => {
+  const { port, refused } = await serve(context, { secrets: [OURS] });
+  const socket = createConnection({ host: "127.0.0.1", port });
+  await once(socket.end(Buffer.from([0x16, 3, 1, 2, 0, 1])).resume(), "close");
+  await ask(port, { kind: "secret", secrets: [THEIRS] });
+  assert.deepEqual(
+    refused.map((reason) => reason.slice(0, 30)),
+    ["its secret has the fingerprint"],
+  );
+});
+
 test("while a secret is changed, servers that know the old one, the new one or both understand each other", async (context) => {
   const running = await serve(context, { secrets: [OURS, OLD] });
   for (const secrets of [[OLD], [OURS], [OLD, OURS], [THEIRS, OURS]]) {

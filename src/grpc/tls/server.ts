@@ -89,6 +89,9 @@ export class TlsServer {
     this.server = createServer(settings, (socket) => this.onSecure(socket));
     this.server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
       const unknown = this.unknown.get(socket);
+      if (unknown === undefined && (error.code === "ECONNRESET" || error.code === "EPIPE")) {
+        return; // the caller hung up, so nobody was refused
+      }
       const reason =
         unknown === undefined ? (handshakeProblem(error)?.text ?? error.code ?? error.message) : differentSecrets(unknown, secrets);
       options.onRefused?.(callerOf(socket).address, reason, unknown);
