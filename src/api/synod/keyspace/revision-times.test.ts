@@ -43,7 +43,7 @@ test("a busy server that always trails by a moment takes notes", () => {
   for (const second of [1, 2, 3]) {
     look(second * 1000, second * 5000 - 300, second * 5000);
   }
-  deepEqual(times.spanOf(12_000), { afterMs: 2000, beforeMs: 3000 });
+  deepEqual(times.spanOf(9900), { afterMs: 1000, beforeMs: 3000 }, "it was decided before the second look, and applied after it");
 });
 
 test("a write came between the last look without it and the first look with it", () => {

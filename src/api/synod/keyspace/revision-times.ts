@@ -16,20 +16,20 @@ const VAGUE_SHARE = 1 / 1800;
 /** The write came between the two, in milliseconds since 1970. `afterMs` is 0 where no note is that old, `beforeMs` where none is that new. */
 export type Span = { readonly afterMs: number; readonly beforeMs: number };
 
-/** The first and the last time at which `revision` was seen to be the newest, in milliseconds since 1970. */
+/** When `revision` was first seen, and the last time at which it was surely the newest, in milliseconds since 1970. */
 type Note = { readonly revision: number; readonly at: number; lastMs: number };
 
 export class RevisionTimes {
   private readonly notes = new Samples<Note>(VAGUE_SHARE);
 
-  /** At `atMs`, `revision` is the newest. */
-  note(revision: number, atMs: number): void {
+  /** By `atMs`, `revision` was written, and no later one by `lastMs`. */
+  note(revision: number, atMs: number, lastMs = atMs): void {
     const newest = this.notes.all.at(-1);
     if (newest?.revision === revision) {
-      newest.lastMs = atMs;
+      newest.lastMs = lastMs;
       return;
     }
-    this.notes.add({ revision, at: atMs, lastMs: atMs });
+    this.notes.add({ revision, at: atMs, lastMs });
   }
 
   spanOf(revision: number): Span {
@@ -41,7 +41,7 @@ export class RevisionTimes {
 
 /**
  * Takes notes of `server` until it ends, except while it is behind the others: then it learns of writes too late. A busy server always
- * trails by a few slots, so it is enough if it has applied all that was decided at the previous look.
+ * trails by a few slots, so it may have only all that was decided at the previous look. Its note then vouches for that time.
  */
 export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store" | "clock">, everyMs = NOTE_EVERY_MS): RevisionTimes {
   const times = new RevisionTimes();
@@ -52,8 +52,10 @@ export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store
     const now = server.clock.nowMicros();
     // A process that stood still has not yet heard what it missed.
     const isInformed = coordinator !== null && now - lookedAt <= 2 * everyMs * MICROS_A_MILLI;
-    if (isInformed && server.store.appliedSlot >= Math.min(decidedBefore, highestKnownDecided)) {
-      times.note(server.store.revision, server.clock.wallMillis());
+    const { appliedSlot, revision } = server.store;
+    if (isInformed && appliedSlot >= Math.min(decidedBefore, highestKnownDecided)) {
+      const atMs = server.clock.wallMillis();
+      times.note(revision, atMs, appliedSlot < highestKnownDecided ? atMs - Math.ceil((now - lookedAt) / MICROS_A_MILLI) : atMs);
     }
     lookedAt = now;
     decidedBefore = isInformed ? highestKnownDecided : Number.POSITIVE_INFINITY;
