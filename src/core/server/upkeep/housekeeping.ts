@@ -73,7 +73,9 @@ export class Housekeeping {
     const { decided, coordinator } = this.options.driver.replica;
     this.active = active;
     this.inherited = Math.max(decided, coordinator?.recovered ?? 0);
+    // What was proposed under the last ballot may be lost.
     this.compactingTo = 0;
+    this.expiredBelow = 0;
     this.repeatAt = 0;
     this.nextCheck = 0;
   }
