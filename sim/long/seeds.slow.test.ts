@@ -23,3 +23,7 @@ test("a retention by revisions is kept, and the seed repeats", async () => {
   ok(first.tally.of("history is as long as asked") > 0);
   deepEqual(await runLongSeed(wish, drain), first);
 });
+
+test("times stay true at a server that trails, and sessions end although a change of the voters loses their expiry", async () => {
+  equal((await runLongSeed({ seed: 4, days: 10, servers: 3 }, drain)).violation, null);
+});
