@@ -7,9 +7,21 @@ import { DISK_TMPDIR, ONLY_IN_FULL } from "../../src/base/testing/run-settings.j
 import { ROOT, runProgram, scriptOf } from "./processes.js";
 
 /** The released commits, oldest first. */
-export const RELEASES = ["8fd0f06", "3278735", "63da72f3", "dc01e650", "c451f8e7", "c147493d", "17c6ce29", "2444eee6", "49cc86ab"] as const;
-/** The one that the gate of CI runs beside the checkout. */
+export const RELEASES = [
+  "8fd0f06",
+  "3278735",
+  "63da72f3",
+  "dc01e650",
+  "c451f8e7",
+  "c147493d",
+  "17c6ce29",
+  "2444eee6",
+  "49cc86ab",
+  "bc4b4688",
+] as const;
 export const LAST_RELEASE = RELEASES.at(-1) ?? RELEASES[0];
+/** Those that the gate of CI runs beside the checkout. 0.8.0 is the newest that can run a cluster below level 13. */
+export const GATE_RELEASES: readonly string[] = ["49cc86ab", LAST_RELEASE];
 
 /** The output of a download that found no network. */
 const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
@@ -19,11 +31,11 @@ const BUILD_MS_MAX = 600_000;
 export type Build = { readonly program: string; readonly lack?: undefined } | { readonly program?: undefined; readonly lack: string };
 
 /**
- * Builds `commit`, unless an earlier call on this machine has. A short run has only the last release. Throws if the build fails for another
+ * Builds `commit`, unless an earlier call on this machine has. A short run has only GATE_RELEASES. Throws if the build fails for another
  * reason than the history or the network.
  */
 export async function buildOf(commit: string): Promise<Build> {
-  if (ONLY_IN_FULL && commit !== LAST_RELEASE) {
+  if (ONLY_IN_FULL && !GATE_RELEASES.includes(commit)) {
     return { lack: ONLY_IN_FULL };
   }
   const kept = join(buildCache(), commit);

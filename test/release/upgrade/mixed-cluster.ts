@@ -25,6 +25,7 @@ const FACTS = {
   "17c6ce29": { version: "0.6.0", level: 13, format: 11 },
   "2444eee6": { version: "0.7.0", level: 13, format: 11 },
   "49cc86ab": { version: "0.8.0", level: 13, format: 11 },
+  bc4b4688: { version: "0.9.0", level: 13, format: 11 },
 } as const satisfies Record<(typeof RELEASES)[number], object>;
 
 export type Release = {
