@@ -1,5 +1,5 @@
 apiVersion: v2
 name: synod
 description: A replicated, durable, linearizable key-value store that speaks etcd's API
-version: 0.9.0
-appVersion: 0.9.0
+version: 0.10.0
+appVersion: 0.10.0
