@@ -10,7 +10,6 @@ import {
   BUCKETS,
   type BucketName,
   COMPACTION_MARKS,
-  FENCED_AT,
   VersionItem,
   writeLease,
   writeNumber,
@@ -30,7 +29,7 @@ export function* exportStore(image: HistoryImage): Generator<undefined, Exported
   return { bytes: pages * PAGE_BYTES, pieces: writeBolt(bucketsOf(image), pages) };
 }
 
-/** etcd's restore fills the buckets about its members. */
+/** etcd's restore fills the buckets about its members. The fence's alarm is left out, because an etcd would be restored with it. */
 function bucketsOf(image: HistoryImage): Buckets {
   const { users, revision, compactedRevision } = image;
   // etcd keeps the events at its mark, and Synod drops those at its compacted revision. A mark above the revision would raise that.
@@ -39,10 +38,7 @@ function bucketsOf(image: HistoryImage): Buckets {
     { key: utf8Encode(AUTH_ENABLED), value: Uint8Array.of(Number(users.isEnabled)) },
     { key: utf8Encode(AUTH_REVISION), value: writeNumber(users.revision) },
   ];
-  const meta = [
-    ...(compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark }))),
-    ...(image.isFenced ? [{ key: utf8Encode(FENCED_AT), value: writeNumber(revision) }] : []),
-  ];
+  const meta = compactedRevision === 0 ? [] : COMPACTION_MARKS.map((name) => ({ key: utf8Encode(name), value: mark }));
   const filled: Partial<Record<BucketName, Entries>> = {
     auth: [auth.map(itemOf)],
     authRoles: entriesOf(users.roles, writeRole),

@@ -21,7 +21,6 @@ import {
   type BucketName,
   COMPACTION_MARKS,
   EtcdFileRefused,
-  FENCED_AT,
   readAlarm,
   readLease,
   readNumber,
@@ -46,8 +45,6 @@ export type ImportOptions = {
 
 /** What a file tells about the revisions that may follow its own. */
 export type Marks = {
-  /** It was saved under the write fence. */
-  readonly isFenced: boolean;
   /** etcd's `snapshot restore` has bumped its revision, and no server has run on it since. */
   readonly isBumped: boolean;
 };
@@ -114,7 +111,6 @@ export async function readDatabase(bolt: BoltReader, load: Load, options: Import
   ];
   const revision = Math.max(EMPTY_REVISION, lastRevision, mark);
   const marks: Marks = {
-    isFenced: alarms.includes("fence") || (await fencedAtOf(bolt, meta)) === revision,
     // A bump is an entry without a key, and a compaction up to it that the first server finishes.
     isBumped: lastWrite < lastRevision && begun === lastRevision && finished < begun,
   };
@@ -127,12 +123,6 @@ export async function readDatabase(bolt: BoltReader, load: Load, options: Import
     warnings: warnings.filter((warning) => warning !== false),
     missingRevision,
   };
-}
-
-/** An etcd keeps the key for ever, so it counts only until one has run on the file. That fills the bucket `cluster`. */
-async function fencedAtOf(bolt: BoltReader, meta: ReadonlyMap<string, Uint8Array>): Promise<number | undefined> {
-  const fencedAt = meta.get(FENCED_AT);
-  return fencedAt === undefined || (await listOf(bolt, "cluster", named)).length > 0 ? undefined : readNumber(fencedAt);
 }
 
 function named({ key, value }: Entry): readonly [string, Uint8Array] {

@@ -33,11 +33,6 @@ export type BucketName = (typeof BUCKETS)[number];
 
 /** Keys of the bucket `meta`, in ascending order: the last compaction that was finished, and the last that was begun. */
 export const COMPACTION_MARKS = ["finishedCompactRev", "scheduledCompactRev"] as const;
-/**
- * A key of the bucket `meta` that etcd ignores: the revision at which Synod was fenced. The alarm itself is left out of the file, because
- * an etcd would be restored with it.
- */
-export const FENCED_AT = "synodFencedAt";
 /** Keys of the bucket `auth`. */
 export const AUTH_ENABLED = "authEnabled";
 export const AUTH_REVISION = "authRevision";

@@ -59,8 +59,8 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
     try {
       const bytes = await file.size();
       if (await isBolt((position, length) => file.read(position, length))) {
-        const { store, isFenced, isBumped, isVerified, warnings } = await openEtcdSnapshot(file, options);
-        return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, isFenced, isBumped, isVerified, warnings };
+        const { store, isBumped, isVerified, warnings } = await openEtcdSnapshot(file, options);
+        return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, isBumped, isVerified, warnings };
       }
       const meta = await readMeta(file, path);
       const torn = new TornSessions();
@@ -77,7 +77,6 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
         meta,
         bytes,
         isVerified,
-        isFenced: store.isFenced,
         isBumped: false,
         warnings: isVerified ? [] : [TORN],
       };

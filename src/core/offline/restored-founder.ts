@@ -33,8 +33,6 @@ export type FounderOptions = Tools &
     readonly bump?: number | undefined;
     /** Whether etcd's tool has just restored the file. A bump that it made is then the operator's. */
     readonly isRestoredByEtcd?: boolean;
-    /** Whether the revisions jump even after a snapshot under the write fence, from which another cluster may have gone on. */
-    readonly jumpsIfFenced?: boolean;
     /** Gets the members that the snapshot names, and may throw before anything is written. etcd's format names none. */
     readonly checkRoster?: (roster: readonly RosterEntry[]) => void;
     /** Called as the snapshot is written. `bytesInAll` is an estimate until the last call. */
@@ -50,13 +48,12 @@ export type RestoredFounder = {
 };
 
 const JUMPS = "Revisions jump forward when the cluster forms, and the history is dropped, so that clients notice the restore.";
-const FENCED = "The snapshot was taken under a write fence, so its revisions and history are kept.";
 
 /** Creates the data directory `to`. Rejects with a StorageFailure. */
 export async function restoreFounder(options: FounderOptions): Promise<RestoredFounder> {
   const { fileSystem, path, to, bump = 0 } = options;
   await refuseOccupied(fileSystem, to);
-  const { store, meta, isFenced, isBumped, warnings } = await openToRestore(fileSystem, path, options);
+  const { store, meta, isBumped, warnings } = await openToRestore(fileSystem, path, options);
   options.checkRoster?.(meta?.configuration.roster ?? []);
   if (bump > 0 && store.revision + bump > CLOCK_REVISION_MAX) {
     const remedy = `Bump it by at most ${Math.max(0, CLOCK_REVISION_MAX - store.revision)}.`;
@@ -64,7 +61,7 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
   }
   takeOrigin(store, { trimmedConfiguration: meta?.configuration ?? null });
   const isChosen = options.bump !== undefined || (isBumped && options.isRestoredByEtcd === true);
-  const jumps = !isChosen && (!isFenced || options.jumpsIfFenced === true);
+  const jumps = !isChosen;
   // Also without a bump, so that even an empty store has a slot for its snapshot.
   for (const entry of firstEntries(store, bump)) {
     applyEntries(store, [entry], [LEVEL_SERVING]);
@@ -79,8 +76,7 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
       { kind: "snapshotInstalled", meta: await copySnapshot({ diskId, createSnapshot }, base, reported(store, options)) },
     ];
   });
-  const repeats = repeatWarning(store.revision);
-  const outlook = jumps ? JUMPS : isChosen ? repeats : `${FENCED} ${repeats}`;
+  const outlook = jumps ? JUMPS : repeatWarning(store.revision);
   return { store, fingerprint: jumps ? jumpingFingerprint(chain) : chain, outlook, warnings };
 }
 

@@ -33,7 +33,6 @@ async function restoreMember(file: string, flags: Flags, member: Member): Promis
     founders: members,
     isListed: true,
     bump: bumpOf(flags),
-    jumpsIfFenced: true,
     checkRoster: (roster) => checkMembers(member, roster),
     next,
   });

@@ -121,7 +121,7 @@ test("Synod tells of its fence, and a restore of either format starts without it
       renameSync(server.dataDir, `${file}-before`);
       const url = `http://${server.paxosAddress}`;
       const member = [`--data-dir=${server.dataDir}`, `--initial-advertise-peer-urls=${url}`, `--initial-cluster=default=${url}`];
-      await output(synod(["snapshot", "restore", file, ...member]));
+      await output(synod(["snapshot", "restore", file, ...member, "--bump-revision=0"]));
       servers.restart(0);
       await servers.leader();
       assert.match(await output(run(servers, "put", "a", "d", "-w", "json")), /"revision":3\b/);

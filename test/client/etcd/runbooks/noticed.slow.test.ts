@@ -1,4 +1,4 @@
-/** Every way of restoring, on real servers: clients notice it by default, and only the operator or a fence keeps the revisions. */
+/** Every way of restoring, on real servers: clients notice it by default, and only the operator keeps the revisions. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
@@ -149,39 +149,30 @@ test("the exact mirror refuses a target that has jumped, and takes one that was 
     await host.repeat("ETCDCTL_ENDPOINTS=127.0.0.1:$C1 etcdctl get city", /Rome/);
   }));
 
-test("a file that was saved under the fence keeps its revisions", () =>
+test("no fencing token repeats after a file that was saved under the fence", () =>
   play("Synod", async (host) => {
     await host.serve(START);
     await host.repeat("etcdctl put city Paris");
-    await host.run("synod fence; etcdctl snapshot save s.db; synod backup own --endpoints $ETCDCTL_ENDPOINTS");
+    await host.run("synod fence; etcdctl snapshot save s.db; synod backup own --endpoints $ETCDCTL_ENDPOINTS; synod fence --lift");
+    await using db = clientOf(host);
+    const lostToken = await tokenOf(db);
     await host.stop("SIGKILL");
     for (const file of ["s.db", "own"]) {
-      assert.equal(await revisionAfter(host, `synod snapshot restore ${file} --data-dir d`), SAVED, file);
+      assert.ok((await revisionAfter(host, `synod snapshot restore ${file} --data-dir d`)) > lostToken, file);
     }
-    assert.equal(await revisionAfter(host, "synod snapshot restore s.db --data-dir d --bump-revision 7 --mark-compacted"), SAVED + 7);
+    assert.equal(await revisionAfter(host, "synod snapshot restore s.db --data-dir d --bump-revision 0"), SAVED);
   }));
 
-test(
-  "the fence of an etcd counts, and that of the Synod from which it was restored does not",
-  { skip: LACKS_ETCD_35 || ONLY_IN_FULL },
-  () =>
-    play("Synod", async (host) => {
-      await host.serve(START);
-      await host.repeat("etcdctl put city Paris");
-      await host.run("synod fence; etcdctl snapshot save s.db");
-      await host.stop("SIGKILL");
-      const byEtcd = (file: string, to: string) => `$REAL/etcdutl snapshot restore ${file} --data-dir ${to} ${memberOf(0)} ${ALONE}`;
-      await host.run(byEtcd("s.db", "real"));
-      await host.serve(`$REAL/etcd $N0 ${ALONE} --data-dir real`);
-      await host.repeat("$REAL/etcdctl endpoint status -w json; $REAL/etcdctl endpoint health");
-      await host.run("$REAL/etcdctl snapshot save open.db; synod fence; $REAL/etcdctl snapshot save fenced.db");
-      await host.stop("SIGKILL");
-      assert.ok((await revisionAfter(host, "synod snapshot restore open.db --data-dir d")) > BY_THE_CLOCK);
-      assert.equal(await revisionAfter(host, "synod snapshot restore fenced.db --data-dir d"), SAVED);
-      for (const file of ["s.db", "fenced.db"]) {
-        assert.equal(await revisionAfter(host, byEtcd(file, "d")), SAVED, file);
-      }
-    }),
+test("nor after the snapshot of a fenced etcd", { skip: LACKS_ETCD_35 || ONLY_IN_FULL }, () =>
+  play("Synod", async (host) => {
+    await host.serve(`$REAL/etcd $N0 ${ALONE} --data-dir real`);
+    await host.repeat("$REAL/etcdctl put city Paris");
+    await host.run("synod fence; $REAL/etcdctl snapshot save s.db");
+    await host.stop("SIGKILL");
+    for (const tool of ["synod", "$REAL/etcdutl"]) {
+      assert.ok((await revisionAfter(host, `${tool} snapshot restore s.db --data-dir d`)) > BY_THE_CLOCK, tool);
+    }
+  }),
 );
 
 test(
