@@ -102,7 +102,6 @@ export interface HistoryImage {
   readonly revision: Revision;
   readonly compactedRevision: Revision;
   readonly users: UserListing;
-  readonly isFenced: boolean;
   /** All retained versions by their revisions. A deletion has version 0. Key and value are the store's own bytes. */
   versions(): Iterable<Pair | undefined>;
   /** The same without an object for each. A list is a slice of work, may be empty, and is valid until the next. */

@@ -54,7 +54,6 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
     revision: revision(mvcc.visibleRevision),
     compactedRevision: revision(compactedRevision),
     users: listUsers(auth),
-    isFenced,
     slices,
     *versions(): Paced<Pair> {
       for (const list of slices()) {
