@@ -37,6 +37,7 @@ export type Shortage = { readonly start: readonly ServerRow[]; readonly isOneEno
 
 /**
  * The worst problem of a cluster that works.
+ * - `half restored`: a backup was restored on them, and the others go on with the old data.
  * - `moved`: they run at other addresses than the members know, and do not vote.
  * - `cut off`: they run, and the coordinator does not hear them.
  * - `unfit`: their disks take no new values.
@@ -48,7 +49,10 @@ export type Shortage = { readonly start: readonly ServerRow[]; readonly isOneEno
  */
 export type Trouble =
   | { readonly kind: "fenced" | "full" | "refusing" | "changing" }
-  | { readonly kind: "silent" | "starting" | "moved" | "cut off" | "unfit" | "stuck" | "unreached"; readonly servers: readonly ServerRow[] }
+  | {
+      readonly kind: "half restored" | "silent" | "starting" | "moved" | "cut off" | "unfit" | "stuck" | "unreached";
+      readonly servers: readonly ServerRow[];
+    }
   | { readonly kind: "behind"; readonly servers: readonly Member[] };
 
 /** A server that keeps up lacks no more slots than are in flight, by default. */
@@ -140,6 +144,11 @@ export function newest(answers: readonly StatusResponse[]): StatusResponse | und
   );
 }
 
+/** Whether the server has a restored snapshot, and waits to bootstrap a cluster with it. */
+function isRestored({ role, clusterId, snapshotSlot }: StatusResponse): boolean {
+  return role === "founding" && clusterId === "" && snapshotSlot > 0n;
+}
+
 function causeOf(answers: readonly StatusResponse[], view: StatusResponse): Cause {
   const unfit = view.members.filter(({ kind, live, disk }) => kind === "voter" && live && disk !== "");
   if (unfit.length > 0) {
@@ -147,7 +156,7 @@ function causeOf(answers: readonly StatusResponse[], view: StatusResponse): Caus
   }
   const empty = answers.filter(({ role }) => role === "founding");
   const holders = answers.filter(({ role, decidedSlot }) => role !== "founding" && decidedSlot > 0n);
-  const restored = empty.filter(({ clusterId, snapshotSlot }) => clusterId === "" && snapshotSlot > 0n);
+  const restored = answers.filter(isRestored);
   if (restored.length > 0 && holders.length > 0) {
     return { kind: "half restored", restored, holders };
   }
@@ -198,6 +207,7 @@ function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble | 
   const connecting = rows.filter((row) => isConnecting(row, rows));
   const others = rows.filter((row) => !connecting.includes(row));
   const troubles = [
+    { kind: "half restored", servers: others.filter(({ status }) => status !== undefined && isRestored(status)) },
     { kind: "silent", servers: rows.filter((row) => !runs(row) && !isHeard(row) && !isRunning([], view, row)) },
     { kind: "moved", servers: rows.filter(({ status }) => status !== undefined && listedElsewhere(status) !== undefined) },
     { kind: "cut off", servers: others.filter(isCutOff) },

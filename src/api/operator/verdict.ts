@@ -132,7 +132,7 @@ function bringBack(servers: readonly ServerRow[], word: "and" | "or"): string {
 }
 
 /** Only the operator knows which of the two states is wanted. */
-function explainHalfRestored(restored: readonly StatusResponse[], shortage: Shortage | undefined): Part {
+function explainHalfRestored(restored: ReadonlyArray<StatusResponse | ServerRow>, shortage: Shortage | undefined): Part {
   const addresses = restored.map(({ paxosAddress }) => paxosAddress);
   const wayBack = shortage?.start.length
     ? `The old cluster can still go on, and then nothing is lost. ${startAdvice(shortage)}`
@@ -207,6 +207,10 @@ function explainServers(
   const names = listed(servers, "and");
   const isOne = servers.length === 1;
   switch (kind) {
+    case "half restored": {
+      const headline = "A backup was restored on only some of the servers. The old cluster still takes writes.";
+      return { ...explainHalfRestored(servers, undefined), headline, clients: WORKS_ELSEWHERE, urgency: "now", otherwise: "" };
+    }
     case "silent": {
       const silence = `${about(servers, "does not answer", "do not answer")}.`;
       const again = servers.every(isStopped) ? " again" : "";

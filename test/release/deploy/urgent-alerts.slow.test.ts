@@ -102,6 +102,12 @@ const CASES: Readonly<Record<Problem, readonly [Case, ...Case[]]>> = {
   fenced: [{ rows: all({}, { fenced: true }), fires: ["SynodBlocked"] }],
   full: [{ rows: withThird(server(3, {}, { full: true })), fires: ["SynodUrgent"] }],
   moved: [{ rows: withThird(server(3, {}, { paxosAddress: paxos(4) }), DOWN), fires: ["SynodUrgent"] }],
+  "half restored": [
+    {
+      rows: withThird(row(3, { role: "founding", clusterId: "", snapshotSlot: 5n, blocked: "It waits." }), DOWN),
+      fires: ["SynodBlocked", "SynodUrgent"],
+    },
+  ],
   "cut off": [{ rows: withThird(server(3), { ...DOWN, absence: "It has another secret." }), fires: ["SynodUrgent"] }],
   unfit: [{ rows: all({ disk: "full" }), fires: ["SynodUrgent"] }],
   stuck: [{ rows: withThird(server(3, {}, { stuck: "Its link is full." })), fires: ["SynodBlocked"] }],

@@ -80,6 +80,14 @@ test("the status of a restore that has missed a server names each way out, and t
   await desk.shows("synod status --endpoints $C1,$C2,$C3", /The old cluster can still go on, and then nothing is lost\. Start /);
   desk.start("synod server --config 2.conf");
   equal(await desk.repeat("synod get a --endpoints $C3"), "a\n2\n");
+  for (const endpoints of ["$C1,$C2,$C3", "$C3"]) {
+    const { input: verdict } = await desk.shows(`synod status --endpoints ${endpoints}`, /The old cluster still takes writes/);
+    match(
+      verdict,
+      /A backup was restored on only some of the servers.*Urgent\. To finish the restore, which loses .* To give it up, stop /s,
+    );
+    doesNotMatch(verdict, /cut off|Check the network/);
+  }
 
   await desk.stopAll();
   await desk.run("rm -r d1; mv old1 d1");
