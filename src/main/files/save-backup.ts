@@ -8,9 +8,12 @@ import { type BackupPart, type Saved, streamBackup } from "../../core/offline/ba
 import type { File } from "../../core/ports/file.js";
 import { writeAt } from "../../core/storage/directory/layout.js";
 import { SNAPSHOT_SYNC_BYTES } from "../../core/storage/limits.js";
+import { readContent } from "../../core/storage/snapshots/snapshot-file.js";
 import { failureOf, isForbidden, StorageFailure } from "../../core/storage/storage-failure.js";
 import { freeMemoryBytes } from "../../grpc/machine-memory.js";
+import type { RosterEntry } from "../../paxos/terms/configuration.js";
 import { writeWhole } from "../../terminal/output/whole-file.js";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
 
 const READ_BYTES = 1024 * 1024;
@@ -43,6 +46,12 @@ export async function saveBackup(
   }
   const remedy = "Name another file. To add a backup to a directory, use --keep.";
   throw new StorageFailure("foreign", "exists already: a backup overwrites nothing", { path: to, remedy });
+}
+
+/** The members that a saved backup names. Reads only its footer. */
+export async function readRoster(path: string): Promise<readonly RosterEntry[]> {
+  const file = await new NodeFileSystem().open(path, { mode: "read", durable: false });
+  return (await readContent(file, path).finally(() => file.close())).meta.configuration.roster;
 }
 
 /** Syncs in steps, because a server's log may share the disk. Then reads all back. */

@@ -68,8 +68,13 @@ async function verify(path: string): Promise<void> {
 async function saveToSeries(client: AdminClient, series: Series, keep: number): Promise<void> {
   series.deleteDrafts();
   await saveToFile(client, series.newest);
-  for (const path of series.deleteAllBut(keep)) {
+  const { deleted, foreign } = await series.deleteAllBut(keep);
+  for (const path of deleted) {
     process.stdout.write(`Deleted ${path}.\n`);
+  }
+  if (foreign.length > 0) {
+    const files = `${counted(foreign.length, "file")} that this cluster did not make, up to ${foreign[0]}`;
+    process.stdout.write(`Kept ${files}. Delete such files once you no longer need them.\n`);
   }
 }
 

@@ -1,4 +1,7 @@
-/** `synod backup DIRECTORY --keep N`: backups that have the time in their names, of which only the newest stay. */
+/**
+ * `synod backup DIRECTORY --keep N`: backups that have the time in their names, of which only the newest stay. It must never delete the
+ * backup of another cluster: after a loss of the data, that is the only good one.
+ */
 import { lstatSync, readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileFailure } from "../../terminal/errors.js";
@@ -31,12 +34,27 @@ export class Series {
     left.forEach(deleteFile);
   }
 
-  /** Returns the deleted files. That of this run always stays, also if the clock has gone back. */
-  deleteAllBut(count: number): readonly string[] {
-    const others = this.filesLike(BACKUP).filter((path) => path !== this.newest);
-    const old = others.toReversed().slice(count - 1);
-    old.forEach(deleteFile);
-    return old;
+  /** The file of this run always stays, also if the clock has gone back. `foreign` are the files of other clusters, newest first. */
+  async deleteAllBut(count: number): Promise<{ readonly deleted: readonly string[]; readonly foreign: readonly string[] }> {
+    // A backup lacks its cluster's id, but has the ids of the members' disks, which no other cluster shares. Going back from file to
+    // file finds those of the members that were replaced since.
+    const disks = new Set(await disksOf(this.newest));
+    const own: string[] = [];
+    const foreign: string[] = [];
+    for (const path of this.filesLike(BACKUP)
+      .filter((other) => other !== this.newest)
+      .toReversed()) {
+      const its = await disksOf(path);
+      if (its.some((disk) => disks.has(disk))) {
+        own.push(path);
+        its.forEach((disk) => void disks.add(disk));
+      } else {
+        foreign.push(path);
+      }
+    }
+    const deleted = own.slice(count - 1);
+    deleted.forEach(deleteFile);
+    return { deleted, foreign };
   }
 
   /** Oldest first. */
@@ -46,6 +64,13 @@ export class Series {
       .map((name) => join(this.directory, name))
       .sort();
   }
+}
+
+/** None if the file cannot be read as a backup. */
+async function disksOf(path: string): Promise<readonly string[]> {
+  const { readRoster } = await import("../../main/files/save-backup.js");
+  const roster = await readRoster(path).catch(() => []);
+  return roster.flatMap(({ diskId }) => diskId ?? []);
 }
 
 function deleteFile(path: string): void {

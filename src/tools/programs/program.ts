@@ -284,7 +284,7 @@ const backup: Command = {
   summary: "save the whole store to a file, or verify such a file",
   args: { "<file>": "a new file, or - for stdout; with --verify a backup, or - for stdin" },
   flags: {
-    "--keep <n>": "<file> is a directory: add NAME-TIME.backup to it, and keep the newest n of that name",
+    "--keep <n>": "<file> is a directory: add NAME-TIME.backup to it, and keep this cluster's newest n",
     "--name <name>": "that name (default synod)",
     "--verify": "verify the file and show what it holds",
   },

@@ -58,7 +58,8 @@ async function backUpAndWatch({ operator }: Site): Promise<void> {
   await awaitSeries(operator, "ALERTS", "alertname", []);
   match(await operator.run("systemctl list-timers synod-backup.timer"), /03:00:00 .* synod-backup\.service/);
 
-  await operator.run(`touch ${BACKUPS}/synod-202001{01..13}T030000Z.backup; systemctl start synod-backup`);
+  await operator.run(`cd ${BACKUPS}; for day in {01..13}; do cp -p "$(ls *.backup | tail -n 1)" synod-202001\${day}T030000Z.backup; done`);
+  await operator.run("systemctl start synod-backup");
   const files = (await operator.run(`stat -c '%a %n' ${BACKUPS}/*.backup`)).trim().split("\n");
   equal(files.length, 14);
   match(files[0] ?? "", /synod-20200102T/);

@@ -1,6 +1,6 @@
 /** `synod restore --config` on clusters whose files of settings have aged, and `synod backup --keep` among other files. */
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
-import { readdirSync, writeFileSync } from "node:fs";
+import { readdirSync, renameSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { Desk } from "../advice/desk.js";
 
@@ -127,6 +127,7 @@ test("--keep deletes only older backups of its own name, and none if the new one
 
   await serve(desk, 1, "replica: $P1");
   await desk.repeat("synod put a 1");
+  await desk.run(`synod backup sample; cd kept; tee ${[...old, ...foreign].join(" ")} < ../sample > /dev/null`);
   const first = await backUp("kept --keep 3");
   deepEqual(names(), [first, ...old.slice(1), ...foreign].sort());
   const other = await backUp("kept --name synod-test --keep 1");
@@ -143,4 +144,43 @@ test("--keep deletes only older backups of its own name, and none if the new one
   match(await desk.fails("synod backup kept --keep 1 --name ../x"), /without a slash/);
   match(await desk.fails("synod backup none --keep 1"), /cannot read .*none/);
   match(await desk.fails("synod backup kept"), /use --keep/);
+});
+
+test("--keep spares the backups of a store that was lost or replaced, and follows a cluster whose members change", async () => {
+  await using desk = await Desk.create();
+  const days = () => readdirSync(desk.path("kept")).map((name) => Number(/^synod-202001(\d\d)T/.exec(name)?.[1]));
+  /** Dates the new file back, so that the next run need not wait for another second. */
+  const backUp = async (day: number, endpoint = "$C1"): Promise<string> => {
+    const told = await desk.run(`synod backup kept --keep 2 --endpoints ${endpoint}`);
+    renameSync(/^(.+): revision/.exec(told)?.[1] ?? "", desk.path(`kept/synod-202001${day}T000000Z.backup`));
+    return told;
+  };
+  await desk.run("mkdir kept");
+  await serve(desk, 1, "replica: $P1");
+  await desk.repeat("synod put a 1");
+  await backUp(10);
+  doesNotMatch(await backUp(11), /Kept/);
+
+  await desk.stopAll();
+  await desk.run("rm -r d1 f1");
+  await serve(desk, 1, "replica: $P1");
+  await desk.repeat("synod get a");
+  await backUp(12);
+  await backUp(13);
+  match(await backUp(14), /Kept 2 files that this cluster did not make, up to \S+synod-20200111T000000Z\.backup/);
+  deepEqual(days(), [10, 11, 13, 14]);
+
+  await desk.stopAll();
+  await desk.run(
+    "rm -r d1; synod restore kept/synod-20200111T000000Z.backup --config 1.conf; echo encrypted > kept/synod-20200109T000000Z.backup",
+  );
+  desk.start("synod server --config 1.conf");
+  equal(await desk.repeat("synod get a"), "a\n1\n");
+  await backUp(15);
+  await serve(desk, 2, "join: $P1");
+  await desk.repeat("synod member list", /(voter +yes.*){2}/s);
+  await backUp(16);
+  await desk.repeat("synod member remove $P1 --endpoints $C2");
+  await backUp(17, "$C2");
+  deepEqual(days(), [9, 10, 11, 13, 14, 16, 17]);
 });
