@@ -106,9 +106,8 @@ Comparisons: value, version, create, mod or lease of a key, with =, !=, < or >.
 Requests: get, put and del with their flags.`,
   async run({ flags, caller, show }) {
     claimStdin("the transaction");
-    const request = await readTxn(readLine, (heading) =>
-      isSet(flags, "interactive") ? print([heading]) : process.stdin.isTTY && note(heading),
-    );
+    const { isTTY } = process.stdin;
+    const request = await readTxn(readLine, (heading) => (isSet(flags, "interactive") ? print([heading]) : isTTY && note(heading)), isTTY);
     await show(txnResult(await caller.write(LazyKV.txn, request), flags));
   },
 });

@@ -49,3 +49,16 @@ test("get takes --print-value-only and --stream, which change nothing, as in etc
   deepEqual(await txnOf("get k --print-value-only --stream"), await txnOf("get k"));
   await rejects(txnOf("get k --hex"), /unknown option/);
 });
+
+test("only blank lines may follow, and a writer that keeps its pipe open gets its answer", async () => {
+  using _pipe = setInterval(() => {}, 1000); // keeps the process alive, as an open stdin does
+  const txnOf = (lines: string[], rest: Promise<undefined>) =>
+    readTxn(
+      async () => lines.shift() ?? rest,
+      () => undefined,
+    );
+  const whole = ["", "del a", "", ""];
+  equal((await txnOf([...whole, "", " "], Promise.resolve(undefined))).success?.length, 1);
+  equal((await txnOf([...whole], new Promise(() => {}))).success?.length, 1);
+  await rejects(txnOf([...whole, "", "del b"], new Promise(() => {})), /^CliError: line 6 follows the end/);
+});

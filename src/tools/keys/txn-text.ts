@@ -16,6 +16,7 @@ import { checkArgs, parseWords } from "../common/frame/parse.js";
 import { DEL, deleteOf, GET, leaseOf, PUT, putOf, rangeOf } from "./requests.js";
 
 type NextLine = () => Promise<string | undefined>;
+type NextNumbered = () => Promise<{ readonly line: string | undefined; readonly number: number }>;
 
 /** As in etcdctl, only ASCII separates words: a no-break space is text. */
 const DIALECT = { unquote, bareWord: /[^ \t\f\v]*/y, hasComments: false };
@@ -25,6 +26,8 @@ const GET_IN_TXN = { ...GET, flags: { ...GET.flags, "--print-value-only": "", "-
 const QUOTED_LENGTH_MAX = 80;
 /** A server can be set to take 65,536 operations in each of the three parts. */
 const LINES_MAX = 200_000;
+/** A writer may keep its pipe open until it has the answer. After this long a silence, it has nothing more to send. */
+const OPEN_PIPE_MS = 200;
 const RESULTS: Readonly<Record<string, number>> = {
   "=": COMPARE_RESULT.equal,
   "!=": COMPARE_RESULT.notEqual,
@@ -32,8 +35,8 @@ const RESULTS: Readonly<Record<string, number>> = {
   "<": COMPARE_RESULT.less,
 };
 
-/** Reads no further than to the end of the transaction. `prompt` gets the heading of each part. */
-export async function readTxn(nextLine: NextLine, prompt: (heading: string) => unknown): Promise<TxnRequest> {
+/** `prompt` gets the heading of each part. `isTyped`: a person types the lines, so nothing is read after the transaction. */
+export async function readTxn(nextLine: NextLine, prompt: (heading: string) => unknown, isTyped = false): Promise<TxnRequest> {
   let [number, length] = [0, 0];
   const next = async () => {
     const line = await nextLine();
@@ -48,7 +51,26 @@ export async function readTxn(nextLine: NextLine, prompt: (heading: string) => u
   prompt("success requests (get, put, del):");
   const success = await readPart(next, requestOf);
   prompt("failure requests (get, put, del):");
-  return { compare, success, failure: await readPart(next, requestOf) };
+  const failure = await readPart(next, requestOf);
+  if (!isTyped) {
+    await refuseRest(next);
+  }
+  return { compare, success, failure };
+}
+
+/** One empty line too many moves requests out of the transaction, which must not run without them. */
+async function refuseRest(next: NextNumbered): Promise<void> {
+  const { setTimeout: delay } = process.getBuiltinModule("node:timers/promises");
+  for (;;) {
+    const rest = await Promise.race([next(), delay(OPEN_PIPE_MS, undefined, { ref: false })]);
+    if (rest?.line === undefined) {
+      return;
+    }
+    if (rest.line !== "") {
+      const hint = "one transaction for each command, with no empty line inside of a part";
+      throw badInput(`line ${rest.number} follows the end of the transaction, which is its third empty line`, hint);
+    }
+  }
 }
 
 /** Reads the words after a line's first one. Double quotes have the escapes of Go. */
@@ -65,7 +87,7 @@ export function parseRequestLine(line: string, command: Pick<Command, "args" | "
 }
 
 /** The end of the input does not end a part, because its writer may have failed halfway. */
-async function readPart<T>(next: () => Promise<{ line: string | undefined; number: number }>, parse: (line: string) => T): Promise<T[]> {
+async function readPart<T>(next: NextNumbered, parse: (line: string) => T): Promise<T[]> {
   const part: T[] = [];
   for (let { line, number } = await next(); line !== undefined; { line, number } = await next()) {
     if (line === "") {

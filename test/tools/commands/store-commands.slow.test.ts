@@ -61,4 +61,6 @@ const REFUSALS: ReadonlyArray<readonly [args: readonly string[], status: number,
   [["get", "a", "b", "--prefix"], 128, /^Error: range_end and --prefix exclude each other\ntry: /],
   [["get", "a", "--rev", "1000"], 1, /is a future revision\ntry: a lower revision/],
   [["txn"], 1, /duplicate key given.*\ntry: one put for each key/, "\nput a 1\nput a 2\n\n\n"],
+  [["txn"], 3, /line 6 follows the end of the transaction/, "\nput a 1\n\nput b 1\n\nput c 1\n\n"],
+  [["txn"], 3, /line 6 follows the end of the transaction/, "\n\n\n\n \nput c 1"],
 ];
