@@ -43,12 +43,12 @@ const TOKENS_MAX = 1_400_000;
 /** The tags that leave the text of a value as it is. */
 const TEXT_TAG = /^(!|tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq|merge))$/;
 
-/** The entries of each document that has any, in order. A key may come twice. Throws `YamlError`. */
-export function readYaml(text: string): ReadonlyArray<readonly YamlEntry[]> {
-  return readDocuments(text, (walker) => walker.flatten()).filter((entries) => entries.length > 0);
+/** The entries of each document that has any, in order. A map may have a key twice, unless `uniqueKeys` is set. Throws `YamlError`. */
+export function readYaml(text: string, { uniqueKeys = false } = {}): ReadonlyArray<readonly YamlEntry[]> {
+  return readDocuments(text, (walker) => walker.flatten(uniqueKeys)).filter((entries) => entries.length > 0);
 }
 
-/** The top-level keys of all documents, in order. A key may come twice. Throws `YamlError`. */
+/** The top-level keys of all documents, in order. No map has a key twice, but two documents may. Throws `YamlError`. */
 export function readYamlTrees(text: string): readonly YamlField[] {
   return readDocuments(text, (walker) => walker.trees()).flat();
 }
@@ -137,6 +137,8 @@ class Walker {
   private readonly walked = new Set<unknown>();
   /** The node that each alias stands for. The library would search the whole document for each. */
   private readonly targets = new Map<unknown, unknown>();
+  /** The library's own check would compare each key with all others. */
+  private uniqueKeys = true;
 
   constructor(document: Document, lineAt: (offset: number) => number, budget: Budget) {
     this.lineAt = lineAt;
@@ -149,7 +151,8 @@ class Walker {
     this.top = isScalar(top) && top.source === "" ? null : top;
   }
 
-  flatten(): readonly YamlEntry[] {
+  flatten(uniqueKeys: boolean): readonly YamlEntry[] {
+    this.uniqueKeys = uniqueKeys;
     if (this.top !== null) {
       this.addMap(this.top, [], 1);
     }
@@ -242,7 +245,13 @@ class Walker {
     const isMerge = ({ key }: Pair): boolean => isScalar(key) && key.type === "PLAIN" && key.source === "<<";
     const nameOf = ({ key }: Pair): string => this.scalar(key, "a key").text;
     const pairs = this.itemsOf(map).filter((pair) => !isMerge(pair));
-    const names = new Set(pairs.map(nameOf));
+    const names = new Set<string>();
+    for (const pair of pairs) {
+      if (this.uniqueKeys && names.has(nameOf(pair))) {
+        throw new YamlError(`the key '${printable(nameOf(pair))}' comes twice`, this.lineOf(pair.key));
+      }
+      names.add(nameOf(pair));
+    }
     const sources = map.items.filter(isMerge).map(({ value }) => this.resolved(value));
     for (const source of sources.flatMap((node) => (isSeq(node) ? this.itemsOf(node) : [node]))) {
       for (const pair of this.pairsOf(this.resolved(source), depth + 1).filter((merged) => !names.has(nameOf(merged)))) {

@@ -8,9 +8,8 @@ import { textOf } from "../../terminal/output/text.js";
 import { documentLine, readDocument } from "./document.js";
 
 async function read(file: string | Uint8Array) {
-  const warnings: string[] = [];
-  const values = await readDocument(Buffer.from(file), "", (sentence) => warnings.push(sentence));
-  return { values: values && Object.fromEntries(values), warnings };
+  const values = await readDocument(Buffer.from(file), "");
+  return { values: values && Object.fromEntries(values) };
 }
 
 const READ: ReadonlyArray<readonly [file: string, values: Record<string, string>]> = [
@@ -29,7 +28,7 @@ const READ: ReadonlyArray<readonly [file: string, values: Record<string, string>
   ["# only a comment\n", {}],
 ];
 for (const [file, values] of READ) {
-  test(`reads ${JSON.stringify(file)}`, async () => deepEqual(await read(file), { values, warnings: [] }));
+  test(`reads ${JSON.stringify(file)}`, async () => deepEqual(await read(file), { values }));
 }
 
 test("UTF-16 is read, and a blank file is told from one without keys", async () => {
@@ -37,15 +36,16 @@ test("UTF-16 is read, and a blank file is told from one without keys", async () 
   equal((await read("\ufeff \r\n")).values, undefined);
 });
 
-test("a repeated key is taken with a warning", async () => {
-  const repeated = { values: { "a/b": "2" }, warnings: ["line 2 repeats the key 'a/b'; the last value counts"] };
-  deepEqual(await read('{"a/b":"1",\n"a/b":"2"}'), repeated);
-  deepEqual(await read("a: {b: 1}\na/b: 2"), repeated);
-});
-
 const tenfold = (level: number): string => `l${level}: &l${level} {${[..."0123456789"].map((key) => `${key}: *l${level - 1}`).join(", ")}}`;
 const REFUSED: Readonly<Record<string, readonly [file: string, message: RegExp]>> = {
   "a list": ['{"\\u001b[31mk":[]}', /^line 1: the value of '\\x1b\[31mk' is a list/],
+  "a key twice in JSON": ['{"a/b":"1",\n"a\\u002fb":"1"}', /^line 2: the key 'a\/b' comes twice$/],
+  "a key twice in the lines of an export": ['"a": "1"\n"a": "2"\n', /^line 2: the key 'a' comes twice$/],
+  "a key twice in YAML": ["a: 1\n'a': 2", /^line 2: the key 'a' comes twice$/],
+  "a key as a path and in a folder": ["a: {b: 1}\na/b: 2", /^line 2: the key 'a\/b' comes twice$/],
+  "a key in two documents": ["a: 1\n---\na: 2", /^line 3: the key 'a' comes twice$/],
+  "a folder twice": ["db: {host: x}\ndb: {port: 1}", /^line 2: the key 'db' comes twice$/],
+  "a folder twice in JSON": ['{"a": {"db": {"host": "x"},\n"db": {}}}', /^line 2: the key 'db' comes twice$/],
   "an export that was cut off": ['{\n  "a": "1",\n  "b": "2"\n', /^line 3: this is not valid YAML/],
   "a missing comma": ['{"a": "1"\n "b": "2"}', /^line 2: this is not valid YAML/],
   "a comment in JSON": ['{"a": "1",\n // why\n "b": "2"}', /^line 2: JSON has no comments/],
@@ -84,7 +84,7 @@ test("the files that version 0.1.0 exported give the bytes that it held", async 
   for (const format of ["json", "yaml"]) {
     const path = `../../../../src/tools/keys/testdata/export-0.1.0.${format}.txt`;
     const values = Object.fromEntries([...everyByte, ...odd, ["", "the prefix itself"]]);
-    deepEqual(await read(readFileSync(new URL(path, import.meta.url))), { values, warnings: [] });
+    deepEqual(await read(readFileSync(new URL(path, import.meta.url))), { values });
   }
 });
 

@@ -10,7 +10,7 @@ import { Piece } from "../../terminal/output/piece.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import type { Values } from "./changes.js";
 import { addJsonString, escapeJson } from "./json-string.js";
-import { compactJson, isJson, jsonEnd } from "./json-text.js";
+import { compactJson, isJson, jsonEnd, repeatedField } from "./json-text.js";
 
 export type DocumentOptions = {
   /** Each top-level value is read as JSON. */
@@ -26,6 +26,7 @@ type Entry = { readonly key: string; readonly value: string; readonly place: num
 
 const HINT = 'KEY: VALUE\non each line, or a JSON object; put quotes around a value that is itself a list or YAML: "[1, 2]"';
 const JSON_VALUES_HINT = "the same command, after correcting the file";
+const ONCE_HINT = "the same command, after removing one of the two";
 /** The library reads about 1 MB in a second. Files in the form of `export` do not need it. Characters. */
 const YAML_LENGTH_MAX = 8 * 1024 * 1024;
 /** The heap that an import needs for a key, beside its text. */
@@ -64,7 +65,6 @@ export function documentLine(key: string, value: string): string {
 export async function readDocument(
   file: Uint8Array,
   prefix: string,
-  warn: (sentence: string) => void,
   { jsonValues = false, mustBeWhole = false, isSavedFile = false }: DocumentOptions = {},
 ): Promise<Values | undefined> {
   const text = decodeText(file, "the input");
@@ -85,11 +85,18 @@ export async function readDocument(
   const values = new Map<string, string>();
   for (const entry of entries) {
     const key = storedText(prefix + entry.key, entry);
-    const { size } = values;
-    values.set(key, storedText(entry.value, entry));
-    if (values.size === size) {
-      warn(`line ${entry.lineOf(entry.place)} repeats the key '${printable(key)}'; the last value counts`);
+    const field = jsonValues ? repeatedField(entry.value) : undefined;
+    if (field !== undefined) {
+      throw wrongLine(
+        entry.lineOf(entry.place),
+        `the field '${printable(field)}' comes twice in the value of '${printable(key)}'`,
+        ONCE_HINT,
+      );
     }
+    if (values.has(key)) {
+      throw wrongLine(entry.lineOf(entry.place), `the key '${printable(key)}' comes twice`, ONCE_HINT);
+    }
+    values.set(key, storedText(entry.value, entry));
   }
   return values;
 }
@@ -155,7 +162,7 @@ async function yamlEntries(text: string, firstOtherLine: number, jsonValues: boo
       const { readYamlAsJson } = await import("./yaml-json.js");
       return readYamlAsJson(text).map(({ key, value, line }) => ({ key, value, place: line, lineOf }));
     }
-    return readYaml(text)
+    return readYaml(text, { uniqueKeys: true })
       .flat()
       .map(({ keys, value, line }) => {
         const key = keys.reduce((folder, name) => (folder.endsWith("/") ? folder + name : `${folder}/${name}`));

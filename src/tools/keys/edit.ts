@@ -8,7 +8,7 @@ import { EXIT, fileFailure, refusal } from "../../terminal/errors.js";
 import { isSet, variable } from "../../terminal/flags.js";
 import { readData, readInput } from "../../terminal/input/file.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, printEach, warn } from "../../terminal/output/print.js";
+import { note, printEach } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { writeWhole } from "../../terminal/output/whole-file.js";
@@ -95,7 +95,7 @@ function isChanged(path: string, { text }: Draft): boolean {
 function folderDraft(prefix: string, values: Values): Draft {
   const lines = Array.from(values, ([key, value]) => `${documentLine(key.slice(prefix.length), value)}\n`);
   const text = `# One "key": "value" on each line. Removing a line deletes its key. An empty file changes nothing.\n${lines.join("")}`;
-  return { name: "keys.yaml", text, parse: async (edited) => (await readDocument(edited, prefix, warn)) ?? values };
+  return { name: "keys.yaml", text, parse: async (edited) => (await readDocument(edited, prefix)) ?? values };
 }
 
 /** Editors end a file with a newline. It becomes part of the value only if the old value ended with one. */

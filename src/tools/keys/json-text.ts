@@ -31,6 +31,30 @@ export function jsonEnd(text: string, from: number): number {
   return at;
 }
 
+/** The first field that an object in this valid JSON has twice. Readers disagree on which of the two counts. */
+export function repeatedField(json: string): string | undefined {
+  const open: Array<Set<string>> = [];
+  let quoted = "";
+  for (let at = 0; at < json.length; at++) {
+    const sign = json[at];
+    if (sign === '"') {
+      quoted = json.slice(at, quoteEnd(json, at));
+      at += quoted.length - 1;
+    } else if (sign === "{") {
+      open.push(new Set());
+    } else if (sign === "}") {
+      open.pop();
+    } else if (sign === ":") {
+      const field: string = JSON.parse(quoted);
+      if (open.at(-1)?.has(field)) {
+        return field;
+      }
+      open.at(-1)?.add(field);
+    }
+  }
+  return undefined;
+}
+
 /** Valid JSON without the white space between its parts. */
 export function compactJson(json: string): string {
   return rewrite(json, { string: (quoted) => quoted, between: (signs) => signs.replace(SPACE, "") });

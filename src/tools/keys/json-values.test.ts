@@ -7,7 +7,7 @@ import { readDocument } from "./document.js";
 import { isSameJson } from "./json-text.js";
 
 async function read(file: string): Promise<Record<string, string>> {
-  return Object.fromEntries((await readDocument(Buffer.from(file), "", () => undefined, { jsonValues: true })) ?? []);
+  return Object.fromEntries((await readDocument(Buffer.from(file), "", { jsonValues: true })) ?? []);
 }
 
 const READ: ReadonlyArray<readonly [file: string, values: Record<string, string>]> = [
@@ -21,6 +21,7 @@ const READ: ReadonlyArray<readonly [file: string, values: Record<string, string>
   ["a:\n  - on: 1\n    2: []\n  - |\n    x\n", { a: '[{"on":1,"2":[]},"x\\n"]' }],
   ["a: &a {x: 1, y: 2}\nb: {y: 3, <<: *a}\n---\nc: {}", { a: '{"x":1,"y":2}', b: '{"y":3,"x":1}', c: "{}" }],
   ['"a":\n  "b": 1\n', { a: '{"b":1}' }],
+  ['{"a": [{"b": "b"}, {"c": {"b": ["b", "b"]}, "b": "}"}]}', { a: '[{"b":"b"},{"c":{"b":["b","b"]},"b":"}"}]' }],
   ['"a": 1#2\n', { a: '"1#2"' }],
 ];
 for (const [file, values] of READ) {
@@ -33,7 +34,11 @@ const REFUSED: ReadonlyArray<readonly [file: string, message: RegExp]> = [
   ...["010", "0x1F", "1_000", "+1", ".5", "1.", "-.inf", ".NaN"].map((text) => [`a: [${text}]`, /is not a number in JSON/] as const),
   ["commit: 12e4567", /may be a number or a hash; expected 12e\+4567 or "12e4567"/],
   ['a: !!int "1"', /only the tag !!str/],
-  ["a:\n  b: 1\n  b: 2", /^line 3: the field 'b' comes twice/],
+  ["a:\n  b: 1\n  b: 2", /^line 3: the key 'b' comes twice/],
+  ['{"a": 1,\n"c": [{"b": {"b": 1}, "\\u0062" : 2}]}', /^line 2: the field 'b' comes twice in the value of 'c'/],
+  ['"a": {"b": 1, "b": 1}\n', /^line 1: the field 'b' comes twice/],
+  ['{"a": 1,\n"a": 2}', /^line 2: the key 'a' comes twice/],
+  ["a: 1\n---\na: 2", /^line 3: the key 'a' comes twice/],
   ['{"a": 1,\n "b": [NaN]}', /^line 2: .* not valid JSON/],
   ['{"a": {"b": 1}', /not valid JSON/],
   ['{"a": 1 2}', /not valid JSON/],

@@ -11,7 +11,7 @@ import { badArgument, badInput, EXIT, refusal } from "../../terminal/errors.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
 import { readData } from "../../terminal/input/file.js";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, print, printEach, printWith, warn } from "../../terminal/output/print.js";
+import { note, print, printEach, printWith } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
 import { readStdin } from "../../terminal/stdin.js";
@@ -22,7 +22,7 @@ import { REV_FLAG } from "./browse.js";
 import { requestFor, type Values } from "./changes.js";
 import { addDocumentLine, addJsonLine, type DocumentOptions, readDocument } from "./document.js";
 import { type Plan, planImport } from "./import-plan.js";
-import { isJson } from "./json-text.js";
+import { isJson, repeatedField } from "./json-text.js";
 
 /** A name and a slash. `app` would take in `app2/`, and an unset variable leaves an empty prefix or a lone slash. */
 const FOLDER = /[^/]\/$/;
@@ -91,9 +91,12 @@ export const exportKeys = storeCommand({
 
 /** Leaving such a key out would have `import --prune` delete it, and as a string it would come back with quotes. */
 function checkJson(pairs: readonly KeyValue[]): void {
-  const other = pairs.find(({ value }) => !isJson(textOf(value)));
-  if (other !== undefined) {
-    throw refusal(`the value of '${printable(textOf(other.key))}' is not JSON`, "the same without --json-values, or a narrower prefix");
+  for (const { key, value } of pairs) {
+    const text = textOf(value);
+    const fault = !isJson(text) ? "is not JSON" : repeatedField(text) !== undefined && "has a field twice";
+    if (fault) {
+      throw refusal(`the value of '${printable(textOf(key))}' ${fault}`, "the same without --json-values, or a narrower prefix");
+    }
   }
 }
 
@@ -159,7 +162,7 @@ async function readWanted(file: string, prefix: string, options: DocumentOptions
   const bytes = file === "-" ? await readStdin(what, "document") : readData(file, "document", what);
   const { fstatSync, statSync } = process.getBuiltinModule("node:fs");
   const isSavedFile = (file === "-" ? fstatSync(process.stdin.fd) : statSync(file, { throwIfNoEntry: false }))?.isFile() === true;
-  const wanted = await readDocument(bytes, prefix, warn, { ...options, isSavedFile });
+  const wanted = await readDocument(bytes, prefix, { ...options, isSavedFile });
   if (wanted === undefined) {
     throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
   }

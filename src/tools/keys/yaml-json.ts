@@ -1,6 +1,5 @@
 /** Makes JSON of the values of a YAML file. It must never guess a type. Import this file dynamically, as `yaml.ts`. */
 import { readYamlTrees, YamlError, type YamlTree } from "../../terminal/input/yaml.js";
-import { printable } from "../../terminal/output/text.js";
 import { isJson } from "./json-text.js";
 
 const NULL = /^(|~|null|Null|NULL)$/;
@@ -12,7 +11,7 @@ const NUMBER = /^[-+]?(0[box][\da-f_]+|(\d[\d_]*(\.[\d_]*)?|\.\d[\d_]*)(e[-+]?\d
 /** A number in YAML 1.2, and text in 1.1. Short commit hashes can look like this. */
 const HASH = /^(0|[1-9]\d*)e\d+$/;
 
-/** Each top-level key with its value as JSON, in order. A key may come twice. Throws `YamlError`. */
+/** Each top-level key with its value as JSON, in order. Two documents may have the same key. Throws `YamlError`. */
 export function readYamlAsJson(text: string): ReadonlyArray<{ readonly key: string; readonly value: string; readonly line: number }> {
   return readYamlTrees(text).map(({ key, value, line }) => ({ key, value: jsonOf(value), line }));
 }
@@ -25,14 +24,7 @@ function jsonOf(tree: YamlTree): string {
   if (tree.kind === "list") {
     return `[${tree.items.map(jsonOf).join()}]`;
   }
-  const fields = new Map<string, string>();
-  for (const { key, value, line } of tree.fields) {
-    if (fields.has(key)) {
-      throw new YamlError(`the field '${printable(key)}' comes twice`, line);
-    }
-    fields.set(key, `${JSON.stringify(key)}:${jsonOf(value)}`);
-  }
-  return `{${[...fields.values()].join()}}`;
+  return `{${tree.fields.map(({ key, value }) => `${JSON.stringify(key)}:${jsonOf(value)}`).join()}}`;
 }
 
 /** A scalar without quotes has its type from its spelling. */

@@ -63,4 +63,6 @@ const REFUSALS: ReadonlyArray<readonly [args: readonly string[], status: number,
   [["txn"], 1, /duplicate key given.*\ntry: one put for each key/, "\nput a 1\nput a 2\n\n\n"],
   [["txn"], 3, /line 6 follows the end of the transaction/, "\nput a 1\n\nput b 1\n\nput c 1\n\n"],
   [["txn"], 3, /line 6 follows the end of the transaction/, "\n\n\n\n \nput c 1"],
+  [["import", "p/"], 3, /line 2: the key 'p\/a' comes twice/, '{"a": "1",\n"a": "2"}'],
+  [["import", "p/", "--json-values"], 3, /line 1: the field 'b' comes twice/, '{"a": {"b": 1, "b": 2}}'],
 ];
