@@ -52,7 +52,7 @@ export async function* readPages(
   range: Required<Span> & Pick<RangeRequest, "keysOnly">,
   options: ListOptions & CallOptions & { readonly pageBytes?: number | undefined },
   isWanted: (pair: KeyValue) => boolean = () => true,
-): AsyncGenerator<Page, void> {
+): AsyncGenerator<Page & { readonly clusterId: bigint }, void> {
   let request: RangeRequest = { ...range, sortOrder: options.reverse === true ? SORT_ORDER.descend : SORT_ORDER.none };
   let left = checkWhole("limit", options.limit, 0) ?? Number.POSITIVE_INFINITY;
   let pageKeys = FIRST_PAGE_KEYS;
@@ -60,7 +60,7 @@ export async function* readPages(
     const { kvs, more, header } = await readPage(caller, request, Math.min(left, pageKeys), options);
     const revision = request.revision ?? options.at ?? header.revision;
     const pairs = kvs.filter(isWanted);
-    yield { pairs, revision, more };
+    yield { pairs, revision, more, clusterId: header.clusterId };
     const last = kvs.at(-1)?.key;
     if (!more || last === undefined) {
       return;

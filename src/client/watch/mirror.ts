@@ -1,6 +1,6 @@
 /**
- * A copy of a range that follows the store. If the store has compacted changes that the copy missed, it reads the range again and reports
- * the difference. It must never show half of a revision, nor go back to an earlier one unless the store did.
+ * A copy of a range that follows the store. If the store has compacted changes that the copy missed, or is another cluster now, it reads the
+ * range again and reports the difference. It must never show half of a revision, nor go back to an earlier one unless the store did.
  */
 import type { Change, Entry, RequestOptions } from "../api.js";
 import { hasServerCode } from "../calls/call-error.js";
@@ -13,21 +13,21 @@ import { readPages } from "../store/reads.js";
 import { type Bounds, backOff, expiryIn, insist, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
 import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.js";
 import { idOf, type Span } from "../wire/keys.js";
+import { isOtherCluster, stampOf } from "./other-cluster.js";
 
 /** Called after each step of the mirror. A step that only met refused values has no changes. */
 type Listener<V> = (changes: ReadonlyArray<Change<V>>) => void;
 /** `isOld`: the read took longer than `silenceMs`, so it may have spanned an outage that no watch stream saw. */
-type Snapshot = { readonly pairs: readonly KeyValue[]; readonly revision: number; readonly isOld: boolean };
+type Snapshot = { readonly pairs: readonly KeyValue[]; readonly revision: number; readonly clusterId: bigint; readonly isOld: boolean };
 type Wait = Bounds & Pick<CallOptions, "isBackground">;
-
-/** Loaded by the first mirror, since most programs have none. */
-let zlib: typeof import("node:zlib") | undefined;
 
 export class Mirror<V> {
   /** By `idOf` the key. Each has its last value that the codec took, or undefined if there was none. */
   readonly entries = new Map<string, Entry<V> | undefined>();
   readonly listeners = new Set<Listener<V>>();
   revision: number;
+  /** The cluster in which `revision` counts. */
+  private clusterId: bigint;
   private readonly scope: Scope<V>;
   private readonly span: Required<Span>;
   private readonly stop: AbortController;
@@ -41,10 +41,11 @@ export class Mirror<V> {
   private recovery: AbortController | undefined;
   private needsReload = false;
 
-  private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision }: Snapshot) {
+  private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision, clusterId }: Snapshot) {
     this.scope = scope;
     this.span = span;
     this.revision = revision;
+    this.clusterId = clusterId;
     for (const pair of pairs) {
       this.put(pair);
     }
@@ -125,6 +126,9 @@ export class Mirror<V> {
       throw invalid("revision", revision, `at most ${header.revision}, the store's newest`);
     }
     await this.until(() => {
+      if (isOtherCluster(this.clusterId, header)) {
+        return true; // the mirror has read a newer store since
+      }
       // No await may come between the test and the jump: the next event could add a key whose deletion the jump skips.
       if (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count) {
         this.revision = Math.max(this.revision, header.revision);
@@ -134,23 +138,26 @@ export class Mirror<V> {
     recovery?.abort(null);
   }
 
-  /** The answer counts only if the store has the last revision that was watched. If not, it may have been restored, so the mirror reads again. */
+  /** The answer counts only if the same cluster has the last revision that was watched. If not, the mirror reads again. */
   private async readNewest(bounds: Wait): Promise<TxnResponse> {
     for (;;) {
-      const { revision, span } = this;
+      const { revision, clusterId, span } = this;
       const newest = { ...span, sortTarget: SORT_TARGET.mod, sortOrder: SORT_ORDER.descend, minModRevision: revision + 1, limit: 1 };
       const success = [
         { requestRange: { ...newest, keysOnly: true } },
         { requestRange: { key: span.key, revision: Math.max(revision, this.watched), countOnly: true } },
       ];
       try {
-        return await this.scope.core.caller.read(KV.txn, { success }, bounds);
+        const answer = await this.scope.core.caller.read(KV.txn, { success }, bounds);
+        if (!isOtherCluster(clusterId, answer.header)) {
+          return answer;
+        }
       } catch (error) {
         if (!hasServerCode(error, "compacted", "future-revision")) {
           throw error;
         }
       }
-      if (revision === this.revision) {
+      if (revision === this.revision && clusterId === this.clusterId) {
         this.needsReload = true;
         this.watching?.abort(null);
         await this.until(() => !this.needsReload, bounds);
@@ -174,7 +181,8 @@ export class Mirror<V> {
         }
         this.watching = linkedTo(options.signal);
         const request = { ...this.span, startRevision: this.revision + 1 };
-        for await (const { events } of core.watches.from(request, { ...options, ...hooks, signal: this.watching.signal })) {
+        const watch = { ...options, ...hooks, clusterId: this.clusterId, signal: this.watching.signal };
+        for await (const { events } of core.watches.from(request, watch)) {
           this.apply(events);
           failures = 0;
           hasWarned = false;
@@ -203,10 +211,11 @@ export class Mirror<V> {
 
   private async reload(options: CallOptions): Promise<void> {
     const before = this.revision;
-    const { pairs, revision, isOld } = await readSnapshot(this.scope, this.span, options);
+    const { pairs, revision, clusterId, isOld } = await readSnapshot(this.scope, this.span, options);
     this.needsReload = false;
     this.watched = 0;
-    const isOvertaken = before <= revision && revision < this.revision; // `catchUp` has gone ahead
+    const isOvertaken = clusterId === this.clusterId && before <= revision && revision < this.revision; // `catchUp` has gone ahead
+    this.clusterId = clusterId;
     this.revision = isOvertaken ? this.revision : revision;
     if (isOld) {
       this.recover(); // it asks for the writes after `this.revision`, which a restore may have lowered
@@ -260,15 +269,11 @@ export class Mirror<V> {
   }
 }
 
-function stampOf({ modRevision, value }: KeyValue): string {
-  zlib ??= process.getBuiltinModule("node:zlib");
-  return `${modRevision} ${zlib.crc32(value)}`;
-}
-
 async function readSnapshot<V>({ core }: Scope<V>, span: Required<Span>, options: CallOptions): Promise<Snapshot> {
   const freshUntil = expiryIn(core.caller.settings.silenceMs);
-  const snapshot = { pairs: [] as KeyValue[], revision: 0 };
-  for await (const { pairs, revision } of readPages(core.caller, span, options)) {
+  const snapshot = { pairs: [] as KeyValue[], revision: 0, clusterId: 0n };
+  for await (const { pairs, revision, clusterId } of readPages(core.caller, span, options)) {
+    snapshot.clusterId ||= clusterId; // if a later page is from another, the watch notices it
     snapshot.revision = revision;
     for (const pair of pairs) {
       snapshot.pairs.push(pair);

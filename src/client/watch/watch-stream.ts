@@ -8,6 +8,7 @@ import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import type { Bounds } from "../waiting.js";
 import { Maintenance, Watch, type WatchRequest, type WatchResponse } from "../wire/etcd.js";
+import { ClusterChanged, isOtherCluster } from "./other-cluster.js";
 import type { Watcher } from "./watcher.js";
 
 /** The id in a response that speaks for all watchers. */
@@ -184,11 +185,17 @@ export class WatchStream {
       }
     } else if (canceled) {
       this.onCanceled(registration.watcher, response);
+    } else if (isOtherCluster(registration.watcher.clusterId, header)) {
+      const { watcher } = registration;
+      registration.id = watchId;
+      this.remove(watcher);
+      this.events.onCanceled(watcher, new ClusterChanged(this.endpoint, header.clusterId, watcher));
     } else {
       registration.id = watchId;
       registration.createdAt = header.revision;
       this.byId.set(watchId, registration);
       const { watcher } = registration;
+      watcher.clusterId ||= header.clusterId;
       const maySkip = !this.isSound && !watcher.isResumed && header.revision >= watcher.next;
       this.events.onCreated(watcher);
       if (maySkip) {

@@ -15,6 +15,8 @@ export class Watcher {
   next: number;
   /** The store is known to have reached this revision. `next` proves nothing, because a watch may begin in the future. */
   heardOf: number;
+  /** The cluster in which `next` counts; 0 until a server has named it. */
+  clusterId = 0n;
   /** Whether `next` may be so old that the store was compacted at it. */
   isResumed: boolean;
   /** Its last creation was refused, perhaps for an expired token. */

@@ -13,6 +13,7 @@ import { runtime } from "../runtime.js";
 import { type Bounds, backOff, type Expiry, expiryIn, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor, within } from "../waiting.js";
 import { KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
 import { FIRST_KEY } from "../wire/keys.js";
+import { ClusterChanged, LastPut } from "./other-cluster.js";
 import { WatchStream } from "./watch-stream.js";
 import { Watcher } from "./watcher.js";
 
@@ -24,6 +25,8 @@ export type FollowOptions = {
   readonly isResumed?: boolean;
   /** See `Watcher.heardOf`. Default: the revision before the start. */
   readonly heardOf?: number;
+  /** The cluster that the start was read from. Default: the first that takes the watch. */
+  readonly clusterId?: bigint | undefined;
   /** Whether to yield a report of progress, which has no events. `isForAll`: it answers `askProgress`, not the server's timer. */
   readonly wantsProgress?: (isForAll: boolean) => boolean;
   /** Told how far the changes have arrived, which may be ahead of those that were yielded. */
@@ -78,16 +81,17 @@ export class Watches {
     // A linearizable read, because the server of the stream may lag behind.
     const count = { key: request.key?.length ? request.key : FIRST_KEY, countOnly: true };
     const now = this.caller.watchStarts.find((bounds) => this.caller.read(KV.range, count, bounds), signal);
-    const from = this.from.bind(this);
+    const from = this.acrossMoves.bind(this);
     return async function* (options) {
       const revision = await within(now, { endsAt: NEVER, signal: options.signal }, "the start of a watch");
       return yield* from({ ...request, startRevision: request.startRevision || revision + 1 }, { ...options, heardOf: revision });
     };
   }
 
-  /** Watches from a known revision, and waits for servers as long as it takes. */
+  /** Watches from a known revision, and waits for servers as long as it takes. Throws `compacted` if it meets another cluster. */
   async *from(request: WatchCreateRequest & { readonly startRevision: number }, options: FollowOptions): Responses {
     const watcher = new Watcher(request, options.isResumed === true, options.heardOf);
+    watcher.clusterId = options.clusterId ?? 0n;
     watcher.wantsProgress = options.wantsProgress;
     watcher.onProgress = options.onProgress;
     watcher.onGap = options.onGap;
@@ -110,6 +114,28 @@ export class Watches {
   /** Asks now, and not only with the next check of the stream. */
   askProgress(): void {
     this.stream?.askProgress();
+  }
+
+  /** As `from`, for a reader that cannot read again. It goes on in another cluster, unless that shows another history. */
+  private async *acrossMoves(request: WatchCreateRequest & { readonly startRevision: number }, given: FollowOptions): Responses {
+    const lastPut = new LastPut();
+    for (let { startRevision } = request, options = given; ;) {
+      try {
+        for await (const response of this.from({ ...request, startRevision }, options)) {
+          lastPut.take(response.events);
+          yield response;
+        }
+      } catch (error) {
+        if (
+          !(error instanceof ClusterChanged) ||
+          (await lastPut.isMissing(this.caller, error.position.next - 1, { signal: given.signal }))
+        ) {
+          throw error;
+        }
+        startRevision = error.position.next;
+        options = { ...options, ...error.position, isResumed: true };
+      }
+    }
   }
 
   private add(watcher: Watcher): void {

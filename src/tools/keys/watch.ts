@@ -87,7 +87,7 @@ async function follow(job: Job, { args, flags, afterDashes }: Input, takeQuestio
       }
     }
   } catch (error) {
-    if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted")) {
+    if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted") && (error as StoreError).cause !== undefined) {
       await inTurn(() => job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags)));
     }
     throw error instanceof StoreError && !isPassing(error) && !isRefusedByAll(error) ? endedByServer(error) : error;
