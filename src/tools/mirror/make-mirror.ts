@@ -4,9 +4,10 @@ import type { Caller } from "../../client/calls/caller.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { type Page, readPages } from "../../client/store/reads.js";
 import { insist, keepAlive, NEVER } from "../../client/waiting.js";
+import { isOtherCluster } from "../../client/watch/other-cluster.js";
 import type { Event, KeyValue } from "../../client/wire/etcd.js";
 import { prefixSpan } from "../../client/wire/keys.js";
-import { badArgument } from "../../terminal/errors.js";
+import { badArgument, refusal } from "../../terminal/errors.js";
 import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
 import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
 import { note, print } from "../../terminal/output/print.js";
@@ -77,12 +78,14 @@ export const makeMirror = storeCommand({
       );
     }
     const writer = insisting(destination);
+    const checkCluster = clusterCheck();
     let written = 0;
     const write = async (writes: readonly Write[]): Promise<void> => {
       for (const batch of batchesOf(writes, ({ key, value }) => key.length + (value?.length ?? 0), keysMax)) {
-        await writer.write(blindTxn, {
+        const { header } = await writer.write(blindTxn, {
           success: batch.map((one) => (one.value === undefined ? { requestDeleteRange: one } : { requestPut: one })),
         });
+        checkCluster("destination", header);
         written += batch.length;
       }
     };
@@ -90,18 +93,31 @@ export const makeMirror = storeCommand({
     setInterval(() => print([String(written)]), REPORT_MS).unref();
     let startRevision = numberFlag(flags, "rev");
     if (!startRevision) {
-      for await (const { pairs, revision } of readPages(caller, span, {})) {
+      for await (const { pairs, revision, clusterId } of readPages(caller, span, {})) {
+        checkCluster("source", { clusterId });
         await write(pairs.flatMap((pair) => copier.ofPair(pair)));
         startRevision = revision + 1;
       }
     }
-    for await (const { events } of client.core.watches.follow({ ...span, startRevision })) {
+    for await (const { header, events } of client.core.watches.follow({ ...span, startRevision })) {
+      checkCluster("source", header);
       for (const revision of byRevision(events)) {
         await write(revision.flatMap((event) => copier.ofEvent(event)));
       }
     }
   },
 });
+
+/** Throws if a side answers as another cluster than before. A wiped destination lacks the first copy, and a wiped source has other keys. */
+function clusterCheck(): (side: "source" | "destination", answer: { readonly clusterId: bigint }) => void {
+  const known = { source: 0n, destination: 0n };
+  return (side, answer) => {
+    known[side] ||= answer.clusterId;
+    if (isOtherCluster(known[side], answer)) {
+      throw refusal(`the ${side} is another cluster now, so the copy is not whole`, "checking both stores, and then a new mirror");
+    }
+  };
+}
 
 async function* asChanges(pages: AsyncIterable<Page>, copier: Copier): AsyncGenerator<readonly Change[], void> {
   for await (const { pairs } of pages) {
