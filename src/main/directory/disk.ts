@@ -16,7 +16,6 @@ import { NodeRandom } from "../adapters/node-random.js";
 import { findStore, guard, refuseMistaken, refusePartial } from "./data-directory.js";
 import { takeEtcdData } from "./etcd-data.js";
 import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";
-import { refuseFormerAddress } from "./former-address.js";
 import { refuseOldMembers } from "./old-members.js";
 
 type OnProgress = EarlyReplayOptions["onProgress"];
@@ -36,7 +35,6 @@ export type Disk = {
 /** Rejects with a StorageFailure if the directory is locked, foreign, damaged or of a newer version. */
 export async function openDisk(config: ServerConfig, fileSystem: FileSystem, onProgress?: OnProgress): Promise<Disk> {
   const { dataDir, dataLayout } = config;
-  await refuseFormerAddress(fileSystem, config);
   try {
     await refuseMistaken(fileSystem, dataDir);
     const store = await findStore(fileSystem, dataDir, dataLayout);

@@ -1,5 +1,5 @@
 /** The server that `synod restore` makes a directory for, and the members of its new cluster. */
-import { REPLICAS_MAX, type ServerConfig } from "../../core/server/terms/config.js";
+import { REPLICAS_MAX } from "../../core/server/terms/config.js";
 import { readVersion } from "../../main/package.js";
 import { resolveServerConfig } from "../../main/settings/server-config.js";
 import { readSources } from "../../main/settings/sources/read-sources.js";
@@ -15,8 +15,6 @@ export type Member = {
   readonly members: readonly string[];
   /** Where the list is from: the flag, or a setting of the file, which may be out of date. `join` may name only some members. */
   readonly listedBy: "--replica" | "replica" | "join";
-  /** Whether `to` depends on the working directory, which may not be the server's. */
-  readonly isRelative?: boolean;
 };
 
 const REPLICA_EXAMPLE = "--replica 10.0.0.1:9000,10.0.0.2:9000,10.0.0.3:9000";
@@ -36,12 +34,10 @@ export async function memberOf(flags: Flags): Promise<Member | undefined> {
   }
   // Without this shell's variables, which would override the file, and which the server may not have.
   const { YAML_READERS } = await import("../../main/settings/sources/yaml.js");
-  const sources = { ...readSources(undefined, { config }, {}, YAML_READERS), version: readVersion() };
-  const configIn = (workingDir: string): ServerConfig => resolveServerConfig({ ...sources, workingDir }).config;
-  const { dataDir: to, paxosAddress: address, replicas, join } = configIn(process.cwd());
+  const sources = { ...readSources(undefined, { config }, {}, YAML_READERS), version: readVersion(), workingDir: process.cwd() };
+  const { dataDir: to, paxosAddress: address, replicas, join } = resolveServerConfig(sources).config;
   const listedBy = listed !== undefined ? "--replica" : join.length > 0 ? "join" : "replica";
-  const isRelative = configIn(`${process.cwd()}/elsewhere`).dataDir !== to;
-  return checked({ to, address, members: listed ?? sortedOnce([...replicas, ...join]), listedBy, isRelative });
+  return checked({ to, address, members: listed ?? sortedOnce([...replicas, ...join]), listedBy });
 }
 
 /**

@@ -36,8 +36,7 @@ async function restoreMember(file: string, flags: Flags, member: Member): Promis
     checkRoster: (roster) => checkMembers(member, roster),
     next,
   });
-  const relative = `The settings have no absolute data_dir, so start the server in ${process.cwd()}, or it will not find this data.`;
-  warn([...warnings, member.isRelative === true ? relative : null]);
+  warn(warnings);
 }
 
 /** One server is the new cluster at once, and empty ones join it. */

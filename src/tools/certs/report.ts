@@ -86,7 +86,7 @@ function startOf(servers: readonly Server[], file: (name: string) => string, sec
     const own = `--my-addr ${address(server.host, CLIENT_PORT)} --my-paxos ${address(server.host, PAXOS_PORT)}`;
     const lines = [
       `${asTyped("synod server")} ${own} --root-password-file ${file(PASSWORD_FILE)}`,
-      `${replicas}${secretFlag}`,
+      `${replicas} --data-dir ~/synod-data/${shellWord(server.host)}${secretFlag}`,
       flagsOf(server, file),
     ];
     return `On ${server.host}, with a copy of the files that the command names:\n  ${lines.join(" \\\n    ")}`;

@@ -1,6 +1,7 @@
 /** `synod config show`: every setting, its value and where the value comes from. It must never start anything. */
 
 import { hidePasswords } from "../../base/passwords.js";
+import { checkDefaultDirectory } from "../../main/directory/former-address.js";
 import { readVersion } from "../../main/package.js";
 import { SettingError } from "../../main/settings/raw-settings.js";
 import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/settings/server-config.js";
@@ -43,7 +44,9 @@ function withoutPasswords(one: ShownSetting): ShownSetting {
 
 function resolve(sources: Sources) {
   try {
-    return resolveServerConfig({ ...sources, version: readVersion(), workingDir: process.cwd() });
+    const resolved = resolveServerConfig({ ...sources, version: readVersion(), workingDir: process.cwd() });
+    checkDefaultDirectory(resolved.config, sources);
+    return resolved;
   } catch (error) {
     if (error instanceof SettingError) {
       throw badArgument(`a server would not start with this: ${error.message}`, error.hint);

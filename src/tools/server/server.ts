@@ -9,6 +9,7 @@ import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import type { Logger } from "../../core/server/terms/logger.js";
 import type { Disk } from "../../main/directory/disk.js";
+import { checkDefaultDirectory } from "../../main/directory/former-address.js";
 import { checkVolume } from "../../main/directory/volumes.js";
 import { readVersion } from "../../main/package.js";
 import { resolveServerConfig } from "../../main/settings/server-config.js";
@@ -33,6 +34,7 @@ export async function runServerCommand(text: string | undefined, flags: Flags): 
   const start = async () => {
     const dataDir = sources.layers.flatMap((layer) => layer.get("data_dir") ?? []).at(-1)?.value ?? "synod-data";
     const notes = [...sources.notes, ...checkVolume(String(dataDir), sources.workingDir)];
+    checkDefaultDirectory(config, sources);
     return await runServer({ draft: config, configFor, notes, waitsForLock: sources.etcdFlags.size > 0 });
   };
   const server = await start().catch((error: unknown) => Promise.reject(startFailure(error, config)));

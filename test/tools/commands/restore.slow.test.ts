@@ -38,7 +38,7 @@ test("a cluster that has grown from one server is restored under its usual files
   match(await desk.fails("synod restore monday --config 1.conf --replica $P1,$P2,$P2"), /lists a server twice/);
   await desk.run(`synod restore monday --config 1.conf ${flag}; synod restore monday --to d2 --address $P2 ${flag}`);
   const made = await desk.run("SYNOD_DATA_DIR=other synod restore monday --config 3.conf");
-  match(made, /^Made \S+d3: .*Restore the same file on \S+, \S+ too.*no absolute data_dir/s);
+  match(made, /^Made \S+d3: .*Restore the same file on \S+, \S+ too/s);
 
   for (const round of ["the first start", "a restart"]) {
     for (const at of [1, 2, 3, 4]) {

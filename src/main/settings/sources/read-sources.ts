@@ -12,6 +12,7 @@ import { settingNamed } from "../settings.js";
 import type { Discovery } from "./etcd/discovery.js";
 import type { Given, Value } from "./etcd/given.js";
 import { etcdTranslator } from "./etcd/translate.js";
+import { folderOf, refuseFormerPlaces, withFolder } from "./file-paths.js";
 import { readConfigFile } from "./files.js";
 import { fromEnvironment, fromFile, fromFlags, fromText, type YamlReader } from "./sources.js";
 
@@ -20,6 +21,8 @@ export type Sources = {
   /** The layers once the data directory is open; `owner` is that of `Disk`, and `alias` that of `findAlias`. Throws `SettingError`. */
   readonly layersFor: (owner: string | null, alias?: string, discoveredUrls?: readonly string[]) => readonly RawSettings[];
   readonly discovery: Discovery;
+  /** The folder of Synod's file of settings; `.` without one. */
+  readonly configFolder: string;
   /** The values of etcd's flags, from all of its sources. None if the server has Synod's own addresses. */
   readonly etcdFlags: Given;
   /** Sentences about ignored flags and variables of etcd. They are logged once, while `warnings` stay in the status. */
@@ -59,23 +62,29 @@ export function readSources(text: string | undefined, flags: Flags, environment:
   if (path === "") {
     throw emptyError(where);
   }
-  if (path !== undefined) {
-    layers.push(fromFile(textAt(path, where), path, warn, yaml().own));
-  }
+  const ofFile: RawSettings = path === undefined ? new Map() : fromFile(textAt(path, where), path, warn, yaml().own);
+  const configFolder = path === undefined ? "." : folderOf(readPath(path, where));
+  layers.push(withFolder(ofFile, configFolder));
   const readEtcdFile = (file: Value): Given => yaml().etcd(textAt(file.text, file.origin.where), file.text, warn);
   const own = merge(layers);
   checkLayers(layers, own);
   const translate = etcdTranslator(own, flags, environment, readEtcdFile);
   const { settings, notes, discovery, given } = translate(undefined);
+  const secret = variable(environment, SECRET_VARIABLE);
+  const rootPassword = variable(environment, "SYNOD_ROOT_PASSWORD") ?? variable(environment, "ETCD_ROOT_PASSWORD");
+  const unread = [secret && "secret_file", rootPassword && "root_password_file"];
+  const inEffect = [...ofFile].filter(([name, [raw]]) => settings.get(name)?.[0]?.origin === raw?.origin && !unread.includes(name));
+  refuseFormerPlaces(new Map(inEffect), configFolder);
   return {
     layers: [withPaths(settings, warn)],
     layersFor: (...known) => [withPaths(translate(...known).settings, warn)],
     discovery,
+    configFolder,
     etcdFlags: given,
     notes,
     warnings: [...warnings],
-    secret: variable(environment, SECRET_VARIABLE),
-    rootPassword: variable(environment, "SYNOD_ROOT_PASSWORD") ?? variable(environment, "ETCD_ROOT_PASSWORD"),
+    secret,
+    rootPassword,
     emptyRootPassword: emptyRootPassword(environment),
     openFiles: openFilesMax(),
   };
