@@ -1,6 +1,14 @@
 /** Whether a connection comes from this machine, by any of its addresses. */
+import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
 import { networkInterfaces } from "node:os";
+import { SIDECAR_HOSTS } from "./terms/caller.js";
+
+/**
+ * Podman's port forwarder and a pod's sidecar, such as Linkerd's, run inside the container's network. The strangers whose calls they pass
+ * on have the container's own address. Docker forwards from outside.
+ */
+const MAY_HAVE_FORWARDER = existsSync("/run/.containerenv") || process.env["KUBERNETES_SERVICE_HOST"] !== undefined;
 
 /** Listing the interfaces takes long on a machine with many, so a flood of connections shares one list. */
 const LIST_AGE_MS_MAX = 1000;
@@ -8,10 +16,11 @@ const LIST_AGE_MS_MAX = 1000;
 let listed = { at: Number.NEGATIVE_INFINITY, addresses: new Set<string>() };
 
 export function isFromThisMachine({ remoteAddress, localAddress }: Pick<Socket, "remoteAddress" | "localAddress">): boolean {
-  if (remoteAddress === undefined) {
+  const host = remoteAddress?.replace(/^::ffff:(?=\d+\.)/, "");
+  if (host === undefined || MAY_HAVE_FORWARDER || SIDECAR_HOSTS.includes(host)) {
     return false;
   }
-  return remoteAddress === localAddress || ownAddresses().has(remoteAddress.replace(/^::ffff:(?=\d+\.)/, ""));
+  return remoteAddress === localAddress || ownAddresses().has(host);
 }
 
 function ownAddresses(): ReadonlySet<string> {

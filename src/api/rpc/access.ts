@@ -120,9 +120,11 @@ const TO_OPEN = "restart the server with --open-to-all true (SYNOD_OPEN_TO_ALL=t
 
 const SECRET_HOLDERS = "holders of the cluster's secret (--secret-file)";
 
+const OWN_MACHINE = "its own machine (under podman or Kubernetes, only callers at 127.0.0.1)";
+
 /** Whom a server without users serves, and how others get in. For its refusals and its log. */
 export const CLOSED = {
-  machine: `this server serves only its own machine and ${SECRET_HOLDERS}. To let others log in, run \`synod user add root\` and \`synod auth enable\` on its machine. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
+  machine: `this server serves only ${OWN_MACHINE} and ${SECRET_HOLDERS}. To let others log in, run \`synod user add root\` and \`synod auth enable\` there, or with --secret-file. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
   operators: `this server, which has a root password, serves only ${SECRET_HOLDERS}. That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without authentication, remove the password from the settings, or ${TO_OPEN}.`,
 } as const;
 
@@ -135,7 +137,7 @@ export function refusalOfOutsider(caller: Caller, audience: Audience, isKnown: b
     return undefined;
   }
   // A server without data must not advise to open it: its cluster may well have users.
-  const served = audience === "machine" ? `its own machine and ${SECRET_HOLDERS}` : SECRET_HOLDERS;
+  const served = audience === "machine" ? `${OWN_MACHINE} and ${SECRET_HOLDERS}` : SECRET_HOLDERS;
   const reason = isKnown
     ? `Authentication is off, so ${CLOSED[audience]}`
     : `Until it learns that authentication is on, this server serves only ${served}. It does not have the cluster's data yet, and \`synod status\` with --secret-file says why.`;

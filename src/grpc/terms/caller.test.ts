@@ -8,6 +8,7 @@ test("a caller has an address for people, and is of this machine where that is a
     ["127.0.0.1", "127.0.0.1:7", true],
     ["::ffff:127.0.0.2", "127.0.0.2:7", true],
     ["::1", "::1:7", true],
+    ["::ffff:127.0.0.6", "127.0.0.6:7", false],
     ["::ffff:10.127.0.1", "10.127.0.1:7", false],
     ["fe80::127", "fe80::127:7", false],
     [undefined, "unknown:7", false],

@@ -25,9 +25,9 @@ export type Proof =
 export type Caller = {
   /** `address:port`, for people. */
   readonly address: string;
-  /** Whether it came over loopback or a Unix socket. */
+  /** Whether it came over loopback or a Unix socket, and not from a sidecar. */
   readonly isLoopback: boolean;
-  /** Whether it came from another of this machine's addresses. */
+  /** Whether it came from another of this machine's addresses, and no port forwarder may have lent it that one. */
   readonly hasOwnAddress?: boolean;
   /** Whether the connection is protected against eavesdropping and tampering. */
   readonly isEncrypted: boolean;
@@ -51,7 +51,7 @@ export type Caller = {
    * Fingerprint of the secret behind the token that came with the request: its maker knew the secret. It proves nothing of the connection, where
    * others may read along.
    */
-  readonly token?: string;
+  readonly token?: string | undefined;
   /** Whether the request comes from a web page, which can send it without its user's knowledge. */
   readonly isPage?: boolean;
 };
@@ -59,10 +59,13 @@ export type Caller = {
 /** What an address gives to all its callers. */
 export type AddressTraits = Pick<Caller, "isExempt" | "only" | "lackOfGateway" | "hasStrictHosts">;
 
+/** The sidecars of service meshes such as Istio pass on the calls of other machines from these addresses. */
+export const SIDECAR_HOSTS: readonly string[] = ["127.0.0.6", "::6"];
+
 /** The caller at the other end of `socket`, before it proved anything. An IPv4 address is written as such on a socket of both families, too. */
 export function callerOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): Caller {
   const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
-  const isLoopback = host === "::1" || host.startsWith("127.");
+  const isLoopback = host === "::1" || (host.startsWith("127.") && !SIDECAR_HOSTS.includes(host));
   return { address: `${host}:${remotePort}`, isLoopback, isEncrypted: false, proof: null };
 }
 

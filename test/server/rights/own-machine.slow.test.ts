@@ -100,6 +100,63 @@ await networkTest(import.meta.url, "a server without users serves only its own m
   await first.stop();
 });
 
+/** Passes the connections at `port` on to the server, from the address `from`, as a forwarder in a container's network does. */
+async function forward(host: Host, port: number, { from, to }: { readonly from: string; readonly to: string }): Promise<string> {
+  const script = `
+    const { connect, createServer } = require("node:net");
+    const { pipeline } = require("node:stream");
+    const pass = (outer) => pipeline(outer, connect({ host: "${to}", port: 8000, localAddress: "${from}" }), outer, () => {});
+    createServer(pass).listen(${port}, () => console.log("forwarding"));`;
+  writeFileSync(host.path("forwarder.cjs"), script);
+  await host.start(`${process.execPath} forwarder.cjs`).prints(/forwarding/);
+  return `${host.address}:${port}`;
+}
+
+async function assertClosed(endpoint: string): Promise<void> {
+  const stranger = new Visitor(endpoint);
+  match((await stranger.grpc(KV.method.range, { key: bytes("city") })).text, CLOSED); // an open stream would never answer
+  deepEqual(await callsOpenTo(stranger), []);
+  stranger.close();
+}
+
+await networkTest(import.meta.url, "strangers behind a sidecar are not the server's own machine, nor on loopback", 120_000, async () => {
+  const { first, here } = machines();
+  await first.run("ip address add fd00::1/64 dev eth0 nodad; ip address add ::6/128 dev lo");
+  await first.serve(`${serverOn(first)} --client-listen [::]:8000`);
+  const istio = await forward(first, 8001, { from: "127.0.0.6", to: first.address });
+  await assertClosed(istio);
+  await assertClosed(await forward(first, 8002, { from: "::6", to: "fd00::1" }));
+  await first.stop();
+
+  await first.serve(`${serverOn(first)} --client-listen 0.0.0.0:8000 --open-to-all true`);
+  await forward(first, 8001, { from: "127.0.0.6", to: first.address });
+  await here.run(`synod put city Rome --endpoints ${istio}`);
+  const { text } = await askHttp(istio, "/v3/cluster/member/add", JSON.stringify({ peerURLs: ["http://10.93.0.9:9000"], isLearner: true }));
+  match(text, /answered on loopback only/);
+  await first.stop("SIGKILL");
+});
+
+await networkTest(import.meta.url, "under podman and Kubernetes, only loopback is the server's own machine", 120_000, async () => {
+  const { first } = machines();
+  const own = { from: first.address, to: first.address };
+  await first.serve(`env KUBERNETES_SERVICE_HOST=10.96.0.1 ${serverOn(first)} --client-listen 0.0.0.0:8000`);
+  await assertClosed(await forward(first, 8001, own));
+  await first.run("synod put city Paris --endpoints 127.0.0.1:8000");
+  await first.stop();
+
+  // /run is this test's own. A server on one address has no loopback, so its operator follows the refusal's advice.
+  writeFileSync("/run/.containerenv", "");
+  await first.serve(serverOn(first));
+  const published = await forward(first, 8001, own);
+  await assertClosed(published);
+  writeFileSync(first.path("secret"), SECRET, { mode: 0o600 });
+  first.env["SYNOD_ENDPOINTS"] = `${first.address}:8000`;
+  match((await first.attempt("synod get city")).stderr, /under podman.*127\.0\.0\.1.*auth enable` there, or with --secret-file/s);
+  await first.run("synod user add root:root --secret-file secret; synod auth enable --secret-file secret");
+  equal(await first.run(`synod get city --print-value-only --user root:root --endpoints ${published}`), "Paris\n");
+  await first.stop("SIGKILL");
+});
+
 await networkTest(import.meta.url, "users let other machines in, and `auth disable` ends their calls", 120_000, async () => {
   const { first, second, here } = machines();
   const [endpoint, joined] = [`${first.address}:8000`, `${second.address}:8000`];
