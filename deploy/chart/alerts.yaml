@@ -1,4 +1,5 @@
 # Prometheus' rules for Synod. The name of the job must contain "synod".
+# A cluster is one job in one namespace. Other labels, such as a site, may differ between its servers.
 groups:
   - name: synod
     rules:
@@ -11,7 +12,7 @@ groups:
           description: Start or replace it.
       - alert: SynodNoQuorum
         # Servers that do not answer give no verdict.
-        expr: avg without (instance, pod) (up{job=~".*synod.*",job!~".*archiver"}) <= 0.5
+        expr: avg by (job, namespace) (up{job=~".*synod.*",job!~".*archiver"}) <= 0.5
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -34,14 +35,14 @@ groups:
           description: "`synod status` says why, and what to do."
       - alert: SynodUrgent
         # Any server may be the one that sees it. The wait outlasts three restarts in a row.
-        expr: max without (instance, pod) (synod_urgency unless synod_blocked == 1) == 2
+        expr: max by (job, namespace) (synod_urgency unless synod_blocked == 1) == 2
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has an urgent problem."
           description: "`synod status` says which, and what to do."
       - alert: SynodDegraded
-        expr: max without (instance, pod) (synod_urgency) == 1
+        expr: max by (job, namespace) (synod_urgency) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -49,7 +50,7 @@ groups:
           description: "`synod status` says why, and what to do."
       - alert: SynodMembersDiffer
         # No server can see this by itself. The wait outlasts a rolling restart that changes the settings for TLS.
-        expr: count without (cluster_id, client_checks) (count without (instance, pod) (synod_member_info)) > 1
+        expr: count by (job, namespace) (count by (job, namespace, cluster_id, client_checks) (synod_member_info)) > 1
         for: 15m
         labels: { severity: critical }
         annotations:

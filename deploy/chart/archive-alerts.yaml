@@ -4,7 +4,7 @@ groups:
     rules:
       - alert: SynodArchiveBehind
         # Of two archivers one is enough.
-        expr: min without (instance, pod) (synod_archive_lag_seconds) > 120
+        expr: min by (job, namespace) (synod_archive_lag_seconds) > 120
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -12,7 +12,7 @@ groups:
           description: The archiver's log says whether the cluster or the bucket fails.
       - alert: SynodArchiverDown
         # An average, since one that crashes again and again answers now and then. A pod that is Pending is no target.
-        expr: sum without (instance, pod) (avg_over_time(up{job=~".*archiver"}[5m])) < 0.5 or absent(up{job=~".*archiver"})
+        expr: sum by (job, namespace) (avg_over_time(up{job=~".*archiver"}[5m])) < 0.5 or absent(up{job=~".*archiver"})
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -21,9 +21,9 @@ groups:
       - alert: SynodArchiveNewTimeline
         # For an hour after the number has risen. The second half is for an archiver that was away for too long to compare.
         expr: >-
-          max without (instance, pod) (synod_archive_timeline)
-            > max without (instance, pod) (max_over_time(synod_archive_timeline[2d] offset 1h))
-          or max without (instance, pod) (
+          max by (job, namespace) (synod_archive_timeline)
+            > max by (job, namespace) (max_over_time(synod_archive_timeline[2d] offset 1h))
+          or max by (job, namespace) (
             synod_archive_timeline > 1 and synod_archive_timelines_total > 0
             unless synod_archive_timeline == last_over_time(synod_archive_timeline[2d] offset 1h)
           )
@@ -41,7 +41,7 @@ groups:
           summary: "{{ $labels.job }} found its newest base damaged."
           description: It saves another. Run `synod archive verify`, and find out what damaged the bucket.
       - alert: SynodArchiveKeepsMore
-        expr: max without (instance, pod) (synod_archive_kept_timelines > 0 or synod_archive_keep_seconds == 0)
+        expr: max by (job, namespace) (synod_archive_kept_timelines > 0 or synod_archive_keep_seconds == 0)
         for: 1h
         labels: { severity: warning }
         annotations:

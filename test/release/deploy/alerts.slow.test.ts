@@ -60,6 +60,30 @@ test("a cluster that does not answer at all has no quorum", { skip }, async () =
   await judge(series, { alert_rule_test: [{ alertname: "SynodNoQuorum", eval_time: "2m", exp_alerts: [alert] }] });
 });
 
+test("labels that differ between the servers or archivers of a job do not split it, but a namespace does", { skip }, async () => {
+  const at = (site: string, more = "", job = "synod"): string => `{job="${job}",namespace="a",instance="${site}",site="${site}"${more}}`;
+  const archiver = (site: string): string => at(site, "", "synod-archiver");
+  const series = {
+    [`up${at("x")}`]: "0x20",
+    [`up${at("y")}`]: "1x20",
+    [`up${at("z")}`]: "1x20",
+    'up{job="synod",namespace="b"}': "0x20",
+    [`synod_urgency${at("y")}`]: "2x20",
+    [`synod_urgency${at("z")}`]: "1x20",
+    [`synod_member_info${at("y", ',cluster_id="1"')}`]: "1x20",
+    [`synod_member_info${at("z", ',cluster_id="2"')}`]: "1x20",
+    [`up${archiver("x")}`]: "0x20",
+    [`up${archiver("y")}`]: "1x20",
+    [`synod_archive_lag_seconds${archiver("x")}`]: "999x20",
+    [`synod_archive_lag_seconds${archiver("y")}`]: "9x20",
+  };
+  const exp_samples = ["ServerDown a", "ServerDown b", "NoQuorum b", "Urgent a", "MembersDiffer a"]
+    .map((text) => text.split(" "))
+    .map(([name, namespace]) => ({ labels: `{alertname="Synod${name}",namespace="${namespace}"}`, value: 1 }));
+  const expr = 'count by (alertname, namespace) (ALERTS{alertstate="firing",namespace!=""})';
+  await judge(series, { promql_expr_test: [{ expr, eval_time: "18m", exp_samples }] });
+});
+
 test("when the last pod is gone, so is its series, and an alert fires", { skip }, async () => {
   const annotations = {
     summary: "Prometheus finds no server of Synod.",
