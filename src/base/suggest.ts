@@ -1,10 +1,10 @@
 /** Suggests the allowed word that is nearest to a mistyped one. It must never suggest a word that has little in common with it. */
 
 /** The candidate that `word` was probably meant to be; undefined where none is near. */
-export function nearest(word: string, candidates: readonly string[]): string | undefined {
+export function nearest(word: string, candidates: readonly string[], lettersPerTypo = 3): string | undefined {
   const plain = simplify(word);
   let best: string | undefined;
-  let bestDistance = Math.max(1, Math.floor(plain.length / 3)) + 1;
+  let bestDistance = Math.max(1, Math.floor(plain.length / lettersPerTypo)) + 1;
   for (const candidate of candidates) {
     const distance = editDistance(plain, simplify(candidate));
     if (distance < bestDistance) {

@@ -15,6 +15,7 @@ import { etcdTranslator } from "./etcd/translate.js";
 import { folderOf, refuseFormerPlaces, withFolder } from "./file-paths.js";
 import { readConfigFile } from "./files.js";
 import { fromEnvironment, fromFile, fromFlags, fromText, type YamlReader } from "./sources.js";
+import { checkStrayVariables } from "./stray-variables.js";
 
 export type Sources = {
   readonly layers: readonly RawSettings[];
@@ -25,7 +26,7 @@ export type Sources = {
   readonly configFolder: string;
   /** The values of etcd's flags, from all of its sources. None if the server has Synod's own addresses. */
   readonly etcdFlags: Given;
-  /** Sentences about ignored flags and variables of etcd. They are logged once, while `warnings` stay in the status. */
+  /** Sentences about ignored flags and variables. They are logged once, while `warnings` stay in the status. */
   readonly notes: readonly string[];
   readonly warnings: readonly string[];
   /** The value of SYNOD_SECRET. It has no flag, because other users can read flags in the process list. */
@@ -50,12 +51,11 @@ export async function loadSources(text: string | undefined, flags: Flags): Promi
 
 /** Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where a file cannot be read. */
 export function readSources(text: string | undefined, flags: Flags, environment: Environment, readers?: YamlReaders): Sources {
-  const fromVariables = fromEnvironment(environment);
-  const warnings = new Set(fromVariables.warnings);
+  const warnings = new Set<string>();
   const warn: Warn = (sentence) => void warnings.add(sentence);
   const textAt = (path: string, where: string): string => readConfigFile(readPath(path, where), where);
   const yaml = (): YamlReaders => present(readers, "a file of settings needs the YAML readers");
-  const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromVariables.settings];
+  const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromEnvironment(environment)];
   const flag = textFlag(flags, "config");
   const path = flag ?? environment["SYNOD_CONFIG"];
   const where = flag === undefined ? "SYNOD_CONFIG" : "--config";
@@ -70,6 +70,7 @@ export function readSources(text: string | undefined, flags: Flags, environment:
   checkLayers(layers, own);
   const translate = etcdTranslator(own, flags, environment, readEtcdFile);
   const { settings, notes, discovery, given } = translate(undefined);
+  const strayNotes = checkStrayVariables(environment, { settings, given, file: path });
   const secret = variable(environment, SECRET_VARIABLE);
   const rootPassword = variable(environment, "SYNOD_ROOT_PASSWORD") ?? variable(environment, "ETCD_ROOT_PASSWORD");
   const unread = [secret && "secret_file", rootPassword && "root_password_file"];
@@ -81,7 +82,7 @@ export function readSources(text: string | undefined, flags: Flags, environment:
     discovery,
     configFolder,
     etcdFlags: given,
-    notes,
+    notes: [...notes, ...strayNotes],
     warnings: [...warnings],
     secret,
     rootPassword,

@@ -309,13 +309,6 @@ test("settings that only shrinking reads are warned of under quorum majority", (
   assert.deepEqual(warningsOf("quorum:'majority' stable_ms:10"), []);
 });
 
-test("a variable that is nearly a setting is warned of", () => {
-  const { config } = resolve({ text: THREE, env: { SYNOD_FAILRATE: "1", SYNOD_ENDPOINTS: "a:1", OTHER: "x" } });
-  assert.deepEqual(config.warnings, [
-    "the environment variable SYNOD_FAILRATE is not a setting and is ignored; did you mean SYNOD_FAIL_RATE?",
-  ]);
-});
-
 test("a my_addr for all of IPv4 beside an IPv6 my_paxos is warned of", () => {
   const warningsOf = (own: string) => resolve({ text: `my_addr:'${own}' my_paxos:'[fd00::2]:2' replica:'[fd00::2]:2'` }).config.warnings;
   assert.match(warningsOf(":1").join(), /listens only on IPv4.* write \[::]:1$/);

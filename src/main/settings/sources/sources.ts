@@ -10,24 +10,9 @@ import { badArgument, CliError } from "../../../terminal/errors.js";
 import { lineFinder } from "../../../terminal/input/decode.js";
 import { CLOSING_SETTINGS, emptyError } from "../closing.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../raw-settings.js";
-import { SECRET_VARIABLE } from "../secret-file.js";
 import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../settings.js";
 import { ETCD_FLAGS } from "./etcd/flags.js";
-import { isOfKubernetes } from "./service-variables.js";
 import { parseTextFormat, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.js";
-
-/** Variables that belong to the command, not to a server's settings. */
-const OTHER_VARIABLES: readonly string[] = [
-  "SYNOD_CONFIG",
-  "SYNOD_ENDPOINTS",
-  "SYNOD_COMMAND_TIMEOUT",
-  "SYNOD_DIAL_TIMEOUT",
-  "SYNOD_HISTORY",
-  "SYNOD_NOTIFY_FD",
-  "SYNOD_ROOT_PASSWORD",
-  "SYNOD_UP",
-  SECRET_VARIABLE,
-];
 
 /** Reads the argument of `synod server`. Throws `CliError` that names the place and the field. */
 export function fromText(text: string, layer: Layer, name: string): RawSettings {
@@ -65,16 +50,11 @@ export function earlierValues(settings: RawSettings, setting: Setting, where: st
   return values;
 }
 
-/** Reads the SYNOD_* variables. `warnings` names the unknown ones. Throws `SettingError`. */
-export function fromEnvironment(environment: Readonly<Record<string, string | undefined>>): {
-  readonly settings: RawSettings;
-  readonly warnings: readonly string[];
-} {
+/** Reads the SYNOD_* variables. Throws `SettingError`. */
+export function fromEnvironment(environment: Readonly<Record<string, string | undefined>>): RawSettings {
   const settings = new Map<string, RawValue[]>();
-  const known = new Set(OTHER_VARIABLES);
   for (const setting of SETTINGS) {
     const name = variableOf(setting);
-    known.add(name);
     const text = environment[name];
     if (text?.trim() === "" && CLOSING_SETTINGS.includes(setting.name)) {
       throw emptyError(name);
@@ -90,16 +70,7 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
       { value: file, isQuoted: true, origin: { layer: "environment", where: "ETCD_ROOT_PASSWORD_FILE" } },
     ]);
   }
-  const warnings: string[] = [];
-  for (const name of Object.keys(environment)) {
-    if (name.startsWith("SYNOD_") && !known.has(name) && !isOfKubernetes(name, environment[name])) {
-      const guess = nearest(name, [...known]);
-      warnings.push(
-        `the environment variable ${name} is not a setting and is ignored${guess === undefined ? "" : `; did you mean ${guess}?`}`,
-      );
-    }
-  }
-  return { settings, warnings };
+  return settings;
 }
 
 /** etcd has flags of the same names, and templates give them without a value. */

@@ -110,7 +110,7 @@ export function configurations({ client, peer, local, metrics, http }: Ports): R
       by: "variables",
       settings: { ...inPod, ...founding, "advertise-client-urls": `http://localhost:${client},http://etcd.example.org:2379` },
       env: { ETCD_ON_K8S: "yes", ETCD_DISASTER_RECOVERY: "no", ETCD_ROOT_PASSWORD: "sesame", ETCD_PORT: "tcp://10.96.0.5:2379" },
-      warns: /no such variable: ETCD_ON_K8S, ETCD_DISASTER_RECOVERY\./,
+      warns: /such a name: ETCD_ON_K8S, ETCD_DISASTER_RECOVERY\./,
     },
     autobase: {
       by: "variables",

@@ -6,7 +6,7 @@ import { CliError } from "../../../../terminal/errors.js";
 import { camelCase, type Environment, type Flags, parseSwitch } from "../../../../terminal/flags.js";
 import type { Origin } from "../../raw-settings.js";
 import { settingNamed } from "../../settings.js";
-import { isOfKubernetes } from "../service-variables.js";
+import { correctionTo, resembled } from "../misspelling.js";
 import { ETCD_FLAGS, type EtcdFlag, type Rule, spellingsOf } from "./flags.js";
 
 /** A value with the place that it came from. */
@@ -53,18 +53,6 @@ export function etcdVariables(environment: Environment): Given {
   });
 }
 
-/** The other ETCD_* variables, each with the name that may have been meant. */
-export function unknownVariables(environment: Environment): readonly Value[] {
-  const known = [...FLAG_NAMED.keys(), "root-password", "root-password-file"].map(variableOf);
-  return Object.entries(environment).flatMap(([name, text]) => {
-    if (!text || !name.startsWith("ETCD_") || known.includes(name) || isOfKubernetes(name, text)) {
-      return [];
-    }
-    const guess = nearest(name.slice("ETCD_".length), [...FLAG_NAMED.keys()]);
-    return { text, origin: { layer: "environment", where: guess === undefined ? name : `${name} (did you mean ${variableOf(guess)}?)` } };
-  });
-}
-
 /** Reads the entries of a --config-file. An unknown key gets a rule of its own. */
 export function etcdFile(entries: readonly FileEntry[], path: string, warn: (sentence: string) => void): Given {
   const unknown = new Map<string, Value & EtcdFlag>();
@@ -92,7 +80,7 @@ export function etcdFile(entries: readonly FileEntry[], path: string, warn: (sen
   return new Map([...collect((name) => values.get(name)), ...unknown]);
 }
 
-/** etcd skips an unknown key. Synod refuses one that may be a misspelt protection, or shows that the file is in Synod's own format. */
+/** etcd skips an unknown key. Synod refuses one that resembles a setting or a protection, or belongs in Synod's own file. */
 function ruleOfUnknown(key: string, name: string): Rule {
   // A key for peers in place of one for clients would drop a restriction.
   const known = [...FLAG_NAMED.keys()].filter((flag) => !(/^client/i.test(key) && flag.startsWith("peer-")));
@@ -115,6 +103,10 @@ function ruleOfUnknown(key: string, name: string): Rule {
       remedy,
       isMet: (text) => text === "false",
     };
+  }
+  const meant = FLAG_NAMED.get(resembled(name, known) ?? "");
+  if (meant !== undefined && meant.rule.kind !== "ignored") {
+    return { kind: "refused", reason: `${reason}, and it resembles ${meant.name}`, remedy: correctionTo(meant.name), isMet: () => false };
   }
   return { kind: "ignored", reason: guess === undefined ? reason : `${reason} (did you mean ${guess}?)` };
 }

@@ -245,11 +245,11 @@ test("every ignored value is named for the log", () => {
   );
 });
 
-test("variables of etcd do not change a start with Synod's own addresses", () => {
+test("variables of etcd that ask for nothing do not change a start with Synod's own addresses", () => {
   const stray = { ETCD_VERSION: "3.5", ETCD_PORT: "tcp://10.96.0.5:2379" };
-  const env = { ...stray, ETCD_DATA_DIR: "/etcd", ETCD_ENABLE_V2: "yes" };
+  const env = { ...stray, ETCD_NAME: "default", ETCD_ENABLE_V2: "yes" };
   assert.deepEqual(resolve({ text: THREE, env }), resolve({ text: THREE }));
-  assert.deepEqual(readSources(THREE, {}, env).notes, ["Ignored, because my_addr is set: ETCD_DATA_DIR, ETCD_ENABLE_V2."]);
+  assert.equal(readSources(THREE, {}, env).notes[0], "Ignored, because my_addr is set: ETCD_NAME, ETCD_ENABLE_V2.");
   assert.match(refusal({ env: stray }), /^my_addr is missing/);
 });
 
@@ -357,15 +357,6 @@ test("flags that etcd reads only at a first start stop only a new server", () =>
     assert.equal(sourcesOf(line).layersFor("a:1")[0]?.get("my_paxos")?.[0]?.value, "a:1");
   }
   assert.match(sourcesOf("--proxy on").notes.join(), /refused by a server without data/);
-});
-
-test("unknown variables are named, but not those that Kubernetes sets for a Service", () => {
-  const names = ["SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_CLIENT", "PORT", "CLIENT_PORT", "PORT_2379_TCP", "PORT_2379_TCP_ADDR"];
-  const services = Object.fromEntries(names.flatMap((name) => ["ETCD", "SYNOD"].map((app) => [`${app}_${name}`, "tcp://10.96.0.5:2379"])));
-  const { notes, warnings } = sourcesOf("--name a", { ...services, ETCD_ROOT_PASSWORD: "p", ETCD_ON_K8S: "yes", ETCD_CERT_FLIE: "c" });
-  assert.deepEqual(notes, ["Ignored, because etcd has no such variable: ETCD_ON_K8S, ETCD_CERT_FLIE (did you mean ETCD_CERT_FILE?)."]);
-  assert.deepEqual(warnings, []);
-  assert.match(sourcesOf("--name a", { SYNOD_PORT: "8000" }).warnings.join(), /SYNOD_PORT is not a setting/);
 });
 
 test("all refused settings are named at once, each with its remedy", () => {

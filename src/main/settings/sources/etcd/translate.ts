@@ -9,11 +9,13 @@ import type { Environment, Flags } from "../../../../terminal/flags.js";
 import { checkAll, type RawSettings, SettingError, throwAll } from "../../raw-settings.js";
 import { webOriginOf } from "../../server-addresses.js";
 import { showSettings } from "../../server-config.js";
-import { flagOf, SETTINGS } from "../../settings.js";
+import { flagOf, SETTINGS, settingNamed, variableOf } from "../../settings.js";
+import { correctionTo } from "../misspelling.js";
 import { checkContradictions } from "./contradictions.js";
 import { type Discovery, discoveryOf, refusalsOf, withDiscovered } from "./discovery.js";
+import type { EtcdFlag } from "./flags.js";
 import { withFreePorts } from "./free-ports.js";
-import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, unknownVariables, type Value } from "./given.js";
+import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, type Value } from "./given.js";
 import { translateLog } from "./log.js";
 import { setNearest } from "./numbers.js";
 import { beatsVariables } from "./precedence.js";
@@ -29,7 +31,7 @@ export type Translated = {
   readonly given: Given;
 };
 
-/** A start with one of these settings is Synod's own. ETCD_* variables around it are meant for another program. */
+/** A start with one of these settings is Synod's own, and takes no flag or variable of etcd. */
 const OWN_ADDRESSES = ["my_addr", "my_paxos", "replica", "join"];
 
 /**
@@ -61,7 +63,6 @@ export function etcdTranslator(
     const to = new Translation(withDiscovered(given, discovered), own);
     to.ignore(overridden, "because flags and variables override the file, unlike in etcd");
     to.ignore(beaten, "as by etcd, because the data is where the file says");
-    to.ignore(unknownVariables(environment), "because etcd has no such variable");
     checkAll([
       () => applyRules(to),
       () => applyDefaults(to),
@@ -89,8 +90,28 @@ function untranslated(to: Translation, address: string | undefined): Translated 
       "etcd's flags for all addresses (join is --initial-cluster-state existing), or only Synod's settings; docs/etcd/flags.md lists the pairs",
     );
   }
+  const dropped = foreign.filter((value) => !asksNothing(value, to.settings));
+  throwAll(
+    dropped.map(
+      (value) => new SettingError(`${value.origin.where} is a variable of etcd, and cannot be combined with ${address}`, remedyFor(value)),
+    ),
+  );
   to.ignore(foreign, `because ${address} is set`);
   return { ...to, discovery: discoveryOf(new Map()), given: new Map() };
+}
+
+/** Whether the server does as the variable says anyway, or would never. The image's command `etcd` sets ETCD_NAME=default. */
+function asksNothing({ name, text, rule }: Value & EtcdFlag, own: RawSettings): boolean {
+  if (rule.kind === "mapped") {
+    const isSetAlike = rule.settings.every((setting) => String(own.get(setting)?.[0]?.value) === text);
+    return isSetAlike || (name === "name" && text === "default");
+  }
+  return rule.kind === "ignored" || (rule.kind === "refused" && rule.isMet(text));
+}
+
+function remedyFor({ rule }: EtcdFlag): string {
+  const setting = rule.kind === "mapped" ? settingNamed(rule.settings.join()) : undefined;
+  return correctionTo(setting === undefined ? "the setting that docs/etcd/flags.md gives" : variableOf(setting));
 }
 
 function applyRules(to: Translation): void {
