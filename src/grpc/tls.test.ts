@@ -353,6 +353,7 @@ test("the text of secrets: one a line, comments skipped; what is wrong is told w
     parseSecrets("hT7qLw2ZrB9xKc4VmN8sYd3FgJ6pAe5U\n"),
     parseSecrets("5ddabc6ca2835557952720b2eb3f02066ac82b330fc94e8fff9ab22386df320d"),
   );
+  assert.match(`${parseSecrets(`# of the\ncluster, and keep it from all others.\n${digits}`)}`, /^line 2 has spaces.*put # before it/);
   assert.match(`${parseSecrets("# nothing\n")}`, /^it holds 0 secrets/);
   assert.match(`${parseSecrets(`${digits}\n`.repeat(9))}`, /^it holds 9 secrets/);
 });

@@ -21,6 +21,9 @@ const KEY_IN_DIGITS = /^[0-9a-f]{64}$/i;
 const SECRET_CHARACTERS_MIN = 32;
 /** The frame of a PEM file, which everybody knows, or the signs of a binary one. */
 const WRONG_FILE = /^-----|[\p{Cc}\ufffd]/u;
+/** A comment that an editor has wrapped is known to everybody. The digits are the key that a line with spaces used to give. */
+const WITH_SPACES =
+  "put # before it. If it is the secret, replace it by the 64 digits from `printf 'synod key\\0%s' 'LINE' | sha256sum`, which mean the same";
 
 export function secretOf(key: Uint8Array): Secret {
   return { key, fingerprint: digestOf("synod secret", key).toString("hex").slice(0, FINGERPRINT_DIGITS) };
@@ -44,6 +47,9 @@ export function parseSecrets(text: string): readonly Secret[] | string {
     }
     if (word.length < SECRET_CHARACTERS_MIN || WRONG_FILE.test(word)) {
       return `line ${index + 1} is not a secret${zeroBytesNote(word)}: it must be random text of ${SECRET_CHARACTERS_MIN} characters or more, as from \`openssl rand -hex 32\``;
+    }
+    if (/\s/.test(word)) {
+      return `line ${index + 1} has spaces, so it may be the rest of a comment: ${WITH_SPACES}`;
     }
     secrets.push(secretOf(KEY_IN_DIGITS.test(word) ? Buffer.from(word, "hex") : digestOf("synod key", Buffer.from(word))));
   }

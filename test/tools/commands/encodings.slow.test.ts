@@ -85,7 +85,7 @@ const ofServer = (files: object) =>
   readCertificates({ cert: pemPath("server"), key: pemPath("server-key"), ca: null, ...files }, CLIENT_SETTINGS);
 
 const [CA, SERVER] = ["ca", "server"].map((name) => fingerprintOf(pem(name)));
-const SECRETS = `# é\na secret of more than 32 characters\n${"ab".repeat(32)}\n`;
+const SECRETS = `# é\na-secret-of-more-than-32-characters\n${"ab".repeat(32)}\n`;
 /** Those that 0.8.0 derives from SECRETS. */
 const SECRET_KEYS = ["e4f11179b7526d18fea8d6dd910597a437397f3b1497884021b23e9c05bbe378", "ab".repeat(32)];
 /** A list that revokes one certificate. */
