@@ -55,7 +55,8 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
         `Move a running etcd with \`synod migrate\`. If you have restored a snapshot here since, delete ${member}/${MOVED_TO_ETCD}.`,
     });
   }
-  const founders = members?.flatMap(({ peerUrls }) => lowestAddress(peerUrls) ?? []).map(address) ?? [];
+  const ifSocket = members?.length === 1 ? config.paxosAddress : []; // only a lone server may have one as its peer URL
+  const founders = members?.flatMap(({ peerUrls }) => lowestAddress(peerUrls) ?? ifSocket).map(address) ?? [];
   const own = founders[members?.findIndex(({ isOwn }) => isOwn) ?? -1];
   if (own === undefined || founders.length !== members?.length) {
     throw new StorageFailure("foreign", "this directory holds the data of etcd, which Synod cannot read", {

@@ -10,6 +10,7 @@ import {
   isWildcard,
   joinAddress,
   parseAddress,
+  socketPathOf,
   splitAddress,
 } from "../../base/address.js";
 import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../core/server/terms/config.js";
@@ -82,7 +83,7 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
   return {
     ...clientAddresses(raw, client),
     clientAddress: announced(client.address, paxos.address),
-    paxosListen: listenAddresses(raw, "paxos_listen", [paxos]),
+    paxosListen: paxosListeners(raw, paxos),
     metricsListen: listenAddresses(raw, "metrics_listen", []),
     metricsTlsListen: listenAddresses(raw, "metrics_tls_listen", []),
     clientUrls: raw.listeners("client_urls").map((one) => url("client_urls", one)),
@@ -94,6 +95,14 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     join: join.map((member) => member.address.canonical),
     warnings: [...wildcardWarnings(paxos), ...spellingWarnings(paxos, list), ...plainWarnings(raw), ...familyWarnings(raw, client, paxos)],
   };
+}
+
+/** A lone server may name a socket in place of a port. No server could call it there, so it is not opened. */
+function paxosListeners(raw: RawAddresses, paxos: Written): readonly ListenAddress[] {
+  const given = raw.listeners("paxos_listen");
+  const needed = given.filter(({ value }) => raw.replicas.length !== 1 || socketPathOf(String(value)) === undefined);
+  const addresses = given.length > 0 ? needed.map((one) => written("paxos_listen", one)) : [paxos];
+  return addresses.map(({ address: { host, port } }) => ({ host, port }));
 }
 
 /** An address in several lists is opened once. One of plain_listen takes TLS too. */

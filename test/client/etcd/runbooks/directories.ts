@@ -1,6 +1,7 @@
 /** Runbooks that look into the data directory, delete it, or replace it. */
 import assert from "node:assert/strict";
 import type { Host } from "../../../support/host.js";
+import { pem } from "../start/configurations.js";
 import type { Runbook } from "./play.js";
 
 export const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
@@ -57,6 +58,22 @@ export const DIRECTORIES: Readonly<Record<string, Runbook>> = {
     host.start("etcd $N1 --data-dir r1");
     await host.repeat("ETCDCTL_ENDPOINTS=127.0.0.1:$C1 etcdctl get city", /Paris/);
     await host.repeat("etcdctl member list | cut -d, -f3 | sort", /^ n0\n n1\n$/);
+  },
+
+  "kOps reads a backup through a lone server on sockets, which needs no port": async (host) => {
+    await withSnapshot(host);
+    await host.serve(START); // it holds the ports that the sockets are named after
+    const [client, peer] = ["unixs://127.0.0.1:$C0", "unixs://127.0.0.1:$P0"];
+    const member = `--name restore --initial-cluster restore=${peer} --initial-cluster-token data --initial-advertise-peer-urls ${peer}`;
+    const tls = (port: string) =>
+      `--${port}cert-file ${pem("server")} --${port}key-file ${pem("server-key")} --${port}trusted-ca-file ${pem("ca")} --${port}client-cert-auth`;
+    const login = `--cacert ${pem("ca")} --cert ${pem("client")} --key ${pem("client-key")}`;
+    for (const [folder, tool] of Object.entries({ own: "etcdutl", real: "$REAL/etcdutl" })) {
+      await host.run(`mkdir ${folder}; ${tool} snapshot restore s.db --data-dir ${folder}/data ${member}`);
+      const urls = `--listen-peer-urls ${peer} --listen-client-urls ${client} --advertise-client-urls ${client}`;
+      host.start(`cd ${folder}\netcd --force-new-cluster --data-dir data ${member} ${urls} ${tls("")} ${tls("peer-")}`);
+      await host.repeat(`cd ${folder}; ETCDCTL_ENDPOINTS=${client} $REAL/etcdctl ${login} get city`, /Paris/);
+    }
   },
 
   "a restore that lists one member beats the old list in the flags": async (host) => {

@@ -157,11 +157,14 @@ function translateFormerCa(to: Translation, flag: string, setting: string): void
 /** Sets the addresses for servers, and whether this one founds or joins a cluster. Servers use TLS with either scheme. */
 export function translatePeerUrls(to: Translation, owner: Owner, alias?: string): void {
   const listen = urlsOf(to.valueOr("listen-peer-urls", "http://localhost:2380"));
-  const members = membersOf(to.given.get("initial-cluster"));
+  const asGiven = membersOf(to.given.get("initial-cluster"));
+  const asMember = (urls: readonly Url[]): readonly Url[] => (asGiven.size > 1 ? urls : urls.map(withoutSocket));
+  const members = new Map(Array.from(asGiven, ([name, urls]) => [name, asMember(urls)]));
   const stored: Value | undefined = owner ? { text: owner, origin: { layer: "default", where: "data directory" } } : undefined;
   const named = members.get(String(to.settings.get("name")?.[0]?.value));
-  const advertised = to.given.get("initial-advertise-peer-urls");
-  const given = advertised === undefined ? (stored ?? lowest(named ?? listen)) : lowest(urlsOf(advertised));
+  const advertised = asMember(urlsOf(to.given.get("initial-advertise-peer-urls")));
+  const own = lowest(advertised.length > 0 ? advertised : (named ?? asMember(listen)));
+  const given = advertised.length > 0 ? own : (stored ?? own);
   // Servers know each other by the text of an address, so the spelling that they have wins.
   const known = [stored ?? [], ...members.values()].flat().find(({ text }) => text === alias || isSameAddress(text, given.text));
   // No name has been resolved before the directory is open. Until then the likely answer will do.
@@ -169,10 +172,10 @@ export function translatePeerUrls(to: Translation, owner: Owner, alias?: string)
   const self = { ...given, text: (known ?? likely ?? given).text };
   to.set("paxos_listen", ...onBothFamilies(listen));
   to.set("my_paxos", self);
-  const urls = [lowest(advertised === undefined ? (named ?? listen) : urlsOf(advertised)), ...members.values()].flat();
+  const urls = [own, ...members.values()].flat();
   to.set("peer_urls", ...urls.map(({ written, origin }) => ({ text: written.replace(/\/\/(0\.0\.0\.0)?:/, "//127.0.0.1:"), origin })));
   if (owner === null) {
-    checkNames(to, members, [self, ...urlsOf(advertised)]);
+    checkNames(to, members, [self, ...advertised]);
   }
   const listed = [...members.values()].map(lowest);
   const distinct = [...new Map(listed.map((url) => [url.text, url])).values()];
@@ -183,6 +186,19 @@ export function translatePeerUrls(to: Translation, owner: Owner, alias?: string)
       "Unlike in etcd, peer certificates are checked although the peer URLs have http. If the servers refuse each other, drop --peer-cert-file, --peer-key-file and --peer-trusted-ca-file on all of them, and give them one secret.",
     );
   }
+}
+
+/**
+ * Nobody calls a lone server, so its peer URL may be a socket, as when kOps reads a backup. It still needs an address as its name. etcd's
+ * sockets usually look like one.
+ */
+function withoutSocket(url: Url): Url {
+  const path = socketPathOf(url.text);
+  if (path === undefined) {
+    return url;
+  }
+  const address = parseAddress(path);
+  return { ...url, text: "canonical" in address ? address.canonical : "127.0.0.1:2380" };
 }
 
 /** etcd takes a peer certificate without a CA, and a CA without a certificate. Neither can prove a server, so the secret does. */
