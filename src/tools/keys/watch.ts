@@ -138,6 +138,9 @@ function endedByServer(error: StoreError): CliError {
   if (!hasCode(error, "compacted")) {
     return failure;
   }
+  if (error.cause === undefined) {
+    return failure.with({ hint: "the same command again; synod get shows the current values" }); // the store has another history
+  }
   const { compactRevision } = error.cause as WatchResponse;
   return failure.with({ hint: `--rev ${compactRevision}\ncontinues with the oldest changes left; synod get shows the current values` });
 }
