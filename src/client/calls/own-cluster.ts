@@ -18,6 +18,11 @@ type Ask = (question: Method<never, Answer>) => Promise<Answer>;
 /** Synod answers the first without a login. Servers that lack it get the second. */
 const QUESTIONS = [method("/etcdserverpb.Auth/AuthStatus", Empty, message({ header })), Maintenance.status];
 
+/** An id of 0 is unknown: a proxy may leave it out. */
+export function isOtherCluster(knownId: bigint, { clusterId }: Pick<ResponseHeader, "clusterId">): boolean {
+  return knownId !== 0n && clusterId !== 0n && clusterId !== knownId;
+}
+
 export class OwnCluster {
   /** 0 until it is known, which is also what a server without a cluster says. */
   private id: bigint;

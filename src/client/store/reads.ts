@@ -2,7 +2,9 @@
 import type { ListOptions, Pages, ReadOptions } from "../api.js";
 import { hasServerCode } from "../calls/call-error.js";
 import type { Caller, CallOptions } from "../calls/caller.js";
+import { isOtherCluster } from "../calls/own-cluster.js";
 import { checkWhole, hasCode, isPassing } from "../checks.js";
+import { StoreError } from "../error.js";
 import { type Bounds, linkedTo } from "../waiting.js";
 import { type KeyValue, KV, type RangeRequest, type RangeResponse, SORT_ORDER } from "../wire/etcd.js";
 import { FIRST_KEY, type Span } from "../wire/keys.js";
@@ -56,11 +58,16 @@ export async function* readPages(
   let request: RangeRequest = { ...range, sortOrder: options.reverse === true ? SORT_ORDER.descend : SORT_ORDER.none };
   let left = checkWhole("limit", options.limit, 0) ?? Number.POSITIVE_INFINITY;
   let pageKeys = FIRST_PAGE_KEYS;
+  let clusterId = 0n;
   while (left > 0) {
     const { kvs, more, header } = await readPage(caller, request, Math.min(left, pageKeys), options);
+    clusterId ||= header.clusterId;
+    if (isOtherCluster(clusterId, header)) {
+      throw new StoreError("another cluster has answered for the next page: the store was wiped, restored or moved", { code: "compacted" });
+    }
     const revision = request.revision ?? options.at ?? header.revision;
     const pairs = kvs.filter(isWanted);
-    yield { pairs, revision, more, clusterId: header.clusterId };
+    yield { pairs, revision, more, clusterId };
     const last = kvs.at(-1)?.key;
     if (!more || last === undefined) {
       return;

@@ -5,6 +5,7 @@
 import type { Change, Entry, RequestOptions } from "../api.js";
 import { hasServerCode } from "../calls/call-error.js";
 import { boundsOf, type CallOptions } from "../calls/caller.js";
+import { isOtherCluster } from "../calls/own-cluster.js";
 import { checkWhole, hasCode, invalid, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
@@ -13,7 +14,7 @@ import { readPages } from "../store/reads.js";
 import { type Bounds, backOff, expiryIn, insist, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
 import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.js";
 import { idOf, type Span } from "../wire/keys.js";
-import { isOtherCluster, stampOf } from "./other-cluster.js";
+import { stampOf } from "./other-cluster.js";
 
 /** Called after each step of the mirror. A step that only met refused values has no changes. */
 type Listener<V> = (changes: ReadonlyArray<Change<V>>) => void;
@@ -273,7 +274,7 @@ async function readSnapshot<V>({ core }: Scope<V>, span: Required<Span>, options
   const freshUntil = expiryIn(core.caller.settings.silenceMs);
   const snapshot = { pairs: [] as KeyValue[], revision: 0, clusterId: 0n };
   for await (const { pairs, revision, clusterId } of readPages(core.caller, span, options)) {
-    snapshot.clusterId ||= clusterId; // if a later page is from another, the watch notices it
+    snapshot.clusterId = clusterId;
     snapshot.revision = revision;
     for (const pair of pairs) {
       snapshot.pairs.push(pair);

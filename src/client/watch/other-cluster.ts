@@ -6,7 +6,7 @@ import { hasServerCode } from "../calls/call-error.js";
 import type { Caller } from "../calls/caller.js";
 import { StoreError } from "../error.js";
 import { insist, keepAlive, NEVER } from "../waiting.js";
-import { EVENT_TYPE, type Event, type KeyValue, KV, type ResponseHeader } from "../wire/etcd.js";
+import { EVENT_TYPE, type Event, type KeyValue, KV } from "../wire/etcd.js";
 import { asBuffer } from "../wire/keys.js";
 import type { Watcher } from "./watcher.js";
 
@@ -22,11 +22,6 @@ export class ClusterChanged extends StoreError {
     super(`${endpoint} belongs to another cluster now: the store was wiped, restored or moved`, { code: "compacted", endpoint });
     Object.defineProperty(this, "position", { value: { clusterId, next, heardOf } }); // not printed with the error
   }
-}
-
-/** An id of 0 is unknown: a proxy may leave it out. */
-export function isOtherCluster(knownId: bigint, { clusterId }: Pick<ResponseHeader, "clusterId">): boolean {
-  return knownId !== 0n && clusterId !== 0n && clusterId !== knownId;
 }
 
 /** Tells versions of a key apart, also those of two histories. */

@@ -2,13 +2,14 @@
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import { codeOfText, fromCallStatus } from "../calls/call-error.js";
 import type { Connection, OpenStream } from "../calls/connection.js";
+import { isOtherCluster } from "../calls/own-cluster.js";
 import { NEEDS_LEADER } from "../calls/session.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { runtime } from "../runtime.js";
 import type { Bounds } from "../waiting.js";
 import { Maintenance, Watch, type WatchRequest, type WatchResponse } from "../wire/etcd.js";
-import { ClusterChanged, isOtherCluster } from "./other-cluster.js";
+import { ClusterChanged } from "./other-cluster.js";
 import type { Watcher } from "./watcher.js";
 
 /** The id in a response that speaks for all watchers. */

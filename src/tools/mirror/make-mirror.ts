@@ -1,10 +1,10 @@
 /** `make-mirror`: copies keys to another cluster, then follows their changes. It must never skip a change or reorder two revisions. */
 
 import type { Caller } from "../../client/calls/caller.js";
+import { isOtherCluster } from "../../client/calls/own-cluster.js";
 import { hasCode, messageOf } from "../../client/checks.js";
 import { type Page, readPages } from "../../client/store/reads.js";
 import { insist, keepAlive, NEVER } from "../../client/waiting.js";
-import { isOtherCluster } from "../../client/watch/other-cluster.js";
 import type { Event, KeyValue } from "../../client/wire/etcd.js";
 import { prefixSpan } from "../../client/wire/keys.js";
 import { badArgument, refusal } from "../../terminal/errors.js";

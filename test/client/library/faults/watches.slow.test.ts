@@ -214,7 +214,7 @@ testOnBoth("watches", CHEAP_LOGINS, async (servers, t) => {
       await until("a put", () => other.put("wiped/key", "again"));
       await eventually("the map to follow", () => live.get("key") === "again");
       assert.deepEqual([...live.keys()], ["key"]);
-      await assert.rejects(reader.ended, { code: "compacted", message: /went back/ });
+      await assert.rejects(reader.ended, { code: "compacted", message: servers.kind === "etcd" ? /went back/ : /another cluster/ });
     },
     { silenceMs: 1000 },
   );
