@@ -1,8 +1,9 @@
 /** One connection from a server to a peer, from its dial to its end. The production link (`src/core/links`) sends on it. */
-import type { Build } from "../../src/base/levels.js";
+
 import type { InboundStream, PeerLinks } from "../../src/core/links/peer-links.js";
 import type { TimerHandle } from "../../src/core/ports/clock.js";
 import type { Dial, OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/core/ports/peer-transport.js";
+import type { Hello } from "../../src/paxos/terms/message.js";
 import type { Host } from "../engine/host.js";
 
 /** One life of a server that can be dialled. */
@@ -28,14 +29,14 @@ export type ConnectionOptions = {
   /** Whether the address has passed to another server than the one that is meant. */
   readonly isMisdirected: boolean;
   readonly events: StreamEvents;
-  /** The build of the dialler, which travels in the headers of the stream. */
-  readonly build: () => Build | undefined;
+  /** The last Hello of the dialler. Its build and token travel in the headers of the stream. */
+  readonly hello: () => Hello | undefined;
 };
 
 /** Shared by the dialler, the link and the receiver. */
 export class Connection implements OutboundStream {
   readonly host: Host;
-  readonly build: () => Build | undefined;
+  readonly hello: () => Hello | undefined;
   readonly dial: Dial;
   readonly isMisdirected: boolean;
   private readonly link: Carrier | null;
@@ -61,13 +62,13 @@ export class Connection implements OutboundStream {
   /** The receiver has ended the stream, and reads no more of it. */
   isTurnedAway = false;
 
-  constructor({ host, dial, link, isMisdirected, events, build }: ConnectionOptions) {
+  constructor({ host, dial, link, isMisdirected, events, hello }: ConnectionOptions) {
     this.host = host;
     this.dial = dial;
     this.link = link;
     this.isMisdirected = isMisdirected;
     this.events = events;
-    this.build = build;
+    this.hello = hello;
   }
 
   /** Whether the dialler is done with it. */

@@ -331,7 +331,8 @@ export class Link implements PipeEnd {
     };
     const answer = (run: string): void => this.reply(connection, () => connection.onAnswer(run));
     const { peer, run } = connection.dial;
-    return receiver.accept({ from: `n${this.from + 1}:0`, to: peer, run, build: connection.build(), answer, end });
+    const { build, token } = connection.hello() ?? {};
+    return receiver.accept({ from: `n${this.from + 1}:0`, to: peer, run, build, token, answer, end });
   }
 
   /** The dial reaches the other machine. A lost one is repeated while the dialler waits. */

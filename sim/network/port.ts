@@ -3,13 +3,13 @@
  * never once it is dead, and later if it is paused.
  */
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
-import type { Build } from "../../src/base/levels.js";
 import { type Call, type InboundStream, PeerLinks, type PeerLinksOptions } from "../../src/core/links/peer-links.js";
 import type { Clock } from "../../src/core/ports/clock.js";
 import type { PeerEvents } from "../../src/core/ports/peer-network.js";
 import type { PeerTransport } from "../../src/core/ports/peer-transport.js";
 import { encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
+import type { Hello } from "../../src/paxos/terms/message.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 import { Connection, type Receiver } from "./connection.js";
@@ -81,10 +81,10 @@ export class SimPort extends PeerLinks implements Receiver {
 
 function transportOf({ fabric, host, indexOf }: SimPortOptions, clock: LinkClock): PeerTransport {
   const { names, tally, speeds } = fabric;
-  let build: Build | undefined;
+  let hello: Hello | undefined;
   return {
     encode(header, message) {
-      build = message.kind === "hello" ? message.build : build;
+      hello = message.kind === "hello" ? message : hello;
       return [encodeEnvelope(header, message), EMPTY_BYTES];
     },
     lookUp(peer, done) {
@@ -97,7 +97,7 @@ function transportOf({ fabric, host, indexOf }: SimPortOptions, clock: LinkClock
     open(dial, events) {
       const occupant = names.occupantOf(dial.ips[0] ?? "");
       const link = typeof occupant === "number" ? fabric.link(host.index, occupant) : null;
-      const connection = new Connection({ host, dial, link, isMisdirected: occupant !== indexOf(dial.peer), events, build: () => build });
+      const connection = new Connection({ host, dial, link, isMisdirected: occupant !== indexOf(dial.peer), events, hello: () => hello });
       connection.timeout = clock.after(dial.timeoutMs, () => connection.onEnd({ kind: connection.hasReached ? "slow" : "unreached" }));
       link?.dial(connection);
       if (occupant === "stranger") {

@@ -64,6 +64,7 @@ async function wipe(site: Site): Promise<void> {
   for (const index of shuffled(site.prng, site.members)) {
     await site.awaitSafety();
     await site.stop(index);
+    await startWithOtherToken(site, index);
     const isFirst = site.listsOnlyItself(index);
     site.say(`n${index + 1} starts on an empty directory, with its old flags`, isFirst ? "first member wiped" : undefined);
     if (isFirst && nextChance(site.prng, 0.4)) {
@@ -79,6 +80,24 @@ async function wipe(site: Site): Promise<void> {
     }
     await site.awaitReady(index);
   }
+}
+
+/** Sometimes a stopped founder starts empty, with its old list and another token. It must stay out, whatever the faults. */
+async function startWithOtherToken(site: Site, index: number): Promise<void> {
+  const flags = site.flags.get(index);
+  if (flags === undefined || flags.replicas.length < 2 || !nextChance(site.prng, 0.3)) {
+    return;
+  }
+  site.say(`n${index + 1} starts on an empty directory, with another token`, "other token started");
+  site.setDirectory(index);
+  site.flags.set(index, { ...flags, clusterToken: "staging" });
+  site.start(index);
+  site.flags.set(index, flags);
+  await site.sleep(MISTAKE_MS);
+  if (site.cluster.census.identityOf(index) !== 0) {
+    throw new Violation("one store", `n${index + 1} has joined a cluster that has another token`);
+  }
+  await site.stop(index);
 }
 
 /** Each member in turn is removed, dead or alive, and added again. */

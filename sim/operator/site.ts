@@ -21,7 +21,12 @@ import { Disturbances } from "./disturbances.js";
 import { Visitors } from "./visitors.js";
 
 /** `--initial-cluster` of a new cluster, or `join`. */
-export type Flags = { readonly replicas: readonly Address[]; readonly join: readonly Address[]; readonly onlyJoins?: boolean };
+export type Flags = {
+  readonly replicas: readonly Address[];
+  readonly join: readonly Address[];
+  readonly onlyJoins?: boolean;
+  readonly clusterToken?: string;
+};
 
 type Setup = Pick<Scenario, "servers" | "settings" | "faults" | "users">;
 
@@ -91,7 +96,7 @@ export class Site {
   /** Starts the server with its flags. */
   start(index: number): void {
     const machine = this.cluster.machine(index);
-    machine.overrides = { ...this.flags.get(index), foundingWaitMs: LIMITS.foundingWaitMs.default };
+    machine.overrides = { clusterToken: "prod", ...this.flags.get(index), foundingWaitMs: LIMITS.foundingWaitMs.default };
     machine.unusable = null;
     this.removed.delete(index);
     machine.start();

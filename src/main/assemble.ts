@@ -27,7 +27,7 @@ import type { GrpcServices } from "../grpc/terms/service.js";
 import { address, UNASSIGNED } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
 import { accessSettings, clusterSettings } from "./access-settings.js";
-import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX } from "./adapters/grpc-peer-transport.js";
+import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX, tokenHeaders } from "./adapters/grpc-peer-transport.js";
 import { lookUp } from "./adapters/name-lookup.js";
 import { NodeClock } from "./adapters/node-clock.js";
 import { NodeRandom } from "./adapters/node-random.js";
@@ -105,10 +105,11 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   const { maxMemoryBytes } = given.config;
   const build = (): Build => ({ ...buildOf(given.config), memoryBytes: network.memoryBytes ?? maxMemoryBytes });
   const buffers = buffersWithin(maxMemoryBytes);
+  const headers = [...clientCheckHeaders(given.config), ...tokenHeaders(given.config.clusterToken)];
   const network: PeerLinks = new PeerLinks({
     memoryBytes: maxMemoryBytes,
     buffers,
-    transport: grpcPeerTransport({ connect, lookUp, build, security, clock, headers: clientCheckHeaders(given.config) }),
+    transport: grpcPeerTransport({ connect, lookUp, build, security, clock, headers }),
     clock,
     suspectMs: given.config.suspectMs,
     self: address(given.config.paxosAddress),

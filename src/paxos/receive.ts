@@ -18,6 +18,7 @@ import { hearSettled } from "./membership/reconfiguration.js";
 import { onSettleAck } from "./membership/settling.js";
 import { forgetFormerSpellings, takeSpelling } from "./membership/spelling.js";
 import { admitStranger } from "./membership/strangers.js";
+import { noteToken } from "./membership/token.js";
 import { onPin, onPinAck } from "./membership/upgrade.js";
 import { onPropose } from "./safety/acceptor.js";
 import { onPromise } from "./safety/candidate.js";
@@ -40,6 +41,7 @@ type Received = { readonly address: Address; readonly header: Header; readonly m
 export function onReceive(state: ReplicaState, out: Outbox, { address, header, message }: Received): boolean {
   if (message.kind === "hello") {
     takeSpelling(state, out, header, message);
+    noteToken(state, header, message);
     if (message.diskId === state.durable.diskId && message.beginning.start === state.beginning.start) {
       return true; // our own: a name has led back to this server
     }

@@ -34,6 +34,7 @@ export type Call = {
   readonly to?: string | undefined;
   readonly run?: string | undefined;
   readonly build?: Build | undefined;
+  readonly token?: string | undefined;
   /** Tells the caller our run. */
   readonly answer: (run: string) => void;
   readonly end: (refusal: Refusal) => void;
@@ -200,7 +201,7 @@ export class PeerLinks implements PeerNetwork {
    * a member holds whomever it was meant for, and may show that the address is a spelling of ours (`membership/spelling.ts`). So may our own.
    */
   private onHello(call: Call, { header, hello, isNewStream, frameBytes }: Greeting): void {
-    const { to, run, build } = call;
+    const { to, run, build, token } = call;
     const peer = hello.address;
     const link = this.links.get(peer);
     if (link?.admits(`${hello.diskId} ${hello.boot} ${hello.beginning.start}`) === false) {
@@ -221,7 +222,8 @@ export class PeerLinks implements PeerNetwork {
       run === this.options.run ||
       isSameAddress(to, this.options.self)
     ) {
-      this.events?.onMessage(peer, header, { ...hello, ...(build && { build }), ...(to !== undefined && { to }) });
+      const inHeaders = { ...(build && { build }), ...(to !== undefined && { to }), ...(token !== undefined && { token }) };
+      this.events?.onMessage(peer, header, { ...hello, ...inHeaders });
     } else {
       const advice = "if it is meant to, spell each address in the same way on every server";
       this.turnedAway(call.from, `${peer} reaches this server as ${to}, but it calls itself ${this.options.self}: ${advice}`);

@@ -43,6 +43,7 @@ export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptio
     join: config.join.map(address),
     electable: config.electable,
     foundingWaitMs: config.foundingWaitMs,
+    token: config.clusterToken,
     onlyJoins: config.onlyJoins === true,
   };
 }

@@ -29,6 +29,16 @@ const PROBE_MS = 3000;
 /** Headers of a stream. Servers that do not know them ignore them. */
 const TO = "synod-to";
 const RUN = "synod-run";
+const TOKEN = "synod-cluster-token";
+
+/** The headers that name a server's cluster token. */
+export function tokenHeaders(token: string | undefined): Metadata {
+  return token === undefined ? [] : [[TOKEN, token]];
+}
+
+export function tokenInHeaders(metadata: Metadata): string | undefined {
+  return metadataGet(metadata, TOKEN)?.toString();
+}
 
 export type GrpcPeerTransportOptions = {
   readonly connect: (options: ConnectOptions, events: ChannelEvents) => Channel;
@@ -85,6 +95,7 @@ export function exchangeHandler(links: Pick<PeerLinks, "accept">): StreamHandler
       build: buildInHeaders(stream.metadata),
       to: metadataGet(stream.metadata, TO)?.toString(),
       run: metadataGet(stream.metadata, RUN)?.toString(),
+      token: tokenInHeaders(stream.metadata),
       answer: (run) => stream.sendHeaders([[RUN, run]]),
       end: ({ kind, reason }) => stream.end(kind === "misdirected" ? GRPC_STATUS.NOT_FOUND : GRPC_STATUS.FAILED_PRECONDITION, reason),
     });

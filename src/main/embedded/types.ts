@@ -186,6 +186,8 @@ export type ClusterOptions = {
   readonly removeAfterMs?: Duration;
   /** A server that is back gets its vote after this time. */
   readonly stableMs?: Duration;
+  /** A name for the cluster. An empty initial member stays out of a cluster with another token. */
+  readonly clusterToken?: string;
   /** Default for an embedded server: 0. */
   readonly foundingWaitMs?: Duration;
   /** A file outside `dataDir` that a member makes. Once it exists, a server with an empty `dataDir` only joins its cluster. */

@@ -2,6 +2,7 @@
  * Merges the layers (flag > argument > environment > file > default), checks every value, and makes the `ServerConfig`.
  * A mistake names the field, where it stands, its value and what is allowed. It must never start or touch anything.
  */
+import { hash } from "node:crypto";
 import { resolve } from "node:path";
 import { parseAddress } from "../../base/address.js";
 import { ambiguityNote, formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
@@ -107,6 +108,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ...jwtFiles(path, scalars),
     auditLog: auditFile(path, scalars),
     logFile: path("log_file") ?? null,
+    clusterToken: clusterToken(merged),
     onlyJoins: addresses.join.length > 0 && options.etcdFlags?.get("initial-cluster-state")?.text === "existing",
     electable: scalars.electable === "true",
     warnings: [
@@ -341,6 +343,11 @@ function missing(name: string) {
 }
 
 /** The setting `name`. Tools print members as `name=url,name=url`, so a name contains neither separator. */
+function clusterToken(merged: RawSettings): string | undefined {
+  const token = String(merged.get("cluster_token")?.[0]?.value ?? "");
+  return token === "" ? undefined : hash("sha256", token, "base64url");
+}
+
 function givenName(merged: RawSettings): string | undefined {
   const raw = merged.get("name")?.[0];
   const setting = settingNamed("name");

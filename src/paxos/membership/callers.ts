@@ -18,6 +18,7 @@ import { SILENT_MS } from "./hello-timing.js";
 import { onJoinReply } from "./joining.js";
 import { fingerprintOf } from "./restored.js";
 import { addPeer, PEERS_MAX } from "./strangers.js";
+import { awaitsToken, hasOtherToken } from "./token.js";
 
 const NAMELESS: Header = { clusterId: NO_CLUSTER, lineage: NO_LINEAGE, from: UNASSIGNED, epoch: 0 };
 
@@ -66,14 +67,15 @@ export function askCaller(state: ReplicaState, out: Outbox, address: Address): v
 export function onCallerReply(state: ReplicaState, out: Outbox, address: Address, reply: JoinReply): void {
   const { founding } = state;
   const caller = founding.callers.get(address);
-  if (caller === undefined || caller.isCleared) {
+  if (caller === undefined || caller.isCleared || (reply.listed && awaitsToken(state, caller.hello))) {
     return;
   }
-  if (!reply.listed) {
+  if (!reply.listed || hasOtherToken(state, { clusterId: reply.clusterId, hello: caller.hello })) {
     caller.isCleared = true;
     founding.claimants.delete(address);
     out.push({ kind: "forget", address }); // it stops calling once we are silent
-    notice(state, out, "info", "caller", `${address} calls from another cluster, of which this server is no member: it is ignored.`);
+    const which = reply.listed ? "with another token" : "of which this server is no member";
+    notice(state, out, reply.listed ? "warn" : "info", "caller", `${address} calls from another cluster, ${which}: it is ignored.`);
   } else if (isLoneFounder(state)) {
     founding.joining = { via: address, listed: true };
     notice(state, out, "error", "second-store", `${address} belongs to another cluster, which has a member at ${state.options.address}.`);

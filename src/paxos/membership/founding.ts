@@ -36,6 +36,7 @@ export function plainHello(state: ReplicaState): Hello {
     kind: "hello",
     peerVersion: spokenLevel(state),
     build: options.build,
+    ...(options.token !== undefined && { token: options.token }),
     diskId: durable.diskId,
     boot: durable.boot,
     beginning,
@@ -206,8 +207,8 @@ function explainPeer(state: ReplicaState, out: Outbox, peer: Peer): void {
 }
 
 /**
- * Founds the cluster if this is the lowest address, and all listed servers run and have said hello: as new servers with the same list,
- * each on a disk of its own, all empty or all restored to the same state.
+ * Founds the cluster if this is the lowest address, and all listed servers run and have said hello: as new servers with the same list
+ * and token, each on a disk of its own, all empty or all restored to the same state.
  */
 export function tryFound(state: ReplicaState, out: Outbox): void {
   const list = sorted(state.options.list);
@@ -221,6 +222,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
   const restored = announcedFingerprint(state);
   let level = state.options.build.levelMax;
   let origin: Uint8Array | undefined;
+  const tokens = new Set<string>();
   for (const listed of list) {
     const hello = listed === state.options.address ? ownHello(state) : state.peers.get(listed)?.hello;
     const isNew = listed === state.options.address || state.peers.get(listed)?.replica === UNASSIGNED;
@@ -233,8 +235,11 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     members.push({ address: listed, diskId: hello.diskId });
     level = Math.min(level, buildOf(hello).levelMax);
     origin ??= hello.origin;
+    if (hello.token !== undefined && restored === undefined) {
+      tokens.add(hello.token);
+    }
   }
-  if (level < levelServingOf(state)) {
+  if (level < levelServingOf(state) || tokens.size > 1) {
     return; // `explainPeer` names the server
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;

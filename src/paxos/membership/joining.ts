@@ -17,6 +17,7 @@ import { reservedLike } from "./change.js";
 import { queueJoin } from "./change-requests.js";
 import { takeIdentity } from "./founding.js";
 import { fingerprintOf } from "./restored.js";
+import { awaitsToken, hasOtherToken } from "./token.js";
 import { answerNewServer } from "./welcome.js";
 
 /** A member reports that a cluster exists. If its configuration lists our disk, we take our identity from it. */
@@ -39,15 +40,19 @@ export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply:
     }
     return;
   }
+  if (awaitsToken(state, peer.hello)) {
+    return; // the reply is repeated for each Hello
+  }
+  const listed = reply.listed && !hasOtherToken(state, peer);
   const { founding } = state;
   founding.reserved = []; // a second reply follows while there are any
   // The member whose word counts may have removed us since, and another may know more than one that does not list us.
   const { joining } = founding;
-  if (joining === null || (!hasJoin(state) && reply.listed !== joining.listed && (reply.listed || joining.via === peer.address))) {
-    founding.joining = { via: peer.address, listed: reply.listed };
+  if (joining === null || (!hasJoin(state) && listed !== joining.listed && (listed || joining.via === peer.address))) {
+    founding.joining = { via: peer.address, listed };
     notice(state, out, "warn", "joining", joiningText(state) ?? "");
   }
-  askToJoin(state, out, peer, reply);
+  askToJoin(state, out, peer, listed);
 }
 
 function ownEntry(state: ReplicaState, configuration: Configuration): Configuration["roster"][number] | undefined {
@@ -60,7 +65,7 @@ function ownEntry(state: ReplicaState, configuration: Configuration): Configurat
  * A list of founders may have a stale address, which leads to another cluster. So without `join`, only a cluster that lists us is asked.
  * A restored disk asks nobody: it would lose its data.
  */
-function askToJoin(state: ReplicaState, out: Outbox, peer: Peer, { listed }: JoinReply): void {
+function askToJoin(state: ReplicaState, out: Outbox, peer: Peer, listed: boolean): void {
   if ((listed || hasJoin(state)) && fingerprintOf(state.durable) === undefined) {
     const { address, electable } = state.options;
     send(state, out, [peer.address], { kind: "join", address, diskId: state.durable.diskId, electable: electable && hasJoin(state) });

@@ -53,6 +53,8 @@ export type Hello = {
   readonly build?: Build;
   /** The address that the sender dialled. It travels in those headers too, from 0.5.0 on. */
   readonly to?: string;
+  /** The sender's cluster token, if it was given one. It travels in those headers too, from 0.10.0 on. */
+  readonly token?: string;
   readonly diskId: DiskId;
   /** How often the server started on this disk. */
   readonly boot: number;

@@ -82,6 +82,8 @@ export type ReplicaOptions = {
   readonly electable: boolean;
   /** How long an empty server waits for a call from an existing cluster before it founds one. Default 0. */
   readonly foundingWaitMs?: number;
+  /** Tells this server's cluster from another that lists its address (`membership/token.ts`). */
+  readonly token?: string | undefined;
   /** Whether an empty server was told that its cluster exists, and so takes no part in a founding. */
   readonly onlyJoins?: boolean;
   /** A coordinator hands over to a voter whose priority is higher. Default 0. */
@@ -447,6 +449,8 @@ export type ReplicaState = {
     readonly callers: Map<Address, Caller>;
     /** Callers whose cluster has a member at our address. While there is one, this founder takes no part in its own cluster. */
     readonly claimants: Set<Address>;
+    /** The clusters that have shown another token than ours. */
+    readonly otherClusters: Set<ClusterId>;
     /** When a server with another secret last called. */
     otherSecretAt: Micros;
     /** Addresses that `member add` has reserved, and that may be spellings of ours. */
@@ -595,6 +599,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
       replaced: new Set(),
       callers: new Map(),
       claimants: new Set(),
+      otherClusters: new Set(),
       otherSecretAt: NEVER,
       reserved: [],
       startedAt: 0,

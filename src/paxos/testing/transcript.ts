@@ -131,6 +131,8 @@ export class Runner {
         return this.configure(names, buildOptionsOf(limits));
       case "origin":
         return this.configure(names, { origin: ORIGIN });
+      case "token":
+        return this.configure(names, { token: words.named.get("is") });
       case "priority":
         return this.configure(names, { priority: numberOf(words, "is", 0) });
       case "lists":

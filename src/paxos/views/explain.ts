@@ -3,6 +3,7 @@
  */
 
 import { announcedFingerprint, fingerprintOf } from "../membership/restored.js";
+import { hasOtherToken } from "../membership/token.js";
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
@@ -52,10 +53,17 @@ export function onlyJoins({ replica, hello }: Pick<Peer, "replica" | "hello">): 
   return replica === UNASSIGNED && hello !== null && hello.highestRound > 0;
 }
 
-/** How a peer's list and disk differ from ours, in sentences. */
+const TOKEN = "cluster_token (--initial-cluster-token)";
+
+/** How a peer's list, token and disk differ from ours, in sentences. */
 export function differencesOf(state: ReplicaState, peer: Peer): string[] {
   const list = peer.hello === null ? null : listDifference(state, peer.hello);
-  const texts = [list && `The list of replicas of ${peer.address} differs from this server's: ${list}.`, diskDifference(state, peer)];
+  const isOtherToken = !hasIdentity(state) && peer.replica === UNASSIGNED && hasOtherToken(state, peer);
+  const texts = [
+    list && `The list of replicas of ${peer.address} differs from this server's: ${list}.`,
+    isOtherToken ? `${peer.address} has another ${TOKEN} than this server: give all initial members the same.` : null,
+    diskDifference(state, peer),
+  ];
   return texts.filter((text) => text !== null);
 }
 
@@ -120,8 +128,10 @@ export function joiningText(state: ReplicaState): string | null {
     );
   }
   if (!joining.listed && state.options.join.length === 0) {
+    const via = state.peers.get(joining.via);
+    const what = via !== undefined && hasOtherToken(state, via) ? `another ${TOKEN}` : `no member at ${state.options.address}`;
     return (
-      `${joining.via} belongs to a cluster that has no member at ${state.options.address}, so this server does not join it. To bootstrap ` +
+      `${joining.via} belongs to a cluster that has ${what}, so this server does not join it. To bootstrap ` +
       `a new cluster, take ${joining.via} out of every initial member's replica (--initial-cluster). To join that one, start this server with ` +
       `--join ${joining.via} in place of its replica (with etcd's flags: --initial-cluster-state existing).`
     );

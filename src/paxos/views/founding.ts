@@ -14,6 +14,8 @@ import { differencesOf, onlyJoins } from "./explain.js";
 export const AWAITS_DATA = "It waits for a member that has the data.";
 export const IF_NO_DATA = "If none is left, restore a backup.";
 
+const OTHER_TOKEN = "A cluster with another cluster_token (--initial-cluster-token) calls it. To join that one, restart with its token.";
+
 const OTHER_SECRET =
   "This server's disk is empty, and a server with another secret calls it, so it bootstraps no cluster. If it was a member and has lost " +
   "its secret too, replace its secret with a member's: it then joins them. If the caller is meant to join this server, give it this " +
@@ -25,7 +27,8 @@ export function foundingSentence(state: ReplicaState, awaited: readonly Address[
   if (!hasIdentity(state) && state.options.onlyJoins === true) {
     const wait = `This server's disk is empty, and its founded_file says that its cluster exists. ${AWAITS_DATA}`;
     const wayOn = `${IF_NO_DATA} To bootstrap a new, empty cluster, delete that file and restart, on every initial member.`;
-    return isEarly ? wait : `${wait} ${wayOn}`;
+    const other = state.founding.otherClusters.size > 0 ? ` ${OTHER_TOKEN}` : "";
+    return isEarly ? wait : `${wait}${other} ${wayOn}`;
   }
   if (awaited.length === 0 && isCalledWithOtherSecret(state)) {
     return OTHER_SECRET;

@@ -109,6 +109,7 @@ export const SETTING_TABLE = {
     "servers of a new cluster, this one too, each by its my_paxos (required unless join is set)",
   ),
   join: text("own", "addresses", "127.0.0.1:9000", "to join a running cluster: my_paxos of some of its servers (needs an empty data_dir)"),
+  clusterToken: text("own", "name", "staging", "name of the cluster: an empty initial member stays out of a cluster with another token"),
   electable: choice("own", ["true", "false"], "true", "if false, a new server is a learner until you run: synod member promote"),
   foundingWaitMs: number(
     "own",
@@ -534,6 +535,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly replicas: readonly string[];
   /** Paxos addresses of members of the cluster to join if the data directory is empty. Without any, this server is a founder. */
   readonly join: readonly string[];
+  /** A digest of cluster_token, so that any text fits into a header. */
+  readonly clusterToken?: string | undefined;
   /** Whether an empty server takes no part in a founding: it has etcd's state `existing`, or its `founded_file` exists. */
   readonly onlyJoins?: boolean;
   /** Whether a joining server asks to vote once it has caught up. Default true. */

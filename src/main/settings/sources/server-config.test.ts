@@ -126,6 +126,7 @@ test("defaults", () => {
     removeAfterMs: 5000,
     stableMs: 3000,
     foundingWaitMs: 1000,
+    clusterToken: undefined,
     onlyJoins: false,
     minVoters: 3,
     coordinatorPriority: 0,

@@ -55,6 +55,7 @@ function refused(reason: string, remedy: string, isMet = is("false")): Rule {
 const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["name", mapped("name")],
   ["data-dir", mapped("data_dir")],
+  ["initial-cluster-token", mapped("cluster_token", (text) => text || undefined)],
   ["heartbeat-interval", mapped("ping_ms")],
   ["election-timeout", mapped("suspect_ms grant_ms")],
   ["quota-backend-bytes", mapped("quota_bytes", (text) => (/^-\d+$/.test(text) ? "1TiB" : unlessZero(text)))],
@@ -123,7 +124,6 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ],
   ["wal-dir", warned("Synod keeps its log in the data directory, so that is the one to put on a fast disk")],
   ["enable-v2? enable-v2v3", warned("Synod serves only the v3 API, and answers /v2/ with 404")],
-  ["initial-cluster-token", warned("a server with the state new stays out of other clusters unless they have a member at its address")],
   [
     "peer-skip-client-san-verification?",
     warned("Synod never compares a calling peer's address with its certificate; --peer-cert-allowed-cn limits the peers", is("true")),

@@ -326,7 +326,6 @@ test("a flag that an operator may rely on gets a sentence of its own, unless Syn
     "--enable-v2": /404/,
     "--auth-token=": /etcd takes no login by password/,
     "--cors=*,https://a": /must be named.*: \* \(--cors\)\.$/,
-    "--initial-cluster-token=t": /other clusters/,
     "--peer-skip-client-san-verification=false": /never compares/,
   })) {
     assert.match(sourcesOf(flag).notes.join(), note);
