@@ -34,7 +34,7 @@ import { keyspaceService } from "./synod/keyspace/keyspace-service.js";
 import { noteTimes } from "./synod/keyspace/revision-times.js";
 import { type LogoutOptions, logoutService } from "./synod/logout-service.js";
 import { memberService } from "./synod/member-service.js";
-import { multiPaxosService } from "./synod/multi-paxos-service.js";
+import { type MultiPaxosOptions, multiPaxosService } from "./synod/multi-paxos-service.js";
 import { recordingService } from "./synod/recording/recording-service.js";
 import { sessionService } from "./synod/session-service.js";
 import { type TrialCall, trialService } from "./synod/trial-service.js";
@@ -226,30 +226,30 @@ export function clientServices(options: ServicesOptions): ClientServices {
   };
 }
 
-/** The calls on my_paxos; `exchange` is the network adapter's. */
-export function paxosRpcs({ server, config, call }: ServicesOptions, exchange: StreamHandler): readonly Rpc[] {
+/** The network adapter's part of the calls on my_paxos. */
+export type PeerHandlers = { readonly exchange: StreamHandler; readonly doubt: MultiPaxosOptions["doubt"] };
+
+/** The calls on my_paxos. */
+export function paxosRpcs({ server, config, call }: ServicesOptions, { exchange, doubt }: PeerHandlers): readonly Rpc[] {
   const { get, put, del } = keyValueHandlers(server, config);
   const { method } = MultiPaxos;
   return [
-    ...multiPaxosService({ server, call }),
+    ...multiPaxosService({ server, call, doubt }),
     raw(method.getValue, { access: "server", needs: "caught-up" }, get),
     raw(method.putPair, { access: "server", needs: "caught-up" }, put),
     raw(method.deletePair, { access: "server", needs: "caught-up" }, del),
-    streaming(method.exchange, { access: "server", needs: "nothing" }, exchange),
+    streaming(method.exchange, { access: "peer", needs: "nothing" }, exchange),
   ];
 }
 
 /** The services on my_paxos, with the bounds of the network adapter. */
-export function paxosServices(
-  options: ServicesOptions,
-  peers: { readonly exchange: StreamHandler; readonly messageBytesMax: number },
-): GrpcServices {
+export function paxosServices(options: ServicesOptions, peers: PeerHandlers & { readonly messageBytesMax: number }): GrpcServices {
   const {
     server,
     config,
     users: { audit },
   } = options;
-  const rpcs = paxosRpcs(options, peers.exchange);
+  const rpcs = paxosRpcs(options, peers);
   // Only servers pass the rules of this port. They are root, whatever name their certificates have.
   const logins = { identify: () => SECRET_HOLDER, lapseOf: () => undefined, hold: () => () => {} };
   const openBudget = (used: () => number) => server.buffers.open("server_calls", used);

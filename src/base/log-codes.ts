@@ -92,7 +92,6 @@ export const LOG_CODES = {
   secret: "The secret was reloaded, is unsafe or unusable, or still counts beside peer certificates.",
   "secret-made": "A new secret was made.",
   "self-signed": "A certificate was made.",
-  "shared-ca": "Clients' certificates can pass as servers'.",
   "slow-call": "A call was slow. If it is large, check its client. Otherwise check the disks and the load.",
   "snapshot-abandoned": "A snapshot's transfer begins anew. If it recurs, check the link and both disks.",
   "snapshot-damaged": "A snapshot failed its check. Check the disk that it came from.",

@@ -23,6 +23,7 @@ import type { Logger } from "../core/server/terms/logger.js";
 import { buffersWithin } from "../core/server/terms/memory.js";
 import { connect } from "../grpc/client.js";
 import { GrpcServer } from "../grpc/server.js";
+import type { Metadata } from "../grpc/terms/metadata.js";
 import type { GrpcServices } from "../grpc/terms/service.js";
 import { address, UNASSIGNED } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
@@ -31,7 +32,7 @@ import { exchangeHandler, grpcPeerTransport, PEER_MESSAGE_BYTES_MAX, tokenHeader
 import { lookUp } from "./adapters/name-lookup.js";
 import { NodeClock } from "./adapters/node-clock.js";
 import { NodeRandom } from "./adapters/node-random.js";
-import { clientCheckHeaders, refusingLaxStart } from "./client-checks.js";
+import { clientCheckHeaders } from "./client-checks.js";
 import type { Disk } from "./directory/disk.js";
 import { foundedFileWarnings, obeyFoundedFile, writeFoundedFile } from "./founded-file.js";
 import { Gateway, type GatewayOptions } from "./http/gateway.js";
@@ -39,6 +40,7 @@ import { metricsPage } from "./http/metrics/metrics-page.js";
 import { pagesOf } from "./http/pages.js";
 import { clientListeners, exposureOf } from "./listeners.js";
 import { WEB_FOLDER } from "./package.js";
+import { doubtOf, objectionOf } from "./peer-screen.js";
 import type { Supervisor } from "./supervisor.js";
 import type { Credentials, Ports } from "./tls/credentials.js";
 import { openUserParts, type UserParts } from "./user-parts.js";
@@ -105,7 +107,8 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   const { maxMemoryBytes } = given.config;
   const build = (): Build => ({ ...buildOf(given.config), memoryBytes: network.memoryBytes ?? maxMemoryBytes });
   const buffers = buffersWithin(maxMemoryBytes);
-  const headers = [...clientCheckHeaders(given.config), ...tokenHeaders(given.config.clusterToken)];
+  const fixedHeaders = [...clientCheckHeaders(given.config), ...tokenHeaders(given.config.clusterToken)];
+  const headers = (): Metadata => [...fixedHeaders, ...credentials.secretHeaders];
   const network: PeerLinks = new PeerLinks({
     memoryBytes: maxMemoryBytes,
     buffers,
@@ -265,8 +268,9 @@ function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users 
       ],
     },
   };
-  const exchange = refusingLaxStart(exchangeHandler(network), config, server, log);
-  const peers = { exchange, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
+  const doubt = doubtOf(network, credentials);
+  const exchange = exchangeHandler(network, objectionOf({ config, server, log, links: network, doubt }));
+  const peers = { exchange, doubt, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const forClients = clientServices(services);
   const probed = scrapedStatus(server, { ...services, isBreakable: services.trial !== null });
   const metrics = metricsPage(() => ({
@@ -320,7 +324,7 @@ function peerCaller(network: PeerLinks, credentials: Credentials): ServicesOptio
     const nothing = (): void => {};
     const options = { ...splitAddress(peer), security: credentials.securityAfter(network.traffic.get(address(peer))?.refusals ?? 0) };
     const channel = connect(options, { onConnected: nothing, onRefused: nothing, onClosed: nothing });
-    const reply = await channel.unary(path, message, { timeoutMs: PEER_CALL_MS, metadata });
+    const reply = await channel.unary(path, message, { timeoutMs: PEER_CALL_MS, metadata: [...metadata, ...credentials.secretHeaders] });
     channel.close();
     return reply;
   };

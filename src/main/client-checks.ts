@@ -6,8 +6,6 @@ import type { Server } from "../core/server/server.js";
 import type { ServerConfig } from "../core/server/terms/config.js";
 import type { Logger } from "../core/server/terms/logger.js";
 import { type Metadata, metadataGet } from "../grpc/terms/metadata.js";
-import type { StreamHandler } from "../grpc/terms/service.js";
-import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { EXIT } from "../terminal/errors.js";
 import { accessSettings } from "./access-settings.js";
 import { SettingError } from "./settings/raw-settings.js";
@@ -22,22 +20,19 @@ export function clientCheckHeaders(config: ServerConfig): Metadata {
   return "client_ca" in access && access["plain_text"] === "false" ? [[HEADER, CHECKS.filter((name) => name in access).join()]] : [];
 }
 
-/** `exchange`, unless `server` is new and lacks a check of the caller. Then it ends, as for a wrong setting. */
-export function refusingLaxStart(exchange: StreamHandler, config: ServerConfig, server: Server, log: Logger): StreamHandler {
+/** Whether `server` is new, and lacks a check that a caller's `headers` name. Then it ends, as for a wrong setting. */
+export function endsLaxStart(headers: Metadata, config: ServerConfig, server: Server, log: Logger): boolean {
+  if (server.identity !== null || config.isPlainTextChosen) {
+    return false;
+  }
   const access = accessSettings(config, false);
-  return (stream) => {
-    const told = String(metadataGet(stream.metadata, HEADER)).split(",");
-    const lacking = CHECKS.filter((name) => told.includes(name) && !(name in access));
-    if (lacking.length === 0 || server.identity !== null || config.isPlainTextChosen) {
-      exchange(stream);
-      return;
-    }
-    stream.end(GRPC_STATUS.UNAVAILABLE, "this server stops");
-    if (server.life.phase !== "ended") {
-      const remedy = "client_ca" in access ? "" : " To serve clients without certificates on purpose, set plain_text to true.";
-      const text = `This server does not join: other servers check their clients by ${lacking.join(", ")}, and it would serve the same keys without that. Give it their settings for TLS, which \`synod member add\` prints.${remedy}`;
-      log.log("fatal", "configuration", text);
-      server.life.halt(EXIT.badArguments, new SettingError(text), text);
-    }
-  };
+  const told = String(metadataGet(headers, HEADER)).split(",");
+  const lacking = CHECKS.filter((name) => told.includes(name) && !(name in access));
+  if (lacking.length > 0 && server.life.phase !== "ended") {
+    const remedy = "client_ca" in access ? "" : " To serve clients without certificates on purpose, set plain_text to true.";
+    const text = `This server does not join: other servers check their clients by ${lacking.join(", ")}, and it would serve the same keys without that. Give it their settings for TLS, which \`synod member add\` prints.${remedy}`;
+    log.log("fatal", "configuration", text);
+    server.life.halt(EXIT.badArguments, new SettingError(text), text);
+  }
+  return lacking.length > 0;
 }

@@ -19,14 +19,15 @@ import { trailersOf } from "./terms/synod-errors.js";
  * | `copier`    | as `admin` or `operator`, or see below       | root                                |
  * | `operator`  | knows the secret, or has the console's token | root                                |
  * | `owner`     | knows the secret, or has the console's token | the same                            |
- * | `server`    | knows the secret, or has a peer certificate  | the same                            |
+ * | `peer`      | knows the secret, or has a peer certificate  | the same                            |
+ * | `server`    | as `peer`, by no certificate of a users' CA  | the same                            |
  *
  * While users are off, a rule that would ask for a user admits nobody outside the server's `Audience`.
  *
  * With `admin_from: certificate`, the default with etcd's flags, `copier` admits every client: each may read all keys anyway. A copy that
  * holds more than keys is for fewer, so its handler asks `refusalOfSecrets` too.
  */
-export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "admin" | "copier" | "operator" | "owner" | "server";
+export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "admin" | "copier" | "operator" | "owner" | "peer" | "server";
 
 /**
  * The minimum that a port requires of every caller, before any rule.
@@ -40,7 +41,7 @@ type Barred = Required<Rejection>;
 
 /** Whether the rule asks for a user while users are on. The others stay as they are. */
 export function needsUser(rule: Rule): boolean {
-  return rule !== "everybody" && rule !== "owner" && rule !== "server";
+  return rule !== "everybody" && rule !== "owner" && rule !== "peer" && rule !== "server";
 }
 
 export function needsRoot(rule: Rule): boolean {
@@ -62,12 +63,16 @@ const NEEDS_CERTIFICATE = `From other hosts this call needs a verified client ce
 const TO_COPY =
   "give the cluster's secret to `synod` with --secret-file, run it on the server's machine with an endpoint at 127.0.0.1, or enable authentication and call as root.";
 
+const FOR_SERVERS =
+  "This call is for servers of the cluster, which prove that they belong to it. To change the coordinator, use `synod handover`.";
+
 const REASONS: Readonly<Partial<Record<Rule, string>>> = {
   admin: `This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. To allow it from other hosts, enable authentication and call as root, or set admin_from (SYNOD_ADMIN_FROM) to certificate or anywhere. ${WITH_SECRET}`,
   copier: `Snapshots are not open to other hosts (admin_from): ${TO_COPY}`,
   operator: NEEDS_SECRET,
   owner: NEEDS_SECRET,
-  server: "This call is for servers of the cluster, which prove that they belong to it. To change the coordinator, use `synod handover`.",
+  peer: FOR_SERVERS,
+  server: FOR_SERVERS,
 };
 
 /** For every call that a web page may not make. */
@@ -99,8 +104,10 @@ function isAllowed(rule: Rule, caller: Caller, adminFrom: AdminFrom): boolean {
     case "operator":
     case "owner":
       return isOperator(caller);
+    case "peer":
+      return caller.proof !== null; // the handler decides on a certificate that may be a user's
     case "server":
-      return caller.proof !== null;
+      return caller.proof?.kind === "certificate" ? caller.proof.mayBeUsers === undefined : caller.proof !== null;
   }
 }
 

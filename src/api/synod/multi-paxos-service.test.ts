@@ -58,6 +58,7 @@ function elect(views: Views, at: Address, message: Uint8Array, asked: { readonly
       }),
     };
     const rpcs = multiPaxosService({
+      doubt: () => null,
       server,
       call: (peer, path, body, sent) => {
         calls.push(`${at} asks ${peer}`);

@@ -1,7 +1,8 @@
 /** The calls of the service MultiPaxos that an operator may make by hand. The stream of the protocol itself is the network adapter's. */
 
 import { EMPTY_BYTES } from "../../base/bytes.js";
-import { metadataGet } from "../../grpc/terms/metadata.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { address as addressOf } from "../../paxos/terms/ids.js";
 import { MultiPaxos } from "../gen/keyvaluestore_pb.js";
@@ -9,7 +10,12 @@ import { cold, type Rpc, raw } from "../rpc/rpc.js";
 import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.js";
 import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, successorProblem } from "./elect.js";
 
-export function multiPaxosService(options: ElectOptions): readonly Rpc[] {
+export type MultiPaxosOptions = ElectOptions & {
+  /** Why a caller whose certificate may be a user's is not taken for a server; null if it is. */
+  readonly doubt: (call: { readonly caller: Caller; readonly metadata: Metadata }) => string | null;
+};
+
+export function multiPaxosService(options: MultiPaxosOptions): readonly Rpc[] {
   const { server } = options;
   const { method } = MultiPaxos;
   return [
@@ -21,11 +27,14 @@ export function multiPaxosService(options: ElectOptions): readonly Rpc[] {
       }
       return { coordinator };
     }),
-    cold(method.electCoordinator, { access: "server", needs: "nothing" }, async ({ coordinator }, { responder, stream }) => {
+    cold(method.electCoordinator, { access: "peer", needs: "nothing" }, async ({ coordinator }, { responder, stream }) => {
+      const metadata = responder.metadata(stream);
+      const doubt = options.doubt({ caller: responder.caller, metadata });
+      refuseIf(doubt === null ? null : { status: GRPC_STATUS.PERMISSION_DENIED, text: `This call is for servers: ${doubt}.` });
       const successor = coordinator === "" ? options.server.address : addressOf(coordinator);
       refuseIf(successorProblem(server.replicaStatus(), successor));
       const waitMs = Math.min(ELECT_WAIT_MS, responder.deadlineMs(stream) ?? ELECT_WAIT_MS);
-      const isAskedByServer = metadataGet(responder.metadata(stream), ASKED_BY_SERVER) !== undefined;
+      const isAskedByServer = metadataGet(metadata, ASKED_BY_SERVER) !== undefined;
       refuseIf(await electCoordinator(options, successor, { waitMs, isAskedByServer }));
       return {};
     }),

@@ -20,5 +20,5 @@ export async function declaredCalls(
     call: () => Promise.reject(new Error("no call is made")),
     trial: null,
   };
-  return { client: clientRpcs(options), paxos: paxosRpcs(options, () => {}) };
+  return { client: clientRpcs(options), paxos: paxosRpcs(options, { exchange: () => {}, doubt: () => null }) };
 }

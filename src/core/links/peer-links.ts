@@ -35,6 +35,8 @@ export type Call = {
   readonly run?: string | undefined;
   readonly build?: Build | undefined;
   readonly token?: string | undefined;
+  /** Why the caller must not be heard as the server at `peer`; null if it may. Asked at each Hello, before anything is delivered. */
+  readonly objection?: (peer: Address) => string | null;
   /** Tells the caller our run. */
   readonly answer: (run: string) => void;
   readonly end: (refusal: Refusal) => void;
@@ -149,6 +151,11 @@ export class PeerLinks implements PeerNetwork {
     }
   }
 
+  /** Our own addresses and those that we dial, as far as they are `address`; all of them without one. */
+  addressesLike(address?: string): readonly string[] {
+    return [...this.spellings, ...this.links.keys()].filter((known) => address === undefined || isSameAddress(known, address));
+  }
+
   /** What each link has counted. */
   get traffic(): ReadonlyMap<Address, Readonly<Pick<PeerLink, "sentBytes" | "receivedBytes" | "dropped" | "unsent" | "refusals">>> {
     return this.links;
@@ -203,6 +210,11 @@ export class PeerLinks implements PeerNetwork {
   private onHello(call: Call, { header, hello, isNewStream, frameBytes }: Greeting): void {
     const { to, run, build, token } = call;
     const peer = hello.address;
+    const reason = call.objection?.(peer) ?? null;
+    if (reason !== null) {
+      call.end({ kind: "turned-away", reason });
+      return;
+    }
     const link = this.links.get(peer);
     if (link?.admits(`${hello.diskId} ${hello.boot} ${hello.beginning.start}`) === false) {
       this.refuseClone(call, peer);

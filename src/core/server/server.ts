@@ -10,6 +10,7 @@
 
 import { unreachable } from "../../base/assert.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
+import { isOtherToken } from "../../paxos/membership/token.js";
 import {
   CHECKPOINT_SLOTS,
   configurationAt,
@@ -274,6 +275,11 @@ export class Server {
   get identity(): Identity | null {
     const { durable } = this.parts.replica;
     return durable.clusterId === NO_CLUSTER ? null : durable;
+  }
+
+  /** Whether a caller that names `token` is of another cluster than the one that this server would bootstrap. */
+  isOtherToken(token: string | undefined): boolean {
+    return isOtherToken(this.parts.replica, token);
   }
 
   /** The highest round that this server has promised or followed. */

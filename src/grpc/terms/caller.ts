@@ -19,6 +19,8 @@ export type Proof =
       readonly authority: string;
       /** The ids of it and its issuers in revocation lists; only on a port that has such a list. */
       readonly revocationIds?: readonly string[];
+      /** At my_paxos, if a CA of users stands above it too: its own SHA-256 fingerprint, and whether it is valid for a host. */
+      readonly mayBeUsers?: { readonly fingerprint: string; readonly isFor: (host: string) => boolean };
     };
 
 /** The other end of a connection, as far as it is known. */

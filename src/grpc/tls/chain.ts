@@ -90,6 +90,21 @@ export function hasChain(shown: Chain, trust: Trust): boolean {
   return guarded(() => flawOf(shown[0], trust.use) ?? candidatesFor(shown, trust.anchors).some(isGood)) === true;
 }
 
+/**
+ * Whether a chain of signatures leads from `certificate` to the key of one of `authorities`, through `issuers`. Dates, usages and
+ * revocation do not count: they can only take rights away.
+ */
+export function descendsFrom(certificate: X509Certificate, issuers: Trust["anchors"], authorities: Trust["anchors"]): boolean {
+  const candidates = [...authorities, ...issuers];
+  const line = new Set([certificate]);
+  for (const child of line) {
+    for (const issuer of candidates.filter((one) => !line.has(one) && namesIssuer(child, one) && hasSigned(one, child))) {
+      line.add(issuer);
+    }
+  }
+  return authorities.some((authority) => line.has(authority) || authority.raw.equals(certificate.raw));
+}
+
 function verdictOn(socket: TLSSocket, shown: Chain, trust: Trust): Chain | HandshakeProblem {
   const flaw = flawOf(shown[0], trust.use);
   if (flaw !== undefined || isRevoked(shown, trust)) {
@@ -119,10 +134,12 @@ function candidatesFor(shown: Chain, anchors: Trust["anchors"]): readonly Chain[
     return [[certificate]];
   }
   return shown.flatMap((top, at) =>
-    anchors
-      .filter((anchor) => top.issuer === anchor.subject || top.checkIssued(anchor))
-      .map((anchor): Chain => [certificate, ...issuers.slice(0, at), anchor]),
+    anchors.filter((anchor) => namesIssuer(top, anchor)).map((anchor): Chain => [certificate, ...issuers.slice(0, at), anchor]),
   );
+}
+
+function namesIssuer(child: X509Certificate, issuer: X509Certificate): boolean {
+  return child.issuer === issuer.subject || child.checkIssued(issuer);
 }
 
 /** From the anchor down, so that no work is done with a stranger's key. */

@@ -1,4 +1,5 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
+import type { X509Certificate } from "node:crypto";
 import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
 import type { SecureContext, SecureContextOptions, TLSSocket } from "node:tls";
 import { isLoopback, socketPathOf } from "../../base/address.js";
@@ -122,17 +123,22 @@ function flawOfServer(
     return chain;
   }
   const [certificate] = chain;
-  // Unlike Go, Node takes the common name if there is no other host name.
-  const isNamed = (host: string): boolean =>
-    namesHost(certificate, host) ||
-    (hostNamesOf(certificate).length === 0 && tls().checkServerIdentity(host, certificate.toLegacyObject()) === undefined);
-  // An endpoint localhost is dialled as 127.0.0.1, and its certificate may have the name alone.
-  return isNamed(expected) || (isLoopback(expected) && isNamed("localhost"))
+  return isForHost(certificate, expected)
     ? undefined
     : {
         code: REFUSED.otherHost,
         text: `is for ${certificate.subjectAltName ?? (commonNameOf(certificate) || "no address at all")}, not for this address`,
       };
+}
+
+/** Whether a server at `expected` may show this certificate. */
+export function isForHost(certificate: X509Certificate, expected: string): boolean {
+  // Unlike Go, Node takes the common name if there is no other host name.
+  const isNamed = (host: string): boolean =>
+    namesHost(certificate, host) ||
+    (hostNamesOf(certificate).length === 0 && tls().checkServerIdentity(host, certificate.toLegacyObject()) === undefined);
+  // An endpoint localhost is dialled as 127.0.0.1, and its certificate may have the name alone.
+  return isNamed(expected) || (isLoopback(expected) && isNamed("localhost"));
 }
 
 /**

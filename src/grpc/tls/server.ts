@@ -9,8 +9,8 @@ import { type Caller, callerOf } from "../terms/caller.js";
 import { SOCKET_BYTES_HIGH } from "../terms/limits.js";
 import { anchorsOf } from "./anchors.js";
 import { commonNameOf, namesHost } from "./certificate.js";
-import { certificatesIn, shownOn, verify } from "./chain.js";
-import type { KeyPair } from "./client.js";
+import { type Chain, certificatesIn, descendsFrom, shownOn, verify } from "./chain.js";
+import { isForHost, type KeyPair } from "./client.js";
 import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
 import { handshakeProblem } from "./reasons.js";
 import { idOf, type Revoked } from "./revocation.js";
@@ -30,6 +30,8 @@ export type TlsServerOptions = {
   readonly callerNames?: readonly string[] | undefined;
   /** Those certificates must be valid for one of these hosts. Default: for any. */
   readonly callerHosts?: readonly string[] | undefined;
+  /** Certificates of authorities that sign for users, PEM. The proof of a caller says if one of them stands above its certificate. */
+  readonly usersCa?: string | undefined;
   readonly revoked?: Revoked | undefined;
   readonly policy?: TlsPolicy | undefined;
   readonly handshakeMsMax: number;
@@ -55,6 +57,8 @@ export class TlsServer {
   private readonly unknown = new WeakMap<TLSSocket, string>();
   /** The certificates in `callerCa`. */
   private readonly anchors: readonly X509Certificate[];
+  /** Those in `usersCa`, and the issuers that a caller need not show because we know them. */
+  private readonly users: { readonly authorities: readonly X509Certificate[]; readonly issuers: readonly X509Certificate[] };
   /**
    * Whether callers get tickets to resume a session. Not where the secret is used in TLS 1.3, which looks the same. Nor where callers
    * show certificates: a ticket omits their issuers, so the chain could not be verified again.
@@ -65,6 +69,8 @@ export class TlsServer {
     this.options = options;
     const { secrets, certificate, callerCa, policy = USUAL_POLICY, handshakeMsMax } = options;
     this.anchors = certificatesIn(callerCa);
+    const authorities = certificatesIn(options.usersCa);
+    this.users = { authorities, issuers: authorities.length === 0 ? [] : [...this.anchors, ...certificatesIn(certificate?.cert)] };
     this.resumes = certificate !== undefined && policy.minVersion === "TLSv1.2" && callerCa === undefined;
     const settings: TlsOptions = {
       ciphers: `${SECRET_CIPHER}:${ciphersOf(policy)}`,
@@ -158,8 +164,20 @@ export class TlsServer {
       return this.refuse(address, flaw);
     }
     const authority = chain.findLast((one) => this.anchors.includes(one)) ?? certificate;
-    const proof = { kind: "certificate", commonName: commonNameOf(certificate), authority: authority.fingerprint256 } as const;
+    const proof = {
+      kind: "certificate",
+      commonName: commonNameOf(certificate),
+      authority: authority.fingerprint256,
+      ...(this.mayBeUsers(shown) && {
+        mayBeUsers: { fingerprint: certificate.fingerprint256, isFor: (host: string) => isForHost(certificate, host) },
+      }),
+    } as const;
     return { proof: revoked === undefined ? proof : { ...proof, revocationIds: [...shown, ...chain].map(idOf) } };
+  }
+
+  private mayBeUsers([certificate, ...shown]: Chain): boolean {
+    const { authorities, issuers } = this.users;
+    return authorities.length > 0 && descendsFrom(certificate, [...shown, ...issuers], authorities);
   }
 
   private refuse(address: string, flaw: string): Finding {

@@ -9,7 +9,7 @@ import type { Dial, OutboundStream, PeerFrame, PeerTransport, StreamEnd, StreamE
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../../grpc/channel.js";
 import { connect, TOO_SLOW, UNREACHED } from "../../grpc/client.js";
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import type { StreamHandler } from "../../grpc/terms/service.js";
+import type { ServerStream, StreamHandler } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Security } from "../../grpc/tls/client.js";
 import { isRefusedProof, REFUSED } from "../../grpc/tls/reasons.js";
@@ -48,8 +48,8 @@ export type GrpcPeerTransportOptions = {
   /** How this server and its peers prove who they are; read for each connection. */
   readonly security: (refusals: number) => Security | undefined;
   readonly clock: Clock;
-  /** Further headers of each stream. */
-  readonly headers?: Metadata;
+  /** Further headers; read for each stream. */
+  readonly headers?: () => Metadata;
 };
 
 export function grpcPeerTransport(options: GrpcPeerTransportOptions): PeerTransport {
@@ -88,7 +88,10 @@ export function isBelowServingLevel(peer: string, security: Security | undefined
 }
 
 /** Serves the streams of peers. An empty frame asks for a receipt. */
-export function exchangeHandler(links: Pick<PeerLinks, "accept">): StreamHandler {
+export function exchangeHandler(
+  links: Pick<PeerLinks, "accept">,
+  objection: (stream: ServerStream, peer: string) => string | null = () => null,
+): StreamHandler {
   return (stream) => {
     const inbound = links.accept({
       from: stream.caller.address,
@@ -96,6 +99,7 @@ export function exchangeHandler(links: Pick<PeerLinks, "accept">): StreamHandler
       to: metadataGet(stream.metadata, TO)?.toString(),
       run: metadataGet(stream.metadata, RUN)?.toString(),
       token: tokenInHeaders(stream.metadata),
+      objection: (peer) => objection(stream, peer),
       answer: (run) => stream.sendHeaders([[RUN, run]]),
       end: ({ kind, reason }) => stream.end(kind === "misdirected" ? GRPC_STATUS.NOT_FOUND : GRPC_STATUS.FAILED_PRECONDITION, reason),
     });
@@ -151,7 +155,7 @@ class ExchangeCall implements OutboundStream {
       const isFirst = this.phase === "dialled";
       this.phase = phase;
       if (isFirst) {
-        this.begin([...buildHeaders(options.build()), ...(options.headers ?? []), [TO, peer], [RUN, run]]);
+        this.begin([...buildHeaders(options.build()), ...(options.headers?.() ?? []), [TO, peer], [RUN, run]]);
       }
     };
     this.channel = options.connect(settings, {

@@ -104,7 +104,6 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ...root,
     emptyRootPassword: (root.rootPassword ?? root.rootPasswordFile) === null ? options.emptyRootPassword : undefined,
     audience: audienceOf({ ...scalars, ...tls, ...root }, hasEtcdFlags(options)),
-    mayShareCa: hasEtcdFlags(options),
     ...jwtFiles(path, scalars),
     auditLog: auditFile(path, scalars),
     logFile: path("log_file") ?? null,

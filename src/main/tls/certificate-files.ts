@@ -19,6 +19,8 @@ import { ETCD_FILE_FLAGS } from "../settings/tls-settings.js";
 
 export type Certificates = {
   readonly own: KeyPair;
+  /** The SHA-256 fingerprint of `own`. */
+  readonly fingerprint: string;
   /** Those of `own`, then of the authority that lasts longest, and of `dialling`. */
   readonly dates: readonly [Dates, ...Dates[]];
   readonly ca: string | undefined;
@@ -68,7 +70,7 @@ export function readCertificates(files: CertificateFiles, names: Names, inUse?: 
   const revoked = files.crl === undefined ? undefined : new TlsFile(names.crl, files.crl).revoked();
   const dialling = files.dialling && readCertificates({ ...files.dialling, ca: null }, DIALLING_SETTINGS, inUse?.dialling);
   const others = [...anchors.slice(-1).map((one) => datesOf(names.ca, one)), ...(dialling?.dates ?? [])];
-  return { own, dates: [dates, ...others], ca: ca?.text, authorities, revoked, dialling };
+  return { own, fingerprint: certificate.fingerprint256, dates: [dates, ...others], ca: ca?.text, authorities, revoked, dialling };
 }
 
 /** The warning for a certificate that is not valid, or expires soon; otherwise null. `now` is in milliseconds. */

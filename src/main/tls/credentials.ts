@@ -3,6 +3,7 @@
  * they change, and ends connections whose secret or authority was removed. It must never decide which calls a caller may make:
  * api/rpc/access.ts does.
  */
+import { createHmac, timingSafeEqual } from "node:crypto";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { ClientLog } from "../../api/rpc/client-log.js";
@@ -12,6 +13,7 @@ import type { Logger } from "../../core/server/terms/logger.js";
 import { StorageFailure } from "../../core/storage/storage-failure.js";
 import type { GrpcServer } from "../../grpc/server.js";
 import type { Caller } from "../../grpc/terms/caller.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { Security } from "../../grpc/tls/client.js";
 import type { TlsPolicy } from "../../grpc/tls/policy.js";
 import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../../grpc/tls/secret.js";
@@ -39,8 +41,8 @@ const SECRET_GONE = "the server no longer accepts the secret of this connection"
 const TRUST_GONE = "the server no longer trusts the certificate of this connection: its CA was removed, or it was revoked";
 /** The fingerprint that a server calls with while it waits for a copy of the secret. It holds up no founding, as another secret does. */
 const NO_SECRET = "none";
-const SHARED_CA = "client_ca and peer_ca share a CA, so every client with a certificate can act as a server, whatever its rights";
-const SHARED_CA_REMEDY = "Set peer_names (--peer-cert-allowed-cn), or use two CAs.";
+/** A header of calls to other servers. Those that do not know it ignore it. */
+const SECRET_HEADER = "synod-secret-proof";
 const VERSIONS = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const;
 
 export type CredentialsOptions = {
@@ -48,7 +50,7 @@ export type CredentialsOptions = {
     ServerConfig,
     "secretFile" | "secret" | "clientCertificate" | "peerCertificate" | "peerNames" | "tlsMinVersion" | "tlsMaxVersion" | "cipherSuites"
   > &
-    Partial<Pick<ServerConfig, "peerAllowSecret" | "mayShareCa" | "join" | "replicas">>;
+    Partial<Pick<ServerConfig, "peerAllowSecret" | "join" | "replicas">>;
   readonly random: Random;
   readonly log: Logger;
 };
@@ -94,7 +96,6 @@ export class Credentials {
       client: clientCertificate && readCertificates(clientCertificate, CLIENT_SETTINGS),
       paxos: peerCertificate && readCertificates(peerCertificate, PEER_SETTINGS),
     };
-    refuseSharedCa(this.certificates, options.config);
     this.standIn = [secretOf(options.random.bytes(SECRET_BYTES))];
     this.known = firstSecrets(options) ?? this.standIn;
     this.made = this.make();
@@ -130,6 +131,20 @@ export class Credentials {
     }
     const { ca, revoked, dialling = paxos } = paxos;
     return { kind: "certificate", ca, own: dialling.own, policy, revoked };
+  }
+
+  /** For calls to other servers by certificate: the proof that this server knows the secrets too. */
+  get secretHeaders(): Metadata {
+    const { paxos } = this.certificates;
+    const fingerprint = (paxos?.dialling ?? paxos)?.fingerprint;
+    return fingerprint === undefined ? [] : this.known.map((secret) => [SECRET_HEADER, secretProofOf(secret, fingerprint).toString("hex")]);
+  }
+
+  /** Whether `headers` are the `secretHeaders` of a server that shares a secret with us, and has the certificate of `fingerprint`. */
+  showsSecret(headers: Metadata, fingerprint: string): boolean {
+    const ours = this.known.map((secret) => secretProofOf(secret, fingerprint));
+    const shown = headers.flatMap(([name, value]) => (name === SECRET_HEADER ? [Buffer.from(String(value), "hex")] : []));
+    return shown.some((one) => ours.some((proof) => one.length === proof.length && timingSafeEqual(one, proof)));
   }
 
   /** Those of all certificates in use. */
@@ -175,9 +190,6 @@ export class Credentials {
     if (peerCertificate !== null && this.admitsSecret) {
       const text = "This server also admits servers by the cluster's secret. Turn peer_allow_secret off when all have peer certificates.";
       this.options.log.log("warn", "secret", text);
-    }
-    if (sharesCa(this.certificates, this.options.config)) {
-      this.options.log.log("warn", "shared-ca", `${SHARED_CA}. ${SHARED_CA_REMEDY}`);
     }
     this.warnOfExpiry();
     this.expiry = setInterval(() => {
@@ -258,11 +270,7 @@ export class Credentials {
       }
     };
     const paths = [files.cert, files.key, files.ca, files.crl, files.dialling?.cert, files.dialling?.key].flatMap((path) => path ?? []);
-    const read = (): Certificates => {
-      const certificates = readCertificates(files, names, this.certificates[port] ?? first);
-      refuseSharedCa({ ...this.certificates, [port]: certificates }, this.options.config);
-      return certificates;
-    };
+    const read = (): Certificates => readCertificates(files, names, this.certificates[port] ?? first);
     return [this.follow("certificate", { paths, read, first, onChange })];
   }
 
@@ -294,6 +302,7 @@ export class Credentials {
         callerCa: paxos?.ca,
         callerNames: config.peerNames ?? undefined,
         callerHosts: config.peerCertificate?.hosts,
+        usersCa: config.peerNames === null && config.peerCertificate?.hosts === undefined ? client?.ca : undefined,
         revoked: paxos?.revoked,
         onRefused: (caller, reason, fingerprint = NO_SECRET) => this.peers.turnedAway(caller, reason, fingerprint !== NO_SECRET),
       }),
@@ -301,16 +310,9 @@ export class Credentials {
   }
 }
 
-/** Whether a client's certificate passes as that of a server. */
-function sharesCa({ client, paxos }: PortCertificates, { peerNames, peerCertificate }: CredentialsOptions["config"]): boolean {
-  const isLimited = peerNames !== null || peerCertificate?.hosts !== undefined;
-  return !isLimited && paxos?.authorities.some((one) => client?.authorities.includes(one)) === true;
-}
-
-function refuseSharedCa(certificates: PortCertificates, config: CredentialsOptions["config"]): void {
-  if (config.mayShareCa !== true && sharesCa(certificates, config)) {
-    throw new StorageFailure("foreign", SHARED_CA, { path: config.peerCertificate?.ca ?? "", remedy: SHARED_CA_REMEDY });
-  }
+/** Shows that the holder of a certificate knows `secret`. It is useless with another certificate, so whoever is called cannot reuse it. */
+function secretProofOf({ key }: Secret, fingerprint: string): Buffer {
+  return createHmac("sha256", key).update(`synod peer certificate\0${fingerprint}`).digest();
 }
 
 /** Whether the certificate that `caller` once showed would not pass any more. */

@@ -4,10 +4,9 @@
  */
 import "@abraham/reflection";
 import assert from "node:assert/strict";
-import { KeyObject, webcrypto, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { isIP } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
@@ -24,7 +23,8 @@ import { idOf, revokedInDer } from "../../grpc/tls/revocation.js";
 import { parseSecrets, type Secret } from "../../grpc/tls/secret.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import type { RawValue } from "../settings/raw-settings.js";
-import { type ResolveOptions, resolveServerConfig } from "../settings/server-config.js";
+import { resolveServerConfig } from "../settings/server-config.js";
+import { ALGORITHM, type Made, make, PAST } from "../testing/made-certificates.js";
 import { Credentials } from "./credentials.js";
 import { provideSelfSigned } from "./self-signed.js";
 
@@ -32,30 +32,8 @@ const folder = mkdtempSync(join(tmpdir(), "synod-tls-"));
 after(() => rmSync(folder, { recursive: true }));
 
 const METHOD = "/test.Service/Who";
-const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-const [PAST, FUTURE] = [new Date("2020-01-01"), new Date("2120-01-01")];
 const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
 const [SECRET, OTHER_SECRET] = ["ab".repeat(32), "cd".repeat(32)];
-
-type Made = { name: string; serial: string; keys: webcrypto.CryptoKeyPair; cert: string; key: string };
-type Wish = { by?: Made; serial?: string; isCa?: boolean; hosts?: string[]; uses?: string[]; keys?: Made["keys"]; notAfter?: Date };
-
-async function make(name: string, wish: Wish): Promise<Made> {
-  const { by, serial = "01", isCa = false, hosts = [], uses = [], notAfter = FUTURE } = wish;
-  const keys = wish.keys ?? (await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]));
-  const names = hosts.map((value) => ({ type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value }));
-  const certificate = await x509.X509CertificateGenerator.create({
-    ...{ serialNumber: serial, subject: `CN=${name}`, issuer: `CN=${by?.name ?? name}`, notBefore: PAST, notAfter },
-    ...{ publicKey: keys.publicKey, signingKey: (by?.keys ?? keys).privateKey, signingAlgorithm: ALGORITHM },
-    extensions: [
-      new x509.BasicConstraintsExtension(isCa),
-      ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
-      ...(uses.length > 0 ? [new x509.ExtendedKeyUsageExtension(uses)] : []),
-    ],
-  });
-  const key = KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" }).toString();
-  return { name, serial, keys, key, cert: `${certificate.toString("pem")}\n` };
-}
 
 /** A list in DER form that expired long ago. Its issuer's name is encoded in another way than in the certificates, as some tools do. */
 async function listOf(by: Made, ...revoked: readonly Made[]): Promise<Buffer> {
@@ -94,25 +72,22 @@ const DIALLING = { peer_client_cert: saved(alice.cert), peer_client_key: saved(a
 const PEERS = { peer_cert: CLIENTS.cert, peer_key: CLIENTS.key, peer_ca: CLIENTS.client_ca, ...DIALLING };
 const BOTH = { ...CLIENTS, ...PEERS, peer_names: node.name };
 
-type EtcdFlags = NonNullable<ResolveOptions["etcdFlags"]>;
-const ETCD_FLAG: EtcdFlags = new Map([["client-cert-auth", { text: "true", origin: { layer: "flag", where: "--client-cert-auth" } }]]);
-
-function configOf(settings: Record<string, string>, etcdFlags: EtcdFlags = new Map()): ServerConfig {
+function configOf(settings: Record<string, string>): ServerConfig {
   const all = Object.entries({ my_addr: "127.0.0.1:1", my_paxos: "127.0.0.1:2", replica: "127.0.0.1:2", ...settings });
   const layer = new Map<string, RawValue[]>(
     all.map(([name, value]) => [name, [{ value, isQuoted: true, origin: { layer: "flag", where: "here" } }]]),
   );
-  return resolveServerConfig({ layers: [layer], etcdFlags, warnings: [], version: "", secret: SECRET, workingDir: folder }).config;
+  return resolveServerConfig({ layers: [layer], warnings: [], version: "", secret: SECRET, workingDir: folder }).config;
 }
 
 const verdictOn = ({ proof, flaw }: Caller): string =>
-  proof?.kind === "certificate" ? proof.commonName : (proof?.kind ?? flaw ?? "nobody");
+  proof?.kind === "certificate" ? `${proof.commonName}${proof.mayBeUsers ? ", or a user" : ""}` : (proof?.kind ?? flaw ?? "nobody");
 
 /** Both ports of a server. They answer each call with what the caller has proved. */
-async function serve(t: TestContext, settings: Record<string, string>, etcdFlags?: EtcdFlags) {
+async function serve(t: TestContext, settings: Record<string, string>) {
   const log: string[] = [];
   const credentials = new Credentials({
-    config: configOf(settings, etcdFlags),
+    config: configOf(settings),
     random: new NodeRandom(),
     log: { log: (_, code) => void log.push(code) },
   });
@@ -329,25 +304,41 @@ test("servers call with a certificate of their own for that, and neither admit n
   assert.match(await ask(paxos, credentials.security), /^EPROOF: .*its certificate has been revoked/);
 });
 
-test("a CA for both clients and servers is refused, unless the servers are named; with etcd's flags it gets a warning", async (t) => {
-  const start = (more: Record<string, string>, etcdFlags?: EtcdFlags) => serve(t, { ...CLIENTS, ...PEERS, ...more }, etcdFlags);
-  for (const shared of [{}, { client_ca: saved(sibling.cert + issuing.cert) }]) {
-    await assert.rejects(start(shared), /client_ca and peer_ca share a CA.* Set peer_names/);
-    assert.ok((await start(shared, ETCD_FLAG)).log.includes("shared-ca"));
-  }
-  for (const apart of [{ client_ca: saved(sibling.cert) }, { peer_names: "a" }, { peer_cert_hosts: "a" }]) {
-    assert.ok(!(await start(apart)).log.includes("shared-ca"));
+test("at my_paxos a certificate may be a user's if client_ca stands anywhere above it, unless the servers are named", async (t) => {
+  const twin = await make(issuing.name, { by: sibling, isCa: true, keys: issuing.keys, notAfter: PAST });
+  const viaIssuing = { ...alice, cert: alice.cert + issuing.cert };
+  const [ofIssuing, ofRoot, ofSibling] = [saved(issuing.cert), saved(root.cert), saved(sibling.cert)];
+  for (const [more, caller, expected] of [
+    [{}, alice, "alice, or a user"],
+    [{ client_ca: saved(sibling.cert + issuing.cert) }, alice, "alice, or a user"],
+    [{ client_ca: ofIssuing, peer_ca: ofRoot }, viaIssuing, "alice, or a user"],
+    [{ client_ca: ofRoot }, alice, "alice, or a user"],
+    [{ client_ca: saved(twin.cert) }, alice, "alice, or a user"],
+    [{ client_ca: saved(alice.cert) }, alice, "alice, or a user"],
+    [{ client_crl: saved(await listOf(issuing, alice)) }, alice, "alice, or a user"],
+    [{ client_ca: ofSibling }, alice, "alice"],
+    [{ client_ca: ofSibling, peer_ca: ofRoot }, viaIssuing, "alice"],
+    [{ peer_names: "alice" }, alice, "alice"],
+    [{ peer_cert_hosts: "db.apps.test" }, alice, "alice"],
+  ] as const) {
+    const { paxos } = await serve(t, { ...CLIENTS, ...PEERS, ...more });
+    assert.equal(await ask(paxos, as(caller)), expected, JSON.stringify(more));
   }
 });
 
-test("a running server does not take the clients' CA into that of servers", async (t) => {
+test("a running server that takes the clients' CA into that of servers does not take users for servers", async (t) => {
   const peer_ca = saved(sibling.cert);
-  const { credentials, paxos, log } = await serve(t, { ...CLIENTS, ...PEERS, peer_ca });
-  const before = log.length;
+  const { credentials, paxos } = await serve(t, { ...CLIENTS, ...PEERS, peer_ca });
   writeFileSync(peer_ca, sibling.cert + issuing.cert);
   credentials.reload();
-  assert.notEqual(await ask(paxos, as(alice)), alice.name);
-  assert.deepEqual(log.slice(before, before + 1), ["certificate"]);
+  assert.equal(await ask(paxos, as(alice)), "alice, or a user");
+});
+
+test("the proof of the secret holds only with the certificate that it was made for", async (t) => {
+  const { credentials } = await serve(t, { ...CLIENTS, ...PEERS });
+  const shows = ({ cert }: Made, headers = credentials.secretHeaders) =>
+    credentials.showsSecret(headers, new X509Certificate(cert).fingerprint256);
+  assert.deepEqual([shows(alice), shows(bob), shows(alice, [["synod-secret-proof", "00"]])], [true, false, false]);
 });
 
 test("only the listed suites are offered with TLS 1.2, on both ports; TLS 1.3 and the secret keep theirs", async (t) => {

@@ -13,18 +13,20 @@ import { PEERS_MAX } from "./strangers.js";
 type Sender = { readonly clusterId: ClusterId; readonly hello: Hello | null };
 
 /** Our token, unless something else says which cluster is ours: `join`, or a restored snapshot. */
-export function decidingToken(state: ReplicaState): string | undefined {
+function decidingToken(state: ReplicaState): string | undefined {
   const { token, join } = state.options;
   return hasIdentity(state) || (join.length === 0 && fingerprintOf(state.durable) === undefined) ? token : undefined;
 }
 
+/** Only two given tokens can differ. */
+export function isOtherToken(state: ReplicaState, token: string | undefined): boolean {
+  const own = decidingToken(state);
+  return own !== undefined && token !== undefined && token !== own;
+}
+
 /** Whether the sender's token differs from ours. A member that has none, as after `etcdctl member add`, has that of its cluster. */
 export function hasOtherToken(state: ReplicaState, { clusterId, hello }: Sender): boolean {
-  const own = decidingToken(state);
-  if (own === undefined) {
-    return false;
-  }
-  return hello?.token === undefined ? state.founding.otherClusters.has(clusterId) : hello.token !== own;
+  return hello?.token === undefined ? state.founding.otherClusters.has(clusterId) : isOtherToken(state, hello.token);
 }
 
 /** Whether it is too early to believe a member without a token: those of its cluster that have one may not have called yet. */
@@ -37,7 +39,7 @@ export function awaitsToken(state: ReplicaState, hello: Hello | null): boolean {
 export function noteToken(state: ReplicaState, { clusterId }: Header, hello: Hello): void {
   const { otherClusters } = state.founding;
   const isForeign = clusterId !== NO_CLUSTER && clusterId !== state.durable.clusterId;
-  if (isForeign && otherClusters.size < PEERS_MAX && hasOtherToken(state, { clusterId, hello })) {
+  if (isForeign && otherClusters.size < PEERS_MAX && isOtherToken(state, hello.token)) {
     otherClusters.add(clusterId);
   }
 }

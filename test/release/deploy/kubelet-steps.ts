@@ -37,8 +37,7 @@ export async function kubeadmSteps(archive: string): Promise<void> {
   await step("kubeadm init on etcd", () => init(onEtcd, etcdImage));
   await step("move to Synod", async () => {
     await configure(ON_SYNOD);
-    const flags = ON_SYNOD.local.extraArgs.map(({ name, value }: Record<string, string>) => `--${name}=${value}`);
-    return move("synod", ROOT_IMAGE, flags);
+    return move("synod", ROOT_IMAGE);
   });
   await step("kill the store", async () => {
     await killContainer(STORE);
@@ -48,7 +47,7 @@ export async function kubeadmSteps(archive: string): Promise<void> {
   await step("kubeadm upgrade apply", upgrade);
   await step("move back", async () => {
     await configure(onEtcd);
-    return move("etcd", etcdImage, []);
+    return move("etcd", etcdImage);
   });
 }
 
@@ -66,15 +65,13 @@ async function configure(etcd: object): Promise<void> {
 }
 
 /** `synod migrate` runs on the node, beside the kubelet. */
-async function move(to: "synod" | "etcd", image: string, flags: readonly string[]): Promise<string> {
+async function move(to: "synod" | "etcd", image: string): Promise<string> {
   const manifest = parse(readFileSync(MANIFEST, "utf8"));
   const [container] = manifest.spec.containers;
   container.image = image;
-  const dropped = to === "etcd" ? /^--(peer-cert-allowed-cn|experimental-)/ : /^--peer-cert-allowed-cn/;
-  container.command = [...container.command.filter((word: string) => !dropped.test(word)), ...flags];
-  const back = to === "etcd" ? ["--accept=peer-names"] : []; // the names of the peers leave with Synod
+  container.command = container.command.filter((word: string) => to === "synod" || !word.startsWith("--experimental-"));
   const migrate = (name: string): Promise<string> =>
-    output([SYNOD, "migrate", name, `--to=${to}`, ...back, ...TLS.split(" "), "--", ...container.command.slice(1)], {
+    output([SYNOD, "migrate", name, `--to=${to}`, ...TLS.split(" "), "--", ...container.command.slice(1)], {
       env: { SYNOD_SECRET: "" },
     });
   const before = await kubectl("get configmaps -o json");

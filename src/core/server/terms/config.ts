@@ -578,6 +578,4 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
    * processes, and callers with a certificate.
    */
   readonly audience: "everybody" | "machine" | "operators";
-  /** Whether clients' certificates may pass as those of servers. They may with etcd's flags, because kubeadm has one CA for both. */
-  readonly mayShareCa?: boolean;
 };

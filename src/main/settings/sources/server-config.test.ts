@@ -85,7 +85,6 @@ test("defaults", () => {
     adminFrom: "loopback",
     openToAll: "auto",
     audience: "machine",
-    mayShareCa: false,
     emptyRootPassword: undefined,
     isPlainTextChosen: false,
     auditLog: null,
